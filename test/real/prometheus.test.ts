@@ -48,8 +48,7 @@ test("a member that stands still while others write raises an alert, but not whe
     input_series: steps.map((step, at) => applied(`m${at}`, step)),
     alert_rule_test: [{ eval_time: "14m", alertname: "EtcdMemberBehind", exp_alerts: expected }],
   });
-  const summary =
-    "m2 applies 0% of the writes that another member does: its disk or its network is slow, or stands still.";
+  const summary = "m2 applies 0% of the writes that another member applies: its disk or network is slow or hangs.";
   const stuck = { exp_labels: { severity: "warning", job: "etcd", instance: "m2" }, exp_annotations: { summary } };
   const path = join(folder.path, "rules-test.yaml");
   writeFileSync(
