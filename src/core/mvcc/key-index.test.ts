@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { KeyEntry } from "./key-entry.ts";
-import { KeyIndex } from "./key-index.ts";
+import { KeyIndex, shardOf } from "./key-index.ts";
 import { CountCursor, FROM_KEY } from "./ordered-keys.ts";
 
 /** Naive: for each key the revisions of puts (true) and deletions (false). */
@@ -90,39 +90,64 @@ test("collect() and count() agree with a naive twin at every revision, whole and
   );
 });
 
-test("an index that was loaded and put in order equals one that was built key by key", () => {
+test("a list in slices finds the keys of its revision in order, however many come between two slices", () => {
+  const batches = fc.array(fc.array(fc.nat(99_999), { maxLength: 300 }), { minLength: 1, maxLength: 30 });
   fc.assert(
-    fc.property(changes, fc.integer({ min: 1, max: 3000 }), (ops, slice) => {
-      const indexes = [new KeyIndex(), new KeyIndex(true)];
+    fc.property(batches, batches, fc.integer({ min: 1, max: 700 }), (before, meanwhile, slice) => {
+      const index = new KeyIndex();
       let revision = 1;
-      for (const op of ops) {
-        revision++;
-        const key = `${op.key * 7919}`;
-        for (const index of indexes) {
-          const entry = index.get(key);
-          if (entry === undefined) {
-            if (op.put) index.create(new KeyEntry(key, revision, 0, revision, 1, 10));
-            else index.create(KeyEntry.ofTombstone(key, revision, 0));
-          } else if (op.put) index.put(entry, revision, 0, 10);
-          else index.tombstone(entry, revision, 0);
-        }
-      }
-      const [built, loaded] = indexes as [KeyIndex, KeyIndex];
-      for (let i = 0; !loaded.loadSome(slice); i++) assert.ok(i < 10_000);
-      assert.equal(loaded.check(), undefined);
-      assert.equal(loaded.liveKeys, built.liveKeys);
-      const describe = (index: KeyIndex): string[] => {
-        const out: string[] = [];
-        index.scan("", FROM_KEY, Number.POSITIVE_INFINITY, (entry) => out.push(`${entry.key} ${entry.describe()}`));
-        return out;
+      const create = (numbers: readonly number[] = []): void => {
+        for (const key of numbers.map(String))
+          if (index.get(key) === undefined) index.create(new KeyEntry(key, ++revision, 0, revision, 1, 10));
       };
-      assert.deepEqual(describe(loaded), describe(built));
-      for (const at of [revision, revision >> 1, revision >> 2]) {
-        assert.equal(loaded.count("", FROM_KEY, at), built.count("", FROM_KEY, at));
-      }
+      create(before.flat());
+      const atRevision = revision;
+      const expected = [...new Set(before.flat().map(String))].sort();
+      const keys: string[] = [];
+      const sink = { add: (entry: KeyEntry): void => void keys.push(entry.key) };
+      for (let next: string | undefined = ""; next !== undefined; create(meanwhile.pop()))
+        next = index.collect(next, FROM_KEY, atRevision, 0, sink, slice);
+      assert.deepEqual(keys, expected);
+      create(meanwhile.flat());
+      assert.equal(countInSlices(index, "", FROM_KEY, atRevision, slice), expected.length);
+      assert.equal(index.check(), undefined);
     }),
-    { numRuns: 30 },
+    { numRuns: 40 },
   );
+});
+
+test("a slice that has to put keys in order looks at fewer of them", () => {
+  const sink = { add: (): void => undefined };
+  const slices: Record<string, (index: KeyIndex) => string | undefined> = {
+    collect: (index) => index.collect("", FROM_KEY, 30_000, 0, sink, 5000),
+    compactSome: (index) => index.compactSome("", 1, 5000, { kept: 0 }),
+    countSome: (index) => {
+      const cursor = new CountCursor("", FROM_KEY, 1);
+      index.countSome(cursor, 5000);
+      return cursor.key;
+    },
+  };
+  for (const [name, slice] of Object.entries(slices)) {
+    const index = new KeyIndex();
+    for (let i = 0; i < 20_000; i++)
+      index.create(new KeyEntry(String((i * 7919) % 20_000).padStart(5, "0"), i + 2, 0, i + 2, 1, 10));
+    const first = Number(slice(index));
+    assert.equal(index.check(), undefined);
+    const ordered = Number(slice(index));
+    assert.ok(first > 0 && first < 4000 && ordered >= 5000, `${name}: ${first} keys, then ${ordered}`);
+  }
+});
+
+test("keys are spread evenly over the maps, wherever they differ", () => {
+  const shapes = ["#", "/pods/web-#", "/services/#/status", `#${"\0".repeat(13)}`, `${"p".repeat(2000)}#/status`];
+  for (const shape of shapes) {
+    const sizes = new Map<number, number>();
+    for (let i = 0; i < 6400; i++) {
+      const shard = shardOf(shape.replace("#", String(i)));
+      sizes.set(shard, (sizes.get(shard) ?? 0) + 1);
+    }
+    assert.ok(Math.max(...sizes.values()) < 200, shape.slice(-30));
+  }
 });
 
 test("collect() stops at the limit and names where to go on", () => {

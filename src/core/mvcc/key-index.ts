@@ -8,15 +8,19 @@
  */
 import { assert } from "../../base/assert.ts";
 import { FoundRevision, type KeyEntry } from "./key-entry.ts";
-import { KeyLoading } from "./key-loading.ts";
 import { CountCursor, FROM_KEY, OrderedKeys } from "./ordered-keys.ts";
 
-const SHARDS = 64;
+const SHARD_BITS = 6;
+const SHARDS = 1 << SHARD_BITS;
+/** Of a longer key only the end counts: a million keys that share it are a gigabyte. */
+const HASHED_BYTES_MAX = 1024;
 
-function shardOf(key: string): number {
-  const n = key.length;
-  if (n < 3) return n;
-  return (key.charCodeAt(n - 1) + 7 * key.charCodeAt(n - 2) + 31 * key.charCodeAt(n - 3)) & (SHARDS - 1);
+/** Which map holds a key. Keys of one store often begin alike and end alike (`/services/ID/status`). */
+export function shardOf(key: string): number {
+  let hash = 0;
+  for (let i = Math.max(0, key.length - HASHED_BYTES_MAX); i < key.length; i++)
+    hash = (hash * 33 + key.charCodeAt(i)) | 0;
+  return Math.imul(hash, 0x9e3779b1) >>> (32 - SHARD_BITS);
 }
 
 /** Takes what {@link KeyIndex.collect} finds; `found` is reused for the next key. */
@@ -30,15 +34,6 @@ export class KeyIndex {
   /** Of the key that a range has come to. */
   readonly #found: FoundRevision = new FoundRevision();
   #size = 0;
-  #loading: KeyLoading | undefined;
-
-  /**
-   * Usually an empty index. With `loading` only the hash is kept up to date until {@link loadSome} has put all keys in order:
-   * half the cost per key when a store is restored (test/bench/mvcc.ts).
-   */
-  constructor(loading: boolean = false) {
-    this.#loading = loading ? new KeyLoading() : undefined;
-  }
 
   /** Known keys, including deleted ones that are not compacted yet. */
   get size(): number {
@@ -58,43 +53,20 @@ export class KeyIndex {
   create(entry: KeyEntry): void {
     this.#shards[shardOf(entry.key)]!.set(entry.key, entry);
     this.#size++;
-    if (this.#loading === undefined) this.#order.add(entry);
+    this.#order.add(entry);
   }
 
   /** Records a put of a known key. */
   put(entry: KeyEntry, main: number, sub: number, newestBytes: number): void {
     const wasLive = entry.isLive;
     entry.put(main, sub, newestBytes);
-    if (!wasLive && this.#loading === undefined) this.#order.changeLive(entry.key, main, 1);
+    if (!wasLive) this.#order.changeLive(entry.key, main, 1);
   }
 
   /** Records a deletion; false when the key does not exist. */
   tombstone(entry: KeyEntry, main: number, sub: number): boolean {
     if (!entry.tombstone(main, sub)) return false;
-    if (this.#loading === undefined) this.#order.changeLive(entry.key, main, -1);
-    return true;
-  }
-
-  /**
-   * Puts the keys of a loading index in order, about `entriesMax` at a time; true when it is an ordinary index. No key comes or goes
-   * between the first call and the last.
-   */
-  loadSome(entriesMax: number): boolean {
-    const loading = this.#loading;
-    if (loading === undefined) return true;
-    for (let left = entriesMax; loading.shards < SHARDS; ) {
-      if (left <= 0) return false;
-      const shard = this.#shards[loading.shards]!;
-      loading.addShard(shard);
-      left -= shard.size + 1;
-    }
-    const ordered = loading.merge(entriesMax);
-    if (ordered === undefined) return false;
-    const end = Math.min(loading.built + entriesMax, ordered.length);
-    for (let i = loading.built; i < end; i++) this.#order.addLast(ordered[i]!);
-    loading.built = end;
-    if (end < ordered.length) return false;
-    this.#loading = undefined;
+    this.#order.changeLive(entry.key, main, -1);
     return true;
   }
 

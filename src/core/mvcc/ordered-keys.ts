@@ -1,6 +1,6 @@
 /**
- * The keys of the store in byte order. They are kept in blocks of up to 256 entries in one array of blocks; with a million keys that is two binary
- * searches and one short memory move for a new key. Each block knows how many of its keys are live and when that last changed, so that
+ * The keys of the store in byte order. They are kept in blocks of up to 256 entries in one array of blocks; a new key costs one binary
+ * search for its block, which puts it in order later (`key-block.ts`). Each block knows how many of its keys are live and when that last changed, so that
  * counting a range costs a look per block, not per key: etcd walks the whole range for the `count` of every page of a list (ADR 0010).
  *
  *   firstKeys  ["a",            "k",            "t"]
@@ -11,29 +11,18 @@
  * Ranges: key <= k < end, and with {@link FROM_KEY} as their end everything from the key on. Walks that are cut into slices go on from a key; what is
  * put or deleted between slices does not disturb them.
  */
+import { KeyBlock } from "./key-block.ts";
 import type { KeyEntry } from "./key-entry.ts";
 
 const BLOCK_ENTRIES_MAX = 256;
+/** To put an entry in its place costs a slice as much as to look at so many (test/bench/key-index.ts). */
+const ORDERING_ENTRIES = 5;
 
 /** The end that means "no upper bound". */
 export const FROM_KEY = "\0";
 
-class Block {
-  entries: KeyEntry[];
-  /** Entries whose key exists now. */
-  live: number;
-  /** Revision of the last creation or deletion of a key in here. */
-  changedAt: number;
-
-  constructor(entries: KeyEntry[], live: number, changedAt: number) {
-    this.entries = entries;
-    this.live = live;
-    this.changedAt = changedAt;
-  }
-}
-
 export class OrderedKeys {
-  readonly #blocks: Block[] = [];
+  readonly #blocks: KeyBlock[] = [];
   readonly #firstKeys: string[] = [];
   #live = 0;
 
@@ -44,15 +33,8 @@ export class OrderedKeys {
 
   /** Takes in an entry whose key is not here. */
   add(entry: KeyEntry): void {
-    this.#take(this.#insert(entry), entry);
-  }
-
-  /** The same for a key behind all others. */
-  addLast(entry: KeyEntry): void {
-    this.#take(this.#append(entry), entry);
-  }
-
-  #take(block: Block, entry: KeyEntry): void {
+    const block = this.#makeRoom(entry.key);
+    block.add(entry);
     if (entry.isLive) {
       block.live++;
       this.#live++;
@@ -82,57 +64,37 @@ export class OrderedKeys {
     return low - 1;
   }
 
-  #insert(entry: KeyEntry): Block {
-    const key = entry.key;
+  /** The block that is to take a new key. */
+  #makeRoom(key: string): KeyBlock {
     const blocks = this.#blocks;
-    if (blocks.length === 0) return this.#append(entry);
+    const firstKeys = this.#firstKeys;
+    if (blocks.length === 0) return this.#appendBlock(key);
     const at = this.#blockOf(key);
     const block = blocks[at]!;
-    const entries = block.entries;
-    if (entries.length < BLOCK_ENTRIES_MAX) {
-      this.#insertInto(at, entry);
-      return block;
-    }
-    if (at === blocks.length - 1 && entries[entries.length - 1]!.key < key) return this.#append(entry);
-    const upper = entries.slice(BLOCK_ENTRIES_MAX / 2);
-    block.entries = entries.slice(0, BLOCK_ENTRIES_MAX / 2);
-    let upperLive = 0;
-    for (const moved of upper) if (moved.isLive) upperLive++;
-    block.live -= upperLive;
-    blocks.splice(at + 1, 0, new Block(upper, upperLive, block.changedAt));
-    this.#firstKeys.splice(at + 1, 0, upper[0]!.key);
-    const target = key < upper[0]!.key ? at : at + 1;
-    this.#insertInto(target, entry);
-    return blocks[target]!;
+    if (at === 0 && key < firstKeys[0]!) firstKeys[0] = key;
+    if (block.size < BLOCK_ENTRIES_MAX) return block;
+    // Keys that come in order fill their blocks to the brim.
+    if (at === blocks.length - 1 && block.inOrder().at(-1)!.key < key) return this.#appendBlock(key);
+    const upper = block.split();
+    const upperKey = upper.inOrder()[0]!.key;
+    blocks.splice(at + 1, 0, upper);
+    firstKeys.splice(at + 1, 0, upperKey);
+    return key < upperKey ? block : upper;
   }
 
-  /** Behind all others. Keys that come in order fill their blocks to the brim. */
-  #append(entry: KeyEntry): Block {
-    const last = this.#blocks[this.#blocks.length - 1];
-    if (last !== undefined && last.entries.length < BLOCK_ENTRIES_MAX) {
-      last.entries.push(entry);
-      return last;
-    }
-    const block = new Block([entry], 0, 0);
+  #appendBlock(firstKey: string): KeyBlock {
+    const block = new KeyBlock([], 0, 0);
     this.#blocks.push(block);
-    this.#firstKeys.push(entry.key);
+    this.#firstKeys.push(firstKey);
     return block;
-  }
-
-  #insertInto(at: number, entry: KeyEntry): void {
-    const { entries } = this.#blocks[at]!;
-    const i = lowerBound(entries, entry.key);
-    if (i === entries.length) entries.push(entry);
-    else entries.splice(i, 0, entry);
-    if (i === 0) this.#firstKeys[at] = entry.key;
   }
 
   /** Index in a block from which on its keys are not below `end` any more; their number when the range goes on behind it. */
   #stopIn(at: number, end: string): number {
-    const { entries } = this.#blocks[at]!;
-    if (end === FROM_KEY) return entries.length;
+    const block = this.#blocks[at]!;
+    if (end === FROM_KEY) return block.size;
     const next = this.#firstKeys[at + 1];
-    return next !== undefined && next <= end ? entries.length : lowerBound(entries, end);
+    return next !== undefined && next <= end ? block.size : block.lowerBound(end);
   }
 
   /**
@@ -153,9 +115,10 @@ export class OrderedKeys {
     let left = entriesMax;
     let wantsMore = true;
     let at = this.#blockOf(key);
-    let i = at < blocks.length ? lowerBound(blocks[at]!.entries, key) : 0;
+    let i = at < blocks.length ? blocks[at]!.lowerBound(key) : 0;
     for (; at < blocks.length; at++, i = 0) {
-      const { entries, live, changedAt } = blocks[at]!;
+      const { live, changedAt, unordered } = blocks[at]!;
+      const entries = blocks[at]!.inOrder();
       const stop = this.#stopIn(at, end);
       if (live === 0 && changedAt <= atRevision && left > 0) {
         left--;
@@ -167,6 +130,7 @@ export class OrderedKeys {
         wantsMore = visit(entry) !== false;
       }
       if (stop < entries.length) return undefined;
+      left = Math.max(0, left - ORDERING_ENTRIES * unordered);
     }
     return undefined;
   }
@@ -179,12 +143,12 @@ export class OrderedKeys {
     const bounded = end !== FROM_KEY;
     let left = entriesMax;
     let at = this.#blockOf(key);
-    let i = at < blocks.length ? lowerBound(blocks[at]!.entries, key) : 0;
+    let i = at < blocks.length ? blocks[at]!.lowerBound(key) : 0;
     for (; at < blocks.length; at++, i = 0) {
       const block = blocks[at]!;
       const whole = i === 0 && (!bounded || (at + 1 < blocks.length && firstKeys[at + 1]! <= end));
-      if (left <= 0 && i < block.entries.length) {
-        cursor.key = block.entries[i]!.key;
+      if (left <= 0 && i < block.size) {
+        cursor.key = block.inOrder()[i]!.key;
         return false;
       }
       if (whole && block.changedAt <= atRevision) {
@@ -192,7 +156,8 @@ export class OrderedKeys {
         left--;
         continue;
       }
-      const { entries } = block;
+      left -= ORDERING_ENTRIES * block.unordered;
+      const entries = block.inOrder();
       for (; i < entries.length; i++) {
         const entry = entries[i]!;
         if (bounded && entry.key >= end) return true;
@@ -220,8 +185,8 @@ export class OrderedKeys {
     for (let at = this.#blockOf(from); at < blocks.length; ) {
       if (seen >= entriesMax) return firstKeys[at];
       const block = blocks[at]!;
-      const { entries } = block;
-      seen += entries.length;
+      seen += block.size + ORDERING_ENTRIES * block.unordered;
+      const entries = block.inOrder();
       let kept = 0;
       for (let i = 0; i < entries.length; i++) {
         const entry = entries[i]!;
@@ -250,7 +215,8 @@ export class OrderedKeys {
     let last: string | undefined;
     let live = 0;
     for (let at = 0; at < this.#blocks.length; at++) {
-      const { entries, live: blockLive } = this.#blocks[at]!;
+      const { live: blockLive } = this.#blocks[at]!;
+      const entries = this.#blocks[at]!.inOrder();
       if (entries.length === 0 || entries.length > BLOCK_ENTRIES_MAX)
         return `block ${at} has ${entries.length} entries`;
       if (entries[0]!.key !== this.#firstKeys[at]) return `first key of block ${at} differs`;
@@ -280,16 +246,4 @@ export class CountCursor {
     this.end = end;
     this.atRevision = atRevision;
   }
-}
-
-/** Position of the first entry at or behind the key. */
-function lowerBound(entries: readonly KeyEntry[], key: string): number {
-  let low = 0;
-  let high = entries.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (entries[middle]!.key < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

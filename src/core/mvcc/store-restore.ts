@@ -34,7 +34,7 @@ export interface RestoredStore {
 
 export class StoreRestore {
   readonly #parts: StoreParts;
-  readonly #index: KeyIndex = new KeyIndex(true);
+  readonly #index: KeyIndex = new KeyIndex();
   readonly #kv: KeyValueReader = new KeyValueReader();
   /** Leases by key as of the last entry of the key; attached at the end, when it is known which lived on. */
   readonly #leaseOf: Map<string, bigint> = new Map();
@@ -84,12 +84,8 @@ export class StoreRestore {
     return true;
   }
 
-  /**
-   * After the last entry: puts the index in order and attaches keys to their leases, about `keysMax` keys at a time; true when all is
-   * done.
-   */
+  /** After the last entry: attaches keys to their leases, about `keysMax` keys at a time; true when all is done. */
   attachLeases(keysMax: number): boolean {
-    if (!this.#index.loadSome(keysMax)) return false;
     this.#attaching ??= this.#leaseOf.entries();
     for (let i = 0; i < keysMax; i++) {
       const next = this.#attaching.next();
