@@ -2,8 +2,9 @@
  * How long the event loop is held, and what a steady writer feels, while 1,000,000 keys are listed, compacted, hashed, snapshotted,
  * defragmented and deleted; ours beside real etcd in one run.
  *
- *   node --import tsx test/bench/stalls.ts [--keys 1000000] [--value 200] [--rate 200] [--etcd PATH]
+ *   node --import tsx test/bench/stalls.ts [--keys 1000000] [--value 200] [--rate 200] [--scattered] [--etcd PATH]
  *
+ * With --scattered the keys are not written in their order, and all end alike.
  * Needs dist/ (npm run build) and, for the second column, a real etcd (default: the reference folder). Prints one row per phase: the writer's p50,
  * p99 and maximum of both servers in milliseconds, and for ours the p99.9 and maximum of the loop's delay, and of what the loop's thread
  * computed at a time. The second pair does not depend on what else the machine does. Linux.
@@ -29,6 +30,7 @@ const { values: options } = parseArgs({
     keys: { type: "string", default: "1000000" },
     value: { type: "string", default: "200" },
     rate: { type: "string", default: "200" },
+    scattered: { type: "boolean", default: false },
     etcd: {
       type: "string",
       default: join(process.env["ETCD_TS_REFERENCE"] ?? join(homedir(), ".cache/etcd-ts-reference"), "etcd"),
@@ -40,6 +42,13 @@ const value = new Uint8Array(Number(options.value)).fill(120);
 const rate = Number(options.rate);
 const text = new TextEncoder();
 
+function keyOf(i: number): Uint8Array {
+  const name = options.scattered
+    ? `${(Math.imul(i, 0x9e3779b1) >>> 0).toString(16)}/status`
+    : String(i).padStart(8, "0");
+  return text.encode(`/registry/pods/${name}`);
+}
+
 async function fill(server: Server): Promise<void> {
   const batch = 100;
   let next = 0;
@@ -48,7 +57,7 @@ async function fill(server: Server): Promise<void> {
       const first = next;
       next += batch;
       const success = Array.from({ length: Math.min(batch, keys - first) }, (_, i) => ({
-        requestPut: { key: text.encode(`/registry/pods/${String(first + i).padStart(8, "0")}`), value },
+        requestPut: { key: keyOf(first + i), value },
       }));
       await server.channel.unary("/etcdserverpb.KV/Txn", TxnRequest.encode({ success }), { timeoutMs: 60_000 });
     }
@@ -146,7 +155,7 @@ async function compact(server: Server): Promise<void> {
   let revision = 0;
   for (let i = 0; i < keys / 10; i += 100) {
     const success = Array.from({ length: 100 }, (_, j) => ({
-      requestPut: { key: text.encode(`/registry/pods/${String(i + j).padStart(8, "0")}`), value },
+      requestPut: { key: keyOf(i + j), value },
     }));
     const reply = await server.channel.unary("/etcdserverpb.KV/Txn", TxnRequest.encode({ success }), {
       timeoutMs: 60_000,

@@ -14,6 +14,7 @@ import { assert } from "../../base/assert.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { exponentialBounds, Histogram } from "../../base/histogram.ts";
 import type { Backend } from "../mvcc/backend.ts";
+import { KeyMap } from "../mvcc/key-map.ts";
 import type { LeaseHooks } from "../mvcc/lease-hooks.ts";
 import { DueHeap } from "./due-heap.ts";
 import { inOrderOfExpiry } from "./expiry-order.ts";
@@ -61,7 +62,7 @@ export class Lessor implements LeaseHooks {
   readonly #backend: Backend;
   readonly #minTtlSeconds: number;
   readonly #leases: Map<bigint, Lease>;
-  readonly #leaseOfKey: Map<string, bigint>;
+  readonly #leaseOfKey: KeyMap<bigint>;
   /** Timers of the leases. After a promotion {@link #ordering} adds them in slices. */
   #expiries: DueHeap<Lease>;
   /** Leases whose revocation somebody waits for. */
@@ -82,7 +83,7 @@ export class Lessor implements LeaseHooks {
     this.#backend = options.backend;
     this.#minTtlSeconds = options.minTtlSeconds;
     this.#leases = new Map();
-    this.#leaseOfKey = new Map();
+    this.#leaseOfKey = new KeyMap();
     this.#expiries = new DueHeap();
     this.#awaited = new Set();
     this.#term = new PrimaryTerm();

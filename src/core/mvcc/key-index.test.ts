@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { KeyEntry } from "./key-entry.ts";
-import { KeyIndex, shardOf } from "./key-index.ts";
+import { KeyIndex } from "./key-index.ts";
 import { CountCursor, FROM_KEY } from "./ordered-keys.ts";
 
 /** Naive: for each key the revisions of puts (true) and deletions (false). */
@@ -135,18 +135,6 @@ test("a slice that has to put keys in order looks at fewer of them", () => {
     assert.equal(index.check(), undefined);
     const ordered = Number(slice(index));
     assert.ok(first > 0 && first < 4000 && ordered >= 5000, `${name}: ${first} keys, then ${ordered}`);
-  }
-});
-
-test("keys are spread evenly over the maps, wherever they differ", () => {
-  const shapes = ["#", "/pods/web-#", "/services/#/status", `#${"\0".repeat(13)}`, `${"p".repeat(2000)}#/status`];
-  for (const shape of shapes) {
-    const sizes = new Map<number, number>();
-    for (let i = 0; i < 6400; i++) {
-      const shard = shardOf(shape.replace("#", String(i)));
-      sizes.set(shard, (sizes.get(shard) ?? 0) + 1);
-    }
-    assert.ok(Math.max(...sizes.values()) < 200, shape.slice(-30));
   }
 });
 

@@ -1,27 +1,14 @@
 /**
  * All keys of the store: by hash for single keys, in byte order for ranges (etcd server/storage/mvcc/index.go).
  *
- * The order is in `ordered-keys.ts`. The hash is split into 64 maps: growing one map of millions of entries would stop the loop for a hundred
- * milliseconds.
+ * The hash is in `key-map.ts`, the order in `ordered-keys.ts`.
  *
  * Ranges are given as on the wire: `end` empty = the single key, `"\0"` = everything from the key on, else key <= k < end.
  */
 import { assert } from "../../base/assert.ts";
 import { FoundRevision, type KeyEntry } from "./key-entry.ts";
+import { KeyMap } from "./key-map.ts";
 import { CountCursor, FROM_KEY, OrderedKeys } from "./ordered-keys.ts";
-
-const SHARD_BITS = 6;
-const SHARDS = 1 << SHARD_BITS;
-/** Of a longer key only the end counts: a million keys that share it are a gigabyte. */
-const HASHED_BYTES_MAX = 1024;
-
-/** Which map holds a key. Keys of one store often begin alike and end alike (`/services/ID/status`). */
-export function shardOf(key: string): number {
-  let hash = 0;
-  for (let i = Math.max(0, key.length - HASHED_BYTES_MAX); i < key.length; i++)
-    hash = (hash * 33 + key.charCodeAt(i)) | 0;
-  return Math.imul(hash, 0x9e3779b1) >>> (32 - SHARD_BITS);
-}
 
 /** Takes what {@link KeyIndex.collect} finds; `found` is reused for the next key. */
 export interface HitSink {
@@ -29,15 +16,14 @@ export interface HitSink {
 }
 
 export class KeyIndex {
-  readonly #shards: Map<string, KeyEntry>[] = Array.from({ length: SHARDS }, () => new Map());
+  readonly #entries: KeyMap<KeyEntry> = new KeyMap();
   readonly #order: OrderedKeys = new OrderedKeys();
   /** Of the key that a range has come to. */
   readonly #found: FoundRevision = new FoundRevision();
-  #size = 0;
 
   /** Known keys, including deleted ones that are not compacted yet. */
   get size(): number {
-    return this.#size;
+    return this.#entries.size;
   }
 
   /** Keys that exist now. */
@@ -46,13 +32,12 @@ export class KeyIndex {
   }
 
   get(key: string): KeyEntry | undefined {
-    return this.#shards[shardOf(key)]!.get(key);
+    return this.#entries.get(key);
   }
 
   /** Records a put of a key that {@link get} did not know. */
   create(entry: KeyEntry): void {
-    this.#shards[shardOf(entry.key)]!.set(entry.key, entry);
-    this.#size++;
+    this.#entries.set(entry.key, entry);
     this.#order.add(entry);
   }
 
@@ -137,10 +122,7 @@ export class KeyIndex {
    * and adds to `result` how many revisions at or below the target stay.
    */
   compactSome(from: string, atRevision: number, entriesMax: number, result: { kept: number }): string | undefined {
-    return this.#order.compactSome(from, atRevision, entriesMax, result, (entry) => {
-      this.#shards[shardOf(entry.key)]!.delete(entry.key);
-      this.#size--;
-    });
+    return this.#order.compactSome(from, atRevision, entriesMax, result, (entry) => this.#entries.delete(entry.key));
   }
 
   /** Broken invariants as text, for tests; undefined when all hold. Costs a full walk. */
@@ -152,7 +134,7 @@ export class KeyIndex {
       if (this.get(entry.key) !== entry) fault ??= `hash misses ${entry.key}`;
       if (entry.isEmpty) fault ??= `empty entry ${entry.key}`;
     });
-    if (size !== this.#size) fault ??= `size ${this.#size}, counted ${size}`;
+    if (size !== this.size) fault ??= `size ${this.size}, counted ${size}`;
     return fault ?? this.#order.check();
   }
 }

@@ -15,6 +15,7 @@ import type { CompactionJob } from "./compaction.ts";
 import { readCompactionMarks } from "./compaction-marks.ts";
 import { KeyEntry } from "./key-entry.ts";
 import { KeyIndex } from "./key-index.ts";
+import { KeyMap } from "./key-map.ts";
 import { KeyValueReader } from "./key-value.ts";
 import { isRevisionKey, isTombstoneKey, mainOf, subOf } from "./revision-key.ts";
 import { Store, type StoreParts } from "./store.ts";
@@ -37,7 +38,7 @@ export class StoreRestore {
   readonly #index: KeyIndex = new KeyIndex();
   readonly #kv: KeyValueReader = new KeyValueReader();
   /** Leases by key as of the last entry of the key; attached at the end, when it is known which lived on. */
-  readonly #leaseOf: Map<string, bigint> = new Map();
+  readonly #leaseOf: KeyMap<bigint> = new KeyMap();
   readonly #orphans: OrphanedKey[] = [];
   #attaching: IterableIterator<[string, bigint]> | undefined;
   #attached: boolean;
