@@ -3,12 +3,17 @@
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
+import { TxnRequest } from "../../src/proto/generated/rpc.ts";
 
 const clock = new NodeClock();
+export const REAL_ETCD: string = join(
+  process.env["ETCD_TS_REFERENCE"] ?? join(homedir(), ".cache/etcd-ts-reference"),
+  "etcd",
+);
 /** Of one run; whoever measures removes it. */
 export const work: string = mkdtempSync(join(tmpdir(), "bench-"));
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -97,6 +102,32 @@ export async function start(name: string, command: readonly string[], port: numb
   const dial = (): Promise<GrpcChannel> =>
     GrpcChannel.dial({ clock, address: { host: "127.0.0.1", port }, limits: { messageBytesMax: 2 ** 31 - 1 } });
   return { name, child, channel: await dial(), port };
+}
+
+/** Eight hexadecimal digits, others for each number, and far from those of the next one. */
+export function scattered(i: number): string {
+  return (Math.imul(i, 0x9e3779b1) >>> 0).toString(16).padStart(8, "0");
+}
+
+/** Puts so many keys, a hundred in each transaction. */
+export async function fill(
+  server: Server,
+  keys: number,
+  putOf: (i: number) => { key: Uint8Array; value: Uint8Array },
+): Promise<void> {
+  const batch = 100;
+  let next = 0;
+  const worker = async (): Promise<void> => {
+    while (next < keys) {
+      const first = next;
+      next += batch;
+      const success = Array.from({ length: Math.min(batch, keys - first) }, (_, i) => ({
+        requestPut: putOf(first + i),
+      }));
+      await server.channel.unary("/etcdserverpb.KV/Txn", TxnRequest.encode({ success }), { timeoutMs: 60_000 });
+    }
+  };
+  await Promise.all(Array.from({ length: 16 }, worker));
 }
 
 export interface LoopDelays {

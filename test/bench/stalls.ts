@@ -12,8 +12,6 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readFileSync, rmSync } from "node:fs";
-import { homedir } from "node:os";
-import { join } from "node:path";
 import { parseArgs } from "node:util";
 import {
   CompactionRequest,
@@ -23,7 +21,7 @@ import {
   RangeRequest,
   TxnRequest,
 } from "../../src/proto/generated/rpc.ts";
-import { loopDelays, probe, type Server, sleep, start, work } from "./measured-server.ts";
+import { fill, loopDelays, probe, REAL_ETCD, type Server, scattered, sleep, start, work } from "./measured-server.ts";
 
 const { values: options } = parseArgs({
   options: {
@@ -31,10 +29,7 @@ const { values: options } = parseArgs({
     value: { type: "string", default: "200" },
     rate: { type: "string", default: "200" },
     scattered: { type: "boolean", default: false },
-    etcd: {
-      type: "string",
-      default: join(process.env["ETCD_TS_REFERENCE"] ?? join(homedir(), ".cache/etcd-ts-reference"), "etcd"),
-    },
+    etcd: { type: "string", default: REAL_ETCD },
   },
 });
 const keys = Number(options.keys);
@@ -43,26 +38,8 @@ const rate = Number(options.rate);
 const text = new TextEncoder();
 
 function keyOf(i: number): Uint8Array {
-  const name = options.scattered
-    ? `${(Math.imul(i, 0x9e3779b1) >>> 0).toString(16)}/status`
-    : String(i).padStart(8, "0");
+  const name = options.scattered ? `${scattered(i)}/status` : String(i).padStart(8, "0");
   return text.encode(`/registry/pods/${name}`);
-}
-
-async function fill(server: Server): Promise<void> {
-  const batch = 100;
-  let next = 0;
-  const worker = async (): Promise<void> => {
-    while (next < keys) {
-      const first = next;
-      next += batch;
-      const success = Array.from({ length: Math.min(batch, keys - first) }, (_, i) => ({
-        requestPut: { key: keyOf(first + i), value },
-      }));
-      await server.channel.unary("/etcdserverpb.KV/Txn", TxnRequest.encode({ success }), { timeoutMs: 60_000 });
-    }
-  };
-  await Promise.all(Array.from({ length: 16 }, worker));
 }
 
 /** Latencies in milliseconds, sorted, and how many puts of them failed. */
@@ -174,7 +151,7 @@ try {
   else console.log(`skipped: no real etcd at ${options.etcd}`);
   for (const server of servers) {
     const began = performance.now();
-    await fill(server);
+    await fill(server, keys, (i) => ({ key: keyOf(i), value }));
     console.log(
       `${server.name}: ${keys} keys of ${value.length} bytes written in ${((performance.now() - began) / 1000).toFixed(1)} s`,
     );
@@ -189,7 +166,8 @@ try {
       const { latencies, failures } = await writeDuring(server, async () => {
         if (server.name === "ours") await loopDelays(server);
         const began = performance.now();
-        await phase(server);
+        // etcd gives up on the deletion after 7 s.
+        await phase(server).catch((error: unknown) => console.log(`${name}, ${server.name}: ${String(error)}`));
         took = performance.now() - began;
       });
       const loop = server.name === "ours" ? await loopDelays(server) : undefined;

@@ -12,7 +12,7 @@ import { unfilledBuffer } from "../../base/platform.ts";
 import type { Clock } from "../../io/clock.ts";
 import { CachedPage, type PageOwner } from "./cached-page.ts";
 import { FrameMemory } from "./frame-memory.ts";
-import { WrittenPages } from "./written-pages.ts";
+import { ProbationQueue } from "./probation-queue.ts";
 
 export interface PageCacheOptions {
   readonly clock: Clock;
@@ -22,8 +22,10 @@ export interface PageCacheOptions {
 }
 
 const FRAMES_MIN = 64;
-/** Of the budget, for pages that were written and not read yet. */
-const WRITTEN_SHARE = 1 / 32;
+/** Of the budget, for pages on probation. */
+const PROBATION_SHARE = 1 / 32;
+/** With more of it in use the cache counts as full: frames come and go through the probation queue. */
+const FULL_SHARE = 7 / 8;
 /** Most bytes of memory for runs that wait to be used again. */
 const POOL_BYTES_MAX = 8 << 20;
 
@@ -55,7 +57,7 @@ export class PageCache {
   /** Memory of runs by size. */
   readonly #pool: Map<number, ArrayBuffer[]>;
   #poolBytes: number;
-  readonly #written: WrittenPages;
+  readonly #probation: ProbationQueue;
 
   constructor(options: PageCacheOptions) {
     this.pageSize = options.pageSize;
@@ -77,7 +79,7 @@ export class PageCache {
     this.#retired = [];
     this.#pool = new Map();
     this.#poolBytes = 0;
-    this.#written = new WrittenPages(options.cacheBytes * WRITTEN_SHARE, (page) => {
+    this.#probation = new ProbationQueue(options.cacheBytes * PROBATION_SHARE, (page) => {
       page.owner.dropSlot(page.id, page.slot);
       this.retire(page);
     });
@@ -86,6 +88,12 @@ export class PageCache {
   /** Memory that pages occupy, in bytes. */
   get usedBytes(): number {
     return (this.#freshFrame - this.#freeFrames.length) * this.pageSize + this.#runBytes;
+  }
+
+  /** Whether pages of so many bytes can be taken in without evicting others soon. */
+  hasRoomFor(length: number): boolean {
+    if (length > this.pageSize) return this.#runBytes < this.#runBytesMax * FULL_SHARE;
+    return this.#freshFrame - this.#freeFrames.length < this.#frameCount * FULL_SHARE;
   }
 
   /** Pages that a commit holds in memory; none between commits. */
@@ -173,9 +181,12 @@ export class PageCache {
     this.#askTurn();
   }
 
-  /** A commit has written the page and unpinned it. It stays for a while, and longer once it is read. */
-  keepWritten(page: CachedPage): void {
-    this.#written.add(page);
+  /**
+   * The page stays for a while, and longer once it is read. Others may leave for it at the end of the turn, so nobody may be about to pin a page that they
+   * hold: not for the midst of a merge or a walk.
+   */
+  putOnProbation(page: CachedPage): void {
+    this.#probation.add(page);
   }
 
   /** Back into the budget, when pages that a commit held in memory may go. */

@@ -58,7 +58,7 @@ export class PageWriter {
       page.pins--;
       // Its memory serves the next large value. A later read of this one goes to the file.
       if (isLarge(page) && page !== last && page.pins === 0) this.#pager.forget(page.id);
-      else this.#pager.cache.keepWritten(page);
+      else this.#pager.cache.putOnProbation(page);
     }
     const failed = written.find((outcome) => outcome.status === "rejected");
     if (failed !== undefined) throw failed.reason;

@@ -2,8 +2,8 @@
  * The pages of one bbolt file: looks them up in the cache, reads what is missing, checks what it read.
  *
  * A page that entered the cache has passed `checkNodePage`, so that later reads stay inside of it whatever the file holds.
- * Cold single pages are read synchronously with their neighbours of the same 16 kB; whoever walks many pages has them read
- * off the main thread before (`page-window.ts`).
+ * Cold single pages are read synchronously, with their neighbours of the same 16 kB where those are likely to be of use; whoever walks many
+ * pages has them read off the main thread before (`page-window.ts`).
  */
 
 import { LOW_WORD } from "../../codec/bolt/layout.ts";
@@ -26,8 +26,14 @@ export class Pager implements PageOwner {
   #slotOf: Int32Array;
   /** Page numbers are below this; grows with commits. */
   #bounds: NodeBounds;
-  #scratchBytes: Uint8Array;
-  #scratchWords: Uint32Array;
+  readonly #scratchBytes: Uint8Array;
+  readonly #scratchWords: Uint32Array;
+  /** The first page of the scratch memory. */
+  readonly #scratchPage: Uint8Array;
+  /** The page behind the last synchronous read. */
+  #nextId: number;
+  /** Bytes of the page that was read last, with its overflow pages: the next one is likely to be alike. */
+  #lastLength: number;
   /** Pages read from the file; for tests and benchmarks. */
   pagesRead: number;
   /** Milliseconds that synchronous reads took. */
@@ -41,6 +47,9 @@ export class Pager implements PageOwner {
     this.#bounds = { pageCount, inline: false };
     this.#scratchBytes = new Uint8Array(Math.max(SYNC_READ_BYTES, this.pageSize));
     this.#scratchWords = new Uint32Array(this.#scratchBytes.buffer);
+    this.#scratchPage = this.#scratchBytes.subarray(0, this.pageSize);
+    this.#nextId = 0;
+    this.#lastLength = 0;
     this.pagesRead = 0;
     this.waitedMs = 0;
   }
@@ -63,6 +72,15 @@ export class Pager implements PageOwner {
     const slot = this.#slotOf[id]!;
     const page = slot > 0 ? this.cache.page(slot - 1) : this.#readNow(id);
     this.cache.touch(page);
+    return page;
+  }
+
+  /** As {@link page}, for look-ups of single keys: what they read into a full cache stays only if it is read again soon. */
+  lookUp(id: number): CachedPage {
+    if (this.#slotOf[id]! > 0) return this.page(id);
+    const page = this.#readNow(id);
+    this.cache.touch(page);
+    if (page.isLeaf && !this.cache.hasRoomFor(page.length)) this.cache.putOnProbation(page);
     return page;
   }
 
@@ -121,14 +139,18 @@ export class Pager implements PageOwner {
     const startMs = clock.now();
     const got = this.file.readSync(into, position);
     this.waitedMs += clock.now() - startMs;
+    this.#nextId = (position + into.length) / this.pageSize;
     return got;
   }
 
   #readNow(id: number): CachedPage {
     const pageSize = this.pageSize;
-    const perRead = this.#scratchBytes.length / pageSize;
+    // In a full cache the neighbours of a page anywhere in the file only push out others that are as likely to be read (test/bench/scattered-reads.ts).
+    const goesOn = id >= this.#nextId && (id - this.#nextId) * pageSize < SYNC_READ_BYTES;
+    const scratch = goesOn || this.cache.hasRoomFor(this.#lastLength) ? this.#scratchBytes : this.#scratchPage;
+    const perRead = scratch.length / pageSize;
     const first = id - (id % perRead);
-    const got = this.#readSync(this.#scratchBytes, first * pageSize);
+    const got = this.#readSync(scratch, first * pageSize);
     const at = (id - first) * pageSize;
     if (at + pageSize > got) throw this.damaged(id, `the file ends at ${first * pageSize + got}`);
     const overflow = this.overflowOf(this.#scratchWords, at, id);
@@ -150,6 +172,7 @@ export class Pager implements PageOwner {
       }
       this.#admit(page);
     }
+    this.#lastLength = page.length;
     // The neighbours came along: keep those that are pages in their own right.
     page.pins++;
     for (let other = first; other < first + perRead && other < this.pageCount; other++) {

@@ -78,7 +78,7 @@ export class TreeLookup {
       if (depth > DEPTH_MAX) throw pager.damaged(page.id, "the tree is too deep");
       parent = page;
       leafIndex = page.childIndex(key);
-      page = pager.page(page.child(leafIndex));
+      page = pager.lookUp(page.child(leafIndex));
     }
     const index = indexOf(page, key);
     if (index < 0) return undefined;

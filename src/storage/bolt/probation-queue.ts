@@ -1,11 +1,15 @@
 /**
- * Pages that a commit wrote and nobody has read yet, oldest first. Most never are: values go to watchers and readers from the write buffer, and
- * what is read later are few of them. So they get a small part of the cache, and the memory of the oldest serves the next commit: a server that
- * is only written to does not fill its cache, and what was read stays in it.
+ * Pages that stay in the cache only if they are read soon, oldest first (the small queue of S3-FIFO):
+ *
+ * - What a commit wrote. Most of it is never read: values go to watchers and readers from the write buffer.
+ * - What a look-up read into a full cache. A list of all keys reads each page of a large file, and none of them soon again.
+ *
+ * They get a small part of the cache, and the memory of the oldest serves the next. So a server that is only written to does not fill its cache, and what is
+ * read often stays in it.
  */
 import type { CachedPage } from "./cached-page.ts";
 
-export class WrittenPages {
+export class ProbationQueue {
   readonly #bytesMax: number;
   readonly #leave: (page: CachedPage) => void;
   #pages: CachedPage[];
@@ -13,7 +17,7 @@ export class WrittenPages {
   #first: number;
   #bytes: number;
 
-  /** `leave` takes a page out of the cache that was not read while `bytesMax` were written after it. */
+  /** `leave` takes a page out of the cache that was not read while `bytesMax` were added after it. */
   constructor(bytesMax: number, leave: (page: CachedPage) => void) {
     this.#bytesMax = bytesMax;
     this.#leave = leave;
