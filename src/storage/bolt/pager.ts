@@ -145,7 +145,7 @@ export class Pager implements PageOwner {
 
   #readNow(id: number): CachedPage {
     const pageSize = this.pageSize;
-    // In a full cache the neighbours of a page anywhere in the file only push out others that are as likely to be read (test/bench/scattered-reads.ts).
+    // In a full cache the neighbours of a page anywhere in the file only push out others that are as likely to be read (ADR 0042).
     const goesOn = id >= this.#nextId && (id - this.#nextId) * pageSize < SYNC_READ_BYTES;
     const scratch = goesOn || this.cache.hasRoomFor(this.#lastLength) ? this.#scratchBytes : this.#scratchPage;
     const perRead = scratch.length / pageSize;
