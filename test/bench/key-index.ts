@@ -9,11 +9,10 @@ import { latin1, utf8 } from "../../src/base/bytes.ts";
 import { KeyEntry } from "../../src/core/mvcc/key-entry.ts";
 import { KeyIndex } from "../../src/core/mvcc/key-index.ts";
 import { FROM_KEY } from "../../src/core/mvcc/ordered-keys.ts";
+import { scattered } from "./scattered.ts";
 
 const KEYS = Number(process.argv[2] ?? 1_000_000);
 const SLICE_ENTRIES = 20_000;
-
-const scattered = (i: number): string => (Math.imul(i, 0x9e3779b1) >>> 0).toString(16).padStart(8, "0");
 
 const SHAPES: Readonly<Record<string, (i: number) => string>> = {
   ascending: (i) => `/queue/${String(i).padStart(10, "0")}`,

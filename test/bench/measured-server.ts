@@ -104,11 +104,6 @@ export async function start(name: string, command: readonly string[], port: numb
   return { name, child, channel: await dial(), port };
 }
 
-/** Eight hexadecimal digits, others for each number, and far from those of the next one. */
-export function scattered(i: number): string {
-  return (Math.imul(i, 0x9e3779b1) >>> 0).toString(16).padStart(8, "0");
-}
-
 /** Puts so many keys, a hundred in each transaction. */
 export async function fill(
   server: Server,

@@ -4,13 +4,15 @@
  *
  *   node --import tsx test/bench/scattered-reads.ts [--keys 1000000] [--value 200] [--rounds 3] [--ours dist/cli/etcd.js] [--etcd PATH]
  *
+ * With an empty --etcd, ours alone.
  * Values have a half to one and a half times the given bytes. Prints medians of seconds and of the server's CPU seconds. Needs dist/ (npm run build). Linux.
  */
 import { readFileSync, rmSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { keyAfter, utf8 } from "../../src/base/bytes.ts";
 import { RangeRequest, RangeResponse } from "../../src/proto/generated/rpc.ts";
-import { fill, loopDelays, probe, REAL_ETCD, type Server, scattered, start, work } from "./measured-server.ts";
+import { fill, loopDelays, probe, REAL_ETCD, type Server, start, work } from "./measured-server.ts";
+import { scattered } from "./scattered.ts";
 
 const { values: options } = parseArgs({
   options: {

@@ -21,7 +21,8 @@ import {
   RangeRequest,
   TxnRequest,
 } from "../../src/proto/generated/rpc.ts";
-import { fill, loopDelays, probe, REAL_ETCD, type Server, scattered, sleep, start, work } from "./measured-server.ts";
+import { fill, loopDelays, probe, REAL_ETCD, type Server, sleep, start, work } from "./measured-server.ts";
+import { scattered } from "./scattered.ts";
 
 const { values: options } = parseArgs({
   options: {
@@ -166,8 +167,11 @@ try {
       const { latencies, failures } = await writeDuring(server, async () => {
         if (server.name === "ours") await loopDelays(server);
         const began = performance.now();
-        // etcd gives up on the deletion after 7 s.
-        await phase(server).catch((error: unknown) => console.log(`${name}, ${server.name}: ${String(error)}`));
+        await phase(server).catch((error: unknown) => {
+          if (server.name === "ours") throw error;
+          // etcd gives up on the deletion after 7 s.
+          console.log(`${name}, ${server.name}: ${String(error)}`);
+        });
         took = performance.now() - began;
       });
       const loop = server.name === "ours" ? await loopDelays(server) : undefined;
