@@ -182,8 +182,8 @@ export class PageCache {
   }
 
   /**
-   * The page stays for a while, and longer once it is read. Others may leave for it at the end of the turn, so nobody may be about to pin a page that they
-   * hold: not for the midst of a merge or a walk.
+   * The page stays for a while, and longer once it is read. This may retire older pages that are not pinned, even if they are pinned later in this turn: so
+   * it must not be called within a slice of a merge.
    */
   putOnProbation(page: CachedPage): void {
     this.#probation.add(page);
