@@ -125,8 +125,10 @@ describe("NodeFileSystem", () => {
     await assert.rejects(file.read(bytes, 0), failsWith("EBADF"));
     assert.throws(() => file.readSync(bytes, 0), failsWith("EBADF"));
     assert.equal(file.writevDurableSync([bytes], 0), false);
-    for (const write of [file.writevDurable([bytes], 0), file.writev([bytes], 0), file.truncate(0), file.datasync()])
-      await assert.rejects(write, failsWith("EBADF"));
+    await assert.rejects(file.writevDurable([bytes], 0), failsWith("EBADF"));
+    await assert.rejects(file.writev([bytes], 0), failsWith("EBADF"));
+    await assert.rejects(file.truncate(0), failsWith("EBADF"));
+    await assert.rejects(file.datasync(), failsWith("EBADF"));
     assert.equal(readFileSync(path("next-one"), "utf8"), "two");
     for (const each of next) await each.close();
   });
