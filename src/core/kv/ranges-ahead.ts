@@ -9,6 +9,7 @@ import { EncodedPieces } from "./encoded-pieces.ts";
 import { KeyIntervals } from "./key-intervals.ts";
 import type { HeaderField } from "./large-answer.ts";
 import { LargeRange, PIECE_BYTES } from "./large-range.ts";
+import { PiecePace } from "./piece-pace.ts";
 import { fetchLimit, RangeResult, type RangeSlice } from "./range.ts";
 
 /** The revision in it is known at the end only. */
@@ -20,6 +21,7 @@ const BYTES_PER_KEY = 512;
 export class RangesAhead {
   readonly #store: Store;
   readonly #slice: RangeSlice;
+  readonly #pace: PiecePace;
   readonly #waiting: RangeRequest[];
   readonly #made: Map<RangeRequest, EncodedPieces>;
   #current: LargeRange | undefined;
@@ -28,6 +30,7 @@ export class RangesAhead {
     this.#store = store;
     const bytes = Math.min(PIECE_BYTES, keysPerTurn * BYTES_PER_KEY);
     this.#slice = { keys: keysPerTurn, bytes, entries: keysPerTurn * ENTRIES_PER_KEY };
+    this.#pace = new PiecePace(bytes);
     this.#waiting = requests;
     this.#made = new Map();
     this.#current = undefined;
@@ -60,8 +63,10 @@ export class RangesAhead {
     if (range === undefined) return true;
     const { backend } = this.#store;
     if (!range.prepare(backend)) return false;
-    const piece = range.nextPiece(backend, NO_HEADER, this.#slice.bytes);
-    if (piece !== undefined) this.#made.get(this.#waiting[0]!)!.add(piece);
+    const { waitedMs } = backend;
+    const piece = range.nextPiece(backend, NO_HEADER, this.#pace.bytes)!;
+    this.#pace.took(piece.length, backend.waitedMs - waitedMs);
+    this.#made.get(this.#waiting[0]!)!.add(piece);
     if (!range.isWritten) return false;
     this.#waiting.shift();
     this.#current = undefined;

@@ -8,8 +8,10 @@ import { latin1, utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { BackendQuota } from "../../core/apply/quota-cost.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
+import { PIECE_BYTES } from "../../core/kv/large-range.ts";
 import { planRange } from "../../core/kv/range-plan.ts";
 import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
+import type { Bucket } from "../../core/mvcc/backend.ts";
 import { Store } from "../../core/mvcc/store.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import type { UnaryMethod } from "../../net/transport/grpc/server-call.ts";
@@ -85,4 +87,46 @@ test("a long list is as long as its message says, also when a term with a longer
     RangeResponse.decode(response).kvs.map(({ key }) => latin1(key)),
     ["a", "b", "c"],
   );
+});
+
+test("the pieces of a long list take a few milliseconds each on a slow disk, and grow when it is quick", async () => {
+  let nowMs = 0;
+  let reads = 0;
+  class DiskClock extends NodeClock {
+    override now(): number {
+      return nowMs;
+    }
+  }
+  const backend = new MemoryBackend();
+  const store = new Store({ backend, leases: new NoLeases(), crc32c });
+  store.beginWrite();
+  for (let i = 0; i < 4000; i++) store.put(`k${i}`, utf8(`k${i}`), new Uint8Array(200), 0n);
+  store.endWrite();
+  backend.endBatch();
+  const get = (bucket: Bucket, key: Uint8Array): Uint8Array | undefined => {
+    if (reads++ < 1000) nowMs += 0.5;
+    return backend.get(bucket, key);
+  };
+  const pieces: { bytes: number; endMs: number }[] = [];
+  class ListCall extends FakeCall {
+    override beginMessage(): boolean {
+      return true;
+    }
+    override continueMessage(...parts: Uint8Array[]): boolean {
+      pieces.push({ bytes: parts[0]!.length, endMs: nowMs });
+      return true;
+    }
+  }
+  const member = {
+    clock: new DiskClock(),
+    header: new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }, 1),
+    config: { maxTxnOps: 128 },
+    state: { store, backend: { pin: () => Promise.resolve({ get, release: () => undefined }) } },
+  };
+  const { large } = planRange(store, RangeRequest.create({ key: utf8("a"), rangeEnd: utf8("z") }));
+  await new MemberKvServer(member as unknown as Member).streamLarge(large!, new ListCall());
+  assert.equal(nowMs, 500);
+  const longestMs = Math.max(...pieces.map(({ endMs }, i) => endMs - (pieces[i - 1]?.endMs ?? 0)));
+  assert.ok(longestMs <= 10, `${longestMs} ms`);
+  assert.ok(pieces.some(({ bytes }) => bytes >= PIECE_BYTES));
 });

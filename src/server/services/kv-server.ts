@@ -8,6 +8,7 @@ import { type AuthInfo, NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
 import { refuseRange, refuseTxn } from "../../core/auth/request-permission.ts";
 import type { LargeAnswer } from "../../core/kv/large-answer.ts";
 import { PIECE_BYTES } from "../../core/kv/large-range.ts";
+import { PiecePace } from "../../core/kv/piece-pace.ts";
 import { RangeStream } from "../../core/kv/range-stream.ts";
 import type { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import type { BackendReader, PinnedReader } from "../../core/mvcc/backend.ts";
@@ -22,9 +23,6 @@ import type { Member } from "../member.ts";
 import type { AskingCall } from "../raft/pending-requests.ts";
 
 const COMPACTION_POLL_MS = 5;
-/** What the reading of one piece of a long list takes at most, roughly; its bytes follow from that. */
-const PIECE_MS = 2;
-const PIECE_BYTES_MIN = 32 * 1024;
 /** Quicker reads are not counted: for single keys the count would cost more than it brings. */
 const NOTED_MS = 0.05;
 /** How long a slow client may hold an old transaction. Meanwhile its pages are not used again, so the file grows by all that is written. */
@@ -137,7 +135,8 @@ export class MemberKvServer implements KvServer {
         reader = undefined;
       });
       let isBegun = false;
-      for (let pieceBytes = PIECE_BYTES_MIN; !large.isWritten; ) {
+      const pace = new PiecePace(PIECE_BYTES);
+      while (!large.isWritten) {
         await drain.wait();
         if (call.cancelled) return;
         await this.#reads.run(() => {
@@ -146,13 +145,10 @@ export class MemberKvServer implements KvServer {
           if (!isBegun) call.beginMessage(large.messageBytes(header));
           isBegun = true;
           const startMs = clock.now();
-          const piece = large.nextPiece(reader ?? this.#unpinned(large), header, pieceBytes, (bytes) =>
+          const piece = large.nextPiece(reader ?? this.#unpinned(large), header, pace.bytes, (bytes) =>
             call.lend(bytes),
           )!;
-          // Revisions that are scattered over a file that is not cached take ten times as long as others.
-          const tookMs = clock.now() - startMs;
-          if (tookMs > PIECE_MS) pieceBytes = Math.max(PIECE_BYTES_MIN, pieceBytes / 2);
-          else if (tookMs < PIECE_MS / 2) pieceBytes = Math.min(PIECE_BYTES, pieceBytes * 2);
+          pace.took(piece.length, clock.now() - startMs);
           drain.sent(call.continueMessage(piece));
         });
       }

@@ -1,0 +1,33 @@
+/**
+ * How many bytes the next piece of a long answer gets, so that reading it holds the event loop for about 2 ms. A value that is not cached takes ten to a
+ * thousand times as long as one that is, and only the time of the last piece tells which kind comes.
+ */
+
+const PIECE_MS = 2;
+/** Nothing is known about the disk yet: some twenty small values. */
+const FIRST_BYTES = 4096;
+/** A quick piece may have been luck. */
+const GROWTH_MAX = 8;
+
+export class PiecePace {
+  #bytes: number;
+  readonly #bytesMax: number;
+
+  constructor(bytesMax: number) {
+    this.#bytes = Math.min(FIRST_BYTES, bytesMax);
+    this.#bytesMax = bytesMax;
+  }
+
+  /** For the next piece, which holds one KeyValue in any case. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** The last piece had `bytes` and took so many milliseconds. */
+  took(bytes: number, ms: number): void {
+    const growth = Math.min(GROWTH_MAX, PIECE_MS / ms);
+    // A short piece, such as the tags between two ranges, is no reason for more short ones unless it was slow.
+    const least = growth < 1 ? 1 : this.#bytes;
+    this.#bytes = Math.min(this.#bytesMax, Math.max(least, Math.floor(bytes * growth)));
+  }
+}
