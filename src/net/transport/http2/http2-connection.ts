@@ -149,7 +149,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     stream.dropQueue();
     this.writeRstStream(stream.id, code);
     this.streams.delete(stream.id);
-    this.closedStreams.add(stream.id, true);
+    this.resetStreams.add(stream.id);
     this.onStreamRemoved();
   }
 

@@ -14,10 +14,10 @@ import {
 import { FrameReader, type FrameSink } from "../../../codec/http2/frame-reader.ts";
 import { HpackDecoder } from "../../../codec/http2/hpack-decoder.ts";
 import { applySettings, SETTINGS_ACK } from "../../../codec/http2/settings.ts";
-import { ClosedStreams } from "./closed-streams.ts";
 import { HeaderBlockBuffer } from "./header-block-buffer.ts";
 import { HEADER_TABLE_BYTES, type Http2ConnectionOptions, Http2Sender } from "./http2-sender.ts";
 import type { Http2Stream } from "./http2-stream.ts";
+import { ResetStreams } from "./reset-streams.ts";
 import type { UnfinishedState } from "./unfinished.ts";
 
 export abstract class Http2Receiver extends Http2Sender implements FrameSink {
@@ -26,7 +26,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
   receivedBytes: number;
   /** Bytes arrived since the keepalive last looked. */
   sawBytes: boolean;
-  protected readonly closedStreams: ClosedStreams;
+  protected readonly resetStreams: ResetStreams;
   readonly #reader: FrameReader;
   /** Of a header block that came in part. */
   #block: HeaderBlockBuffer | undefined;
@@ -41,7 +41,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     this.streams = new IdTable((Math.random() * 2 ** 31) | 1);
     this.receivedBytes = 0;
     this.sawBytes = false;
-    this.closedStreams = new ClosedStreams();
+    this.resetStreams = new ResetStreams();
     this.#reader = new FrameReader(this, FRAME_PAYLOAD_BYTES_MIN);
     this.#block = undefined;
     this.#receiveWindow = options.limits.connectionWindowBytes;
@@ -187,7 +187,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
 
   /** The stream is closed, and its peer may not have known that yet when it sent this. */
   protected wasGivenUp(streamId: number): boolean {
-    return this.closedStreams.wasResetByUs(streamId);
+    return this.resetStreams.has(streamId);
   }
 
   #onHeaders(flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): boolean {
@@ -258,7 +258,6 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     if (stream === undefined) return this.spend(1);
     const code = readU32(bytes, start);
     this.streams.delete(streamId);
-    this.closedStreams.add(streamId, false);
     stream.closed = true;
     stream.dropQueue();
     const goOn = this.onPeerReset(stream, code);
@@ -360,7 +359,6 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     if (!stream.remoteEnded || !stream.localEnded || stream.closed) return;
     stream.closed = true;
     this.streams.delete(stream.id);
-    this.closedStreams.add(stream.id, false);
     this.onStreamRemoved();
   }
 }

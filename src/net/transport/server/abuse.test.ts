@@ -80,6 +80,24 @@ test("a client that still sends to a call when it is refused is not taken for a 
   raw.destroy();
 });
 
+test("a stream number may not come again, nor one that was left out; headers for a stream that we reset are ignored", async () => {
+  for (const [again, code] of [
+    [5, Http2ErrorCode.StreamClosed],
+    [3, Http2ErrorCode.ProtocolError],
+  ] as const) {
+    const raw = await RawHttp2.connect(server.port);
+    // Refused while the client still sends.
+    raw.send(raw.callHeaders(1, "/nobody/Here"));
+    await raw.resetCode(1);
+    for (let id = 5; id < 1000; id += 2) raw.send(raw.callHeaders(id, "/test.Echo/Unary"), raw.message(id, HELLO));
+    await raw.next(({ streamId, flags }) => streamId === 999 && (flags & FrameFlag.EndStream) !== 0);
+    raw.send(raw.callHeaders(1, "/test.Echo/Unary"));
+    await raw.settle();
+    raw.send(raw.callHeaders(again, "/test.Echo/Unary"));
+    assert.equal(await raw.goAwayCode(), code);
+  }
+});
+
 test("CONTINUATION flood: a header block in endless pieces is ended", async () => {
   const raw = await RawHttp2.connect(server.port);
   raw.send(raw.callHeaders(1, "/test.Echo/Unary", [], 0));

@@ -73,6 +73,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   readonly #onGone: (connection: ServerConnection) => void;
   #prefaceSeen: number;
   #lastStreamId: number;
+  /** The highest number that the client left out: all above it, up to the last, were streams (RFC 9113 section 5.1.1). */
+  #lastSkippedId: number;
   /** Since a graceful end was asked for. */
   #drain: Drain | undefined;
   #gatheredBytes: number;
@@ -100,6 +102,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.#onGone = onGone;
     this.#prefaceSeen = 0;
     this.#lastStreamId = 0;
+    this.#lastSkippedId = 0;
     this.#drain = undefined;
     this.#gatheredBytes = 0;
     this.#roundTrips = undefined;
@@ -136,10 +139,11 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     if (open !== undefined) return this.#onTrailers(open, endStream, bytes, start, end);
     if ((streamId & 1) === 0) return this.connectionError(Http2ErrorCode.ProtocolError, "even stream number");
     if (streamId <= this.#lastStreamId) {
-      if (this.closedStreams.wasResetByUs(streamId)) return this.#ignoreBlock(bytes, start, end);
-      const code = this.closedStreams.has(streamId) ? Http2ErrorCode.StreamClosed : Http2ErrorCode.ProtocolError;
+      if (this.resetStreams.has(streamId)) return this.#ignoreBlock(bytes, start, end);
+      const code = streamId > this.#lastSkippedId ? Http2ErrorCode.StreamClosed : Http2ErrorCode.ProtocolError;
       return this.connectionError(code, "stream number used before");
     }
+    if (streamId > this.#lastStreamId + 2) this.#lastSkippedId = streamId - 2;
     const decoder = this.decoder;
     const generation = decoder.generation;
     let head = this.#heads.find(generation, bytes, start, end);
@@ -151,7 +155,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
       }
       if (result === HpackResult.ListTooLarge) {
         this.#lastStreamId = streamId;
-        this.closedStreams.add(streamId, true);
+        this.resetStreams.add(streamId);
         this.writeRstStream(streamId, Http2ErrorCode.EnhanceYourCalm);
         return this.spend(100);
       }
@@ -167,17 +171,17 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   #open(streamId: number, head: RequestHead, endStream: boolean): boolean {
     // Streams after the last GOAWAY are the client's to send again elsewhere; what else it has sent for them is on its way.
     if (this.#drain?.accepts(streamId) === false) {
-      this.closedStreams.add(streamId, true);
+      this.resetStreams.add(streamId);
       return this.spend(1);
     }
     this.#lastStreamId = streamId;
     if (head.malformed || (endStream && head.contentLength > 0)) {
-      this.closedStreams.add(streamId, true);
+      this.resetStreams.add(streamId);
       this.writeRstStream(streamId, Http2ErrorCode.ProtocolError);
       return this.spend(10);
     }
     if (this.streams.size >= this.limits.concurrentStreamsMax) {
-      this.closedStreams.add(streamId, true);
+      this.resetStreams.add(streamId);
       this.writeRstStream(streamId, Http2ErrorCode.RefusedStream);
       return this.spend(10);
     }
