@@ -1,13 +1,23 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { FileError } from "../file-system.ts";
 import { SILENT_LOGGER } from "../logger.ts";
 import { spawnHere, spawnInWorker } from "./descriptor-program.ts";
-import { freeBytes, partsAfter } from "./file.ts";
+import { partsAfter } from "./file.ts";
 import { NodeFileSystem } from "./file-system.ts";
 
 let folder = "";
@@ -158,12 +168,18 @@ describe("NodeFileSystem", () => {
       await file.close();
     });
 
-  it("refuses to preallocate more than is free, with ENOSPC, and leaves the length as it was", async () => {
-    const file = await fileSystem.open(path("too-large"), "create");
+  it("refuses to preallocate more than is free, with ENOSPC, and takes no block meanwhile", async () => {
+    // The real program would take all that is free before it fails, also from the tests that run beside this one.
+    const fallocateProgram = path("noting-fallocate");
+    writeFileSync(fallocateProgram, '#!/bin/sh\necho "$2" >> "$0.calls"\nexit 1\n', { mode: 0o755 });
+    const file = await new NodeFileSystem({ fallocateProgram }).open(path("too-large"), "create");
     await file.writev([new Uint8Array(3)], 0);
-    const free = await freeBytes(folder);
-    await assert.rejects(file.preallocate(free * 2), failsWith("ENOSPC"));
+    const { blocks, bsize } = statfsSync(folder);
+    assert.equal(await file.lock({ reserveBytes: 2 * blocks * bsize }), true);
+    await assert.rejects(file.preallocate(2 * blocks * bsize), failsWith("ENOSPC"));
     assert.equal(await file.size(), 3);
+    await file.preallocate(100_000);
+    if (process.platform === "linux") assert.equal(readFileSync(`${fallocateProgram}.calls`, "utf8"), "100000\n");
     await file.close();
   });
 

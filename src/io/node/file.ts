@@ -13,6 +13,7 @@ import { type File, FileError, type LockOptions } from "../file-system.ts";
 import type { Logger } from "../logger.ts";
 import { runOnDescriptor } from "./descriptor-program.ts";
 import { type HeldLock, type LockTarget, releaseLock, takeLock } from "./file-lock.ts";
+import { freeBytes, mayFit } from "./free-space.ts";
 
 /** What the files of one file system share. */
 export interface FileEnvironment {
@@ -173,10 +174,10 @@ export class NodeFile implements File {
     const { size: before, blocks } = await this.#stat();
     // All of it has blocks already: a start of a child less.
     if (before >= size && blocks * STAT_BLOCK_BYTES >= before) return;
-    const { fallocateProgram: program, isPrivate } = this.#environment;
-    if (isPrivate && (await freeBytes(this.path)) >= size - before)
+    if (this.#environment.isPrivate && (await freeBytes(this.path)) >= size - before)
       return before < size ? this.truncate(size) : undefined;
-    if (program !== null && process.platform === "linux") {
+    const program = await this.#reserver(size - blocks * STAT_BLOCK_BYTES);
+    if (program !== undefined) {
       const end = await runOnDescriptor(program, reservation(size), this.#fd);
       if (end.kind === "exit" && end.status === 0) return;
     }
@@ -194,12 +195,19 @@ export class NodeFile implements File {
     }
   }
 
-  async lock({ flockOnly = false, mayHoldLoop = false, reserveBytes }: LockOptions = {}): Promise<boolean> {
+  /** The program that reserves so many more bytes; undefined when there is none, or no room. */
+  async #reserver(bytes: number): Promise<string | undefined> {
+    const { fallocateProgram } = this.#environment;
+    if (fallocateProgram === null || process.platform !== "linux") return undefined;
+    return (await mayFit(this.path, bytes)) ? fallocateProgram : undefined;
+  }
+
+  async lock({ flockOnly = false, mayHoldLoop = false, reserveBytes = 0 }: LockOptions = {}): Promise<boolean> {
     assert(this.#fd !== CLOSED_FD, "a closed file is not locked");
     if (this.#lock !== undefined || this.#environment.isPrivate) return true;
-    const { flockProgram, fallocateProgram, log } = this.#environment;
-    const canReserve = reserveBytes !== undefined && fallocateProgram !== null && process.platform === "linux";
-    const next = canReserve ? [fallocateProgram, ...reservation(reserveBytes)] : undefined;
+    const { flockProgram, log } = this.#environment;
+    const program = reserveBytes > 0 ? await this.#reserver(reserveBytes) : undefined;
+    const next = program === undefined ? undefined : [program, ...reservation(reserveBytes)];
     this.#lock = await takeLock({ ...this.#lockTarget(), flockOnly, mayHoldLoop, next }, flockProgram, log);
     return this.#lock !== undefined;
   }
@@ -272,15 +280,6 @@ export function partsAfter(parts: readonly Uint8Array[], bytes: number): Uint8Ar
   const rest = parts.slice(i);
   if (skip > 0) rest[0] = rest[0]!.subarray(skip);
   return rest;
-}
-
-/** Free bytes for an unprivileged writer on the file system of a path. */
-export function freeBytes(path: string): Promise<number> {
-  return new Promise((resolve, reject) => {
-    fs.statfs(path, (error, stat) =>
-      error ? reject(fileError("statfs", path, error)) : resolve(stat.bavail * stat.bsize),
-    );
-  });
 }
 
 export function fileError(operation: string, path: string, cause: NodeJS.ErrnoException): FileError {
