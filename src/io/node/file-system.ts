@@ -4,7 +4,8 @@ import { constants } from "node:fs";
 import { dirname } from "node:path";
 import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../file-system.ts";
 import { SILENT_LOGGER } from "../logger.ts";
-import { type FileEnvironment, fileError, NodeFile } from "./file.ts";
+import { type FileEnvironment, NodeFile } from "./file.ts";
+import { fileError } from "./file-error.ts";
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;

@@ -12,6 +12,7 @@ import { assert } from "../../base/assert.ts";
 import { type File, FileError, type LockOptions } from "../file-system.ts";
 import type { Logger } from "../logger.ts";
 import { runOnDescriptor } from "./descriptor-program.ts";
+import { fileError } from "./file-error.ts";
 import { type HeldLock, type LockTarget, releaseLock, takeLock } from "./file-lock.ts";
 import { freeBytes, mayFit } from "./free-space.ts";
 
@@ -280,8 +281,4 @@ export function partsAfter(parts: readonly Uint8Array[], bytes: number): Uint8Ar
   const rest = parts.slice(i);
   if (skip > 0) rest[0] = rest[0]!.subarray(skip);
   return rest;
-}
-
-export function fileError(operation: string, path: string, cause: NodeJS.ErrnoException): FileError {
-  return new FileError(operation, path, cause.code ?? "UNKNOWN", cause);
 }

@@ -1,12 +1,10 @@
 /** What the file system of a path says of its room (statfs(2)). */
 import { type StatsFs, statfs } from "node:fs";
-import { FileError } from "../file-system.ts";
+import { fileError } from "./file-error.ts";
 
 function statOf(path: string): Promise<StatsFs> {
   return new Promise((resolve, reject) => {
-    statfs(path, (error, stat) =>
-      error ? reject(new FileError("statfs", path, error.code ?? "UNKNOWN", error)) : resolve(stat),
-    );
+    statfs(path, (error, stat) => (error ? reject(fileError("statfs", path, error)) : resolve(stat)));
   });
 }
 
