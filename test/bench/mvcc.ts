@@ -26,6 +26,7 @@ import {
   TxnRequest,
 } from "../../src/proto/generated/rpc.ts";
 import { crc32c } from "../../src/storage/crc32c.ts";
+import { pairOf } from "../support/lazy-entries.ts";
 import { NoLeases } from "../support/map-leases.ts";
 
 const KEYS = Number(process.argv[2] ?? 100_000);
@@ -47,8 +48,8 @@ class SlotBackend implements Backend {
   put(_: Bucket, key: Uint8Array, value: Uint8Array): void {
     this.#slots[this.#slot(key)] = value;
   }
-  append(bucket: Bucket, { keys, values }: SortedEntries): void {
-    for (const [i, key] of keys.entries()) this.put(bucket, key, values[i]!);
+  append(bucket: Bucket, { entries }: SortedEntries): void {
+    for (const entry of entries) this.put(bucket, ...pairOf(entry));
   }
   delete(_: Bucket, key: Uint8Array): void {
     this.#slots[this.#slot(key)] = undefined;

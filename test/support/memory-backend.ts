@@ -11,6 +11,7 @@ import {
   type PinnedReader,
   type SortedEntries,
 } from "../../src/core/mvcc/backend.ts";
+import { pairOf } from "./lazy-entries.ts";
 
 const PAGE_BYTES = 4096;
 /** An etcd file with its ten empty buckets is about this big. */
@@ -145,10 +146,10 @@ export class MemoryBackend implements Backend {
     this.#tables.get(bucket)!.put(latin1(key), value);
   }
 
-  append(bucket: Bucket, { keys, values }: SortedEntries): void {
+  append(bucket: Bucket, { entries }: SortedEntries): void {
     this.#batchOpen = true;
     const table = this.#tables.get(bucket)!;
-    for (const [i, key] of keys.entries()) table.put(latin1(key), values[i]!);
+    for (const [key, value] of entries.map(pairOf)) table.put(latin1(key), value);
   }
 
   delete(bucket: Bucket, key: Uint8Array): void {

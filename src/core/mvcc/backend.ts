@@ -51,17 +51,24 @@ export interface PinnedReader extends BackendReader {
   release(): void;
 }
 
+/** An entry that writes its bytes where they are needed, as often as it is asked, and always the same. */
+export interface LazyEntry {
+  readonly keyBytes: number;
+  readonly valueBytes: number;
+  writeKey(into: Uint8Array, at: number): void;
+  writeValue(into: Uint8Array, at: number): void;
+}
+
 /** Entries in ascending key order, all behind the last key of their bucket. */
-export interface SortedEntries {
-  readonly keys: Uint8Array[];
-  readonly values: Uint8Array[];
+export interface SortedEntries<Entry extends LazyEntry = LazyEntry> {
+  readonly entries: Entry[];
   /** Total length of keys and values. */
   readonly bytes: number;
 }
 
 export interface Backend extends BackendReader {
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
-  /** Appends many entries at once, at a cost that hardly depends on their number. Takes ownership of the arrays. */
+  /** Appends many entries at once, at a cost that hardly depends on their number. Keeps the entries, but not their array. */
   append(bucket: Bucket, entries: SortedEntries): void;
   delete(bucket: Bucket, key: Uint8Array): void;
   /** Ends an atomic batch (one applied entry). Must be called before control returns to the event loop. */

@@ -5,7 +5,14 @@ import fc from "../../../test/support/fast-check.ts";
 import { ByteSlab } from "../../base/byte-slab.ts";
 import { compareBytes, latin1, utf8 } from "../../base/bytes.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
-import { encodeKeyValue, encodeTombstone, KeyValueReader, keyValueSize } from "./key-value.ts";
+import {
+  encodeDeletion,
+  encodeKeyValue,
+  KeyValueReader,
+  keyValueSize,
+  tombstoneSize,
+  writeTombstone,
+} from "./key-value.ts";
 import { isRevisionKey, isTombstoneKey, mainOf, revisionKey, subOf, tombstoneKey } from "./revision-key.ts";
 
 const revisions = fc.oneof(fc.nat({ max: 300 }), fc.maxSafeNat());
@@ -57,11 +64,13 @@ test("random bytes never make the reader crash or reach beyond them", () => {
   );
 });
 
-test("the stored tombstone is the front of the event of a deletion", () => {
+test("a stored tombstone has the key alone, and the event of a deletion its revision too", () => {
   for (const key of ["", "k", "x".repeat(300)]) {
-    const { event, storedBytes } = encodeTombstone(new ByteSlab(), key, 1_000_000);
+    const event = encodeDeletion(key, 1_000_000);
+    const stored = new Uint8Array(1 + tombstoneSize(key.length));
+    writeTombstone(stored, 1, key);
     assert.equal(latin1(event), latin1(KeyValue.encode({ key: utf8(key), modRevision: 1_000_000 })));
-    assert.equal(latin1(event.subarray(0, storedBytes)), latin1(KeyValue.encode({ key: utf8(key) })));
+    assert.equal(latin1(stored.subarray(1)), latin1(KeyValue.encode({ key: utf8(key) })));
   }
 });
 

@@ -100,26 +100,26 @@ export function encodeKeyValue(
   return out;
 }
 
-/**
- * Bytes of a deletion: {key, mod_revision} as a watch event carries it. The first `storedBytes` of it, {key}, are the stored tombstone.
- */
-export function encodeTombstone(
-  slab: ByteSlab,
-  key: string,
-  modRevision: number,
-): { event: Uint8Array; storedBytes: number } {
+/** Bytes of a stored tombstone: a KeyValue with nothing but the key. */
+export function tombstoneSize(keyLength: number): number {
+  return keyLength === 0 ? 0 : 1 + sizeOfDelimited(keyLength);
+}
+
+/** Writes a stored tombstone from `start` on. */
+export function writeTombstone(into: Uint8Array, start: number, key: string): void {
   const n = key.length;
-  const storedBytes = n === 0 ? 0 : 1 + sizeOfDelimited(n);
-  const size = storedBytes + 1 + sizeOfInt64(modRevision);
-  const event = slab.take(size);
-  let at = putInt64(event, size, modRevision);
-  event[--at] = 0x18;
-  if (n !== 0) {
-    for (let i = n; i > 0; ) event[--at] = key.charCodeAt(--i);
-    at = putUint32(event, at, n);
-    event[--at] = 0x0a;
-  }
-  return { event, storedBytes };
+  if (n === 0) return;
+  let at = start + tombstoneSize(n);
+  for (let i = n; i > 0; ) into[--at] = key.charCodeAt(--i);
+  into[putUint32(into, at, n) - 1] = 0x0a;
+}
+
+/** A deletion as a watch event carries it: {key, mod_revision}. */
+export function encodeDeletion(key: string, modRevision: number): Uint8Array {
+  const out = new Uint8Array(tombstoneSize(key.length) + 1 + sizeOfInt64(modRevision));
+  writeTombstone(out, 0, key);
+  out[putInt64(out, out.length, modRevision) - 1] = 0x18;
+  return out;
 }
 
 /**

@@ -8,7 +8,6 @@
  * The last turn only hands over what the others have gathered. Its one task per key is to detach keys from leases that live on.
  */
 import { assert } from "../../base/assert.ts";
-import { ByteSlab } from "../../base/byte-slab.ts";
 import type { EntrySlice } from "./live-entries.ts";
 import type { Store } from "./store.ts";
 import { Tombstone } from "./tombstone.ts";
@@ -20,12 +19,9 @@ export class LongDeletion {
   readonly #endingLease: bigint;
   readonly #changesBefore: number;
   readonly #revision: number;
-  readonly #slab: ByteSlab;
-  /** Tombstones for the backend. */
-  readonly #keys: Uint8Array[];
-  readonly #values: Uint8Array[];
+  readonly #tombstones: Tombstone[];
+  /** What they take in the backend. */
   #bytes: number;
-  readonly #events: WatchEvent[];
   readonly #leased: Tombstone[];
   /** Changes made by the last step. Watchers hear of them at the end, but their messages can be encoded now. */
   coming: readonly WatchEvent[];
@@ -46,11 +42,8 @@ export class LongDeletion {
     this.#endingLease = endingLease;
     this.#changesBefore = changesBefore;
     this.#revision = store.revision + 1;
-    this.#slab = new ByteSlab();
-    this.#keys = [];
-    this.#values = [];
+    this.#tombstones = [];
     this.#bytes = 0;
-    this.#events = [];
     this.#leased = [];
     this.coming = [];
     this.#isGathered = false;
@@ -58,7 +51,7 @@ export class LongDeletion {
 
   /** Keys deleted so far. */
   get count(): number {
-    return this.#events.length;
+    return this.#tombstones.length;
   }
 
   /** Deletes the next slice of keys; true when there are no more. */
@@ -72,13 +65,11 @@ export class LongDeletion {
     }
     const { index, leases } = this.#store;
     for (const entry of slice.value) {
-      const tombstone = new Tombstone(entry, this.#revision, this.#changesBefore + this.#events.length, this.#slab);
-      tombstone.record(index);
-      this.#keys.push(tombstone.revisionBytes);
-      this.#values.push(tombstone.stored);
-      this.#bytes += tombstone.revisionBytes.length + tombstone.stored.length;
-      this.#events.push(tombstone.event);
-      coming.push(tombstone.event);
+      const tombstone = new Tombstone(entry.key, this.#revision, this.#changesBefore + this.count);
+      tombstone.record(index, entry);
+      this.#bytes += tombstone.keyBytes + tombstone.valueBytes;
+      this.#tombstones.push(tombstone);
+      coming.push(tombstone);
       const lease = leases.leaseOf(entry.key);
       if (lease === 0n) continue;
       if (lease === this.#endingLease) leases.forget(entry.key);
@@ -99,10 +90,11 @@ export class LongDeletion {
     const store = this.#store;
     assert(this.#isGathered, "all keys were looked at");
     assert(store.revision + 1 === this.#revision, "no other transaction ended since the beginning");
+    const { count } = this;
     // A revocation counts as a deletion for each key, as in etcd.
-    store.counts.deletes += this.#endingLease === 0n ? 1 : this.#events.length;
-    store.adopt({ keys: this.#keys, values: this.#values, bytes: this.#bytes }, this.#events);
+    store.counts.deletes += this.#endingLease === 0n ? 1 : count;
+    store.adopt({ entries: this.#tombstones, bytes: this.#bytes });
     for (const tombstone of this.#leased) tombstone.release(store.leases);
-    return this.#events.length;
+    return count;
   }
 }

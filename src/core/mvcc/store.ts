@@ -190,25 +190,33 @@ export class Store {
   }
 
   #delete(entry: KeyEntry): void {
-    const tombstone = new Tombstone(entry, this.#revision + 1, this.#events.length, this.#slab);
-    this.backend.put(Bucket.Key, tombstone.revisionBytes, tombstone.stored);
-    this.#events.push(tombstone.event);
-    tombstone.record(this.index);
+    const tombstone = new Tombstone(entry.key, this.#revision + 1, this.#events.length);
+    this.#putTombstone(tombstone);
+    tombstone.record(this.index, entry);
     tombstone.release(this.leases);
   }
 
-  /** Takes deletions that were made before, and their events, into the open transaction ({@link LongDeletion}). */
-  adopt(tombstones: SortedEntries, events: WatchEvent[]): void {
+  #putTombstone(tombstone: Tombstone): void {
+    const key = this.#slab.take(tombstone.keyBytes);
+    const value = this.#slab.take(tombstone.valueBytes);
+    tombstone.writeKey(key, 0);
+    tombstone.writeValue(value, 0);
+    this.backend.put(Bucket.Key, key, value);
+    this.#events.push(tombstone);
+  }
+
+  /** Takes deletions that the index has already into the open transaction ({@link LongDeletion}). */
+  adopt(tombstones: SortedEntries<Tombstone>): void {
     assert(this.#writing, "deletions belong to a transaction");
-    if (events.length === 0) return;
-    assert(events[0]!.subRevision === this.#events.length, "adopted changes are numbered on from those before them");
-    if (events.length < COPIED_CHANGES_MIN) {
-      for (const [i, key] of tombstones.keys.entries()) this.backend.put(Bucket.Key, key, tombstones.values[i]!);
-      for (const event of events) this.#events.push(event);
+    const { entries } = tombstones;
+    if (entries.length === 0) return;
+    assert(entries[0]!.subRevision === this.#events.length, "adopted changes are numbered on from those before them");
+    if (entries.length < COPIED_CHANGES_MIN) {
+      for (const tombstone of entries) this.#putTombstone(tombstone);
       return;
     }
     this.backend.append(Bucket.Key, tombstones);
-    this.#events = this.#events.length === 0 ? events : this.#events.concat(events);
+    this.#events = this.#events.length === 0 ? entries : this.#events.concat(entries);
   }
 
   /** Ends the transaction: the revision moves when it changed something. Returns its changes in order; the caller owns the array. */

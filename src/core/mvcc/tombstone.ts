@@ -1,41 +1,62 @@
-/** The deletion of one key: its entry in the backend and its watch event. */
+/**
+ * The deletion of one key: its watch event and its entry in the backend. It has no bytes of its own, but makes them when asked. One request may delete
+ * millions of keys, and views for the three encodings of each took more memory than all the rest (test/bench/stalls.ts).
+ */
 import { assert } from "../../base/assert.ts";
-import type { ByteSlab } from "../../base/byte-slab.ts";
+import type { LazyEntry } from "./backend.ts";
 import type { KeyEntry } from "./key-entry.ts";
 import type { KeyIndex } from "./key-index.ts";
-import { encodeTombstone } from "./key-value.ts";
+import { encodeDeletion, tombstoneSize, writeTombstone } from "./key-value.ts";
 import type { LeaseHooks } from "./lease-hooks.ts";
 import { markTombstone, TOMBSTONE_KEY_BYTES, writeRevisionKey } from "./revision-key.ts";
 import type { WatchEvent } from "./watch-event.ts";
 
-export class Tombstone {
-  /** Key and value in the backend. */
-  readonly revisionBytes: Uint8Array;
-  readonly stored: Uint8Array;
-  readonly event: WatchEvent;
-  readonly #entry: KeyEntry;
+export class Tombstone implements WatchEvent, LazyEntry {
+  readonly key: string;
+  readonly modRevision: number;
+  readonly subRevision: number;
+  readonly valueBytes: number;
 
-  constructor(entry: KeyEntry, main: number, sub: number, slab: ByteSlab) {
-    const { key } = entry;
-    const { event, storedBytes } = encodeTombstone(slab, key, main);
-    this.revisionBytes = slab.take(TOMBSTONE_KEY_BYTES);
-    writeRevisionKey(this.revisionBytes, 0, main, sub);
-    markTombstone(this.revisionBytes, 0);
-    this.stored = event.subarray(0, storedBytes);
-    this.event = { key, isDelete: true, isCreate: false, modRevision: main, subRevision: sub, kv: event };
-    this.#entry = entry;
+  constructor(key: string, main: number, sub: number) {
+    this.key = key;
+    this.modRevision = main;
+    this.subRevision = sub;
+    this.valueBytes = tombstoneSize(key.length);
   }
 
-  /** Ends the current generation of the key in the index. */
-  record(index: KeyIndex): void {
-    const { modRevision, subRevision } = this.event;
-    assert(index.tombstone(this.#entry, modRevision, subRevision), "a live key takes a tombstone");
+  get isDelete(): boolean {
+    return true;
+  }
+
+  get isCreate(): boolean {
+    return false;
+  }
+
+  get kv(): Uint8Array {
+    return encodeDeletion(this.key, this.modRevision);
+  }
+
+  get keyBytes(): number {
+    return TOMBSTONE_KEY_BYTES;
+  }
+
+  writeKey(into: Uint8Array, at: number): void {
+    writeRevisionKey(into, at, this.modRevision, this.subRevision);
+    markTombstone(into, at);
+  }
+
+  writeValue(into: Uint8Array, at: number): void {
+    writeTombstone(into, at, this.key);
+  }
+
+  /** Ends the current generation of the key, whose entry this is. */
+  record(index: KeyIndex, entry: KeyEntry): void {
+    assert(index.tombstone(entry, this.modRevision, this.subRevision), "a live key takes a tombstone");
   }
 
   /** Detaches the key from its lease. The keys of a lease have no revisions: who asks for them sees this at once. */
   release(leases: LeaseHooks): void {
-    const { key } = this.event;
-    const lease = leases.leaseOf(key);
-    if (lease !== 0n) leases.detach(lease, key);
+    const lease = leases.leaseOf(this.key);
+    if (lease !== 0n) leases.detach(lease, this.key);
   }
 }

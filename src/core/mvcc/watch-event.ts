@@ -15,7 +15,7 @@ export interface WatchEvent {
   readonly subRevision: number;
   /**
    * Encoded mvccpb.KeyValue as a watch response carries it: for a put the stored bytes; for a delete {key, mod_revision}.
-   * Shared with the backend: never change it.
+   * Never change it: that of a put is shared with the backend. That of a delete is encoded on each access.
    */
   readonly kv: Uint8Array;
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryDisk } from "../../../test/support/memory-disk.ts";
-import { utf8 } from "../../base/bytes.ts";
+import { utf8, utf8Text } from "../../base/bytes.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
@@ -40,4 +40,29 @@ test("a large value is written once, not again with each of the next ones, nor r
 test("values of some pages are written again once at most", async () => {
   const { writtenPerByte } = await commitEach(20_000);
   assert.ok(writtenPerByte < 2.5, `${writtenPerByte}`);
+});
+
+test("very many changes behind the last leaf give a sound tree, also if 10,000 in a row delete nothing", async () => {
+  const disk = new MemoryDisk();
+  const clock = new NodeClock();
+  const backend = await BoltBackend.open({ fileSystem: disk, clock, logger: SILENT_LOGGER, path: "db" });
+  const expected: string[] = [];
+  let next = 100_000;
+  for (const count of [500, 30_001, 1, 10_001]) {
+    for (let i = 0; i < count; i++) {
+      const key = `r${next++}`;
+      if (i >= 10_000 && i < 20_000) backend.delete(Bucket.Key, utf8(key));
+      else {
+        backend.put(Bucket.Key, utf8(key), utf8(key));
+        expected.push(key);
+      }
+    }
+    backend.endBatch();
+    await backend.commit();
+  }
+  const found: string[] = [];
+  backend.scan(Bucket.Key, utf8("r"), undefined, (_key, value) => void found.push(utf8Text(value)));
+  assert.deepEqual(found, expected);
+  await backend.close();
+  assert.deepEqual((await checkBoltFile(await disk.open("db", "read"), clock)).problems, []);
 });

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { lazyEntries, type Pair } from "../../../test/support/lazy-entries.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { MemoryDisk } from "../../../test/support/memory-disk.ts";
 import { Prng } from "../../../test/support/prng.ts";
@@ -128,8 +129,16 @@ class Run {
       else this.put(bucket, this.key(bucket), this.value());
     }
     if (this.random.chance(0.08)) this.deleteRange();
+    if (this.random.chance(0.1)) this.append();
     this.backend.endBatch();
     this.twin.endBatch();
+  }
+
+  append(): void {
+    const pair = (): Pair => [utf8(`r${String(++this.revision).padStart(7, "0")}`), this.value()];
+    const entries = lazyEntries(Array.from({ length: 1 + this.random.integer(60) }, pair));
+    this.backend.append(Bucket.Key, entries);
+    this.twin.append(Bucket.Key, entries);
   }
 
   deleteRange(): void {

@@ -3,6 +3,7 @@ import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
 import { after, test } from "node:test";
+import { lazyEntries } from "../../../test/support/lazy-entries.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
@@ -227,13 +228,15 @@ test("no turn of a commit works on more than a thousand of the keys that were ap
   // Into an empty tree, then behind a leaf that is full.
   for (const first of [0, 20_000]) {
     const keys = Array.from({ length: 20_000 }, (_, i) => utf8(`k${String(first + i).padStart(8, "0")}`));
-    const values = new Proxy<Uint8Array[]>([...keys.slice(1), new Uint8Array(100_000)], {
-      get(target, name) {
-        if (typeof name === "string" && /^\d/.test(name)) most = Math.max(most, ++worked);
-        return Reflect.get(target, name);
+    const { entries, bytes } = lazyEntries(keys.map((key, i) => [key, keys[i + 1] ?? new Uint8Array(100_000)]));
+    const counted = entries.map((entry) => ({
+      ...entry,
+      get valueBytes(): number {
+        most = Math.max(most, ++worked);
+        return entry.valueBytes;
       },
-    });
-    backend.append(Bucket.Key, { keys, values, bytes: 460_000 });
+    }));
+    backend.append(Bucket.Key, { entries: counted, bytes });
     backend.endBatch();
     await backend.commit();
     assert.ok(most > 0 && most <= 1000, `${most} values in one turn`);

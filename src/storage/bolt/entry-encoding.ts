@@ -1,10 +1,7 @@
 /** The entries of a node as bbolt has them on a page: a table of elements, then their keys and values. */
 import { ELEMENT_BYTES, LOW_WORD, PAGE_HEADER_BYTES } from "../../codec/bolt/layout.ts";
 import type { NodeContent } from "./node-content.ts";
-import type { TreeOps } from "./tree-ops.ts";
-
-/** Keys shorter than this are copied byte by byte: quicker than a call. */
-const SHORT_BYTES = 24;
+import { lengthOfKey, lengthOfValue, SHORT_BYTES, type TreeOps, writeKey, writeValue } from "./tree-ops.ts";
 
 interface EntryRange {
   readonly from: number;
@@ -30,12 +27,15 @@ export function encodeEntries(
     if (source === undefined) {
       const key = ops.keys[index]!;
       const value = ops.values[index]!;
+      const keyLength = lengthOfKey(key);
+      const valueLength = lengthOfValue(value);
       words[element] = range.elementFlags;
       words[element + 1] = data - (element << 2);
-      words[element + 2] = key.length;
-      words[element + 3] = value.length;
-      data = put(bytes, data, key);
-      data = put(bytes, data, value);
+      words[element + 2] = keyLength;
+      words[element + 3] = valueLength;
+      writeKey(bytes, data, key);
+      writeValue(bytes, data + keyLength, value);
+      data += keyLength + valueLength;
       continue;
     }
     const sourceElement = source.element(index);
@@ -61,13 +61,6 @@ export function encodeEntries(
 function putChild(words: Uint32Array, at: number, id: number): void {
   words[at + LOW_WORD] = id;
   words[at + 1 - LOW_WORD] = 0;
-}
-
-function put(into: Uint8Array, at: number, bytes: Uint8Array): number {
-  const n = bytes.length;
-  if (n < SHORT_BYTES) for (let i = 0; i < n; i++) into[at + i] = bytes[i]!;
-  else into.set(bytes, at);
-  return at + n;
 }
 
 function move(into: Uint8Array, at: number, source: Uint8Array, start: number, n: number): number {

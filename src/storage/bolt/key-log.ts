@@ -1,4 +1,5 @@
 /** Keys that commits changed while a defragmentation copied, packed: 20 bytes for a key of 17. */
+import { lengthOfKey, type OpKey, writeKey } from "./tree-ops.ts";
 import type { WriteBuffer } from "./write-buffer.ts";
 
 interface PackedKeys {
@@ -44,16 +45,17 @@ export class KeyLog {
   }
 }
 
-function append(packed: PackedKeys, key: Uint8Array): void {
-  const needed = packed.length + PREFIX_BYTES + key.length;
+function append(packed: PackedKeys, key: OpKey): void {
+  const length = lengthOfKey(key);
+  const needed = packed.length + PREFIX_BYTES + length;
   if (needed > packed.bytes.length) {
     const larger = new Uint8Array(Math.max(needed, packed.bytes.length * 2));
     larger.set(packed.bytes);
     packed.bytes = larger;
   }
-  packed.bytes[packed.length] = key.length & 0xff;
-  packed.bytes[packed.length + 1] = (key.length >>> 8) & 0xff;
-  packed.bytes[packed.length + 2] = key.length >>> 16;
-  packed.bytes.set(key, packed.length + PREFIX_BYTES);
+  packed.bytes[packed.length] = length & 0xff;
+  packed.bytes[packed.length + 1] = (length >>> 8) & 0xff;
+  packed.bytes[packed.length + 2] = length >>> 16;
+  writeKey(packed.bytes, packed.length + PREFIX_BYTES, key);
   packed.length = needed;
 }

@@ -1,6 +1,7 @@
 /** Scans of a tree with write buffers on top of it. */
 import { compareBytes } from "../../base/bytes.ts";
 import type { Pager } from "./pager.ts";
+import { bytesOfKey, bytesOfValue, compareKey } from "./tree-ops.ts";
 import { type TreeRoot, treeScan, type Visit } from "./tree-read.ts";
 import type { BucketBuffer } from "./write-buffer.ts";
 
@@ -20,9 +21,9 @@ export class BufferLayer {
   visitBefore(end: Uint8Array | undefined): boolean {
     const { keys, values } = this.#buffer;
     for (; this.#at < keys.length; this.#at++) {
-      const key = keys[this.#at]!;
+      const key = bytesOfKey(keys[this.#at]!);
       if (end !== undefined && compareBytes(key, end) >= 0) break;
-      const value = values[this.#at]!;
+      const value = bytesOfValue(values[this.#at]!);
       if (value !== null && this.#visit(key, value) === false) return false;
     }
     return true;
@@ -32,7 +33,7 @@ export class BufferLayer {
   visitBelow(key: Uint8Array, value: Uint8Array): boolean {
     if (!this.visitBefore(key)) return false;
     const next = this.#buffer.keys[this.#at];
-    const isHidden = next !== undefined && compareBytes(next, key) === 0;
+    const isHidden = next !== undefined && compareKey(next, key) === 0;
     return isHidden || this.#visit(key, value) !== false;
   }
 }

@@ -6,7 +6,7 @@
 import { ELEMENT_BYTES, KEYS_PER_PAGE_MIN, PAGE_HEADER_BYTES } from "../../codec/bolt/layout.ts";
 import { NodePage } from "../../codec/bolt/node-page.ts";
 import type { CachedPage } from "./cached-page.ts";
-import type { TreeOps } from "./tree-ops.ts";
+import { lengthOfKey, lengthOfValue, type TreeOps } from "./tree-ops.ts";
 
 export class NodeContent {
   /** 0 = leaf; else children are of one level less. */
@@ -65,7 +65,7 @@ export class NodeContent {
   }
 
   addOp(ops: TreeOps, at: number): void {
-    const size = ops.keys[at]!.length + ops.values[at]!.length;
+    const size = lengthOfKey(ops.keys[at]!) + lengthOfValue(ops.values[at]!);
     this.source.push(undefined);
     this.index.push(at);
     this.dataSize.push(size);

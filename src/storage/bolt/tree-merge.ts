@@ -21,13 +21,15 @@ import { MergedChildren } from "./merged-children.ts";
 import { KEPT_BYTES_MAX, NodeContent } from "./node-content.ts";
 import type { Merge, NodeWriter } from "./node-writer.ts";
 import type { Pager } from "./pager.ts";
-import type { TreeOps } from "./tree-ops.ts";
-import { lowerBoundOf, type TreeRoot } from "./tree-read.ts";
+import { bytesOfKey, lengthOfValue, lowerBoundOf, type TreeOps } from "./tree-ops.ts";
+import type { TreeRoot } from "./tree-read.ts";
 import type { WriteTransaction } from "./write-transaction.ts";
 
 const UNCHANGED = "unchanged";
 /** Changes to one leaf between two looks at the clock. */
 const OPS_AT_ONCE = 500;
+/** Appended changes that are gathered before they are written. Lists of a million held the loop for 100 ms when they grew (test/bench/stalls.ts). */
+const APPENDED_OPS_MAX = 10_000;
 
 export class TreeMerge {
   readonly #transaction: WriteTransaction;
@@ -74,7 +76,7 @@ export class TreeMerge {
     let at = 0;
     for (let op = from; op < to; op++) {
       if (this.#isPauseDue(op - from)) yield undefined;
-      const key = ops.keys[op]!;
+      const key = bytesOfKey(ops.keys[op]!);
       let next = at;
       if (at < page.count) {
         // Appending is the rule: one comparison tells.
@@ -101,12 +103,20 @@ export class TreeMerge {
     return content;
   }
 
-  /** Takes those of the changes from..to that are no deletions. */
-  *#addPuts(content: NodeContent, from: number, to: number): Merge<void> {
-    for (let op = from; op < to; op++) {
-      if (this.#isPauseDue(op - from)) yield undefined;
-      if (this.#ops.values[op] !== null) content.addOp(this.#ops, op);
+  /** Makes new last leaves of those of the changes from..to that are no deletions. False when all are. */
+  *#append(children: MergedChildren, from: number, to: number): Merge<boolean> {
+    let changed = false;
+    for (let first = from; first < to; first += APPENDED_OPS_MAX) {
+      const content = new NodeContent(0);
+      for (let op = first; op < Math.min(to, first + APPENDED_OPS_MAX); op++) {
+        if (this.#isPauseDue(op - first)) yield undefined;
+        if (this.#ops.values[op] !== null) content.addOp(this.#ops, op);
+      }
+      if (content.count === 0) continue;
+      changed = true;
+      yield* children.addWhole(content);
     }
+    return changed;
   }
 
   #isPauseDue(done: number): boolean {
@@ -125,8 +135,8 @@ export class TreeMerge {
     const ends = this.#endsOfChildren(page, from, to);
     const emptied = yield* this.#readColdChildren(page, from, ends);
     let changed = emptied.size > 0;
-    /** Behind the last leaf, which stays as it is. */
-    const appended = new NodeContent(0);
+    /** Changes from here on lie behind the last leaf, which stays as it is. */
+    let appendedFrom = to;
     let op = from;
     for (let i = 0; i < page.count; i++) {
       const id = page.child(i);
@@ -143,7 +153,7 @@ export class TreeMerge {
         const child = this.#pager.peek(id);
         const isLastChild = isLast && i === page.count - 1;
         if (!child.isLeaf) content = yield* this.#mergeBranch(child, level - 1, op, end, isLastChild);
-        else if (isLastChild && this.#isFullBefore(child, op)) yield* this.#addPuts(appended, op, end);
+        else if (isLastChild && this.#isLeftBehind(child, op, end)) appendedFrom = op;
         else content = yield* this.#mergeLeaf(child, child, op, end);
         if (content !== UNCHANGED) this.#transaction.freePage(child);
         op = end;
@@ -154,10 +164,7 @@ export class TreeMerge {
       } else if (children.areWritten) children.parent.addChild(page, i, id);
       else yield* children.addUnchanged(page, i);
     }
-    if (appended.count > 0) {
-      changed = true;
-      yield* children.addWhole(appended);
-    }
+    if (yield* this.#append(children, appendedFrom, to)) changed = true;
     if (changed) return yield* children.finish();
     children.parent.unpin();
     return UNCHANGED;
@@ -198,18 +205,18 @@ export class TreeMerge {
   }
 
   /**
-   * Whether the changes from `op` on lie behind a leaf that has no room for them. It stays as it is. bbolt copies it, and a large value, of which it puts up
-   * to four in a page, is written four times (`appended-values.test.ts`).
+   * Whether the changes op..to lie behind a leaf that has no room for them, or are very many. It stays as it is. bbolt copies it, and a large value, of
+   * which it puts up to four in a page, is written four times (`appended-values.test.ts`).
    */
-  #isFullBefore(leaf: CachedPage, op: number): boolean {
-    const isLarge = leaf.length > KEPT_BYTES_MAX;
-    if (!isLarge && leaf.count < KEYS_PER_PAGE_MIN) return false;
-    const key = this.#ops.keys[op]!;
+  #isLeftBehind(leaf: CachedPage, op: number, to: number): boolean {
+    const isCostly = leaf.length > KEPT_BYTES_MAX || to - op > APPENDED_OPS_MAX;
+    if (!isCostly && leaf.count < KEYS_PER_PAGE_MIN) return false;
+    const key = bytesOfKey(this.#ops.keys[op]!);
     const last = leaf.count - 1;
     if (leaf.compareKey(last, key) >= 0) return false;
     const size = leaf.keyStart(last) + leaf.dataSize(last) - leaf.at;
-    const added = ELEMENT_BYTES + key.length + (this.#ops.values[op]?.length ?? 0);
-    return isLarge || size + added > this.#writer.fullBytes;
+    const added = ELEMENT_BYTES + key.length + lengthOfValue(this.#ops.values[op]!);
+    return isCostly || size + added > this.#writer.fullBytes;
   }
 
   /** Whether the changes from..to delete each entry of a leaf, and nothing else. */
@@ -217,14 +224,14 @@ export class TreeMerge {
     const { keys, values } = this.#ops;
     if (!leaf.isLeaf || leaf.count !== to - from) return false;
     for (let i = 0; i < leaf.count; i++)
-      if (values[from + i] !== null || leaf.compareKey(i, keys[from + i]!) !== 0) return false;
+      if (values[from + i] !== null || leaf.compareKey(i, bytesOfKey(keys[from + i]!)) !== 0) return false;
     return true;
   }
 
   /** End of the changes whose keys are below the separator `index`. */
   #opsBelow(page: CachedPage, index: number, from: number, to: number): number {
     const keys = this.#ops.keys;
-    if (page.compareKey(index, keys[from]!) <= 0) return from;
+    if (page.compareKey(index, bytesOfKey(keys[from]!)) <= 0) return from;
     return lowerBoundOf(keys, page.key(index), from, to);
   }
 }

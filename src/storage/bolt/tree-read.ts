@@ -1,5 +1,4 @@
 /** Reading one bucket's tree synchronously and in order. The pages do not change under it (copy-on-write). */
-import { compareBytes } from "../../base/bytes.ts";
 import type { NodePage } from "../../codec/bolt/node-page.ts";
 import type { Pager } from "./pager.ts";
 
@@ -47,16 +46,4 @@ export function leafEnd(leaf: NodePage, from: number, to: Uint8Array | undefined
   if (to === undefined || (leaf.count > from && leaf.compareKey(leaf.count - 1, to) < 0)) return leaf.count;
   const end = leaf.lowerBound(to);
   return end < from ? from : end;
-}
-
-/** First index in sorted keys with keys[index] >= key, from `low` to `high`. */
-export function lowerBoundOf(keys: readonly Uint8Array[], key: Uint8Array, low: number, high: number): number {
-  let from = low;
-  let to = high;
-  while (from < to) {
-    const middle = (from + to) >>> 1;
-    if (compareBytes(keys[middle]!, key) < 0) from = middle + 1;
-    else to = middle;
-  }
-  return from;
 }

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { lazyEntries } from "../../../test/support/lazy-entries.ts";
 import { Prng } from "../../../test/support/prng.ts";
 import { latin1, latin1Bytes } from "../../base/bytes.ts";
+import { bytesOfKey } from "./tree-ops.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 
 function random(buffer: WriteBuffer, model: Map<string, Uint8Array | null>, prng: Prng, steps: number): void {
@@ -17,10 +19,17 @@ function random(buffer: WriteBuffer, model: Map<string, Uint8Array | null>, prng
   }
 }
 
+/** Lazy entries for every third key from `first` on. */
+function append(buffer: WriteBuffer, model: Map<string, Uint8Array | null>, first: number): void {
+  const keys = Array.from({ length: 1000 }, (_, i) => String(first + 3 * i).padStart(6, "0"));
+  for (const key of keys) model.set(key, latin1Bytes(`lazy ${key}`));
+  buffer.append("key", lazyEntries(keys.map((key) => [latin1Bytes(key), model.get(key)!])));
+}
+
 function same(buffer: WriteBuffer, model: Map<string, Uint8Array | null>): void {
   const bucket = buffer.bucket("key")!;
-  assert.deepEqual(bucket.keys.map(latin1), [...model.keys()].sort());
-  for (const [key, value] of model) assert.equal(bucket.get(latin1Bytes(key)), value);
+  assert.deepEqual(bucket.keys.map(bytesOfKey).map(latin1), [...model.keys()].sort());
+  for (const [key, value] of model) assert.deepEqual(bucket.get(latin1Bytes(key)), value);
   assert.equal(bucket.get(latin1Bytes("zzz")), undefined);
   assert.equal(bucket.get(latin1Bytes("")), undefined);
 }
@@ -29,24 +38,29 @@ test("WriteBuffer equals a Map, in order, and counts its bytes", () => {
   for (const seed of [1, 2, 3]) {
     const buffer = new WriteBuffer();
     const model = new Map<string, Uint8Array | null>();
+    append(buffer, model, 0);
     random(buffer, model, new Prng(seed), 3000);
     same(buffer, model);
     let bytes = 0;
     for (const [key, value] of model) bytes += key.length + (value?.length ?? 0);
     assert.equal(buffer.bytes, bytes);
-    assert.equal(buffer.writes, 3000);
+    assert.equal(buffer.writes, 4000);
   }
 });
 
-test("WriteBuffer.mergeUnder() keeps the newer write of each key", () => {
-  const older = new WriteBuffer();
-  const newer = new WriteBuffer();
-  const model = new Map<string, Uint8Array | null>();
-  const prng = new Prng(9);
-  random(older, model, prng, 800);
-  random(newer, model, prng, 500);
-  older.set("meta", latin1Bytes("only"), latin1Bytes("below"));
-  newer.mergeUnder(older);
-  same(newer, model);
-  assert.deepEqual(newer.bucket("meta")!.get(latin1Bytes("only")), latin1Bytes("below"));
+test("WriteBuffer.mergeUnder() keeps the newer write of each key, whichever buffer has the last key", () => {
+  for (const newerFirst of [0, 20_000]) {
+    const older = new WriteBuffer();
+    const newer = new WriteBuffer();
+    const model = new Map<string, Uint8Array | null>();
+    const prng = new Prng(9);
+    random(older, model, prng, 800);
+    append(older, model, 10_000);
+    append(newer, model, newerFirst);
+    random(newer, model, prng, 500);
+    older.set("meta", latin1Bytes("only"), latin1Bytes("below"));
+    newer.mergeUnder(older);
+    same(newer, model);
+    assert.deepEqual(newer.bucket("meta")!.get(latin1Bytes("only")), latin1Bytes("below"));
+  }
 });

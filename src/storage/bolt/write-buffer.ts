@@ -5,39 +5,46 @@
  * is small. A buffer holds at most what gathers during one commit.
  */
 import { assert } from "../../base/assert.ts";
-import { compareBytes } from "../../base/bytes.ts";
 import type { SortedEntries } from "../../core/mvcc/backend.ts";
-import type { TreeOps } from "./tree-ops.ts";
-import { lowerBoundOf } from "./tree-read.ts";
+import {
+  bytesOfKey,
+  bytesOfValue,
+  compareKey,
+  lengthOfValue,
+  lowerBoundOf,
+  type OpKey,
+  type OpValue,
+  type TreeOps,
+} from "./tree-ops.ts";
 
 export class BucketBuffer implements TreeOps {
-  keys: Uint8Array[];
-  values: (Uint8Array | null)[];
+  keys: OpKey[];
+  values: OpValue[];
   /** Where the last key went that was not appended. */
   #hint: number;
 
-  constructor() {
-    this.keys = [];
-    this.values = [];
+  constructor(keys: OpKey[] = [], values: OpValue[] = []) {
+    this.keys = keys;
+    this.values = values;
     this.#hint = 0;
   }
 
   /** Returns the bytes by which the buffer grew. */
   set(key: Uint8Array, value: Uint8Array | null): number {
     const { keys, values } = this;
-    const size = value === null ? 0 : value.length;
+    const size = lengthOfValue(value);
     const last = keys.length - 1;
-    if (last < 0 || compareBytes(keys[last]!, key) < 0) {
+    if (last < 0 || compareKey(keys[last]!, key) < 0) {
       keys.push(key);
       values.push(value);
       return key.length + size;
     }
     const at = this.#find(key);
-    if (compareBytes(keys[at]!, key) === 0) {
+    if (compareKey(keys[at]!, key) === 0) {
       const before = values[at]!;
       values[at] = value;
       this.#hint = at;
-      return size - (before === null ? 0 : before.length);
+      return size - lengthOfValue(before);
     }
     keys.splice(at, 0, key);
     values.splice(at, 0, value);
@@ -45,20 +52,20 @@ export class BucketBuffer implements TreeOps {
     return key.length + size;
   }
 
-  /** Takes the arrays when it has no keys, and otherwise copies references: a million in a few milliseconds. */
-  append({ keys, values }: SortedEntries): void {
+  /** Copies references: a million in a few milliseconds. */
+  append({ entries }: SortedEntries): void {
     const last = this.keys.at(-1);
-    const isBehind = keys.length > 0 && (last === undefined || compareBytes(last, keys[0]!) < 0);
+    const isBehind = entries.length > 0 && (last === undefined || compareKey(last, bytesOfKey(entries[0]!)) < 0);
     assert(isBehind, "appended keys are behind all others");
-    this.keys = last === undefined ? keys : this.keys.concat(keys);
-    this.values = last === undefined ? values : this.values.concat(values);
+    this.keys = this.keys.concat(entries);
+    this.values = this.values.concat(entries);
   }
 
   /** First index with a key >= `key`. */
   #find(key: Uint8Array): number {
     const { keys } = this;
     const hint = this.#hint;
-    if (hint > 0 && hint < keys.length && compareBytes(keys[hint - 1]!, key) < 0 && compareBytes(keys[hint]!, key) >= 0)
+    if (hint > 0 && hint < keys.length && compareKey(keys[hint - 1]!, key) < 0 && compareKey(keys[hint]!, key) >= 0)
       return hint;
     return lowerBoundOf(keys, key, 0, keys.length);
   }
@@ -68,15 +75,15 @@ export class BucketBuffer implements TreeOps {
     const { keys } = this;
     const last = keys.length - 1;
     if (last < 0) return undefined;
-    if (compareBytes(keys[last]!, key) < 0) return undefined;
+    if (compareKey(keys[last]!, key) < 0) return undefined;
     const at = lowerBoundOf(keys, key, 0, last);
-    return compareBytes(keys[at]!, key) === 0 ? this.values[at]! : undefined;
+    return compareKey(keys[at]!, key) === 0 ? bytesOfValue(this.values[at]!) : undefined;
   }
 
   /** Whether a key with from <= key < to is here. */
   hasKeyIn(from: Uint8Array, to: Uint8Array | undefined): boolean {
     const first = this.keys[this.lowerBound(from)];
-    return first !== undefined && (to === undefined || compareBytes(first, to) < 0);
+    return first !== undefined && (to === undefined || compareKey(first, to) < 0);
   }
 
   lowerBound(key: Uint8Array): number {
@@ -113,7 +120,7 @@ export class WriteBuffer {
   append(name: string, entries: SortedEntries): void {
     this.#bucket(name).append(entries);
     this.bytes += entries.bytes;
-    this.writes += entries.keys.length;
+    this.writes += entries.entries.length;
   }
 
   #bucket(name: string): BucketBuffer {
@@ -128,7 +135,8 @@ export class WriteBuffer {
   /** With the same bytes; later writes change only one of the two. */
   copy(): WriteBuffer {
     const copy = new WriteBuffer();
-    for (const [name, bucket] of this.buckets) copy.buckets.set(name, merged(bucket, new BucketBuffer()));
+    for (const [name, bucket] of this.buckets)
+      copy.buckets.set(name, new BucketBuffer(bucket.keys.slice(), bucket.values.slice()));
     copy.writes = this.writes;
     copy.bytes = this.bytes;
     return copy;
@@ -149,22 +157,24 @@ export class WriteBuffer {
   }
 }
 
+/** Keys are compared only up to the last one of `below`: what lies above it is mostly behind it. */
 function merged(below: BucketBuffer, above: BucketBuffer): BucketBuffer {
-  const out = new BucketBuffer();
+  const keys: OpKey[] = [];
+  const values: OpValue[] = [];
   let a = 0;
   let b = 0;
-  while (a < above.keys.length || b < below.keys.length) {
-    const order =
-      a === above.keys.length ? 1 : b === below.keys.length ? -1 : compareBytes(above.keys[a]!, below.keys[b]!);
-    if (order <= 0) {
-      out.set(above.keys[a]!, above.values[a]!);
-      a++;
-      if (order === 0) b++;
-    } else {
-      out.set(below.keys[b]!, below.values[b]!);
-      b++;
+  for (; a < above.keys.length && b < below.keys.length; a++) {
+    const key = bytesOfKey(above.keys[a]!);
+    for (const end = lowerBoundOf(below.keys, key, b, below.keys.length); b < end; b++) {
+      keys.push(below.keys[b]!);
+      values.push(below.values[b]!);
     }
+    if (b < below.keys.length && compareKey(below.keys[b]!, key) === 0) b++;
+    keys.push(above.keys[a]!);
+    values.push(above.values[a]!);
   }
-  assert(out.keys.length >= above.keys.length, "merging loses no key");
-  return out;
+  return new BucketBuffer(
+    keys.concat(below.keys.slice(b), above.keys.slice(a)),
+    values.concat(below.values.slice(b), above.values.slice(a)),
+  );
 }
