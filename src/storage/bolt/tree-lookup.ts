@@ -3,6 +3,7 @@
  * the keys of a folder that was filled at once are when it is listed, so after two neighbours the next entry is tried first; else the last one, which may be
  * what all clients ask for.
  */
+import { lastAtOrBelow, shareOfChild } from "../../codec/bolt/interpolation.ts";
 import type { NodePage } from "../../codec/bolt/node-page.ts";
 import type { CachedPage } from "./cached-page.ts";
 import type { Pager } from "./pager.ts";
@@ -38,7 +39,7 @@ export class TreeLookup {
       if (value !== undefined) return value;
     }
     if (tree.inline === undefined) return this.#descend(tree, key);
-    const index = indexOf(tree.inline, key);
+    const index = indexOf(tree.inline, key, 0.5);
     return index < 0 ? undefined : tree.inline.value(index);
   }
 
@@ -73,14 +74,17 @@ export class TreeLookup {
     const pager = this.#pager;
     let parent: CachedPage | undefined;
     let leafIndex = 0;
+    let share = 0.5;
     let page = pager.page(tree.root);
     for (let depth = 0; !page.isLeaf; depth++) {
       if (depth > DEPTH_MAX) throw pager.damaged(page.id, "the tree is too deep");
       parent = page;
-      leafIndex = page.childIndex(key);
+      // Nothing bounds the root, and the processor has it cached.
+      leafIndex = depth === 0 ? page.childIndex(key) : Math.max(0, lastAtOrBelow(page, key, share));
+      share = shareOfChild(page, leafIndex, key);
       page = pager.lookUp(page.child(leafIndex));
     }
-    const index = indexOf(page, key);
+    const index = indexOf(page, key, share);
     if (index < 0) return undefined;
     this.#inOrder =
       page === this.#leaf
@@ -95,8 +99,8 @@ export class TreeLookup {
   }
 }
 
-/** -1 when the leaf does not hold the key. */
-function indexOf(leaf: NodePage, key: Uint8Array): number {
-  const index = leaf.lowerBound(key);
-  return index === leaf.count || leaf.compareKey(index, key) !== 0 ? -1 : index;
+/** -1 when the leaf does not hold the key. `share`: where to begin, from 0 to 1. */
+function indexOf(leaf: NodePage, key: Uint8Array, share: number): number {
+  const index = lastAtOrBelow(leaf, key, share);
+  return index >= 0 && leaf.compareKey(index, key) === 0 ? index : -1;
 }
