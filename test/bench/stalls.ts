@@ -2,16 +2,18 @@
  * How long the event loop is held, and what a steady writer feels, while 1,000,000 keys are listed, compacted, hashed, snapshotted,
  * defragmented and deleted; ours beside real etcd in one run.
  *
- *   node --import tsx test/bench/stalls.ts [--keys 1000000] [--value 200] [--rate 200] [--scattered] [--etcd PATH]
+ *   node --import tsx test/bench/stalls.ts [--keys 1000000] [--value 200] [--rate 200] [--scattered] [--etcdctl] [--etcd PATH]
  *
- * With --scattered the keys are not written in their order, and all end alike.
+ * With --scattered the keys are not written in their order, and all end alike. With --etcdctl the lists and the snapshot are fetched by the
+ * official etcdctl, not by this process, whose garbage collector has four threads that compete with the server for the cores.
  * Needs dist/ (npm run build) and, for the second column, a real etcd (default: the reference folder). Prints one row per phase: the writer's p50,
  * p99 and maximum of both servers in milliseconds, and for ours the p99.9 and maximum of the loop's delay, and of what the loop's thread
  * computed at a time. The second pair does not depend on what else the machine does. Linux.
  */
-import { fork } from "node:child_process";
+import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readFileSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import {
   CompactionRequest,
@@ -30,6 +32,7 @@ const { values: options } = parseArgs({
     value: { type: "string", default: "200" },
     rate: { type: "string", default: "200" },
     scattered: { type: "boolean", default: false },
+    etcdctl: { type: "boolean", default: false },
     etcd: { type: "string", default: REAL_ETCD },
   },
 });
@@ -75,24 +78,8 @@ const at = (sorted: readonly number[], q: number): number =>
 
 const phases: readonly (readonly [string, (server: Server) => Promise<unknown>])[] = [
   ["nothing else, 3 s", () => sleep(3000)],
-  [
-    "list all keys and values",
-    (s) =>
-      s.channel.unary(
-        "/etcdserverpb.KV/Range",
-        RangeRequest.encode({ key: text.encode("/"), rangeEnd: text.encode("0") }),
-        { timeoutMs: 300_000 },
-      ),
-  ],
-  [
-    "list all keys only",
-    (s) =>
-      s.channel.unary(
-        "/etcdserverpb.KV/Range",
-        RangeRequest.encode({ key: text.encode("/"), rangeEnd: text.encode("0"), keysOnly: true }),
-        { timeoutMs: 300_000 },
-      ),
-  ],
+  ["list all keys and values", (s) => list(s, false)],
+  ["list all keys only", (s) => list(s, true)],
   [
     "HashKV",
     (s) => s.channel.unary("/etcdserverpb.Maintenance/HashKV", HashKVRequest.encode({}), { timeoutMs: 300_000 }),
@@ -114,7 +101,21 @@ const phases: readonly (readonly [string, (server: Server) => Promise<unknown>])
   ],
 ];
 
+async function etcdctl(server: Server, args: readonly string[]): Promise<void> {
+  const flags = [`--endpoints=127.0.0.1:${server.port}`, "--command-timeout=300s"];
+  const child = spawn(join(dirname(REAL_ETCD), "etcdctl"), [...flags, ...args], { stdio: "ignore" });
+  const [code] = await once(child, "exit");
+  if (code !== 0) throw new Error(`etcdctl ${args.join(" ")} ended with code ${code}`);
+}
+
+function list(server: Server, keysOnly: boolean): Promise<unknown> {
+  if (options.etcdctl) return etcdctl(server, ["get", "/", "--prefix", `--keys-only=${keysOnly}`, "-w", "protobuf"]);
+  const request = RangeRequest.encode({ key: text.encode("/"), rangeEnd: text.encode("0"), keysOnly });
+  return server.channel.unary("/etcdserverpb.KV/Range", request, { timeoutMs: 300_000 });
+}
+
 function snapshot(server: Server): Promise<void> {
+  if (options.etcdctl) return etcdctl(server, ["snapshot", "save", join(work, "snapshot.db")]);
   return new Promise((resolve, reject) => {
     const call = server.channel.open(
       "/etcdserverpb.Maintenance/Snapshot",
