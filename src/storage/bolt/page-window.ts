@@ -37,6 +37,7 @@ export class PageWindow {
   readonly #spare: Uint8Array[];
   /** Overflow pages of the run that was met last: the next ones are likely as long. */
   #overflow: number;
+  #loading: Promise<void>;
 
   constructor(pager: Pager) {
     this.#pager = pager;
@@ -46,10 +47,24 @@ export class PageWindow {
     this.#long = new Map();
     this.#spare = [];
     this.#overflow = 0;
+    this.#loading = Promise.resolve();
   }
 
   /** Forgets what was loaded and reads those of the pages that are not cached. Rejects with BoltDamagedError or FileError. */
-  async load(ids: readonly number[]): Promise<void> {
+  load(ids: readonly number[]): Promise<void> {
+    this.#loading = this.#load(ids);
+    return this.#loading;
+  }
+
+  /** The last call. The memory goes to other windows as soon as no read is under way. */
+  close(): void {
+    const giveBack = (): void => {
+      if (this.#bytes.length > 0) this.#pager.windowMemory.giveBack(this.#bytes);
+    };
+    this.#loading.then(giveBack, giveBack);
+  }
+
+  async #load(ids: readonly number[]): Promise<void> {
     this.#offsets.clear();
     for (const { bytes } of this.#long.values()) this.#spare.push(bytes);
     this.#long.clear();
@@ -57,7 +72,7 @@ export class PageWindow {
     if (groups.length === 0) return;
     const { at, length } = groups.at(-1)!;
     if (at + length > this.#bytes.length) {
-      this.#bytes = readMemory(Math.max(at + length, 2 * this.#bytes.length, MEMORY_BYTES_MIN));
+      this.#bytes = this.#pager.windowMemory.take(Math.max(at + length, 2 * this.#bytes.length, MEMORY_BYTES_MIN));
       this.#words = wordsOf(this.#bytes);
     }
     // One at a time: each more at once takes a processor from the loop, and a thread from the writes of the log.

@@ -42,8 +42,9 @@ export class TreeWalk {
   readonly #clock: Clock;
   readonly #visitor: WalkVisitor;
   readonly #range: WalkRange;
-  /** Spare ones: no level of the tree uses them now. */
   readonly #windows: PageWindow[];
+  /** Those that no level of the tree uses now. */
+  readonly #spare: PageWindow[];
   /** Moving average of leaf lengths. */
   #leafBytes: number;
   #sliceEnd: number;
@@ -54,6 +55,7 @@ export class TreeWalk {
     this.#visitor = visitor;
     this.#range = range;
     this.#windows = [];
+    this.#spare = [];
     // Few pages at first: they may be long.
     this.#leafBytes = AHEAD_BYTES / 8;
     this.#sliceEnd = clock.now() + SLICE_MS;
@@ -62,17 +64,30 @@ export class TreeWalk {
   /** Resolves to false when the visitor stopped it. */
   async run(tree: TreeRoot): Promise<boolean> {
     if (tree.inline !== undefined) return this.#leaf(tree.inline);
+    try {
+      const window = this.#takeWindow();
+      await window.load([tree.root]);
+      const root = window.page(tree.root);
+      if (!root.isLeaf) return await this.#branch(root, 0, this.#start(root));
+      this.#visitor.page?.(root);
+      return this.#leaf(root);
+    } finally {
+      this.#spare.length = 0;
+      for (const window of this.#windows.splice(0)) window.close();
+    }
+  }
+
+  #takeWindow(): PageWindow {
+    const spare = this.#spare.pop();
+    if (spare !== undefined) return spare;
     const window = new PageWindow(this.#pager);
-    await window.load([tree.root]);
-    const root = window.page(tree.root);
-    if (!root.isLeaf) return await this.#branch(root, 0, this.#start(root));
-    this.#visitor.page?.(root);
-    return this.#leaf(root);
+    this.#windows.push(window);
+    return window;
   }
 
   #start(branch: NodePage): StartedBranch {
     const children = this.#childrenInRange(branch);
-    const ahead = this.#windows.pop() ?? new PageWindow(this.#pager);
+    const ahead = this.#takeWindow();
     return { children, ahead, reading: this.#readAhead(ahead, children, 0) };
   }
 
@@ -81,7 +96,7 @@ export class TreeWalk {
     if (depth > DEPTH_MAX) throw this.#pager.damaged(page.id, "the tree is too deep");
     const { children } = started;
     let { ahead, reading } = started;
-    let seen = this.#windows.pop() ?? new PageWindow(this.#pager);
+    let seen = this.#takeWindow();
     let next: StartedBranch | undefined;
     for (let i = 0; i < children.length; ) {
       const end = await reading;
@@ -109,7 +124,7 @@ export class TreeWalk {
         if (!(await this.#branch(child, depth + 1, current))) return false;
       }
     }
-    this.#windows.push(seen, ahead);
+    this.#spare.push(seen, ahead);
     return true;
   }
 
