@@ -64,7 +64,7 @@ export class CompactionJob {
   #indexStarted: boolean;
   /** Entries seen since the last batch of deletions, and the keys among them to delete. */
   #batchEntries: number;
-  #doomed: Uint8Array[];
+  readonly #doomed: Uint8Array[];
   #deleted: number;
   #hash: KeyValueHash | undefined;
 
@@ -126,7 +126,7 @@ export class CompactionJob {
     const { backend } = this.#store;
     for (const key of this.#doomed) backend.delete(Bucket.Key, key);
     this.#deleted += this.#doomed.length;
-    this.#doomed = [];
+    this.#doomed.length = 0;
     this.#batchEntries = 0;
     if (isLast) {
       writeFinishedCompact(backend, this.revision);

@@ -22,7 +22,7 @@ class Generation {
   readonly created: number;
   /** Versions counted including the tombstone and those compacted away. */
   readonly version: number;
-  revisions: number[];
+  readonly revisions: number[];
 
   constructor(created: number, version: number, revisions: number[]) {
     this.created = created;
@@ -182,7 +182,7 @@ export class KeyEntry {
         if (drop > 0) this.#closed = closed.slice(drop);
         const generation = closed[drop]!;
         const i = lastAtOrBefore(generation.revisions, atRevision);
-        if (i > 0) generation.revisions = generation.revisions.slice(2 * i);
+        dropFirst(generation.revisions, i);
         return i >= 0;
       }
     }
@@ -194,7 +194,7 @@ export class KeyEntry {
     const older = this.#older;
     if (older === undefined) return false;
     const i = lastAtOrBefore(older, atRevision);
-    if (i > 0) this.#older = older.slice(2 * i);
+    dropFirst(older, i);
     return i >= 0;
   }
 
@@ -262,6 +262,14 @@ function withRevision(revisions: number[], main: number, sub: number): number[] 
   all[length] = main;
   all[length + 1] = sub;
   return all;
+}
+
+/** Removes so many revisions, in place: copies for a million keys would all outlive their scavenges, which then take 30 ms each. */
+function dropFirst(revisions: number[], count: number): void {
+  if (count <= 0) return;
+  const length = revisions.length - 2 * count;
+  for (let i = 0; i < length; i++) revisions[i] = revisions[i + 2 * count]!;
+  revisions.length = length;
 }
 
 function tombstoneMain(generation: Generation): number {

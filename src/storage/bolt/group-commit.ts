@@ -65,7 +65,7 @@ export class GroupCommit {
   #fatal: BackendFatalError | undefined;
   #closed: boolean;
 
-  /** `onCommitted` hears what each commit has brought into the file. */
+  /** `onCommitted` hears what each commit has brought into the file; the buffer is cleared afterwards. */
   constructor(file: BoltFile, options: BackendOptions, onCommitted: (buffer: WriteBuffer) => void) {
     this.count = 0;
     this.#options = options;
@@ -228,6 +228,7 @@ export class GroupCommit {
       const times = await this.#file.commit(buffer.buckets, { bothMetaPages });
       this.#committing = undefined;
       this.#onCommitted(buffer);
+      buffer.clear();
       this.count++;
       observer?.commit?.((this.#options.clock.now() - startMs) / 1000);
       observer?.spill?.(times.buildMs / 1000);

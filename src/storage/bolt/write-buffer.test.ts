@@ -64,3 +64,11 @@ test("WriteBuffer.mergeUnder() keeps the newer write of each key, whichever buff
     assert.deepEqual(newer.bucket("meta")!.get(latin1Bytes("only")), latin1Bytes("below"));
   }
 });
+
+test("WriteBuffer.clear() lets go of all keys and values, also for who still has their lists", () => {
+  const buffer = new WriteBuffer();
+  random(buffer, new Map(), new Prng(1), 100);
+  const { keys, values } = buffer.bucket("key")!;
+  buffer.clear();
+  assert.deepEqual([keys, values, buffer.isEmpty, buffer.bytes], [[], [], true, 0]);
+});

@@ -132,6 +132,19 @@ export class WriteBuffer {
     return bucket;
   }
 
+  /**
+   * After its commit. V8 may have put objects of the commit straight into the old generation. Dead as they are, each scavenge would copy all keys that they
+   * lead to: 15 ms instead of 2 during a compaction of a million keys.
+   */
+  clear(): void {
+    for (const { keys, values } of this.buckets.values()) {
+      keys.length = 0;
+      values.length = 0;
+    }
+    this.writes = 0;
+    this.bytes = 0;
+  }
+
   /** With the same bytes; later writes change only one of the two. */
   copy(): WriteBuffer {
     const copy = new WriteBuffer();
