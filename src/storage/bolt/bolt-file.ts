@@ -125,6 +125,7 @@ export class BoltFile {
         ? new PageCache({ clock: options.clock, cacheBytes: options.cache, pageSize: meta.pageSize })
         : options.cache;
     assert(cache.pageSize === meta.pageSize, "files that share a cache have one page size");
+    cache.expect(meta.pageCount);
     const pager = new Pager(file, cache, meta.pageCount);
     const { free, buckets } = await walkFile(pager, options.clock, meta, visit);
     return new BoltFile({

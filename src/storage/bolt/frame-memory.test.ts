@@ -27,3 +27,15 @@ test("a small database does not need the second buffer", () => {
   assert.equal(first.length, 8 << 20);
   assert.equal(memory.frame(first.length / 4096 - 1).bytes, first);
 });
+
+test("the second buffer is reserved ahead for a database that needs it, and only for that", () => {
+  const memory = new FrameMemory((192 << 20) / 4096, 4096);
+  const reservedBy = (frames: number): number => {
+    const before = process.memoryUsage().arrayBuffers;
+    memory.expect(frames);
+    return process.memoryUsage().arrayBuffers - before;
+  };
+  assert.ok(reservedBy(2048) < 1 << 20);
+  assert.ok(reservedBy(2049) > 100 << 20);
+  assert.ok(reservedBy(1_000_000) < 1 << 20);
+});

@@ -3,7 +3,8 @@
  *
  * Two array buffers, touched frame by frame, so that resident memory follows use. Fresh external memory beyond 64 MB makes V8 collect the whole heap
  * (8 to 16 ms, and 80 ms of CPU at a start). The first buffer stays far below that, also when several members start in a process, and is all that
- * a small database needs. The second is reserved at once when a frame of it is used, so that this happens once.
+ * a small database needs. The second is reserved at once, so that this happens once: when a frame of it is used, or before a larger database is
+ * opened, while the heap is still small.
  */
 
 const FIRST_BYTES = 8 << 20;
@@ -37,14 +38,23 @@ export class FrameMemory {
     this.#first = reserve(this.#firstCount * pageSize);
   }
 
+  /** So many frames are likely to be used. */
+  expect(count: number): void {
+    if (Math.min(count, this.count) > this.#firstCount) this.#second();
+  }
+
+  #second(): Arena {
+    this.#rest ??= reserve((this.count - this.#firstCount) * this.#pageSize);
+    return this.#rest;
+  }
+
   /** The memory of a frame from 0 to `count - 1`; contents undefined. */
   frame(index: number): PageMemory {
     const length = this.#pageSize;
     let { bytes, words } = this.#first;
     let at = index * length;
     if (index >= this.#firstCount) {
-      this.#rest ??= reserve((this.count - this.#firstCount) * length);
-      ({ bytes, words } = this.#rest);
+      ({ bytes, words } = this.#second());
       at -= this.#firstCount * length;
     }
     return { bytes, words, at, length };

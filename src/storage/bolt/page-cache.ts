@@ -90,6 +90,11 @@ export class PageCache {
     return (this.#freshFrame - this.#freeFrames.length) * this.pageSize + this.#runBytes;
   }
 
+  /** A file of so many pages is about to be opened. */
+  expect(pages: number): void {
+    this.#frames.expect(pages);
+  }
+
   /** Whether pages of so many bytes can be taken in without evicting others soon. */
   hasRoomFor(length: number): boolean {
     if (length > this.pageSize) return this.#runBytes < this.#runBytesMax * FULL_SHARE;
