@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { SpareMemory } from "../../base/spare-memory.ts";
 import { ChunkedList, Column } from "./column.ts";
 
 test("columns hold what was pushed and set, across chunks", () => {
-  const column = new Column(64);
-  const narrow = new Column(32);
+  const memory = new SpareMemory();
+  const column = new Column(64, memory);
+  const narrow = new Column(32, memory);
   const list = new ChunkedList<string>();
   const numbers: number[] = [];
   for (let i = 0; i < 50_000; i++) {
@@ -27,4 +29,19 @@ test("columns hold what was pushed and set, across chunks", () => {
   assert.equal(list.length, 50_000);
   assert.equal(list.get(50_000), undefined);
   assert.equal(list.get(1 << 20), undefined);
+});
+
+test("the memory of a cleared column serves one of either width, once, and the cleared one cannot read it", (t) => {
+  const make = t.mock.fn((length: number) => new Uint8Array(length));
+  const memory = new SpareMemory(make);
+  const first = new Column(64, memory);
+  for (let i = 0; i < 20_000; i++) first.push(0.5);
+  assert.equal(make.mock.callCount(), 3);
+  first.clear();
+  first.clear();
+  const second = new Column(32, memory);
+  for (let i = 0; i < 60_000; i++) second.push(i);
+  assert.equal(make.mock.callCount(), 4);
+  for (let i = 0; i < 60_000; i++) assert.equal(second.get(i), i);
+  assert.throws(() => first.get(0));
 });

@@ -2,19 +2,30 @@
  * Lists with one value for each of up to millions of keys, in chunks that never move. A plain array copies megabytes in one turn of the event loop
  * when it grows, and all lists of a range would do so at the same key.
  */
+import type { SpareMemory } from "../../base/spare-memory.ts";
+
 const CHUNK_BITS = 13;
 const CHUNK_LENGTH = 1 << CHUNK_BITS;
 const CHUNK_MASK = CHUNK_LENGTH - 1;
 
+/** Of a chunk of numbers. */
+const CHUNK_BYTES = 8 * CHUNK_LENGTH;
+
 /** Numbers: 8 bytes each, or 4 when all are integers of 32 bits with sign. */
 export class Column {
+  readonly #memory: SpareMemory;
   readonly #chunks: (Float64Array | Int32Array)[];
   readonly #bits: 32 | 64;
+  readonly #chunkBits: number;
+  readonly #chunkMask: number;
   #length: number;
 
-  constructor(bits: 32 | 64) {
+  constructor(bits: 32 | 64, memory: SpareMemory) {
+    this.#memory = memory;
     this.#chunks = [];
     this.#bits = bits;
+    this.#chunkBits = bits === 64 ? CHUNK_BITS : CHUNK_BITS + 1;
+    this.#chunkMask = (1 << this.#chunkBits) - 1;
     this.#length = 0;
   }
 
@@ -23,17 +34,26 @@ export class Column {
   }
 
   push(value: number): void {
-    const at = this.#length++ & CHUNK_MASK;
-    if (at === 0) this.#chunks.push(this.#bits === 32 ? new Int32Array(CHUNK_LENGTH) : new Float64Array(CHUNK_LENGTH));
+    const at = this.#length++ & this.#chunkMask;
+    if (at === 0) {
+      const { buffer } = this.#memory.take(CHUNK_BYTES);
+      this.#chunks.push(this.#bits === 32 ? new Int32Array(buffer) : new Float64Array(buffer));
+    }
     this.#chunks[this.#chunks.length - 1]![at] = value;
   }
 
   get(i: number): number {
-    return this.#chunks[i >>> CHUNK_BITS]![i & CHUNK_MASK]!;
+    return this.#chunks[i >>> this.#chunkBits]![i & this.#chunkMask]!;
   }
 
   set(i: number, value: number): void {
-    this.#chunks[i >>> CHUNK_BITS]![i & CHUNK_MASK] = value;
+    this.#chunks[i >>> this.#chunkBits]![i & this.#chunkMask] = value;
+  }
+
+  /** Gives its memory back; it is empty then. */
+  clear(): void {
+    for (const { buffer } of this.#chunks.splice(0)) this.#memory.giveBack(new Uint8Array(buffer));
+    this.#length = 0;
   }
 }
 

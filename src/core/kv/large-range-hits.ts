@@ -27,12 +27,12 @@ export class LargeRangeHits implements HitSink {
   /** The index has all that goes out. */
   readonly #keysFromIndex: boolean;
   readonly #needsDetails: boolean;
-  readonly #mains: Column = new Column(64);
-  readonly #subs: Column = new Column(32);
+  readonly #mains: Column;
+  readonly #subs: Column;
   /** Bytes of the KeyValue on the wire; -1 until measured. */
-  readonly #sizes: Column = new Column(32);
-  readonly #createds: Column = new Column(64);
-  readonly #versions: Column = new Column(64);
+  readonly #sizes: Column;
+  readonly #createds: Column;
+  readonly #versions: Column;
   readonly #keys: ChunkedList<string> = new ChunkedList();
   readonly #stored: ChunkedList<Uint8Array> = new ChunkedList();
   readonly #values: ChunkedList<Uint8Array> = new ChunkedList();
@@ -44,6 +44,16 @@ export class LargeRangeHits implements HitSink {
     this.#request = request;
     this.#keysFromIndex = request.keysOnly && request.sortTarget !== SortTarget.VALUE;
     this.#needsDetails = this.#keysFromIndex || isSorted(request);
+    this.#mains = new Column(64, store.rangeMemory);
+    this.#subs = new Column(32, store.rangeMemory);
+    this.#sizes = new Column(32, store.rangeMemory);
+    this.#createds = new Column(64, store.rangeMemory);
+    this.#versions = new Column(64, store.rangeMemory);
+  }
+
+  /** The last call: its memory goes to other ranges. */
+  close(): void {
+    for (const column of [this.#mains, this.#subs, this.#sizes, this.#createds, this.#versions]) column.clear();
   }
 
   get length(): number {

@@ -255,9 +255,10 @@ export class LargeRange implements LargeAnswer {
     }
   }
 
-  /** Releases the hold on the store. */
+  /** Releases the hold on the store, and its memory. No piece can be had afterwards. */
   close(): void {
     this.#unhold();
+    this.#hits.close();
   }
 
   #unhold(): void {

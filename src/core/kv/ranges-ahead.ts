@@ -68,6 +68,7 @@ export class RangesAhead {
     this.#pace.took(piece.length, backend.waitedMs - waitedMs);
     this.#made.get(this.#waiting[0]!)!.add(piece);
     if (!range.isWritten) return false;
+    range.close();
     this.#waiting.shift();
     this.#current = undefined;
     return this.#waiting.length === 0;

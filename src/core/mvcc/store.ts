@@ -12,6 +12,7 @@
 import { assert } from "../../base/assert.ts";
 import { ByteSlab } from "../../base/byte-slab.ts";
 import { etcdError } from "../../base/etcd-error.ts";
+import { SpareMemory } from "../../base/spare-memory.ts";
 import type { Crc32c } from "../../codec/crc32c.ts";
 import { type Backend, type BackendReader, Bucket, type SortedEntries } from "./backend.ts";
 import { CompactionJob } from "./compaction.ts";
@@ -50,6 +51,8 @@ export class Store {
   /** Hashes of the last compactions. */
   readonly hashes: HashHistory = new HashHistory();
   readonly counts: StoreCounts = new StoreCounts();
+  /** For what long ranges note of each key. */
+  readonly rangeMemory: SpareMemory = new SpareMemory();
   readonly #crc32c: Crc32c;
   readonly #slab: ByteSlab = new ByteSlab();
   readonly #found: FoundRevision = new FoundRevision();

@@ -6,13 +6,14 @@
  * pages has them read off the main thread before (`page-window.ts`).
  */
 
+import { SpareMemory } from "../../base/spare-memory.ts";
 import { LOW_WORD } from "../../codec/bolt/layout.ts";
 import { checkNodePage, type NodeBounds, type NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
 import type { File } from "../../io/file-system.ts";
+import { readMemory } from "../../io/read-memory.ts";
 import type { CachedPage, PageOwner } from "./cached-page.ts";
 import { BoltDamagedError } from "./errors.ts";
 import type { PageCache } from "./page-cache.ts";
-import { WindowMemory } from "./window-memory.ts";
 
 /** What one synchronous read takes (64-kB reads cost a cold get 24 us, 16 kB 11 us). */
 const SYNC_READ_BYTES = 16384;
@@ -23,8 +24,8 @@ export class Pager implements PageOwner {
   readonly pageSize: number;
   readonly cache: PageCache;
   readonly file: File;
-  /** For pages that are read past the cache. */
-  readonly windowMemory: WindowMemory;
+  /** For pages that walks read past the cache. A compaction begins a walk each second. */
+  readonly windowMemory: SpareMemory;
   /** Slot of each cached page plus 1; 0 = not cached. */
   #slotOf: Int32Array;
   /** Page numbers are below this; grows with commits. */
@@ -46,7 +47,7 @@ export class Pager implements PageOwner {
     this.pageSize = cache.pageSize;
     this.cache = cache;
     this.file = file;
-    this.windowMemory = new WindowMemory();
+    this.windowMemory = new SpareMemory(readMemory);
     this.#slotOf = new Int32Array(Math.max(1024, pageCount + (pageCount >> 1)));
     this.#bounds = { pageCount, inline: false };
     this.#scratchBytes = new Uint8Array(Math.max(SYNC_READ_BYTES, this.pageSize));

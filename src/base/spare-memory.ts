@@ -1,11 +1,15 @@
 /**
- * Memory that walks are done with, for the next ones. A compaction begins a walk each second, and V8 collects the whole heap after every 64 MB of fresh
- * memory: with a million keys that takes a second of both cores. It is held weakly, so a member that walks no more gives it back with its next collection.
+ * Memory that long work is done with, for the next such work. V8 collects the whole heap after every 64 MB of fresh memory outside of it, and with a million keys
+ * that takes a second of two cores. The memory is held weakly: when nobody needs it any more, the next collection takes it.
  */
-import { readMemory } from "../../io/read-memory.ts";
-
-export class WindowMemory {
+export class SpareMemory {
+  readonly #make: (length: number) => Uint8Array;
   #spare: WeakRef<Uint8Array[]> | undefined;
+
+  constructor(make: (length: number) => Uint8Array = (length) => new Uint8Array(length)) {
+    this.#make = make;
+    this.#spare = undefined;
+  }
 
   /** At least so many bytes; contents undefined. */
   take(length: number): Uint8Array {
@@ -14,7 +18,7 @@ export class WindowMemory {
     if (at >= 0) return spare.splice(at, 1)[0]!;
     // One that is too short makes room, so that there are never more than were in use at once.
     spare.pop();
-    return readMemory(length);
+    return this.#make(length);
   }
 
   /** Nobody reads into it or looks at it any more. */
