@@ -68,7 +68,7 @@ export interface SortedEntries<Entry extends LazyEntry = LazyEntry> {
 
 export interface Backend extends BackendReader {
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
-  /** Appends many entries at once, at a cost that hardly depends on their number. Keeps the entries, but not their array. */
+  /** Appends many entries at once, without encoding or comparing each. Keeps the entries, but not their array. */
   append(bucket: Bucket, entries: SortedEntries): void;
   delete(bucket: Bucket, key: Uint8Array): void;
   /** Ends an atomic batch (one applied entry). Must be called before control returns to the event loop. */

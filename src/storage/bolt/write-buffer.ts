@@ -52,7 +52,7 @@ export class BucketBuffer implements TreeOps {
     return key.length + size;
   }
 
-  /** Copies references: a million in a few milliseconds. */
+  /** Copies references only. For a million that is the longest turn of their deletion, some 50 ms (test/bench/stalls.ts). */
   append({ entries }: SortedEntries): void {
     const last = this.keys.at(-1);
     const isBehind = entries.length > 0 && (last === undefined || compareKey(last, bytesOfKey(entries[0]!)) < 0);
@@ -117,10 +117,10 @@ export class WriteBuffer {
     this.writes++;
   }
 
-  append(name: string, entries: SortedEntries): void {
-    this.#bucket(name).append(entries);
-    this.bytes += entries.bytes;
-    this.writes += entries.entries.length;
+  append(name: string, sorted: SortedEntries): void {
+    this.#bucket(name).append(sorted);
+    this.bytes += sorted.bytes;
+    this.writes += sorted.entries.length;
   }
 
   #bucket(name: string): BucketBuffer {
