@@ -52,15 +52,13 @@ nodeRegistration: { name: node1 }
   for (const name of ["etcd-ca", "etcd-server", "etcd-peer", "etcd-healthcheck-client"]) kubeadm("certs", name);
   kubeadm("etcd", "local", "--dry-run");
 
-  let pod = readFileSync(join(manifests, "etcd.yaml"), "utf8");
   const [clientPort, peerPort, probePort] = [await freePort(), await freePort(), await freePort()];
-  for (const [usual, free] of [
-    [2379, clientPort],
-    [2380, peerPort],
-    [2381, probePort],
-  ]) {
-    pod = pod.replaceAll(`:${usual}`, `:${free}`);
-  }
+  const freePorts: Record<string, number> = { 2379: clientPort, 2380: peerPort, 2381: probePort };
+  // In one pass: a free port may begin with the digits of a usual one, as 23809 does.
+  const pod = readFileSync(join(manifests, "etcd.yaml"), "utf8").replace(
+    /:(2379|2380|2381)\b/g,
+    (_, usual: string) => `:${freePorts[usual]}`,
+  );
   const flags = [...pod.matchAll(/^ {4}- (--\S+)$/gm)].map(([, flag]) => flag!);
   assert.ok(flags.length > 15, pod);
   const probes = new Set([...pod.matchAll(/^ {8}path: (\S+)$/gm)].map(([, path]) => path!));
