@@ -102,23 +102,18 @@ export function encodeKeyValue(
 
 /** Bytes of a stored tombstone: a KeyValue with nothing but the key. */
 export function tombstoneSize(keyLength: number): number {
-  return keyLength === 0 ? 0 : 1 + sizeOfDelimited(keyLength);
+  return keyValueSize(keyLength, 0, 0, 0, 0, 0n);
 }
 
 /** Writes a stored tombstone from `start` on. */
 export function writeTombstone(into: Uint8Array, start: number, key: string): void {
-  const n = key.length;
-  if (n === 0) return;
-  let at = start + tombstoneSize(n);
-  for (let i = n; i > 0; ) into[--at] = key.charCodeAt(--i);
-  into[putUint32(into, at, n) - 1] = 0x0a;
+  putKeyOnly(into, start + tombstoneSize(key.length), key, 0, 0, 0);
 }
 
 /** A deletion as a watch event carries it: {key, mod_revision}. */
 export function encodeDeletion(key: string, modRevision: number): Uint8Array {
-  const out = new Uint8Array(tombstoneSize(key.length) + 1 + sizeOfInt64(modRevision));
-  writeTombstone(out, 0, key);
-  out[putInt64(out, out.length, modRevision) - 1] = 0x18;
+  const out = new Uint8Array(keyValueSize(key.length, 0, modRevision, 0, 0, 0n));
+  putKeyOnly(out, out.length, key, 0, modRevision, 0);
   return out;
 }
 
