@@ -126,6 +126,7 @@ export class CompactionJob {
     const { backend } = this.#store;
     for (const key of this.#doomed) backend.delete(Bucket.Key, key);
     this.#deleted += this.#doomed.length;
+    // Not a new list: a dead one in V8's old generation would keep its keys alive through each scavenge.
     this.#doomed.length = 0;
     this.#batchEntries = 0;
     if (isLast) {

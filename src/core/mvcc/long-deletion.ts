@@ -5,7 +5,7 @@
  * Readers see the old state until the end. The index holds tombstones of the next revision, which no read asks for yet, and the backend gets nothing before
  * {@link finish}, so neither a commit in between nor a crash leaves half a deletion. The owner begins no other write transaction before the end.
  *
- * The last turn only hands over what the others have gathered. Its one task per key is to detach keys from leases that live on.
+ * The last turn only hands over what the others have gathered. Per key, the backend copies its references, and a lease that lives on loses it.
  */
 import { assert } from "../../base/assert.ts";
 import type { EntrySlice } from "./live-entries.ts";

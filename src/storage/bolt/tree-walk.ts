@@ -42,6 +42,7 @@ export class TreeWalk {
   readonly #clock: Clock;
   readonly #visitor: WalkVisitor;
   readonly #range: WalkRange;
+  /** All of this walk; they are closed at its end. */
   readonly #windows: PageWindow[];
   /** Those that no level of the tree uses now. */
   readonly #spare: PageWindow[];

@@ -186,8 +186,10 @@ function merged(below: BucketBuffer, above: BucketBuffer): BucketBuffer {
     keys.push(above.keys[a]!);
     values.push(above.values[a]!);
   }
-  return new BucketBuffer(
+  const out = new BucketBuffer(
     keys.concat(below.keys.slice(b), above.keys.slice(a)),
     values.concat(below.values.slice(b), above.values.slice(a)),
   );
+  assert(out.keys.length >= above.keys.length, "merging loses no key");
+  return out;
 }
