@@ -30,6 +30,7 @@ export async function runTestFiles(root, files, concurrency) {
   const [passed, failed, skipped] = [count("pass"), count("fail") + count("cancelled"), count("skipped")];
   if (code !== 0 || failed > 0) process.stdout.write(failures(tap) || tap);
   for (const [, name, why] of tap.matchAll(/^\s*ok \d+ - (.*) # SKIP(.*)$/gm)) console.log(`skipped: ${name}:${why}`);
+  for (const [, name] of tap.matchAll(/^\s*not ok \d+ - (.*)$/gm)) console.log(`failed: ${name}`);
   console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`);
   process.exitCode = code === 0 && failed === 0 && passed > 0 ? 0 : 1;
 }

@@ -53,6 +53,11 @@ test("one failure is enough, in a suite as well, and is printed with its error",
   assert.match(out, /not today/);
 });
 
+test("the names of what failed stand right above the closing line, where the end of a log still has them", () => {
+  const { out } = run('test("bad", () => { throw new Error("not today"); });', 'test("worse", () => { throw 1; });');
+  assert.deepEqual(out.trimEnd().split("\n").slice(-3), ["failed: bad", "failed: worse", "0 passed, 2 failed"]);
+});
+
 test("a file that ends its process has failed", () => {
   assert.deepEqual(run("process.exit(3);", 'test("a", () => {});').code, 1);
 });
