@@ -64,7 +64,7 @@ export class KeyAccess {
 
   /** How many keys there are. */
   async count(selector: KeySelector, options: RangeOptions & CallOptions = {}): Promise<number> {
-    const request = { ...rangeRequest(this.#prefix, selector, options), countOnly: true };
+    const request = { countOnly: true, ...rangeRequest(this.#prefix, selector, options) };
     return (await this.#parts.caller.unary(KVService.range, request, "read", options)).count;
   }
 

@@ -41,7 +41,7 @@ function condition(selector: KeySelector, relation: Relation, target: CompareTar
   const result: CompareResult | undefined = RELATIONS[relation];
   // Without types; it would count as "=".
   if (result === undefined) throw new TypeError(`a condition compares with =, !=, < or >, not with ${relation}`);
-  return { request: (prefix) => ({ ...prefix.range(selector), result, target, ...value }) };
+  return { request: (prefix) => ({ result, target, ...prefix.range(selector), ...value }) };
 }
 
 /** Conditions for transactions. A key that does not exist has version, revisions and lease 0, and no value equals its value. */

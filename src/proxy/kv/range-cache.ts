@@ -69,7 +69,7 @@ export class RangeCache {
 
   /** Runs a request; `isOld` of what it gets is true as soon as something was written there, and the answer must not be kept. */
   async reading<T>(key: Uint8Array, rangeEnd: Uint8Array, use: (read: PendingRead) => Promise<T>): Promise<T> {
-    const read = { ...interval(key, rangeEnd), isOld: false };
+    const read = { isOld: false, ...interval(key, rangeEnd) };
     this.#pending.add(read);
     try {
       return await use(read);
