@@ -9,11 +9,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { type ErrorKind, EtcdClient, EtcdError, type Lock } from "../src/client/index.ts";
 import { ProcessCluster } from "./real/process-cluster.ts";
 import { CutProxy } from "./support/cut-proxy.ts";
+import { collectGarbage } from "./support/garbage.ts";
 import { Prng } from "./support/prng.ts";
 import { SKIP_WITHOUT_PROGRAM } from "./support/server-program.ts";
 import { until } from "./support/until.ts";
@@ -36,9 +35,6 @@ const UNCERTAIN: ReadonlySet<ErrorKind> = new Set([
   "TimeoutDueToLeaderFail",
   "TimeoutDueToConnectionLost",
 ]);
-
-setFlagsFromString("--expose-gc");
-const collectGarbage = runInNewContext("gc") as () => void;
 
 function heapBytes(): number {
   collectGarbage();

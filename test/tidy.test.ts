@@ -154,6 +154,15 @@ test("pure layers use no clock, randomness, platform module or async function", 
   assert.deepEqual(wrong, []);
 });
 
+test("callbacks of calls are not functions written into an assignment, which V8 makes old at once", () => {
+  const assigning = sources.filter(({ code }) => /(call|exchange)\.on[A-Z]\w* = (async )?\([^\n]*=>/.test(code));
+  assert.deepEqual(
+    assigning.map(({ path }) => path),
+    [],
+    "use setCallbacks()",
+  );
+});
+
 test("a file over 500 lines gives its reason in the header", () => {
   const wrong = sources
     .filter((s) => !s.isTest && !s.path.includes(join("proto", "generated")))

@@ -102,7 +102,8 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
         this.#fail(abortedError(signal));
         return;
       }
-      this.#onAbort = () => this.#fail(abortedError(signal));
+      // Bound, for the reason given at `setCallbacks`.
+      this.#onAbort = this.#abort.bind(this, signal);
       whenAborted(signal, this.#onAbort);
     }
     if (typeof pin !== "function") {
@@ -119,6 +120,10 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
       },
       (error: EtcdError) => this.#fail(error),
     );
+  }
+
+  #abort(signal: AbortSignal): void {
+    this.#fail(abortedError(signal));
   }
 
   #attempt(): void {

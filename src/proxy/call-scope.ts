@@ -4,6 +4,7 @@
  *   const scope = CallScope.of(call);
  *   const stop = scope.onCancel(() => upstreamCall.cancel());
  */
+import { setCallbacks } from "../base/set-callbacks.ts";
 import type { Clock } from "../io/clock.ts";
 import type { ServerCall } from "../net/transport/grpc/server-call.ts";
 
@@ -40,7 +41,7 @@ export class CallScope {
       apiVersion: call.metadata("client-api-version"),
       deadlineMs: call.deadlineMs,
     });
-    call.onCancel = () => scope.cancel();
+    setCallbacks(call, { onCancel: () => scope.cancel() });
     return scope;
   }
 

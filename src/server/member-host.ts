@@ -1,4 +1,5 @@
 /** The member as its own parts see it: who it is, what it holds, and the ways to raft and to the others. {@link Member} puts them together. */
+import type { TransientSet } from "../base/transient-set.ts";
 import type { ResponseHeaderEncoder } from "../core/kv/response-header.ts";
 import type { RawNode } from "../core/raft/raw-node.ts";
 import type { ConfState } from "../core/raft/types.ts";
@@ -34,7 +35,7 @@ export interface MemberHost {
   readonly leadership: { confirm(): Promise<boolean> };
   readonly compactions: CompactionRunner;
   readonly peers: PeerTransport;
-  readonly onLeaderChange: Set<() => void>;
+  readonly onLeaderChange: TransientSet<() => void>;
   readonly onApplied: Set<(index: number) => void>;
   readonly onAuthChange: Set<() => void>;
   readonly state: MemberState;

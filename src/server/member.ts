@@ -7,6 +7,7 @@
 import { idHex } from "../base/bytes.ts";
 import { minorVersionText } from "../base/semver.ts";
 import { type Settlement, settlement } from "../base/settlement.ts";
+import { TransientSet } from "../base/transient-set.ts";
 import type { AuthStore } from "../core/auth/auth-store.ts";
 import { ResponseHeaderEncoder } from "../core/kv/response-header.ts";
 import type { RawNode } from "../core/raft/raw-node.ts";
@@ -66,7 +67,7 @@ export class Member implements MemberHost {
   readonly compactions: CompactionRunner;
   readonly peers: PeerTransport;
   /** Called for every change of the leader, and every slice of applied entries. */
-  readonly onLeaderChange: Set<() => void>;
+  readonly onLeaderChange: TransientSet<() => void>;
   readonly onApplied: Set<(index: number) => void>;
   /** Called after users, roles or permissions changed, or authentication was switched on or off. */
   readonly onAuthChange: Set<() => void>;
@@ -98,7 +99,7 @@ export class Member implements MemberHost {
     this.tracer = parts.tracer;
     this.slowRequests = new SlowRequests(parts);
     this.header = new ResponseHeaderEncoder({ clusterId, memberId }, database.consistent.term);
-    this.onLeaderChange = new Set();
+    this.onLeaderChange = new TransientSet();
     this.onApplied = new Set();
     this.onAuthChange = new Set();
     this.isRemoved = false;

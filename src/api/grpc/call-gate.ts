@@ -6,6 +6,7 @@ import { latin1Bytes, utf8TextStrict } from "../../base/bytes.ts";
 import { EtcdError, etcdError, textError } from "../../base/etcd-error.ts";
 import { reasonOf } from "../../base/failure-reason.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
+import { TransientSet } from "../../base/transient-set.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { type CallType, ClientVersions } from "./client-versions.ts";
@@ -49,12 +50,12 @@ export class CallAdmission {
   readonly #source: GateSource;
   readonly clientVersions: ClientVersions;
   /** Streams whose clients want to be told when the leader stays away. */
-  readonly #leaderStreams: Set<ServerCall>;
+  readonly #leaderStreams: TransientSet<ServerCall>;
 
   constructor(source: GateSource) {
     this.#source = source;
     this.clientVersions = new ClientVersions();
-    this.#leaderStreams = new Set();
+    this.#leaderStreams = new TransientSet();
   }
 
   admit(call: ServerCall, type: CallType, learnerMay: boolean = false): EtcdError | undefined {
@@ -82,9 +83,7 @@ export class CallAdmission {
 
   /** No leader for three election timeouts: ends the streams that asked for it. */
   failLeaderStreams(): void {
-    const streams = [...this.#leaderStreams];
-    this.#leaderStreams.clear();
-    for (const call of streams) {
+    for (const call of this.#leaderStreams.takeAll()) {
       if (call.finished) continue;
       call.onCancel?.();
       call.fail(etcdError("NoLeader"));

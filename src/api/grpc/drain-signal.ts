@@ -1,4 +1,5 @@
 /** Waits until a call takes more, or is gone. A drain that comes before somebody waits counts too. */
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 
 export class DrainSignal {
@@ -18,10 +19,12 @@ export class DrainSignal {
     };
     const { onCancel } = call;
     call.onDrain = wake;
-    call.onCancel = () => {
-      onCancel?.();
-      wake();
-    };
+    setCallbacks(call, {
+      onCancel: () => {
+        onCancel?.();
+        wake();
+      },
+    });
   }
 
   /** What `send`, `beginMessage` or `continueMessage` returned. */

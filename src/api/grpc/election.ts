@@ -5,6 +5,7 @@
 import { equalBytes, prefixRangeEnd } from "../../base/bytes.ts";
 import { type EtcdError, etcdError, textError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import {
   type CampaignRequest,
@@ -154,15 +155,17 @@ function openObserve(gate: CallGate, kv: LocalKv, call: ServerCall): void {
     call.fail(refusal);
     return;
   }
-  call.onMessage = (message) => {
-    call.onMessage = undefined;
-    const request = decoded(call, LeaderRequest.decode, copied(message), malformedMessage);
-    if (request === undefined) return;
-    gate.identify(call, (identity, error) => {
-      if (error === undefined) void observe(new CallerKv(kv, identity, call), request.name, new ObserveSink(call));
-      else call.fail(localError(error));
-    });
-  };
+  setCallbacks(call, {
+    onMessage: (message) => {
+      call.onMessage = undefined;
+      const request = decoded(call, LeaderRequest.decode, copied(message), malformedMessage);
+      if (request === undefined) return;
+      gate.identify(call, (identity, error) => {
+        if (error === undefined) void observe(new CallerKv(kv, identity, call), request.name, new ObserveSink(call));
+        else call.fail(localError(error));
+      });
+    },
+  });
 }
 
 /** Sends leaders to the client, no faster than it reads. */

@@ -3,6 +3,7 @@
  */
 import { type EtcdError, textError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { HealthCheckRequest, HealthCheckResponse, ServingStatus } from "../../proto/generated/health.ts";
@@ -68,23 +69,25 @@ export class HealthService {
         {
           kind: "stream",
           open: (call) => {
-            call.onMessage = (message) => {
-              const request = decoded(call, HealthCheckRequest.decode, message, malformedMessage);
-              if (request === undefined) {
+            setCallbacks(call, {
+              onMessage: (message) => {
+                const request = decoded(call, HealthCheckRequest.decode, message, malformedMessage);
+                if (request === undefined) {
+                  this.#streams.delete(call);
+                  return;
+                }
+                if (request.service !== "") {
+                  call.send(HealthCheckResponse.encode({ status: ServingStatus.SERVICE_UNKNOWN }));
+                  return;
+                }
+                this.#watchers.add(call);
+                call.send(HealthCheckResponse.encode({ status: this.#status }));
+              },
+              onCancel: () => {
+                this.#watchers.delete(call);
                 this.#streams.delete(call);
-                return;
-              }
-              if (request.service !== "") {
-                call.send(HealthCheckResponse.encode({ status: ServingStatus.SERVICE_UNKNOWN }));
-                return;
-              }
-              this.#watchers.add(call);
-              call.send(HealthCheckResponse.encode({ status: this.#status }));
-            };
-            call.onCancel = () => {
-              this.#watchers.delete(call);
-              this.#streams.delete(call);
-            };
+              },
+            });
             this.#streams.add(call);
           },
         },

@@ -4,6 +4,7 @@
  */
 import type { EtcdError } from "../../base/etcd-error.ts";
 import { Fifo } from "../../base/fifo.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../../proto/generated/rpc.ts";
 import type { CallGate } from "./call-gate.ts";
@@ -43,16 +44,18 @@ export class KeepAliveCall {
 
   start(): void {
     const call = this.#call;
-    call.onMessage = (message) => this.#receive(message);
-    call.onHalfClose = () => {
-      this.#halfClosed = true;
-      this.#next();
-    };
-    call.onCancel = () => this.#end();
-    call.onDrain = () => {
-      this.#blocked = false;
-      this.#next();
-    };
+    setCallbacks(call, {
+      onMessage: (message) => this.#receive(message),
+      onHalfClose: () => {
+        this.#halfClosed = true;
+        this.#next();
+      },
+      onCancel: () => this.#end(),
+      onDrain: () => {
+        this.#blocked = false;
+        this.#next();
+      },
+    });
     this.#streams.add(this);
   }
 

@@ -4,6 +4,7 @@
  */
 import { concatBytes, prefixRangeEnd, utf8 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/etcd-error.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { KeyValue } from "../../proto/generated/kv.ts";
 import {
@@ -26,7 +27,7 @@ export class WaitScope {
   constructor(call: ServerCall) {
     this.#call = call;
     this.#watch = undefined;
-    call.onCancel = () => this.#watch?.close();
+    setCallbacks(call, { onCancel: () => this.#watch?.close() });
   }
 
   get isOver(): boolean {

@@ -3,6 +3,7 @@
  * Source of behaviour: etcd server/etcdserver/v3_server.go.
  */
 import type { EtcdError } from "../../base/etcd-error.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { LargeAnswer } from "../../core/kv/large-answer.ts";
 import { encodeRangeResponse } from "../../core/kv/range.ts";
@@ -124,13 +125,15 @@ export class KvReads {
       return;
     }
     let request: RangeRequest | undefined;
-    call.onMessage = (message) => {
-      request ??= decoded(call, RangeRequest.decode, copied(message), malformedMessage);
-    };
-    call.onHalfClose = () => {
-      // The transport refuses a call without a message.
-      if (request !== undefined) this.#stream(call, request);
-    };
+    setCallbacks(call, {
+      onMessage: (message) => {
+        request ??= decoded(call, RangeRequest.decode, copied(message), malformedMessage);
+      },
+      onHalfClose: () => {
+        // The transport refuses a call without a message.
+        if (request !== undefined) this.#stream(call, request);
+      },
+    });
   }
 
   #stream(call: ServerCall, request: RangeRequest): void {

@@ -3,17 +3,18 @@
  * until its grace period is over.
  */
 import type { EtcdError } from "../../base/etcd-error.ts";
+import { TransientSet } from "../../base/transient-set.ts";
 
 export interface OpenStream {
   fail(error: EtcdError): void;
 }
 
 export class OpenStreams<Stream extends OpenStream = OpenStream> implements Iterable<Stream> {
-  readonly #streams: Set<Stream>;
+  readonly #streams: TransientSet<Stream>;
   #stopped: EtcdError | undefined;
 
   constructor() {
-    this.#streams = new Set();
+    this.#streams = new TransientSet();
     this.#stopped = undefined;
   }
 
@@ -29,14 +30,12 @@ export class OpenStreams<Stream extends OpenStream = OpenStream> implements Iter
   }
 
   [Symbol.iterator](): IterableIterator<Stream> {
-    return this.#streams.values();
+    return this.#streams[Symbol.iterator]();
   }
 
   /** Ends every stream, and those that are opened later. */
   close(error: EtcdError): void {
     this.#stopped = error;
-    const streams = [...this.#streams];
-    this.#streams.clear();
-    for (const stream of streams) stream.fail(error);
+    for (const stream of this.#streams.takeAll()) stream.fail(error);
   }
 }

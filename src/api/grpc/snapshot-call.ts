@@ -1,5 +1,6 @@
 /** The Snapshot call of etcdserverpb.Maintenance: the database file in blobs, then its SHA-256. What `etcdctl snapshot save` writes down. */
 import { utf8 } from "../../base/bytes.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import {
   sizeOfBytesField,
@@ -41,17 +42,19 @@ export function openSnapshot(gate: CallGate, source: SnapshotSource, call: Serve
     call.fail(refusal);
     return;
   }
-  call.onMessage = (message) => void decoded(call, SnapshotRequest.decode, message, malformedMessage);
-  call.onHalfClose = () => {
-    gate.identify(call, (identity, error) => {
-      const open = (): Promise<DatabaseSnapshot> => {
-        gate.requireAdmin(identity);
-        return source.snapshot((bytes) => call.lend(bytes));
-      };
-      if (error !== undefined) call.fail(error);
-      else void streamSnapshot(open, call);
-    });
-  };
+  setCallbacks(call, {
+    onMessage: (message) => void decoded(call, SnapshotRequest.decode, message, malformedMessage),
+    onHalfClose: () => {
+      gate.identify(call, (identity, error) => {
+        const open = (): Promise<DatabaseSnapshot> => {
+          gate.requireAdmin(identity);
+          return source.snapshot((bytes) => call.lend(bytes));
+        };
+        if (error !== undefined) call.fail(error);
+        else void streamSnapshot(open, call);
+      });
+    },
+  });
 }
 
 async function streamSnapshot(open: () => Promise<DatabaseSnapshot>, call: ServerCall): Promise<void> {

@@ -2,6 +2,7 @@
 import { END_OF_KEYS, endOfRange, latin1, latin1Bytes } from "../../base/bytes.ts";
 import { type EtcdError, type EtcdErrorName, etcdError } from "../../base/etcd-error.ts";
 import { GRPC_CODE_NAMES } from "../../base/grpc-code.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { needsFragments, responseMessages, responseSize } from "../../core/watch/response-bytes.ts";
 import type { WatchHub } from "../../core/watch/watch-hub.ts";
@@ -79,12 +80,14 @@ export class WatchCall implements WatchSignals {
     this.#caller = undefined;
     this.#releaseToken = undefined;
     this.#spans = undefined;
-    call.onMessage = (message) => this.#receive(message);
-    call.onCancel = () => this.#end();
-    call.onDrain = () => {
-      this.#blocked = false;
-      this.#list();
-    };
+    setCallbacks(call, {
+      onMessage: (message) => this.#receive(message),
+      onCancel: () => this.#end(),
+      onDrain: () => {
+        this.#blocked = false;
+        this.#list();
+      },
+    });
   }
 
   streamReady(): void {

@@ -8,6 +8,7 @@
  */
 import { concatBytes } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { Tracer } from "../../net/tracing/tracer.ts";
@@ -158,7 +159,7 @@ class GatewayRequest implements GatewayReceiver {
       tracer,
     });
     this.#call = call;
-    exchange.onCancel = () => call.cancel();
+    setCallbacks(exchange, { onCancel: () => call.cancel() });
     if (exchange.cancelled) call.cancel();
     return call;
   }

@@ -15,6 +15,7 @@
  */
 import { assert, unreachable } from "../../base/assert.ts";
 import { ETCD_ERRORS } from "../../base/etcd-error.ts";
+import { TransientSet } from "../../base/transient-set.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import type { EventSource } from "./event-source.ts";
 import { SyncedWatchers } from "./synced-watchers.ts";
@@ -48,7 +49,7 @@ export interface WatchHubOptions {
 export class WatchHub {
   readonly #source: EventSource;
   readonly #streamOptions: WatchStreamOptions;
-  readonly #streams: Map<WatchStream, WatchSignals>;
+  readonly #streams: TransientSet<WatchStream>;
   readonly #synced: SyncedWatchers;
   readonly #unsynced: UnsyncedWatchers;
   #revision: number;
@@ -66,10 +67,10 @@ export class WatchHub {
       joinFrom: options?.joinFrom ?? JOIN_FROM,
       total: { bytes: 0 },
     };
-    this.#streams = new Map();
+    this.#streams = new TransientSet();
     this.#synced = new SyncedWatchers(source, (watcher) => this.#unsynced.add(watcher), options?.secret);
     this.#unsynced = new UnsyncedWatchers(source, {
-      catchUpReady: (stream) => this.#streams.get(stream)!.catchUpReady(),
+      catchUpReady: (stream) => stream.signals.catchUpReady(),
       caughtUp: (watcher) => this.#caughtUp(watcher),
       historyGone: (watcher, compactRevision) => this.#endCompacted(watcher, compactRevision),
     });
@@ -112,14 +113,13 @@ export class WatchHub {
 
   openStream(signals: WatchSignals): WatchStream {
     const stream = new WatchStream(this.#nextSerial++, signals, this.#streamOptions);
-    this.#streams.set(stream, signals);
+    this.#streams.add(stream);
     return stream;
   }
 
   /** Ends all watches of a stream and drops its queue. Its watchers leave the index in slices, as part of {@link catchUp}; nothing is queued for them meanwhile. */
   closeStream(stream: WatchStream): void {
     if (stream.closed) return;
-    const signals = this.#streams.get(stream)!;
     for (const watcher of stream.watchers.values()) {
       if (watcher.state === WatcherState.Synced) {
         watcher.bundle!.leaving = true;
@@ -131,7 +131,7 @@ export class WatchHub {
     this.#streams.delete(stream);
     stream.close();
     this.#detachSome();
-    if (this.#leaving.length > 0) signals.catchUpReady();
+    if (this.#leaving.length > 0) stream.signals.catchUpReady();
   }
 
   /** Starts a watch and queues its "created" reply, or queues a refusal and returns undefined. */
@@ -257,7 +257,7 @@ export class WatchHub {
     const seen = this.#revision;
     this.#revision = this.#source.revision;
     this.#unsynced.restart();
-    for (const stream of this.#streams.keys()) {
+    for (const stream of this.#streams) {
       for (const watcher of stream.watchers.values()) {
         if (watcher.state !== WatcherState.Synced) continue;
         watcher.minRevision = Math.max(watcher.minRevision, seen + 1);

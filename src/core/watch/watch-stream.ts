@@ -55,7 +55,7 @@ export class WatchStream {
   readonly waiting: Set<Watcher>;
   /** Those that are behind the present, or began with a revision that was still to come. Changed by the hub only. */
   readonly notCurrent: Set<Watcher>;
-  readonly #signals: WatchSignals;
+  readonly signals: WatchSignals;
   readonly #options: WatchStreamOptions;
   /** Ring of a power of two slots, `#count` of them used from `#head` on. */
   #ring: (WatchResponse | undefined)[];
@@ -74,7 +74,7 @@ export class WatchStream {
     this.watchers = new Map();
     this.waiting = new Set();
     this.notCurrent = new Set();
-    this.#signals = signals;
+    this.signals = signals;
     this.#options = options;
     this.#ring = filledArray(RING_SLOTS_MIN, undefined);
     this.#head = 0;
@@ -199,7 +199,7 @@ export class WatchStream {
     this.#ring[(this.#head + this.#count++) & (this.#ring.length - 1)] = response;
     if (this.#signaled) return;
     this.#signaled = true;
-    this.#signals.streamReady(this);
+    this.signals.streamReady(this);
   }
 
   #grow(): void {

@@ -12,6 +12,7 @@
  */
 import { EMPTY_BYTES, idHex } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/failure-reason.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import { LINK_HEARTBEAT } from "../../codec/raft-stream/peer-message.ts";
 import type { StreamEncoder } from "../../codec/raft-stream/stream-codec.ts";
 import { type Message, MessageType } from "../../core/raft/types.ts";
@@ -84,7 +85,7 @@ export class StreamWriter {
     this.#exchange = exchange;
     this.#encoder = kind.createEncoder();
     this.#writing = false;
-    exchange.onCancel = () => this.#lost(exchange, "write", "the connection was closed");
+    setCallbacks(exchange, { onCancel: () => this.#lost(exchange, "write", "the connection was closed") });
     if (exchange.cancelled) {
       this.#lost(exchange, "write", "the connection was closed");
       return;

@@ -1,6 +1,7 @@
 /**
  * Methods that the proxy passes on as they are: the bytes of requests and replies are not looked at. Streams of replies wait for slow clients.
  */
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { CallListener } from "../../net/transport/client/grpc-client-call.ts";
 import type { GrpcMethod, ServerCall, UnaryMethod } from "../../net/transport/grpc/server-call.ts";
 import type { MethodInfo } from "../../proto/message-codec.ts";
@@ -38,11 +39,13 @@ function replyStream(upstream: Upstream, path: string): GrpcMethod {
     kind: "stream",
     open(call) {
       const scope = CallScope.of(call);
-      call.onMessage = (message) => {
-        const request = message.slice();
-        call.onMessage = undefined;
-        void pass(upstream, path, request, call, scope);
-      };
+      setCallbacks(call, {
+        onMessage: (message) => {
+          const request = message.slice();
+          call.onMessage = undefined;
+          void pass(upstream, path, request, call, scope);
+        },
+      });
     },
   };
 }
@@ -66,7 +69,7 @@ async function pass(
       else call.fail(status);
     },
   };
-  call.onDrain = () => resume();
+  setCallbacks(call, { onDrain: () => resume() });
   try {
     const opened = await upstream.open(path, listener, scope);
     pause = () => opened.pauseReceiving();

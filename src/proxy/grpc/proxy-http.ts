@@ -13,6 +13,7 @@ import { installProfiles } from "../../api/http/profiles.ts";
 import { HttpRouter } from "../../api/http/router.ts";
 import { reasonOf } from "../../base/failure-reason.ts";
 import { tlsServerName } from "../../base/go-address.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import { EtcdError } from "../../client/errors.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -108,7 +109,7 @@ function passMetrics(exchange: HttpExchange, { metricsEndpoint, tls }: ProxyHttp
       );
     }).on("error", fail);
     // A member that never answers would be asked by more and more requests.
-    exchange.onCancel = () => request.destroy();
+    setCallbacks(exchange, { onCancel: () => request.destroy() });
   } catch {
     fail();
   }

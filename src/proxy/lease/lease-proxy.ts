@@ -6,6 +6,7 @@
  * (ADR 0040).
  */
 import { malformedMessage } from "../../api/grpc/malformed-message.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import {
   LeaseKeepAliveRequest,
@@ -63,27 +64,29 @@ function keepAlive(call: ServerCall, links: SharedLinks<KeepAliveLink>): void {
   };
   link.join(renewer);
   scope.onCancel(() => link.leave(renewer));
-  call.onDrain = () => {
-    if (unread === 0) return;
-    for (; unread > 0; unread--) unanswered.answered();
-    endWhenDone();
-  };
-  call.onMessage = (message) => {
-    let id: bigint;
-    try {
-      id = LeaseKeepAliveRequest.decode(message).id;
-    } catch (error) {
-      link.leave(renewer);
-      call.fail(malformedMessage(error));
-      return;
-    }
-    unanswered.add();
-    link.renew(id, renewer);
-  };
-  call.onHalfClose = () => {
-    halfClosed = true;
-    endWhenDone();
-  };
+  setCallbacks(call, {
+    onDrain: () => {
+      if (unread === 0) return;
+      for (; unread > 0; unread--) unanswered.answered();
+      endWhenDone();
+    },
+    onMessage: (message) => {
+      let id: bigint;
+      try {
+        id = LeaseKeepAliveRequest.decode(message).id;
+      } catch (error) {
+        link.leave(renewer);
+        call.fail(malformedMessage(error));
+        return;
+      }
+      unanswered.add();
+      link.renew(id, renewer);
+    },
+    onHalfClose: () => {
+      halfClosed = true;
+      endWhenDone();
+    },
+  });
 }
 
 function timeToLive(upstream: Upstream, space: KeyNamespace): GrpcMethod {

@@ -6,6 +6,7 @@ import { malformedMessage } from "../../api/grpc/malformed-message.ts";
 import { utf8Text } from "../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../base/etcd-error.ts";
 import { GRPC_CODE_NAMES, GrpcCode } from "../../base/grpc-code.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import { type Clock, sleep } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
@@ -89,20 +90,22 @@ class WatchProxyStream implements ClientStream {
   start(): void {
     const unanswered = new UnansweredRequests(this.#call);
     this.#scope.onCancel(() => this.#close());
-    this.#call.onMessage = (message) => {
-      let request: WatchRequest;
-      try {
-        request = WatchRequest.decode(message.slice());
-      } catch (error) {
-        this.fail(malformedMessage(error));
-        return;
-      }
-      unanswered.add();
-      this.#queue = this.#queue.then(() => this.#handle(request)).then(() => unanswered.answered());
-    };
-    this.#call.onHalfClose = () => {
-      this.#queue = this.#queue.then(() => this.fail({ code: GrpcCode.Canceled, message: "context canceled" }));
-    };
+    setCallbacks(this.#call, {
+      onMessage: (message) => {
+        let request: WatchRequest;
+        try {
+          request = WatchRequest.decode(message.slice());
+        } catch (error) {
+          this.fail(malformedMessage(error));
+          return;
+        }
+        unanswered.add();
+        this.#queue = this.#queue.then(() => this.#handle(request)).then(() => unanswered.answered());
+      },
+      onHalfClose: () => {
+        this.#queue = this.#queue.then(() => this.fail({ code: GrpcCode.Canceled, message: "context canceled" }));
+      },
+    });
   }
 
   forget({ id }: ClientWatch): void {

@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { gzipSync } from "node:zlib";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
+import { collectGarbage } from "../../../../test/support/garbage.ts";
 import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
 import { ENVELOPE_BYTES } from "../../../codec/grpc/envelope.ts";
 import { FRAME_HEADER_BYTES, FrameType } from "../../../codec/http2/frame.ts";
@@ -38,8 +37,6 @@ test("what a window holds of empty messages behind a compressed one is handed ov
 });
 
 test("a stream whose next message is always there before the last one is inflated keeps none of those taken", async () => {
-  setFlagsFromString("--expose-gc");
-  const collectGarbage = runInNewContext("gc") as () => void;
   const compressed = new Uint8Array(gzipSync(randomBytes(200_000)));
   let left = 500;
   const heldBytes = await new Promise<number>((resolve) => {
