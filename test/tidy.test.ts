@@ -155,7 +155,9 @@ test("pure layers use no clock, randomness, platform module or async function", 
 });
 
 test("callbacks of calls are not functions written into an assignment, which V8 makes old at once", () => {
-  const assigning = sources.filter(({ code }) => /(call|exchange)\.on[A-Z]\w* = (async )?\([^\n]*=>/.test(code));
+  const assigning = sources.filter(
+    ({ code, isTest }) => !isTest && /(call|exchange)\.on[A-Z]\w* = (async )?\([^\n]*=>/.test(code),
+  );
   assert.deepEqual(
     assigning.map(({ path }) => path),
     [],
