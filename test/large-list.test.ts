@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { utf8 } from "../src/base/bytes.ts";
 import { NodeClock } from "../src/io/node/clock.ts";
 import { GrpcChannel } from "../src/net/transport/client/grpc-channel.ts";
-import { RangeRequest, RangeResponse, TxnRequest } from "../src/proto/generated/rpc.ts";
+import { PutRequest, RangeRequest, RangeResponse, TxnRequest } from "../src/proto/generated/rpc.ts";
 import { startEtcd } from "../src/server/index.ts";
 
 test("a list of tens of megabytes arrives whole, also several at once", { timeout: 180_000 }, async () => {
@@ -44,4 +44,26 @@ test("a list of tens of megabytes arrives whole, also several at once", { timeou
     channel.close();
     await etcd.close();
   }
+});
+
+test("answers that share their memory, one after the other, each arrive as they were", async (t) => {
+  const etcd = await startEtcd();
+  t.after(() => etcd.close());
+  const address = { host: "127.0.0.1", port: etcd.port };
+  // From below what is lent to above what is answered at once.
+  const sizes = [1000, 40_000, 70_000, 300_000, 900_000, 1_200_000];
+  const readers = sizes.map(async (bytes, i) => {
+    const channel = await GrpcChannel.dial({ clock: new NodeClock(), address });
+    const range = { key: utf8(`${i}/`), rangeEnd: utf8(`${i}0`) };
+    const value = Buffer.alloc(bytes, i + 1);
+    await channel.unary("/etcdserverpb.KV/Put", PutRequest.encode({ key: range.key, value }));
+    for (let round = 0; round < 20; round++) {
+      const asked = Array.from({ length: 8 }, () =>
+        channel.unary("/etcdserverpb.KV/Range", RangeRequest.encode(range)),
+      );
+      for (const reply of await Promise.all(asked)) assert.ok(value.equals(RangeResponse.decode(reply).kvs[0]!.value));
+    }
+    channel.close();
+  });
+  await Promise.all(readers);
 });

@@ -91,7 +91,7 @@ export class KvReads {
         this.#answerLarge(plan.large, read);
         return;
       }
-      const response = encodeRangeResponse(plan.result!, this.#server.header);
+      const response = encodeRangeResponse(plan.result!, this.#server.header, read.call);
       this.#server.checkIdentityFresh(identity);
       read.span?.end();
       read.call.reply(response);

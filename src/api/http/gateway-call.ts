@@ -4,6 +4,7 @@
  */
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
+import { unfilledBuffer } from "../../base/platform.ts";
 import { forEachMessage } from "../../codec/grpc/envelope.ts";
 import { TIMEOUT_UNIT_MS } from "../../codec/grpc/timeout.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
@@ -219,7 +220,7 @@ export class GatewayCall implements ServerCall {
 
   /** What the receiver keeps is not known: fresh memory. */
   lend(bytes: number): Uint8Array {
-    return new Uint8Array(bytes);
+    return new Uint8Array(unfilledBuffer(bytes));
   }
 
   reply(...parts: Uint8Array[]): void {

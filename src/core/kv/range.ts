@@ -174,10 +174,17 @@ function putRangeBody(result: RangeResult, into: Uint8Array, at: number): number
   return at;
 }
 
-/** A whole RangeResponse, copied: it outlives the turn. */
-export function encodeRangeResponse(result: RangeResult, header: ResponseHeaderEncoder): Uint8Array {
+/** From here on a response is worth memory that is used again. */
+const LENT_BYTES_MIN = 32 * 1024;
+
+/** A whole RangeResponse, copied: it outlives the turn. A long one is written into memory of the `lender`. */
+export function encodeRangeResponse(
+  result: RangeResult,
+  header: ResponseHeaderEncoder,
+  lender?: { lend(bytes: number): Uint8Array },
+): Uint8Array {
   const size = header.size(result.revision) + rangeBodySize(result);
-  const bytes = header.allocate(size);
+  const bytes = size >= LENT_BYTES_MIN && lender !== undefined ? lender.lend(size) : header.allocate(size);
   header.put(bytes, putRangeBody(result, bytes, size), result.revision);
   return bytes;
 }

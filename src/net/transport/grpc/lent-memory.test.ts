@@ -1,10 +1,14 @@
 /** Memory that is used again must not change what is still to be sent, however slowly the client takes it. */
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
+import { after, before, type TestContext, test } from "node:test";
 import { type EchoTransport, echoTransport } from "../../../../test/support/echo-transport.ts";
 import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
+import { until } from "../../../../test/support/until.ts";
+import { GrpcCode } from "../../../base/grpc-code.ts";
 import { FrameFlag, FrameType } from "../../../codec/http2/frame.ts";
 import { SettingId } from "../../../codec/http2/settings.ts";
+import type { GrpcServerCall } from "../server/grpc-server-call.ts";
+import type { GrpcMethod, ServerCall } from "./server-call.ts";
 
 let server: EchoTransport;
 before(async () => {
@@ -52,4 +56,59 @@ test("lent memory stays untouched while a client stops reading, and while its wi
   raw.openWindow(0, 100_000_000);
   expectPieces(await reply(raw));
   raw.destroy();
+});
+
+/** A transport whose calls the test answers. `open` makes one, on a connection of its own with windows wide open. */
+async function callsByHand(t: TestContext): Promise<() => Promise<{ raw: RawHttp2; call: ServerCall }>> {
+  const calls: ServerCall[] = [];
+  const method: GrpcMethod = { kind: "unary", handle: (call) => void calls.push(call) };
+  const { transport, port } = await echoTransport({ router: new Map([["/test.Hand/Call", method]]) });
+  t.after(() => transport.close(0));
+  return async () => {
+    const raw = await RawHttp2.connect(port, [[SettingId.InitialWindowSize, 100_000_000]]);
+    t.after(() => raw.destroy());
+    raw.openWindow(0, 100_000_000);
+    raw.send(raw.callHeaders(1, "/test.Hand/Call"), raw.message(1, Buffer.alloc(0)));
+    await until(() => calls.length > 0);
+    return { raw, call: calls.pop()! };
+  };
+}
+
+test("the memory of a reply serves later calls, also on other connections", async (t) => {
+  const open = await callsByHand(t);
+  const memories = new Set<ArrayBufferLike>();
+  for (let i = 0; i < 20; i++) {
+    const { raw, call } = await open();
+    const piece = call.lend(PIECE_BYTES).fill(i);
+    memories.add(piece.buffer);
+    call.reply(piece);
+    assert.ok((await reply(raw)).equals(Buffer.alloc(PIECE_BYTES, i)));
+  }
+  // A collection of the heap may come in between.
+  assert.ok(memories.size <= 5, `${memories.size} memories`);
+});
+
+test("the memory of a call that failed goes to no other: its handler may still be filling it", async (t) => {
+  const open = await callsByHand(t);
+  const failing = await open();
+  failing.call.send(failing.call.lend(PIECE_BYTES).fill(1));
+  const { buffer } = failing.call.lend(PIECE_BYTES);
+  failing.call.fail({ code: GrpcCode.Internal, message: "no more" });
+  await reply(failing.raw);
+  const { call } = await open();
+  for (let i = 0; i < 3; i++) assert.notEqual(call.lend(PIECE_BYTES).buffer, buffer);
+});
+
+test("the memory of a reply that has ended goes to no other call while the socket has it", async (t) => {
+  const open = await callsByHand(t);
+  const [first, second] = [await open(), await open()];
+  // As if the kernel took nothing.
+  const { server } = first.call as GrpcServerCall;
+  server.socket.cork();
+  first.call.reply(first.call.lend(PIECE_BYTES).fill(1));
+  await until(() => server.streams.size === 0);
+  second.call.reply(second.call.lend(PIECE_BYTES).fill(2));
+  assert.ok((await reply(second.raw)).equals(Buffer.alloc(PIECE_BYTES, 2)));
+  server.socket.uncork();
+  assert.ok((await reply(first.raw)).equals(Buffer.alloc(PIECE_BYTES, 1)));
 });

@@ -1,13 +1,14 @@
 /**
- * Memory for the parts of big replies, used again once the kernel has the bytes. Fresh memory for every part of a list of hundreds of
- * megabytes makes V8 collect the whole heap again and again, for what it holds outside of it.
+ * Memory for the parts of big replies, used again by any call once the kernel has the bytes. V8 lets some 60 MB of fresh memory pile up before it
+ * collects them, and `malloc` seldom gives them back to the system.
  *
- *     lent      | part 4 | part 5 | part 6 |        free | part 3 |
+ *     lent      | part 4 | part 5 | part 6 |        spare | part 3 |
  *               in the socket   in the stream's queue
  *
  * A part has left the stream when what is queued there is no more than what was lent after it; the socket held it at the latest when
  * everything gathered then was handed over, and is done with it when it has written that far.
  */
+import type { SpareMemory } from "../../../base/spare-memory.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 
 /** Sizes are rounded up to this, so that parts of about one size fit each other's memory. */
@@ -25,15 +26,15 @@ export class LentMemory {
   readonly #stream: Http2Stream;
   /** Oldest first. */
   readonly #lent: LentPart[];
-  readonly #free: Uint8Array[];
+  readonly #spare: SpareMemory;
   /** Bytes of parts that were passed to the stream. */
   #passedBytes: number;
   #lastBytes: number;
 
-  constructor(stream: Http2Stream) {
+  constructor(stream: Http2Stream, spare: SpareMemory) {
     this.#stream = stream;
     this.#lent = [];
-    this.#free = [];
+    this.#spare = spare;
     this.#passedBytes = 0;
     this.#lastBytes = 0;
   }
@@ -43,12 +44,16 @@ export class LentMemory {
     this.#passedBytes += this.#lastBytes;
     this.#lastBytes = bytes;
     this.#reclaim();
-    let memory = this.#free.pop();
-    if (memory === undefined || memory.length < bytes) {
-      memory = new Uint8Array(Math.ceil(bytes / GRAIN_BYTES) * GRAIN_BYTES);
-    }
+    const memory = this.#spare.take(Math.ceil(bytes / GRAIN_BYTES) * GRAIN_BYTES);
     this.#lent.push({ memory, lentEnd: this.#passedBytes + bytes, handedEnd: -1 });
     return memory.subarray(0, bytes);
+  }
+
+  /** All parts have left the stream's queue, and nobody writes into them any more. */
+  finish(): void {
+    this.#stream.http2.output.whenWritten(() => {
+      for (const { memory } of this.#lent.splice(0)) this.#spare.giveBack(memory);
+    });
   }
 
   #reclaim(): void {
@@ -62,7 +67,7 @@ export class LentMemory {
         part.handedEnd = output.sentBytes;
       }
       if (writtenBytes < part.handedEnd) return;
-      this.#free.push(part.memory);
+      this.#spare.giveBack(part.memory);
       this.#lent.shift();
     }
   }

@@ -76,8 +76,8 @@ export interface ServerCall {
   beginMessage(messageBytes: number): boolean;
   continueMessage(...parts: Uint8Array[]): boolean;
   /**
-   * Memory for a part of a big reply, contents undefined, which is used again once it was sent. Only for a part of this call, passed on
-   * whole before the next one is asked for; whoever does not send it must not ask again.
+   * Memory for a part of a big reply, contents undefined, which is used again once it was sent, by any call. Only for a part of this call,
+   * passed on whole before the next one is asked for or the call is ended; whoever does not send it must not ask again.
    */
   lend(bytes: number): Uint8Array;
   /** send + end(OK) in one go: the fast path of unary calls (headers, data and trailers in one write). */

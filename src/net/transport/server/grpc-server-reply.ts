@@ -149,7 +149,7 @@ export abstract class GrpcServerReply extends Http2Stream {
   }
 
   lend(bytes: number): Uint8Array {
-    this.#lent ??= new LentMemory(this);
+    this.#lent ??= new LentMemory(this, this.server.replyMemory);
     return this.#lent.take(bytes);
   }
 
@@ -222,6 +222,8 @@ export abstract class GrpcServerReply extends Http2Stream {
     const block =
       trailers === undefined ? server.encoder.encodePrepared(server.okTrailers) : server.encoder.encode(trailers);
     server.writeHeaderBlock(this.id, block, true);
+    // The handler of a call that failed may still be filling a part.
+    if (trailers === undefined) this.#lent?.finish();
     if (this.remoteEnded) {
       server.streamLocallyEnded(this);
     } else {

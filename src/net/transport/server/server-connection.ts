@@ -4,6 +4,7 @@ import { equalBytes } from "../../../base/bytes.ts";
 import { EtcdError } from "../../../base/etcd-error.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import type { Interned } from "../../../base/interned.ts";
+import type { SpareMemory } from "../../../base/spare-memory.ts";
 import { CONNECTION_PREFACE, Http2ErrorCode, pingFrame } from "../../../codec/http2/frame.ts";
 import { HpackResult } from "../../../codec/http2/hpack-decoder.ts";
 import { PreparedBlock } from "../../../codec/http2/hpack-encoder.ts";
@@ -47,6 +48,8 @@ export interface ServerConnectionContext {
   readonly makeHead: (fields: readonly string[]) => RequestHead;
   /** Of the recurring header lists of replies. */
   readonly replyBlocks: Interned<Uint8Array>;
+  /** For the parts of big replies. */
+  readonly replyMemory: SpareMemory;
   readonly keepalive: KeepaliveOptions;
   /** What the server sends first on every connection. */
   readonly preface: Uint8Array;
@@ -284,6 +287,10 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   override flush(): void {
     this.#pings.beforeFlush();
     super.flush();
+  }
+
+  get replyMemory(): SpareMemory {
+    return this.#context.replyMemory;
   }
 
   get roundTrips(): RoundTrips {

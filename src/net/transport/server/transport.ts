@@ -9,6 +9,7 @@
 
 import type { Socket } from "node:net";
 import { Interned } from "../../../base/interned.ts";
+import { SpareMemory } from "../../../base/spare-memory.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { TurnBudget } from "../../../io/turn-budget.ts";
@@ -97,6 +98,7 @@ export class Transport {
       heads: new Interned(),
       makeHead: (fields) => new RequestHead(fields, options.router ?? NO_ROUTES, this.metrics),
       replyBlocks: new Interned(),
+      replyMemory: new SpareMemory(),
       keepalive: { ...DEFAULT_KEEPALIVE, ...options.keepalive },
       preface: serverPreface(this.#limits),
       services: servicesOf(options.router),

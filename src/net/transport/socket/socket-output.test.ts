@@ -3,17 +3,23 @@ import type { Socket } from "node:net";
 import { test } from "node:test";
 import { OutputBufferPool, SocketOutput } from "./socket-output.ts";
 
-/** A socket that keeps what is written to it. */
-function recorder(unsentBytes = 0): { readonly socket: Socket; readonly writes: string[] } {
+type OnWritten = (error?: Error) => void;
+
+/** A socket that keeps what is written to it, and the callbacks for the end of the writes. */
+function recorder(unsentBytes = 0): { readonly socket: Socket; readonly writes: string[]; readonly ends: OnWritten[] } {
   const writes: string[] = [];
+  const ends: OnWritten[] = [];
   const socket = {
     writable: true,
     writableLength: unsentBytes,
-    write: (chunk: Uint8Array) => writes.push(Buffer.from(chunk).toString()),
+    write: (chunk: Uint8Array, onWritten?: OnWritten) => {
+      writes.push(Buffer.from(chunk).toString());
+      if (onWritten !== undefined) ends[writes.length - 1] = onWritten;
+    },
     cork: () => undefined,
     uncork: () => undefined,
   };
-  return { socket: socket as unknown as Socket, writes };
+  return { socket: socket as unknown as Socket, writes, ends };
 }
 
 test("many small pieces leave in one write, in order, also when a small buffer is not enough", () => {
@@ -48,4 +54,33 @@ test("a piece of some kilobytes leaves with its neighbours in one write, unless 
     assert.equal(writes.join(""), pieces.join(""));
     assert.equal(writes.length, writesExpected);
   }
+});
+
+test("memory is free when the last write of its bytes has ended, not before, and not when that failed", (t) => {
+  for (const pieces of [["short"], ["head", "v".repeat(20_000), "tail"]]) {
+    for (const error of [undefined, new Error("reset")]) {
+      const { socket, writes, ends } = recorder();
+      const pool = new OutputBufferPool();
+      const give = t.mock.method(pool, "give").mock;
+      const onWritten = t.mock.fn();
+      const output = new SocketOutput(socket, pool);
+      for (const piece of pieces) output.append(Buffer.from(piece));
+      output.whenWritten(onWritten);
+      output.flush();
+      const last = writes.length - 1;
+      output.append(Buffer.from("later"));
+      output.flush();
+      for (const end of ends.slice(0, last)) end?.();
+      assert.deepEqual([give.callCount(), onWritten.mock.callCount()], [0, 0]);
+      ends[last]!(error);
+      assert.deepEqual([give.callCount(), onWritten.mock.callCount()], error === undefined ? [1, 1] : [0, 0]);
+    }
+  }
+});
+
+test("the pool hands out again the dozens of buffers that one turn may fill", () => {
+  const pool = new OutputBufferPool();
+  const taken = new Set(Array.from({ length: 100 }, () => pool.take()));
+  for (const buffer of taken) pool.give(buffer);
+  for (let i = 0; i < 100; i++) assert.ok(taken.delete(pool.take()));
 });

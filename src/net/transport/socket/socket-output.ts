@@ -5,6 +5,7 @@
  * there each turn starts with a small buffer of its own.
  */
 import type { Socket } from "node:net";
+import { SpareMemory } from "../../../base/spare-memory.ts";
 import { DirectWriter } from "./direct-write.ts";
 
 const BUFFER_BYTES = 65536;
@@ -17,7 +18,7 @@ const DIRECT_BYTES_MAX = 16384;
 /** More unsent bytes than this in the socket: DATA waits for the socket's drain. */
 const BLOCKED_BYTES = 262144;
 
-/** Free buffers that are kept: when a commit answers many connections at once, each holds one until its bytes leave. */
+/** Free buffers that are kept for good: when a commit answers many connections at once, each holds one until its bytes leave. */
 const FREE_MAX = 16;
 const SMALL_FREE_MAX = 1024;
 
@@ -25,10 +26,13 @@ const SMALL_FREE_MAX = 1024;
 export class OutputBufferPool {
   readonly #free: Uint8Array[];
   readonly #small: Uint8Array[];
+  /** Those beyond {@link FREE_MAX}: a turn that sends watch events may fill dozens. */
+  readonly #spare: SpareMemory;
 
   constructor() {
     this.#free = [];
     this.#small = [];
+    this.#spare = new SpareMemory((length) => Buffer.allocUnsafeSlow(length));
   }
 
   takeSmall(): Uint8Array {
@@ -36,12 +40,13 @@ export class OutputBufferPool {
   }
 
   take(): Uint8Array {
-    return this.#free.pop() ?? Buffer.allocUnsafeSlow(BUFFER_BYTES);
+    return this.#free.pop() ?? this.#spare.take(BUFFER_BYTES);
   }
 
   give(buffer: Uint8Array): void {
     if (buffer.length === BUFFER_BYTES) {
       if (this.#free.length < FREE_MAX) this.#free.push(buffer);
+      else this.#spare.giveBack(buffer);
     } else if (this.#small.length < SMALL_FREE_MAX) this.#small.push(buffer);
   }
 }
@@ -61,6 +66,7 @@ export class SocketOutput {
   #hasBuffer: boolean;
   #sealed: Uint8Array[];
   #used: Uint8Array[];
+  #onWritten: (() => void)[] | undefined;
 
   constructor(socket: Socket, pool: OutputBufferPool) {
     this.#socket = socket;
@@ -74,6 +80,7 @@ export class SocketOutput {
     this.#hasBuffer = false;
     this.#sealed = [];
     this.#used = [];
+    this.#onWritten = undefined;
   }
 
   /** Makes room for that many bytes (at most 64 KiB) in one piece. */
@@ -108,6 +115,12 @@ export class SocketOutput {
     return this.#socket.writableLength;
   }
 
+  /** Calls back when the kernel has all that was gathered so far, which must be something. Never if the socket fails before. */
+  whenWritten(callback: () => void): void {
+    this.#onWritten ??= [];
+    this.#onWritten.push(callback);
+  }
+
   /** Hands everything gathered to the socket. */
   flush(): void {
     const socket = this.#socket;
@@ -116,30 +129,41 @@ export class SocketOutput {
       if (length === 0) return;
       this.sentBytes += length;
       const written = this.#direct.write(this.buffer, this.#chunkStart, length);
-      if (written < length) socket.write(this.buffer.subarray(this.#chunkStart + written, this.at));
+      if (written < length) socket.write(this.buffer.subarray(this.#chunkStart + written, this.at), this.#release());
+      else if (this.#onWritten === undefined) this.#pool!.give(this.buffer);
+      else this.#release()?.();
     } else {
       this.#seal();
       const chunks = this.#sealed;
       this.#sealed = [];
       socket.cork();
-      for (const chunk of chunks) {
-        this.sentBytes += chunk.length;
-        socket.write(chunk);
+      for (let i = 0; i < chunks.length; i++) {
+        this.sentBytes += chunks[i]!.length;
+        socket.write(chunks[i]!, i === chunks.length - 1 ? this.#release() : undefined);
       }
       socket.uncork();
     }
-    const unsent = socket.writableLength;
-    if (unsent === 0 && this.#pool !== undefined) {
-      // The kernel has it all: the memory is free again.
-      if (this.#hasBuffer) this.#pool.give(this.buffer);
-      for (const buffer of this.#used) this.#pool.give(buffer);
-    }
-    this.blocked = unsent > BLOCKED_BYTES;
-    if (this.#used.length > 0) this.#used = [];
+    this.blocked = socket.writableLength > BLOCKED_BYTES;
     this.buffer = NO_BUFFER;
     this.#hasBuffer = false;
     this.at = 0;
     this.#chunkStart = 0;
+  }
+
+  /** What frees the memory of the gathered bytes, for the end of their write. */
+  #release(): ((error?: Error | null) => void) | undefined {
+    const pool = this.#pool;
+    const callbacks = this.#onWritten;
+    if (pool === undefined && callbacks === undefined) return undefined;
+    const buffers = this.#used;
+    if (this.#hasBuffer) buffers.push(this.buffer);
+    this.#used = [];
+    this.#onWritten = undefined;
+    return (error) => {
+      if (error) return;
+      for (const buffer of buffers) pool?.give(buffer);
+      for (const callback of callbacks ?? []) callback();
+    };
   }
 
   /** The socket has drained. */
@@ -149,6 +173,7 @@ export class SocketOutput {
 
   /** Drops what was gathered (the socket is gone). */
   discard(): void {
+    this.#onWritten = undefined;
     this.#sealed = [];
     this.#used = [];
     this.buffer = NO_BUFFER;
