@@ -25,10 +25,16 @@ async function bytesPerCall(call: () => Promise<unknown>): Promise<number> {
   return Math.round((await promotedBytes(round)) / (CALLERS * CALLS_EACH));
 }
 
-/** A stream that is cancelled after its first answer. */
+/** A stream that is cancelled after its first answer. Rejects when it ends without one. */
 function askOnce(path: string, request: Uint8Array): Promise<unknown> {
-  return new Promise((resolve) => {
-    const call = channel.open(path, { onMessage: () => call.cancel(), onEnd: resolve });
+  return new Promise((resolve, reject) => {
+    const call = channel.open(path, {
+      onMessage: (answer) => {
+        resolve(answer);
+        call.cancel();
+      },
+      onEnd: reject,
+    });
     call.send(request);
   });
 }

@@ -18,8 +18,8 @@ export class DrainSignal {
       waiting?.();
     };
     const { onCancel } = call;
-    call.onDrain = wake;
     setCallbacks(call, {
+      onDrain: wake,
       onCancel: () => {
         onCancel?.();
         wake();

@@ -11,6 +11,7 @@ import type { CallGate } from "./call-gate.ts";
 import type { LeaseServer } from "./lease-server.ts";
 import { malformedMessage } from "./malformed-message.ts";
 import type { OpenStreams } from "./open-streams.ts";
+import { decoded } from "./received-message.ts";
 
 /** Requests that wait before the stream stops receiving. */
 const WAITING_MAX = 256;
@@ -61,14 +62,9 @@ export class KeepAliveCall {
 
   #receive(message: Uint8Array): void {
     if (this.#ended) return;
-    let id: bigint;
-    try {
-      ({ id } = LeaseKeepAliveRequest.decode(message));
-    } catch (error) {
-      this.fail(malformedMessage(error));
-      return;
-    }
-    this.#waiting.push(id);
+    const request = decoded(this, LeaseKeepAliveRequest.decode, message, malformedMessage);
+    if (request === undefined) return;
+    this.#waiting.push(request.id);
     if (this.#waiting.length >= WAITING_MAX && !this.#receivingPaused) {
       this.#receivingPaused = true;
       this.#call.pauseReceiving();

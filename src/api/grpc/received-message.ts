@@ -1,7 +1,6 @@
 /** Messages are views of a receive buffer, valid until their handler returns: what has to last is copied. */
 import type { EtcdError } from "../../base/etcd-error.ts";
 import { isGathered } from "../../codec/grpc/envelope.ts";
-import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { allocateForViews } from "../../proto/slab.ts";
 import { malformedRequest } from "./malformed-message.ts";
 
@@ -13,9 +12,9 @@ export function copied(message: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** What is decoded has views of the message. Undefined when the call has failed. */
+/** What is decoded has views of the message. Undefined when the call, or the stream that serves it, has been failed. */
 export function decoded<M>(
-  call: ServerCall,
+  call: { fail(error: EtcdError): void },
   decode: (bytes: Uint8Array) => M,
   message: Uint8Array,
   refusal: (error: unknown) => EtcdError = malformedRequest,

@@ -16,6 +16,7 @@ import type { CallGate } from "./call-gate.ts";
 import { watchSpan } from "./call-spans.ts";
 import { malformedMessage } from "./malformed-message.ts";
 import { type MessageRun, RUN_MESSAGE_BYTES_MAX } from "./message-run.ts";
+import { decoded } from "./received-message.ts";
 import { SentCounts, type WatchSendSeconds } from "./watch-send-seconds.ts";
 import type { WatchServer } from "./watch-server.ts";
 
@@ -184,14 +185,9 @@ export class WatchCall implements WatchSignals {
 
   #receive(message: Uint8Array): void {
     if (this.#ended) return;
-    let request: WatchRequest;
-    try {
-      // Decoded from a copy: the request may wait until its caller is known.
-      request = WatchRequest.decode(message.slice());
-    } catch (error) {
-      this.fail(malformedMessage(error));
-      return;
-    }
+    // Decoded from a copy: the request may wait until its caller is known.
+    const request = decoded(this, WatchRequest.decode, message.slice(), malformedMessage);
+    if (request === undefined) return;
     if (this.#backlog === undefined) this.#handle(request);
     else this.#backlog.push(request);
     this.#regulateReceiving();

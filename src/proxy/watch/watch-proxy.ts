@@ -3,6 +3,7 @@
  * A client that reads too slowly loses its stream, and holds up nobody.
  */
 import { malformedMessage } from "../../api/grpc/malformed-message.ts";
+import { decoded } from "../../api/grpc/received-message.ts";
 import { utf8Text } from "../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../base/etcd-error.ts";
 import { GRPC_CODE_NAMES, GrpcCode } from "../../base/grpc-code.ts";
@@ -92,13 +93,8 @@ class WatchProxyStream implements ClientStream {
     this.#scope.onCancel(() => this.#close());
     setCallbacks(this.#call, {
       onMessage: (message) => {
-        let request: WatchRequest;
-        try {
-          request = WatchRequest.decode(message.slice());
-        } catch (error) {
-          this.fail(malformedMessage(error));
-          return;
-        }
+        const request = decoded(this, WatchRequest.decode, message.slice(), malformedMessage);
+        if (request === undefined) return;
         unanswered.add();
         this.#queue = this.#queue.then(() => this.#handle(request)).then(() => unanswered.answered());
       },

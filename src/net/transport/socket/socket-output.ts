@@ -128,10 +128,12 @@ export class SocketOutput {
       const length = this.at - this.#chunkStart;
       if (length === 0) return;
       this.sentBytes += length;
+      // Only a plain socket, which has a pool, takes anything here.
       const written = this.#direct.write(this.buffer, this.#chunkStart, length);
-      if (written < length) socket.write(this.buffer.subarray(this.#chunkStart + written, this.at), this.#release());
+      if (written < length)
+        socket.write(this.buffer.subarray(this.#chunkStart + written, this.at), this.#takeRelease());
       else if (this.#onWritten === undefined) this.#pool!.give(this.buffer);
-      else this.#release()?.();
+      else this.#takeRelease()?.();
     } else {
       this.#seal();
       const chunks = this.#sealed;
@@ -139,7 +141,7 @@ export class SocketOutput {
       socket.cork();
       for (let i = 0; i < chunks.length; i++) {
         this.sentBytes += chunks[i]!.length;
-        socket.write(chunks[i]!, i === chunks.length - 1 ? this.#release() : undefined);
+        socket.write(chunks[i]!, i === chunks.length - 1 ? this.#takeRelease() : undefined);
       }
       socket.uncork();
     }
@@ -150,8 +152,8 @@ export class SocketOutput {
     this.#chunkStart = 0;
   }
 
-  /** What frees the memory of the gathered bytes, for the end of their write. */
-  #release(): ((error?: Error | null) => void) | undefined {
+  /** Moves the buffers and callbacks of the gathered bytes into a function, to be called when their write has ended. */
+  #takeRelease(): ((error?: Error | null) => void) | undefined {
     const pool = this.#pool;
     const callbacks = this.#onWritten;
     if (pool === undefined && callbacks === undefined) return undefined;
