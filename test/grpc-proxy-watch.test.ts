@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient } from "../src/client/etcd-client.ts";
 import { startEtcd } from "../src/server/index.ts";
+import { freePort } from "./support/free-port.ts";
 import { startLocalProxy } from "./support/local-proxy.ts";
 
 const PATIENCE_MS = 5000;
@@ -36,7 +37,7 @@ test("a watch from far behind is told everything beside one that is not", async 
 
 test("watches that share one at the cluster go on when it has forgotten the tokens that they were begun with", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-proxy-watch-"));
-  let etcd = await startEtcd({ dataDir });
+  let etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port } = etcd;
   const proxy = await startLocalProxy([etcd.clientUrl]);
   const auth = { username: "root", password: "secret" };
@@ -70,7 +71,7 @@ test("watches that share one at the cluster go on when it has forgotten the toke
 
 test("a watch that is asked for while the cluster is away begins when it is back", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-proxy-watch-"));
-  let etcd = await startEtcd({ dataDir });
+  let etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port } = etcd;
   const proxy = await startLocalProxy([etcd.clientUrl]);
   const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` });

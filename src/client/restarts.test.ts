@@ -7,6 +7,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freePort } from "../../test/support/free-port.ts";
 import { until } from "../../test/support/until.ts";
 import { type Etcd, startEtcd } from "../server/index.ts";
 import { EtcdError } from "./errors.ts";
@@ -27,7 +28,7 @@ function openHandles(): string[] {
 test("restarts of the server leave no gap, no duplicate, no lost write and no open handle", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-restarts-"));
   const before = openHandles();
-  let etcd: Etcd = await startEtcd({ dataDir });
+  let etcd: Etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port } = etcd;
   const client = new EtcdClient({ endpoints: etcd.clientUrl });
   try {
@@ -130,7 +131,7 @@ test("restarts of the server leave no gap, no duplicate, no lost write and no op
 
 test("a single renewal of a lease waits for a member that is away, no longer than the client's timeout", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-restarts-"));
-  let etcd = await startEtcd({ dataDir });
+  let etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port, clientUrl } = etcd;
   const client = new EtcdClient({ endpoints: clientUrl });
   const hasty = new EtcdClient({ endpoints: clientUrl, timeoutMs: 100 });
@@ -151,7 +152,7 @@ test("a single renewal of a lease waits for a member that is away, no longer tha
 
 test("a snapshot waits for a member that is away, no longer than its signal and the client's timeout say", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-restarts-"));
-  let etcd = await startEtcd({ dataDir });
+  let etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port, clientUrl } = etcd;
   const client = new EtcdClient({ endpoints: clientUrl });
   const hasty = new EtcdClient({ endpoints: clientUrl, timeoutMs: 100 });
@@ -183,7 +184,7 @@ function isLate(error: unknown): false {
 
 test("a lock or an office that could not be given up while the server was away can be given up afterwards", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-restarts-"));
-  let etcd = await startEtcd({ dataDir });
+  let etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port, clientUrl } = etcd;
   const client = new EtcdClient({ endpoints: clientUrl });
   const hasty = new EtcdClient({ endpoints: clientUrl, timeoutMs: 3000 });

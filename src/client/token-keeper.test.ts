@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { freePort } from "../../test/support/free-port.ts";
 import { utf8 } from "../base/bytes.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import { NodeClock } from "../io/node/clock.ts";
@@ -40,7 +41,7 @@ async function enableAuth(etcd: Etcd): Promise<void> {
 /** `use` may stop the server and start it again: it forgets all tokens then. */
 async function withServer(use: (client: EtcdClient, stop: () => Promise<() => Promise<void>>) => Promise<void>) {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-tokens-"));
-  let etcd = await startEtcd({ dataDir });
+  let etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port } = etcd;
   const client = new EtcdClient({ endpoints: etcd.clientUrl, auth });
   try {

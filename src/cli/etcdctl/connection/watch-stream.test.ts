@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { CutProxy } from "../../../../test/support/cut-proxy.ts";
 import { PLAIN_CONNECTION } from "../../../../test/support/etcdctl-connection.ts";
+import { freePort } from "../../../../test/support/free-port.ts";
 import { until } from "../../../../test/support/until.ts";
 import { utf8, utf8Text } from "../../../base/bytes.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
@@ -122,7 +123,7 @@ test("progress is no news of a watch that the server does not have yet: it would
 
 test("a watch goes on with a new token when a server that was started again has forgotten the old one", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-etcdctl-watch-"));
-  let etcd = await startEtcd({ dataDir });
+  let etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port, clientUrl } = etcd;
   const auth = { username: "root", password: "secret" };
   const client = new EtcdClient({ endpoints: clientUrl, auth });
