@@ -32,7 +32,11 @@ const delay = monitorEventLoopDelay({ resolution: 1 });
 delay.enable();
 const account = openSync("/proc/thread-self/schedstat", "r");
 const line = Buffer.alloc(64);
-const ranMs = () => Number.parseInt(line.toString("latin1", 0, readSync(account, line, 0, 64, 0))) / 1e6;
+const ranMs = () => {
+  // Brings the account up to date. Else it moves with the kernel's tick, by 4 ms at a time.
+  process.cpuUsage();
+  return Number.parseInt(line.toString("latin1", 0, readSync(account, line, 0, 64, 0))) / 1e6;
+};
 let turns = [];
 let last = ranMs();
 setInterval(() => {
