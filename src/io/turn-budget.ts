@@ -37,21 +37,6 @@ export class TurnBudget {
     this.#noteTurn();
   }
 
-  /** Does a piece of a long job in a later turn. */
-  run<T>(piece: () => T): Promise<T> {
-    return new Promise((resolve, reject) => {
-      this.wait(() => {
-        const begunMs = this.#clock.now();
-        try {
-          resolve(piece());
-        } catch (error) {
-          reject(error);
-        }
-        this.spend(this.#clock.now() - begunMs);
-      });
-    });
-  }
-
   #noteTurn(): void {
     if (this.#isTurnNoted) return;
     this.#isTurnNoted = true;

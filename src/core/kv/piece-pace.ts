@@ -1,9 +1,8 @@
 /**
- * How many bytes the next piece of a long answer gets, so that reading it holds the event loop for about 2 ms. A value that is not cached takes ten to a
+ * How many bytes the next piece of a long answer gets, so that reading it takes about as long as it may. A value that is not cached takes ten to a
  * thousand times as long as one that is, and only the time of the last piece tells which kind comes.
  */
 
-const PIECE_MS = 2;
 /** Nothing is known about the disk yet: some twenty small values. */
 const FIRST_BYTES = 4096;
 /** A quick piece may have been luck. */
@@ -23,9 +22,9 @@ export class PiecePace {
     return this.#bytes;
   }
 
-  /** The last piece had `bytes` and took so many milliseconds. */
-  took(bytes: number, ms: number): void {
-    const growth = Math.min(GROWTH_MAX, PIECE_MS / ms);
+  /** The last piece had `bytes` and took so many milliseconds; the next one is to take `wantedMs`. */
+  took(bytes: number, ms: number, wantedMs: number): void {
+    const growth = Math.min(GROWTH_MAX, wantedMs / ms);
     // A short piece, such as the tags between two ranges, is no reason for more short ones unless it was slow.
     const least = growth < 1 ? 1 : this.#bytes;
     this.#bytes = Math.min(this.#bytesMax, Math.max(least, Math.floor(bytes * growth)));

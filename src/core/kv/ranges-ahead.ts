@@ -17,6 +17,8 @@ const NO_HEADER: HeaderField = { size: () => 0, put: (_into, at) => at };
 /** Entries of the index that a slice may look at for each key that it may read: an entry costs a fifth. */
 const ENTRIES_PER_KEY = 5;
 const BYTES_PER_KEY = 512;
+/** How long one piece should wait for the disk. */
+const PIECE_WAIT_MS = 2;
 
 export class RangesAhead {
   readonly #store: Store;
@@ -65,7 +67,7 @@ export class RangesAhead {
     if (!range.prepare(backend)) return false;
     const { waitedMs } = backend;
     const piece = range.nextPiece(backend, NO_HEADER, this.#pace.bytes)!;
-    this.#pace.took(piece.length, backend.waitedMs - waitedMs);
+    this.#pace.took(piece.length, backend.waitedMs - waitedMs, PIECE_WAIT_MS);
     this.#made.get(this.#waiting[0]!)!.add(piece);
     if (!range.isWritten) return false;
     range.close();

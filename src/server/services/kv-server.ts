@@ -14,6 +14,7 @@ import type { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import type { BackendReader, PinnedReader } from "../../core/mvcc/backend.ts";
 import type { Store } from "../../core/mvcc/store.ts";
 import { sleep, type Timer } from "../../io/clock.ts";
+import { LongJobs } from "../../io/long-jobs.ts";
 import { TurnBudget } from "../../io/turn-budget.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
@@ -31,12 +32,14 @@ const PINNED_MS_MAX = 20_000;
 export class MemberKvServer implements KvServer {
   readonly txnOpsMax: number;
   readonly #member: Member;
-  /** For all reads, those of single keys as well as the pieces of long lists. */
+  /** For reads that are answered at once. They do not wait behind the pieces of long ones. */
   readonly #reads: TurnBudget;
+  readonly #longReads: LongJobs;
 
   constructor(member: Member) {
     this.#member = member;
     this.#reads = new TurnBudget(member.clock);
+    this.#longReads = new LongJobs(member.clock);
     this.txnOpsMax = member.config.maxTxnOps;
   }
 
@@ -67,7 +70,7 @@ export class MemberKvServer implements KvServer {
 
   /** For reads that the member makes itself: of a thousand clients that wait for one lock, each makes it look at the whole queue. */
   readInTurn<T>(read: () => T): Promise<T> {
-    return this.#reads.run(read);
+    return this.#longReads.run(read);
   }
 
   hasRoomForPut(request: Uint8Array): boolean {
@@ -129,7 +132,7 @@ export class MemberKvServer implements KvServer {
     try {
       reader = await state.backend.pin();
       const pages = reader;
-      while (!(await this.#reads.run(() => large.prepare(pages)))) if (call.cancelled) return;
+      while (!(await this.#longReads.run(() => large.prepare(pages)))) if (call.cancelled) return;
       pinned = clock.setTimer(PINNED_MS_MAX, () => {
         reader?.release();
         reader = undefined;
@@ -139,7 +142,7 @@ export class MemberKvServer implements KvServer {
       while (!large.isWritten) {
         await drain.wait();
         if (call.cancelled) return;
-        await this.#reads.run(() => {
+        await this.#longReads.run((sliceMs) => {
           if (call.cancelled) return;
           // In the turn of the first piece: in a later one a new term may have made the header in it longer.
           if (!isBegun) call.beginMessage(large.messageBytes(header));
@@ -148,7 +151,7 @@ export class MemberKvServer implements KvServer {
           const piece = large.nextPiece(reader ?? this.#unpinned(large), header, pace.bytes, (bytes) =>
             call.lend(bytes),
           )!;
-          pace.took(piece.length, clock.now() - startMs);
+          pace.took(piece.length, clock.now() - startMs, sliceMs);
           drain.sent(call.continueMessage(piece));
         });
       }
@@ -175,7 +178,7 @@ export class MemberKvServer implements KvServer {
     const drain = new DrainSignal(call);
     const stream = new RangeStream(this.store, request, config.maxRequestBytes);
     while (!stream.isDone) {
-      const response = await this.#reads.run(() => {
+      const response = await this.#longReads.run(() => {
         // A snapshot of the leader may have replaced the database.
         stream.store = this.store;
         return stream.step(header);

@@ -15,7 +15,7 @@ import { assert } from "../../base/assert.ts";
 import { isPageSize, PAGE_HEADER_BYTES } from "../../codec/bolt/layout.ts";
 import { encodeMeta } from "../../codec/bolt/meta.ts";
 import { NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
-import { type Clock, yieldTurn } from "../../io/clock.ts";
+import type { Clock } from "../../io/clock.ts";
 import { type File, isOutOfSpace } from "../../io/file-system.ts";
 import { type EntryVisitor, type FoundMeta, readMeta, walkFile } from "./bolt-open.ts";
 import { type TransactionState, writeEmptyBuckets } from "./bucket-state.ts";
@@ -273,14 +273,14 @@ export class BoltFile {
     let writing: Promise<void> | undefined;
     try {
       for (;;) {
-        transaction.startSlice();
+        transaction.slices.restart();
         const step = steps.next();
         if (step.done === true) {
           await writing;
           return step.value;
         }
         if (step.value !== undefined) await this.#cold.read(step.value);
-        else await yieldTurn(this.#clock);
+        else await transaction.slices.next();
         if (transaction.writer.waitingBytes < FLUSH_BYTES) continue;
         await writing;
         await this.#grow(this.#free.pageCount);

@@ -8,8 +8,8 @@
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { parentOf } from "../../base/parent-path.ts";
 import type { Clock } from "../../io/clock.ts";
-import { yieldTurn } from "../../io/clock.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
+import { Slices } from "../../io/slices.ts";
 import { BoltFile } from "./bolt-file.ts";
 import type { TransactionState } from "./bucket-state.ts";
 import { BoltLockedError } from "./errors.ts";
@@ -38,7 +38,6 @@ const SYNC_BYTES = 8 << 20;
 /** So few changed keys are copied while commits wait. */
 const LAST_ROUND_KEYS = 2000;
 const ROUNDS_MAX = 16;
-const SLICE_MS = 1.5;
 
 export interface DefragmentationOptions {
   readonly fileSystem: FileSystem;
@@ -221,7 +220,7 @@ export class Defragmentation {
     let batch = new Map<string, BucketBuffer>();
     let count = 0;
     let bytes = 0;
-    let sliceEnd = this.#options.clock.now() + SLICE_MS;
+    const slices = new Slices(this.#options.clock);
     for (const { bucket, key } of changed.entries()) {
       const tree = state.buckets.get(bucket);
       const value = tree === undefined ? undefined : lookup.get(tree, key);
@@ -237,9 +236,7 @@ export class Defragmentation {
         count = 0;
         bytes = 0;
       }
-      if (this.#options.clock.now() < sliceEnd) continue;
-      await yieldTurn(this.#options.clock);
-      sliceEnd = this.#options.clock.now() + SLICE_MS;
+      if (slices.isOver) await slices.next();
     }
     await this.#writeAll(batch);
   }

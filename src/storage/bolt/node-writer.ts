@@ -97,7 +97,7 @@ export class NodeWriter {
         content.unpin();
         return page;
       }
-      if (this.#transaction.sliceIsOver) yield undefined;
+      if (this.#transaction.slices.isOver) yield undefined;
     }
   }
 

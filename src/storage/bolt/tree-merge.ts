@@ -120,7 +120,7 @@ export class TreeMerge {
   }
 
   #isPauseDue(done: number): boolean {
-    return done % OPS_AT_ONCE === OPS_AT_ONCE - 1 && this.#transaction.sliceIsOver;
+    return done % OPS_AT_ONCE === OPS_AT_ONCE - 1 && this.#transaction.slices.isOver;
   }
 
   /** `isLast`: nothing of the tree lies to the right. */
@@ -148,7 +148,7 @@ export class TreeMerge {
       }
       let content: NodeContent | typeof UNCHANGED = UNCHANGED;
       if (end > op) {
-        if (this.#transaction.sliceIsOver) yield undefined;
+        if (this.#transaction.slices.isOver) yield undefined;
         // What is changed is of no use to anybody afterwards.
         const child = this.#pager.peek(id);
         const isLastChild = isLast && i === page.count - 1;

@@ -4,7 +4,8 @@
  */
 
 import type { NodePage } from "../../codec/bolt/node-page.ts";
-import { type Clock, yieldTurn } from "../../io/clock.ts";
+import type { Clock } from "../../io/clock.ts";
+import { Slices } from "../../io/slices.ts";
 import { PageWindow } from "./page-window.ts";
 import type { Pager } from "./pager.ts";
 import { DEPTH_MAX, leafEnd, type TreeRoot } from "./tree-read.ts";
@@ -24,8 +25,6 @@ export interface WalkRange {
   readonly to?: Uint8Array | undefined;
 }
 
-/** Time that a walk holds the loop, in milliseconds. */
-const SLICE_MS = 1.5;
 /** Pages that one step reads ahead: fewer when they are long. */
 const AHEAD_PAGES = 128;
 const AHEAD_BYTES = 2 << 20;
@@ -39,7 +38,7 @@ interface StartedBranch {
 
 export class TreeWalk {
   readonly #pager: Pager;
-  readonly #clock: Clock;
+  readonly #slices: Slices;
   readonly #visitor: WalkVisitor;
   readonly #range: WalkRange;
   /** All of this walk; they are closed at its end. */
@@ -48,18 +47,16 @@ export class TreeWalk {
   readonly #spare: PageWindow[];
   /** Moving average of leaf lengths. */
   #leafBytes: number;
-  #sliceEnd: number;
 
   constructor(pager: Pager, clock: Clock, visitor: WalkVisitor, range: WalkRange = {}) {
     this.#pager = pager;
-    this.#clock = clock;
+    this.#slices = new Slices(clock);
     this.#visitor = visitor;
     this.#range = range;
     this.#windows = [];
     this.#spare = [];
     // Few pages at first: they may be long.
     this.#leafBytes = AHEAD_BYTES / 8;
-    this.#sliceEnd = clock.now() + SLICE_MS;
   }
 
   /** Resolves to false when the visitor stopped it. */
@@ -104,10 +101,7 @@ export class TreeWalk {
       [seen, ahead] = [ahead, seen];
       reading = this.#readAhead(ahead, children, end);
       for (; i < end; i++) {
-        if (this.#clock.now() >= this.#sliceEnd) {
-          await yieldTurn(this.#clock);
-          this.#sliceEnd = this.#clock.now() + SLICE_MS;
-        }
+        if (this.#slices.isOver) await this.#slices.next();
         const child = seen.page(children[i]!);
         // Leaves without a promise: there may be millions.
         if (child.isLeaf) {

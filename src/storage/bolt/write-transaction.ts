@@ -1,13 +1,11 @@
 /** The pages of one commit: takes free pages for new ones, notes which the new transaction does not use, undoes all of it. */
 import type { NodePage } from "../../codec/bolt/node-page.ts";
 import type { Clock } from "../../io/clock.ts";
+import { Slices } from "../../io/slices.ts";
 import type { CachedPage } from "./cached-page.ts";
 import type { FreePages } from "./free-pages.ts";
 import { PageWriter } from "./page-writer.ts";
 import type { Pager } from "./pager.ts";
-
-/** Time that a commit holds the loop, in milliseconds. */
-const SLICE_MS = 1;
 
 /** Everything that one commit takes and gives back. */
 export class WriteTransaction {
@@ -15,35 +13,24 @@ export class WriteTransaction {
   readonly writer: PageWriter;
   /** Runs (first page, count) that the new transaction does not use. */
   readonly freed: number[];
+  readonly slices: Slices;
   readonly #free: FreePages;
-  readonly #clock: Clock;
   readonly #allocated: number[];
   readonly #pageCountBefore: number;
-  #sliceEnd: number;
 
   constructor(pager: Pager, free: FreePages, clock: Clock) {
     this.pager = pager;
     this.writer = new PageWriter(pager);
     this.freed = [];
+    this.slices = new Slices(clock);
     this.#free = free;
-    this.#clock = clock;
     this.#allocated = [];
     this.#pageCountBefore = free.pageCount;
-    this.#sliceEnd = 0;
   }
 
   /** Of the file, with the new pages. */
   get pageCount(): number {
     return this.#free.pageCount;
-  }
-
-  startSlice(): void {
-    this.#sliceEnd = this.#clock.now() + SLICE_MS;
-  }
-
-  /** Whether the slice is used up. */
-  get sliceIsOver(): boolean {
-    return this.#clock.now() >= this.#sliceEnd;
   }
 
   /** A fresh pinned page of so many adjacent pages, which will be written with this commit. */

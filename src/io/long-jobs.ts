@@ -1,0 +1,43 @@
+/** Long jobs that share their slices (`slices.ts`): a hundred lists at once hold the event loop no longer than one. Their pieces are done in order. */
+import { Fifo } from "../base/fifo.ts";
+import type { Clock } from "./clock.ts";
+import { Slices } from "./slices.ts";
+
+export class LongJobs {
+  readonly #slices: Slices;
+  readonly #waiting: Fifo<() => void>;
+  #isScheduled: boolean;
+
+  constructor(clock: Clock) {
+    this.#slices = new Slices(clock);
+    this.#waiting = new Fifo();
+    this.#isScheduled = false;
+  }
+
+  /** Does a piece in a later turn, and tells it how many milliseconds it should take at most. Rejects with what it throws. */
+  run<T>(piece: (sliceMs: number) => T): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.push(() => {
+        try {
+          resolve(piece(this.#slices.lengthMs));
+        } catch (error) {
+          reject(error);
+        }
+      });
+      this.#schedule();
+    });
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#waiting.length === 0) return;
+    this.#isScheduled = true;
+    this.#slices.onNext(this.#slice);
+  }
+
+  readonly #slice = (): void => {
+    do this.#waiting.shift()!();
+    while (this.#waiting.length > 0 && !this.#slices.isOver);
+    this.#isScheduled = false;
+    this.#schedule();
+  };
+}

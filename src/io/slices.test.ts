@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { steppedClock } from "../../test/support/stepped-clock.ts";
+import { Slices } from "./slices.ts";
+
+test("a request that arrives during a slice is handled before the next one", () => {
+  const { clock, pass, nextTurn } = steppedClock();
+  const slices = new Slices(clock);
+  const done: string[] = [];
+  assert.equal(slices.isOver, false);
+  pass(1);
+  assert.equal(slices.isOver, true);
+  slices.onNext(() => done.push("slice"));
+  // The loop reads the request, which is to go to the log at the end of the turn.
+  clock.nextTurn(() => done.push("request"));
+  nextTurn();
+  nextTurn();
+  assert.deepEqual(done, ["request", "slice"]);
+  assert.equal(slices.isOver, false);
+});
+
+test("on a busy loop each turn has a slice, of a fifth of the time but at most 4 ms", () => {
+  const { clock, pass, nextTurn } = steppedClock();
+  const slices = new Slices(clock);
+  const lengthsMs: number[] = [];
+  for (const othersMs of [2, 8, 100, 1]) {
+    slices.onNext(() => lengthsMs.push(slices.lengthMs));
+    pass(othersMs);
+    nextTurn();
+  }
+  assert.deepEqual(lengthsMs, [1, 2, 4, 1]);
+});

@@ -1,0 +1,27 @@
+/** A clock for tests of what happens in which turn: time passes when it is told to, and turns begin one after another. */
+import type { Clock } from "../../src/io/clock.ts";
+
+export interface SteppedClock {
+  /** Only `now` and `nextTurn`. */
+  readonly clock: Clock;
+  readonly pass: (ms: number) => void;
+  /** Calls what was scheduled before, in order. */
+  readonly nextTurn: () => void;
+}
+
+export function steppedClock(): SteppedClock {
+  let nowMs = 0;
+  let turns: (() => void)[] = [];
+  const clock: Partial<Clock> = { now: () => nowMs, nextTurn: (callback) => void turns.push(callback) };
+  return {
+    clock: clock as Clock,
+    pass: (ms) => {
+      nowMs += ms;
+    },
+    nextTurn: () => {
+      const due = turns;
+      turns = [];
+      for (const begin of due) begin();
+    },
+  };
+}
