@@ -32,3 +32,21 @@ test("a job hears of the error of its piece, and the others go on", async () => 
   await assert.rejects(failure, /no/);
   assert.equal(await other, 1);
 });
+
+test("short steps are repeated until the slice is over, and go on in the next one", async () => {
+  const { clock, pass, nextTurn } = steppedClock();
+  let steps = 0;
+  const done = new LongJobs(clock).repeat(() => {
+    pass(0.25);
+    return ++steps === 10;
+  });
+  const afterSlices: number[] = [];
+  for (let slice = 0; slice < 3; slice++) {
+    nextTurn();
+    nextTurn();
+    afterSlices.push(steps);
+    await Promise.resolve();
+  }
+  await done;
+  assert.deepEqual(afterSlices, [4, 8, 10]);
+});

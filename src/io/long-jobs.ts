@@ -28,6 +28,15 @@ export class LongJobs {
     });
   }
 
+  /** Does short steps, as many in each slice as fit, until one returns true. Rejects with what a step throws. */
+  async repeat(step: () => boolean): Promise<void> {
+    const piece = (): boolean => {
+      while (!step()) if (this.#slices.isOver) return false;
+      return true;
+    };
+    while (!(await this.run(piece)));
+  }
+
   #schedule(): void {
     if (this.#isScheduled || this.#waiting.length === 0) return;
     this.#isScheduled = true;

@@ -8,18 +8,18 @@ import { assert } from "../../base/assert.ts";
 import { latin1 } from "../../base/bytes.ts";
 import { SlicedSort } from "../../base/sliced-sort.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
-import { putInt64, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
+import { sizeOfDelimited } from "../../proto/writer.ts";
 import { type BackendReader, WAIT_MS_MAX } from "../mvcc/backend.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";
 import type { Store } from "../mvcc/store.ts";
 import type { HeaderField, LargeAnswer } from "./large-answer.ts";
 import { LargeRangeHits } from "./large-range-hits.ts";
-import { fetchLimit, type RangeSlice } from "./range.ts";
+import { fetchLimit, putRangeTail, type RangeSlice, rangeTailSize } from "./range.ts";
 import { isSorted } from "./range-order.ts";
 import { refuseResponse } from "./response-limit.ts";
 
 /** Of preparation. */
-const SLICE: RangeSlice = { keys: 500, bytes: 4 * 1024 * 1024, entries: 2500 };
+const SLICE: RangeSlice = { keys: 100, bytes: 256 * 1024, entries: 500 };
 const MOVES_PER_STEP = 20_000;
 /** Values that are equal, or nearly, are compared to their end. */
 const MOVES_BY_VALUE = 2000;
@@ -201,7 +201,7 @@ export class LargeRange implements LargeAnswer {
   }
 
   #tailSize(): number {
-    return (this.#more ? 2 : 0) + (this.#count === 0 ? 0 : 1 + sizeOfInt64(this.#count));
+    return rangeTailSize(this.#more, this.#count);
   }
 
   /** The last piece was returned. */
@@ -238,21 +238,10 @@ export class LargeRange implements LargeAnswer {
       this.#hits.put(reader, i, piece, at);
     }
     assert(at === kvEnd, "the piece has the size that was computed");
-    if (isLast) this.#putTail(piece, bytes);
+    if (isLast) putRangeTail(piece, bytes, this.#more, this.#count);
     // Behind the end: nothing is left.
     this.#position = isLast ? this.#kvs + 1 : last;
     return piece;
-  }
-
-  #putTail(piece: Uint8Array, at: number): void {
-    if (this.#count !== 0) {
-      at = putInt64(piece, at, this.#count);
-      piece[--at] = 0x20;
-    }
-    if (this.#more) {
-      piece[--at] = 1;
-      piece[--at] = 0x18;
-    }
   }
 
   /** Releases the hold on the store, and its memory. No piece can be had afterwards. */

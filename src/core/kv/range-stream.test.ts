@@ -5,6 +5,7 @@ import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { latin1, utf8, utf8Text } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { RangeRequest, RangeStreamResponse, SortTarget } from "../../proto/generated/rpc.ts";
+import { CompactionStep } from "../mvcc/compaction.ts";
 import { Store } from "../mvcc/store.ts";
 import { RangeStream } from "./range-stream.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
@@ -87,3 +88,30 @@ test("keys alone have their lease when they are sorted by value, as in a plain r
   };
   assert.deepEqual([leaseBy(SortTarget.VALUE), leaseBy(SortTarget.KEY)], [7n, 0n]);
 });
+
+for (const [name, fields, expected] of [
+  ["behind a limit", { limit: 1 }, { kvs: 1, more: true }],
+  ["of a request for the count alone", { countOnly: true }, { kvs: 0, more: false }],
+] as const) {
+  test(`the keys ${name} are counted in slices, and a compaction waits for that`, () => {
+    const keys = Array.from({ length: 2000 }, (_, i) => `k${String(i).padStart(4, "0")}`);
+    const store = storeWith(keys.map((key) => [key, ""]));
+    const request = RangeRequest.create({ key: utf8("k"), rangeEnd: utf8("l"), revision: store.revision, ...fields });
+    store.deleteKeys(keys);
+    const slice = { keys: 100, bytes: 1000, entries: 100 };
+    const [stream, cancelled] = [0, 1].map(() => new RangeStream(store, request, 1000, slice));
+    const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n });
+    assert.equal(stream!.step(header), undefined);
+    assert.equal(cancelled!.step(header), undefined);
+    cancelled!.close();
+    const compaction = store.scheduleCompaction(store.revision);
+    let bytes: Uint8Array | undefined;
+    while (bytes === undefined) {
+      assert.equal(compaction.step(), CompactionStep.Waiting);
+      bytes = stream!.step(header);
+    }
+    const { kvs, more, count } = RangeStreamResponse.decode(bytes).rangeResponse!;
+    assert.deepEqual({ kvs: kvs.length, more, count }, { ...expected, count: 2000 });
+    assert.equal(compaction.step(), CompactionStep.Again);
+  });
+}

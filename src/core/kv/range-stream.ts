@@ -3,20 +3,22 @@
  * header, more and count. The first chunk has ten keys; the number doubles or halves when a chunk is under half or over twice the
  * target size. All chunks are read at the revision of the first. Chunks are built in slices.
  */
-import { latin1 } from "../../base/bytes.ts";
+import { keyAfter, latin1 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
-import { putBytes, putInt64, putUint32, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
+import { putUint32, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
 import { WAIT_MS_MAX } from "../mvcc/backend.ts";
 import { KeyValueReader } from "../mvcc/key-value.ts";
+import { CountCursor } from "../mvcc/ordered-keys.ts";
 import type { Store } from "../mvcc/store.ts";
-import { type RangeSlice, wireKv } from "./range.ts";
+import { ChunkBytes } from "./chunk-bytes.ts";
+import { type Lender, putRangeTail, type RangeSlice, rangeTailSize, responseMemory, wireKv } from "./range.ts";
 import { type RangeHit, RangeHits } from "./range-hits.ts";
 import { comparisonOf, isSorted } from "./range-order.ts";
 import { type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
 
 const FIRST_CHUNK_KEYS = 10;
-const SLICE: RangeSlice = { keys: 1000, bytes: 1024 * 1024, entries: 20_000 };
+const SLICE: RangeSlice = { keys: 100, bytes: 256 * 1024, entries: 500 };
 
 export class RangeStream {
   /** May be replaced between two steps by a store of the same history, after a snapshot: the rest is read there. */
@@ -31,10 +33,11 @@ export class RangeStream {
   /** The next key to look at; undefined when the range is read. */
   #next: string | undefined;
   #chunkKeys: number;
-  #chunk: Uint8Array[];
+  readonly #chunk: ChunkBytes;
   readonly #sorts: boolean;
-  #hits: RangeHit[];
-  #chunkBytes: number;
+  readonly #unsorted: { readonly hit: RangeHit; readonly kv: Uint8Array }[];
+  /** While the keys behind the last chunk are counted. Its revision is held in that store meanwhile. */
+  #rest: { readonly store: Store; readonly cursor: CountCursor } | undefined;
   #sent: number;
   #isDone: boolean;
 
@@ -49,17 +52,17 @@ export class RangeStream {
     this.#request = request;
     this.#slice = slice;
     this.#targetBytes = targetBytes;
-    this.#end = latin1(request.rangeEnd);
+    this.#end = latin1(request.rangeEnd.length === 0 ? keyAfter(request.key) : request.rangeEnd);
     this.#atRevision = store.resolveRevision(request.revision);
     this.#headerRevision = store.revision;
     this.#next = latin1(request.key);
     // A negative limit is none, and no first chunk of ten either.
     this.#keysMax = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
     this.#chunkKeys = request.limit < 0 ? Number.POSITIVE_INFINITY : Math.min(FIRST_CHUNK_KEYS, this.#keysMax);
-    this.#chunk = [];
+    this.#chunk = new ChunkBytes(store.rangeMemory);
     this.#sorts = isSorted(request);
-    this.#hits = [];
-    this.#chunkBytes = 0;
+    this.#unsorted = [];
+    this.#rest = undefined;
     this.#sent = 0;
     this.#isDone = false;
   }
@@ -71,27 +74,35 @@ export class RangeStream {
 
   /**
    * One slice of work: the bytes of a RangeStreamResponse when a chunk is complete, undefined when it takes another slice. Call until
-   * {@link isDone}. Throws Compacted when a compaction passed the revision meanwhile.
+   * {@link isDone}. A long chunk is written into memory of the `lender`. Throws Compacted when a compaction passed the revision meanwhile.
    */
-  step(header: ResponseHeaderEncoder): Uint8Array | undefined {
-    if (this.#atRevision < this.store.compactRevision) throw etcdError("Compacted");
-    if (this.#request.countOnly) {
-      this.#sent = this.store.index.count(this.#next ?? "", this.#end, this.#atRevision);
-      this.#isDone = true;
-      return this.#encode(header, false, this.#sent);
+  step(header: ResponseHeaderEncoder, lender?: Lender): Uint8Array | undefined {
+    if (this.#rest === undefined) {
+      if (this.#atRevision < this.store.compactRevision) throw etcdError("Compacted");
+      if (!this.#request.countOnly && !this.#gather()) return undefined;
+      this.#sent += this.#gathered;
+      if (this.#sorts) this.#sortChunk();
+      if (this.#next !== undefined && this.#sent < this.#keysMax && !this.#request.countOnly)
+        return this.#innerChunk(header, lender);
+      if (this.#next === undefined) return this.#lastChunk(header, lender, 0);
+      this.#rest = { store: this.store, cursor: new CountCursor(this.#next, this.#end, this.#atRevision) };
+      this.store.hold(this.#atRevision);
     }
-    if (!this.#gather()) return undefined;
-    const more = this.#next !== undefined;
-    this.#sent += this.#chunk.length;
-    this.#isDone = !more || this.#sent === this.#keysMax;
-    if (this.#isDone) {
-      const rest = more ? this.store.index.count(this.#next!, this.#end, this.#atRevision) : 0;
-      return this.#encode(header, more, this.#sent + rest);
-    }
-    const response = this.#encode(undefined, false, 0);
-    this.#adjustChunk();
-    this.store.counts.ranges++;
-    return response;
+    const { store, cursor } = this.#rest;
+    if (!store.index.countSome(cursor, this.#slice.entries)) return undefined;
+    this.close();
+    return this.#lastChunk(header, lender, cursor.count);
+  }
+
+  /** Lets compactions go on. Must be called unless the stream is done; repeated calls do nothing. */
+  close(): void {
+    this.#rest?.store.release(this.#atRevision);
+    this.#rest = undefined;
+  }
+
+  /** Keys of the chunk so far. */
+  get #gathered(): number {
+    return this.#chunk.count + this.#unsorted.length;
   }
 
   /** True when the chunk has all its keys, and the one behind them is known, if there is one. */
@@ -99,35 +110,32 @@ export class RangeStream {
     const store = this.store;
     if (this.#next === undefined) return true;
     const found = new RangeHits();
-    const keysMax = Math.min(this.#chunkKeys - this.#chunk.length + 1, this.#slice.keys);
+    const keysMax = Math.min(this.#chunkKeys - this.#gathered + 1, this.#slice.keys);
     this.#next = store.index.collect(this.#next, this.#end, this.#atRevision, keysMax, found, this.#slice.entries);
     const { waitedMs } = store.backend;
     let bytes = 0;
     for (const hit of found.hits) {
-      const isFull = this.#chunk.length === this.#chunkKeys;
+      const isFull = this.#gathered === this.#chunkKeys;
       if (isFull || bytes > this.#slice.bytes || store.backend.waitedMs - waitedMs > WAIT_MS_MAX) {
         this.#next = hit.key;
         return isFull;
       }
-      if (this.#sorts) this.#noteHit(hit);
-      const kv = this.#request.keysOnly
-        ? wireKv(store, this.#request, hit)
-        : store.storedAt(store.backend, hit.main, hit.sub).slice();
+      const kv = wireKv(store, this.#request, hit);
       bytes += kv.length;
-      this.#chunk.push(kv);
-      this.#chunkBytes += 1 + sizeOfDelimited(kv.length);
+      if (this.#sorts) this.#keepUnsorted(hit, kv.slice());
+      else this.#chunk.add(kv);
     }
     return this.#next === undefined;
   }
 
   /** A chunk that is sorted keeps what it is sorted by. */
-  #noteHit(hit: RangeHit): void {
+  #keepUnsorted(hit: RangeHit, kv: Uint8Array): void {
     if (this.#request.sortTarget === SortTarget.VALUE) {
-      const kv = new KeyValueReader();
-      kv.parse(this.store.storedAt(this.store.backend, hit.main, hit.sub).slice());
-      hit.value = kv.value;
+      const stored = new KeyValueReader();
+      stored.parse(this.store.storedAt(this.store.backend, hit.main, hit.sub).slice());
+      hit.value = stored.value;
     }
-    this.#hits.push(hit);
+    this.#unsorted.push({ hit, kv });
   }
 
   /**
@@ -136,48 +144,36 @@ export class RangeStream {
    */
   #sortChunk(): void {
     const compare = comparisonOf(this.#request);
-    const order = this.#hits.map((_hit, i) => i).sort((a, b) => compare(this.#hits[a]!, this.#hits[b]!));
-    this.#chunk = order.map((i) => this.#chunk[i]!);
-    this.#hits = [];
+    for (const { kv } of this.#unsorted.splice(0).sort((a, b) => compare(a.hit, b.hit))) this.#chunk.add(kv);
   }
 
-  /** The size that counts is that of the chunk as a plain range would answer it: with header, more and the count it saw. */
-  #adjustChunk(): void {
-    const keys = this.#chunk.length;
-    const size = revisionHeaderSize(this.store.revision) + this.#chunkBytes + 2 + 1 + sizeOfInt64(keys + 1);
+  /** The size that sets the next one's is that of the chunk as a plain range would answer it: with header, more and the count it saw. */
+  #innerChunk(header: ResponseHeaderEncoder, lender: Lender | undefined): Uint8Array {
+    const { count, bytes } = this.#chunk;
+    const size = revisionHeaderSize(this.store.revision) + bytes + 2 + 1 + sizeOfInt64(count + 1);
     this.#chunkKeys = adjustedChunkKeys(this.#chunkKeys, size, this.#targetBytes);
     this.#chunkKeys = Math.min(this.#chunkKeys, this.#keysMax - this.#sent);
-    this.#chunk = [];
-    this.#chunkBytes = 0;
+    this.store.counts.ranges++;
+    const response = responseMemory(1 + sizeOfDelimited(bytes), header, lender);
+    return framed(response, this.#chunk.moveTo(response, response.length));
   }
 
-  /** Header, more and count only with a header. */
-  #encode(header: ResponseHeaderEncoder | undefined, more: boolean, count: number): Uint8Array {
-    if (this.#sorts) this.#sortChunk();
-    let inner = this.#chunkBytes;
-    if (header !== undefined) {
-      inner += header.size(this.#headerRevision) + (more ? 2 : 0) + (count === 0 ? 0 : 1 + sizeOfInt64(count));
-    }
-    const size = 1 + sizeOfDelimited(inner);
-    const bytes = new Uint8Array(size);
-    let at = size;
-    if (header !== undefined && count !== 0) {
-      at = putInt64(bytes, at, count);
-      bytes[--at] = 0x20;
-    }
-    if (more) {
-      bytes[--at] = 1;
-      bytes[--at] = 0x18;
-    }
-    for (let i = this.#chunk.length - 1; i >= 0; i--) {
-      at = putBytes(bytes, at, this.#chunk[i]!);
-      bytes[--at] = 0x12;
-    }
-    if (header !== undefined) at = header.put(bytes, at, this.#headerRevision);
-    at = putUint32(bytes, at, size - at);
-    bytes[--at] = 0x0a;
-    return bytes;
+  /** `rest`: keys of the range that were not sent. */
+  #lastChunk(header: ResponseHeaderEncoder, lender: Lender | undefined, rest: number): Uint8Array {
+    this.#isDone = true;
+    const count = this.#sent + rest;
+    const more = rest > 0 && !this.#request.countOnly;
+    const inner = header.size(this.#headerRevision) + this.#chunk.bytes + rangeTailSize(more, count);
+    const response = responseMemory(1 + sizeOfDelimited(inner), header, lender);
+    const kvsAt = this.#chunk.moveTo(response, putRangeTail(response, response.length, more, count));
+    return framed(response, header.put(response, kvsAt, this.#headerRevision));
   }
+}
+
+/** Makes a RangeStreamResponse of the RangeResponse that begins at `at`. */
+function framed(response: Uint8Array, at: number): Uint8Array {
+  response[putUint32(response, at, response.length - at) - 1] = 0x0a;
+  return response;
 }
 
 /** The number of keys of the next chunk, at least 1 (etcd `adjustChunkLimit`). */

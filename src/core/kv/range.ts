@@ -147,9 +147,27 @@ export function withoutValue(stored: Uint8Array): Uint8Array {
 }
 
 /** Bytes of a RangeResponse behind its header. */
+/** Bytes of what follows the KeyValues of a RangeResponse. */
+export function rangeTailSize(more: boolean, count: number): number {
+  return (more ? 2 : 0) + (count === 0 ? 0 : 1 + sizeOfInt64(count));
+}
+
+/** Writes that so that it ends before `at`; returns where it starts. */
+export function putRangeTail(into: Uint8Array, at: number, more: boolean, count: number): number {
+  if (count !== 0) {
+    at = putInt64(into, at, count);
+    into[--at] = 0x20;
+  }
+  if (more) {
+    into[--at] = 1;
+    into[--at] = 0x18;
+  }
+  return at;
+}
+
 function rangeBodySize(result: RangeResult): number {
   if (result.encoded !== undefined) return result.encoded.bytes;
-  let size = (result.more ? 2 : 0) + (result.count === 0 ? 0 : 1 + sizeOfInt64(result.count));
+  let size = rangeTailSize(result.more, result.count);
   const { kvs } = result;
   for (let i = 0; i < kvs.length; i++) size += 1 + sizeOfDelimited(kvs[i]!.length);
   return size;
@@ -158,14 +176,7 @@ function rangeBodySize(result: RangeResult): number {
 /** Writes a RangeResponse without its header so that it ends before `at`; returns where it starts. */
 function putRangeBody(result: RangeResult, into: Uint8Array, at: number): number {
   if (result.encoded !== undefined) return result.encoded.put(into, at);
-  if (result.count !== 0) {
-    at = putInt64(into, at, result.count);
-    into[--at] = 0x20;
-  }
-  if (result.more) {
-    into[--at] = 1;
-    into[--at] = 0x18;
-  }
+  at = putRangeTail(into, at, result.more, result.count);
   const { kvs } = result;
   for (let i = kvs.length - 1; i >= 0; i--) {
     at = putBytes(into, at, kvs[i]!);
@@ -177,14 +188,20 @@ function putRangeBody(result: RangeResult, into: Uint8Array, at: number): number
 /** From here on a response is worth memory that is used again. */
 const LENT_BYTES_MIN = 32 * 1024;
 
+/** Has memory for a response that is used again once that was sent: a call. */
+export interface Lender {
+  lend(bytes: number): Uint8Array;
+}
+
+/** For a response of so many bytes; contents undefined. */
+export function responseMemory(bytes: number, header: ResponseHeaderEncoder, lender: Lender | undefined): Uint8Array {
+  return bytes >= LENT_BYTES_MIN && lender !== undefined ? lender.lend(bytes) : header.allocate(bytes);
+}
+
 /** A whole RangeResponse, copied: it outlives the turn. A long one is written into memory of the `lender`. */
-export function encodeRangeResponse(
-  result: RangeResult,
-  header: ResponseHeaderEncoder,
-  lender?: { lend(bytes: number): Uint8Array },
-): Uint8Array {
+export function encodeRangeResponse(result: RangeResult, header: ResponseHeaderEncoder, lender?: Lender): Uint8Array {
   const size = header.size(result.revision) + rangeBodySize(result);
-  const bytes = size >= LENT_BYTES_MIN && lender !== undefined ? lender.lend(size) : header.allocate(size);
+  const bytes = responseMemory(size, header, lender);
   header.put(bytes, putRangeBody(result, bytes, size), result.revision);
   return bytes;
 }

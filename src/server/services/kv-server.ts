@@ -132,7 +132,8 @@ export class MemberKvServer implements KvServer {
     try {
       reader = await state.backend.pin();
       const pages = reader;
-      while (!(await this.#longReads.run(() => large.prepare(pages)))) if (call.cancelled) return;
+      await this.#longReads.repeat(() => call.cancelled || large.prepare(pages));
+      if (call.cancelled) return;
       pinned = clock.setTimer(PINNED_MS_MAX, () => {
         reader?.release();
         reader = undefined;
@@ -177,19 +178,24 @@ export class MemberKvServer implements KvServer {
     const { header, config } = this.#member;
     const drain = new DrainSignal(call);
     const stream = new RangeStream(this.store, request, config.maxRequestBytes);
-    while (!stream.isDone) {
-      const response = await this.#longReads.run(() => {
-        // A snapshot of the leader may have replaced the database.
-        stream.store = this.store;
-        return stream.step(header);
-      });
+    const sendChunk = (): boolean => {
       // Without a leader the gate has ended the call, if its client asked for that.
-      if (call.finished) return;
-      if (response === undefined) continue;
-      drain.sent(call.send(response));
-      await drain.wait();
+      if (call.finished) return true;
+      // A snapshot of the leader may have replaced the database.
+      stream.store = this.store;
+      const chunk = stream.step(header, call);
+      if (chunk !== undefined) drain.sent(call.send(chunk));
+      return chunk !== undefined;
+    };
+    try {
+      while (!stream.isDone && !call.finished) {
+        await this.#longReads.repeat(sendChunk);
+        await drain.wait();
+      }
+      call.end();
+    } finally {
+      stream.close();
     }
-    call.end();
   }
 
   observe(read: TimedRead, response: Uint8Array | undefined, error: EtcdError | undefined): void {

@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SpareMemory } from "../../base/spare-memory.ts";
+import { KeyValue } from "../../proto/generated/kv.ts";
+import { RangeResponse } from "../../proto/generated/rpc.ts";
+import { ChunkBytes } from "./chunk-bytes.ts";
+
+test("a KeyValue, its tag and its length may end anywhere around the end of a block, and blocks are used again", () => {
+  let blocks = 0;
+  const memory = new SpareMemory((length) => {
+    blocks++;
+    return new Uint8Array(length);
+  });
+  const chunk = new ChunkBytes(memory);
+  for (let first = 65_515; first < 65_540; first++) {
+    const kvs = [first, 150_000, 1].map((bytes) =>
+      KeyValue.create({ value: Uint8Array.from({ length: bytes }, (_, i) => i % 251) }),
+    );
+    for (const kv of kvs) chunk.add(KeyValue.encode(kv));
+    assert.equal(chunk.count, 3);
+    const into = new Uint8Array(chunk.bytes + 2);
+    assert.equal(chunk.moveTo(into, into.length - 1), 1);
+    assert.deepEqual(into, Uint8Array.from([0, ...RangeResponse.encode({ kvs }), 0]));
+  }
+  assert.equal(blocks, 4);
+});

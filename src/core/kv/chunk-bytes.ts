@@ -1,0 +1,67 @@
+/**
+ * The KeyValues of one chunk of a RangeStream while they are gathered, as they go out: (12 length KeyValue)*. They lie in blocks of memory that is used again,
+ * so that a stream of a gigabyte leaves nothing for the garbage collector.
+ */
+import type { SpareMemory } from "../../base/spare-memory.ts";
+import { putUint32 } from "../../proto/writer.ts";
+
+/** Field 2 of a RangeResponse. */
+const KVS_TAG = 0x12;
+/** As those of a `Column`, which come from the same memory. */
+const BLOCK_BYTES = 65_536;
+const TAG_AND_LENGTH_BYTES_MAX = 6;
+
+export class ChunkBytes {
+  /** KeyValues so far. */
+  count: number;
+  /** What they take with their tags and lengths. */
+  bytes: number;
+  readonly #memory: SpareMemory;
+  readonly #blocks: Uint8Array[];
+  readonly #head: Uint8Array;
+
+  constructor(memory: SpareMemory) {
+    this.count = 0;
+    this.bytes = 0;
+    this.#memory = memory;
+    this.#blocks = [];
+    this.#head = new Uint8Array(TAG_AND_LENGTH_BYTES_MAX);
+  }
+
+  /** Copies an encoded KeyValue. */
+  add(kv: Uint8Array): void {
+    const head = this.#head;
+    let at = putUint32(head, head.length, kv.length);
+    head[--at] = KVS_TAG;
+    for (; at < head.length; at++) this.#lastBlock()[this.bytes++ % BLOCK_BYTES] = head[at]!;
+    for (let done = 0; done < kv.length; ) {
+      const offset = this.bytes % BLOCK_BYTES;
+      const length = Math.min(kv.length - done, BLOCK_BYTES - offset);
+      this.#lastBlock().set(length === kv.length ? kv : kv.subarray(done, done + length), offset);
+      done += length;
+      this.bytes += length;
+    }
+    this.count++;
+  }
+
+  /** The block of the next byte. */
+  #lastBlock(): Uint8Array {
+    const blocks = this.#blocks;
+    if (this.bytes === blocks.length * BLOCK_BYTES) blocks.push(this.#memory.take(BLOCK_BYTES));
+    return blocks[blocks.length - 1]!;
+  }
+
+  /** Writes all so that they end before `end`, and is empty then. Returns where they start. */
+  moveTo(into: Uint8Array, end: number): number {
+    const start = end - this.bytes;
+    let at = start;
+    for (const block of this.#blocks.splice(0)) {
+      into.set(block.subarray(0, Math.min(BLOCK_BYTES, end - at)), at);
+      at += BLOCK_BYTES;
+      this.#memory.giveBack(block);
+    }
+    this.count = 0;
+    this.bytes = 0;
+    return start;
+  }
+}
