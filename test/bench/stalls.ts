@@ -40,6 +40,7 @@ const keys = Number(options.keys);
 const value = new Uint8Array(Number(options.value)).fill(120);
 const rate = Number(options.rate);
 const text = new TextEncoder();
+const ALL = { key: text.encode("/"), rangeEnd: text.encode("0") };
 
 function keyOf(i: number): Uint8Array {
   const name = options.scattered ? `${scattered(i)}/status` : String(i).padStart(8, "0");
@@ -80,6 +81,7 @@ const phases: readonly (readonly [string, (server: Server) => Promise<unknown>])
   ["nothing else, 3 s", () => sleep(3000)],
   ["list all keys and values", (s) => list(s, false)],
   ["list all keys only", (s) => list(s, true)],
+  ["list all as a stream", (s) => readStream(s, "/etcdserverpb.KV/RangeStream", RangeRequest.encode(ALL))],
   [
     "HashKV",
     (s) => s.channel.unary("/etcdserverpb.Maintenance/HashKV", HashKVRequest.encode({}), { timeoutMs: 300_000 }),
@@ -110,23 +112,27 @@ async function etcdctl(server: Server, args: readonly string[]): Promise<void> {
 
 function list(server: Server, keysOnly: boolean): Promise<unknown> {
   if (options.etcdctl) return etcdctl(server, ["get", "/", "--prefix", `--keys-only=${keysOnly}`, "-w", "protobuf"]);
-  const request = RangeRequest.encode({ key: text.encode("/"), rangeEnd: text.encode("0"), keysOnly });
+  const request = RangeRequest.encode({ ...ALL, keysOnly });
   return server.channel.unary("/etcdserverpb.KV/Range", request, { timeoutMs: 300_000 });
 }
 
 function snapshot(server: Server): Promise<void> {
   if (options.etcdctl) return etcdctl(server, ["snapshot", "save", join(work, "snapshot.db")]);
+  return readStream(server, "/etcdserverpb.Maintenance/Snapshot", new Uint8Array(0));
+}
+
+function readStream(server: Server, method: string, request: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
     const call = server.channel.open(
-      "/etcdserverpb.Maintenance/Snapshot",
+      method,
       {
         onMessage: () => undefined,
         onEnd: (status) =>
-          status.code === 0 ? resolve() : reject(new Error(`snapshot ended with code ${status.code}`)),
+          status.code === 0 ? resolve() : reject(new Error(`${method} ended with code ${status.code}`)),
       },
       { timeoutMs: 300_000 },
     );
-    call.sendLast(new Uint8Array(0));
+    call.sendLast(request);
   });
 }
 
