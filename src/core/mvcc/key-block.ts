@@ -18,6 +18,9 @@ export class KeyBlock {
   changedAt: number;
   readonly #entries: KeyEntry[];
   #unordered: number;
+  /** The last count of a past revision, and that revision: all pages of a list ask for the same one. No key exists at revision 0. */
+  #pastCount: number;
+  #pastRevision: number;
 
   /** `entries`: in order; the block owns the array. */
   constructor(entries: KeyEntry[], live: number, changedAt: number) {
@@ -25,6 +28,8 @@ export class KeyBlock {
     this.changedAt = changedAt;
     this.#entries = entries;
     this.#unordered = 0;
+    this.#pastCount = 0;
+    this.#pastRevision = 0;
   }
 
   get size(): number {
@@ -34,6 +39,22 @@ export class KeyBlock {
   /** Entries that {@link inOrder} has yet to move. */
   get unordered(): number {
     return this.#unordered;
+  }
+
+  /** Whether {@link countAt} need not look at the entries. */
+  knowsCountAt(revision: number): boolean {
+    return this.changedAt <= revision || this.#pastRevision === revision;
+  }
+
+  /** Keys that exist at a revision that is not compacted. */
+  countAt(revision: number): number {
+    if (this.changedAt <= revision) return this.live;
+    if (this.#pastRevision !== revision) {
+      this.#pastRevision = revision;
+      this.#pastCount = 0;
+      for (const entry of this.#entries) if (entry.existsAt(revision)) this.#pastCount++;
+    }
+    return this.#pastCount;
   }
 
   /** The key must not be here. */
@@ -64,6 +85,8 @@ export class KeyBlock {
     let upperLive = 0;
     for (const moved of upper) if (moved.isLive) upperLive++;
     this.live -= upperLive;
+    this.#pastCount = 0;
+    this.#pastRevision = 0;
     return new KeyBlock(upper, upperLive, this.changedAt);
   }
 }

@@ -121,11 +121,6 @@ test("a slice that has to put keys in order looks at fewer of them", () => {
   const slices: Record<string, (index: KeyIndex) => string | undefined> = {
     collect: (index) => index.collect("", FROM_KEY, 30_000, 0, sink, 5000),
     compactSome: (index) => index.compactSome("", 1, 5000, { kept: 0 }),
-    countSome: (index) => {
-      const cursor = new CountCursor("", FROM_KEY, 1);
-      index.countSome(cursor, 5000);
-      return cursor.key;
-    },
   };
   for (const [name, slice] of Object.entries(slices)) {
     const index = new KeyIndex();
@@ -136,6 +131,26 @@ test("a slice that has to put keys in order looks at fewer of them", () => {
     const ordered = Number(slice(index));
     assert.ok(first > 0 && first < 4000 && ordered >= 5000, `${name}: ${first} keys, then ${ordered}`);
   }
+});
+
+test("the later pages of a list count without looking at each key again, whatever comes and goes meanwhile", () => {
+  const index = new KeyIndex();
+  const keyOf = (i: number): string => String(i).padStart(5, "0");
+  let revision = 1;
+  const create = (key: string): void => index.create(new KeyEntry(key, ++revision, 0, revision, 1, 10));
+  for (let i = 0; i < 20_000; i++) create(keyOf(i));
+  const listed = revision;
+  for (let i = 0; i < 20_000; i += 10) index.tombstone(index.get(keyOf(i))!, ++revision, 0);
+  assert.equal(index.countSome(new CountCursor("", FROM_KEY, listed), 2000), false);
+  for (let first = 0; first < 20_000; first += 500) {
+    assert.equal(index.count(keyOf(first), FROM_KEY, listed), 20_000 - first);
+    // Splits a block that was counted.
+    for (let i = 0; i < 20; i++) create(`${keyOf(19_999 - first)}/${i}`);
+    const cursor = new CountCursor(keyOf(first), FROM_KEY, listed);
+    assert.equal(index.countSome(cursor, 2000), true);
+    assert.equal(cursor.count, 20_000 - first);
+  }
+  assert.equal(index.count("", FROM_KEY, listed + 5), 19_995);
 });
 
 test("collect() stops at the limit and names where to go on", () => {

@@ -6,7 +6,7 @@
  *   firstKeys  ["a",            "k",            "t"]
  *   blocks     [[a c d e h j]   [k l o p r s]   [t u x y]]
  *   live        6               5 (p deleted)   4
- *   changedAt   812             934             77          count at revision 900: block 1 is walked, 0 and 2 are not
+ *   changedAt   812             934             77          count at revision 900: block 1 is walked, once; 0 and 2 are not
  *
  * Ranges: key <= k < end, and with {@link FROM_KEY} as their end everything from the key on. Walks that are cut into slices go on from a key; what is
  * put or deleted between slices does not disturb them.
@@ -148,12 +148,12 @@ export class OrderedKeys {
       const block = blocks[at]!;
       const whole = i === 0 && (!bounded || (at + 1 < blocks.length && firstKeys[at + 1]! <= end));
       if (left <= 0 && i < block.size) {
-        cursor.key = block.inOrder()[i]!.key;
+        cursor.key = i === 0 ? firstKeys[at]! : block.inOrder()[i]!.key;
         return false;
       }
-      if (whole && block.changedAt <= atRevision) {
-        cursor.count += block.live;
-        left--;
+      if (whole) {
+        left -= block.knowsCountAt(atRevision) ? 1 : block.size;
+        cursor.count += block.countAt(atRevision);
         continue;
       }
       left -= ORDERING_ENTRIES * block.unordered;
