@@ -95,3 +95,19 @@ test("no turn of a transaction reads more keys than it may, and the store does n
   assert.equal(TxnResponse.decode(response!).responses[4]!.responseRange!.kvs.length, 500);
   assert.equal(store.isHeldBelow(Number.POSITIVE_INFINITY), false);
 });
+
+for (const [name, more] of Object.entries({ "a count": { countOnly: true }, "a short page": { limit: 1 } }))
+  test(`${name} of an older revision takes several turns when many keys have gone since`, () => {
+    const [store, twin] = [0, 1].map(() => {
+      const filled = filledStore().store;
+      filled.deleteKeys(Array.from({ length: 1500 }, (_, i) => `${"abc"[i % 3]}${Math.floor(i / 3)}`).slice(3));
+      return filled;
+    });
+    const success = [put("x"), range("a", "d", { revision: 3, ...more })];
+    const request = TxnRequest.decode(TxnRequest.encode({ success }));
+    const write = new TxnInSteps(store!, request, true, 20);
+    let turns = 1;
+    while (!write.step()) turns++;
+    assert.ok(turns > 3, `${turns} turns`);
+    assert.deepEqual(write.finish(header()).response, applyTxn(twin!, request, header()).response);
+  });

@@ -4,6 +4,7 @@
  */
 import { endOfRange, latin1 } from "../../base/bytes.ts";
 import type { RangeRequest, RequestOp } from "../../proto/generated/rpc.ts";
+import { CountCursor } from "../mvcc/ordered-keys.ts";
 import type { Store } from "../mvcc/store.ts";
 import { EncodedPieces } from "./encoded-pieces.ts";
 import { KeyIntervals } from "./key-intervals.ts";
@@ -41,7 +42,8 @@ export class RangesAhead {
   /** `ops`: all on the path of the transaction, without nested transactions. Undefined when their ranges have no more than `keysPerTurn` keys. */
   static of(store: Store, ops: readonly RequestOp[], keysPerTurn: number): RangesAhead | undefined {
     let keys = 0;
-    for (const { requestRange } of ops) if (requestRange !== undefined) keys += keysOf(store, requestRange);
+    for (const { requestRange } of ops)
+      if (requestRange !== undefined) keys += keysOf(store, requestRange, keysPerTurn);
     if (keys <= keysPerTurn) return undefined;
     const requests: RangeRequest[] = [];
     const changed = new KeyIntervals();
@@ -92,11 +94,13 @@ export class RangesAhead {
   }
 }
 
-/** How many keys it reads or sorts. */
-function keysOf(store: Store, request: RangeRequest): number {
-  if (request.countOnly || request.rangeEnd.length === 0) return 0;
-  const limit = fetchLimit(request);
+/** How many keys it reads or sorts; infinitely many when even its count takes more than a turn. */
+function keysOf(store: Store, request: RangeRequest, keysPerTurn: number): number {
+  if (request.rangeEnd.length === 0) return 0;
   const atRevision = store.resolveRevision(request.revision);
-  const count = store.index.count(latin1(request.key), latin1(request.rangeEnd), atRevision);
-  return limit === 0 ? count : Math.min(limit, count);
+  const cursor = new CountCursor(latin1(request.key), latin1(request.rangeEnd), atRevision);
+  if (!store.index.countSome(cursor, keysPerTurn * ENTRIES_PER_KEY)) return Number.POSITIVE_INFINITY;
+  if (request.countOnly) return 0;
+  const limit = fetchLimit(request);
+  return limit === 0 ? cursor.count : Math.min(limit, cursor.count);
 }
