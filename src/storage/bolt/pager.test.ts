@@ -83,3 +83,21 @@ test("look-ups during a commit take no page away from it", async (t) => {
   await readsFor(t, backend, inOrder(KEYS));
   await backend.close();
 });
+
+test("what a look-up waits for includes the memory that its pages are given", async (t) => {
+  const backend = await opened();
+  const { cache } = backend.file.pager;
+  const tryAllocate = cache.tryAllocate.bind(cache);
+  let faults = 0;
+  t.mock.method(cache.clock, "now", () => faults);
+  t.mock.method(cache, "tryAllocate", (...args: Parameters<typeof tryAllocate>) => {
+    faults++;
+    return tryAllocate(...args);
+  });
+  const { waitedMs } = backend;
+  backend.get(Bucket.Key, keyOf(KEYS / 2));
+  assert.ok(faults > 0);
+  assert.equal(Math.round(backend.waitedMs - waitedMs), faults);
+  t.mock.restoreAll();
+  await backend.close();
+});

@@ -40,7 +40,7 @@ export class Pager implements PageOwner {
   #lastLength: number;
   /** Pages read from the file; for tests and benchmarks. */
   pagesRead: number;
-  /** Milliseconds that synchronous reads took. */
+  /** Milliseconds that synchronous reads took. While the cache fills, most of that is the first touch of its memory. */
   waitedMs: number;
 
   constructor(file: File, cache: PageCache, pageCount: number) {
@@ -140,15 +140,20 @@ export class Pager implements PageOwner {
   }
 
   #readSync(into: Uint8Array, position: number): number {
-    const { clock } = this.cache;
-    const startMs = clock.now();
     const got = this.file.readSync(into, position);
-    this.waitedMs += clock.now() - startMs;
     this.#nextId = (position + into.length) / this.pageSize;
     return got;
   }
 
   #readNow(id: number): CachedPage {
+    const { clock } = this.cache;
+    const startMs = clock.now();
+    const page = this.#readIntoCache(id);
+    this.waitedMs += clock.now() - startMs;
+    return page;
+  }
+
+  #readIntoCache(id: number): CachedPage {
     const pageSize = this.pageSize;
     // In a full cache the neighbours of a page anywhere in the file only push out others that are as likely to be read (ADR 0042).
     const goesOn = id >= this.#nextId && (id - this.#nextId) * pageSize < SYNC_READ_BYTES;
