@@ -7,6 +7,7 @@
  * A client that half-closes keeps its watches: the stream ends when the client cancels it.
  */
 import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
+import { Slices } from "../../io/slices.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { CallGate } from "./call-gate.ts";
 import { MessageRun } from "./message-run.ts";
@@ -35,6 +36,7 @@ export class WatchService implements WatchCalls {
   #ready: WatchCall[];
   #flushScheduled: boolean;
   #catchUpScheduled: boolean;
+  readonly #catchUpSlices: Slices;
   #headerField: Uint8Array;
   #headerRevision: number;
   #headerTerm: number;
@@ -47,6 +49,7 @@ export class WatchService implements WatchCalls {
     this.#ready = [];
     this.#flushScheduled = false;
     this.#catchUpScheduled = false;
+    this.#catchUpSlices = new Slices(server.clock);
     this.#headerField = server.header.response(0);
     this.#headerRevision = 0;
     this.#headerTerm = server.header.raftTerm;
@@ -116,7 +119,7 @@ export class WatchService implements WatchCalls {
   scheduleCatchUp(): void {
     if (this.#catchUpScheduled) return;
     this.#catchUpScheduled = true;
-    this.server.clock.nextTurn(() => {
+    this.#catchUpSlices.onNext(() => {
       this.#catchUpScheduled = false;
       if (this.server.hub.catchUp()) this.scheduleCatchUp();
     });

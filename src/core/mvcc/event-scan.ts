@@ -3,6 +3,7 @@
  * server/storage/mvcc/watchable_store.go `kvsToEvents`).
  */
 import { assert } from "../../base/assert.ts";
+import { allocate } from "../../proto/slab.ts";
 import { putInt64, sizeOfInt64 } from "../../proto/writer.ts";
 import { type Backend, Bucket, WAIT_MS_MAX } from "./backend.ts";
 import { KeyValueReader } from "./key-value.ts";
@@ -62,7 +63,7 @@ export function scanEvents(
       isCreate: !isDelete && kv.createRevision === main,
       modRevision: main,
       subRevision: sub,
-      kv: isDelete ? deletionBytes(stored, main) : stored.slice(),
+      kv: isDelete ? deletionBytes(stored, main) : copyOf(stored),
     });
     return true;
   });
@@ -70,6 +71,12 @@ export function scanEvents(
     position.revision = toRevision + 1;
     position.subRevision = 0;
   }
+}
+
+function copyOf(stored: Uint8Array): Uint8Array {
+  const copy = allocate(stored.length);
+  copy.set(stored);
+  return copy;
 }
 
 /** The stored tombstone is {key}; an event carries {key, mod_revision}. */
