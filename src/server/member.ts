@@ -109,7 +109,7 @@ export class Member implements MemberHost {
 
     // What is replicated, and who watches it.
     this.#state = this.#openState(database, raft.seed);
-    this.#events = new StoreEvents(this.#state.store);
+    this.#events = new StoreEvents(this.#state.store, this.clock);
     this.hub = new WatchHub(this.#events, {
       secret: random.integer(2 ** 32),
       queuedBytesMax: config.watchQueuedBytes,

@@ -5,7 +5,7 @@
 import { assert } from "../../base/assert.ts";
 import { allocate } from "../../proto/slab.ts";
 import { putInt64, sizeOfInt64 } from "../../proto/writer.ts";
-import { type Backend, Bucket, WAIT_MS_MAX } from "./backend.ts";
+import { type Backend, Bucket } from "./backend.ts";
 import { KeyValueReader } from "./key-value.ts";
 import { isTombstoneKey, mainOf, revisionKey, subOf } from "./revision-key.ts";
 import type { WatchEvent } from "./watch-event.ts";
@@ -23,18 +23,26 @@ export interface EventVisitor {
   visit(event: WatchEvent): void;
 }
 
+/** Where a scan stops. */
+export interface ScanEnd {
+  /** Inclusive. */
+  readonly toRevision: number;
+  readonly changesMax: number;
+  /** Asked before each change but the first. */
+  readonly isLate: (() => boolean) | undefined;
+}
+
 /** A scan stops beyond this: 500 values of a megabyte blocked the event loop for two seconds. */
 const BYTES_MAX = 2 * 1024 * 1024;
 
 /**
- * Visits the changes from a position up to a revision, both inclusive, and moves the position behind the last one: to {toRevision + 1, 0} when none is
- * left. Stops after `changesMax` changes, and sooner when they are large or the disk is slow, maybe in the middle of a revision.
+ * Visits the changes from a position on, and moves the position behind the last one: to {toRevision + 1, 0} when none is
+ * left. Stops after `changesMax` changes, and sooner when they are large or it is late, maybe in the middle of a revision.
  */
 export function scanEvents(
   backend: Backend,
   position: EventPosition,
-  toRevision: number,
-  changesMax: number,
+  { toRevision, changesMax, isLate }: ScanEnd,
   visitor: EventVisitor,
 ): void {
   if (position.revision > toRevision) return;
@@ -43,10 +51,9 @@ export function scanEvents(
   let bytes = 0;
   const from = revisionKey(position.revision, position.subRevision);
   const end = revisionKey(toRevision + 1, 0).subarray(0, 8);
-  const { waitedMs } = backend;
   const complete = backend.scan(Bucket.Key, from, end, (revisionBytes, stored) => {
     if (looked === changesMax || bytes > BYTES_MAX) return false;
-    if (looked > 0 && backend.waitedMs - waitedMs > WAIT_MS_MAX) return false;
+    if (looked > 0 && isLate?.() === true) return false;
     looked++;
     bytes += stored.length;
     assert(kv.parse(stored), "stored entries were checked when the store was restored");

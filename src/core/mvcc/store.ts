@@ -132,8 +132,14 @@ export class Store {
   }
 
   /** Past changes for watchers that catch up; see {@link scanEvents}. */
-  scanEvents(position: EventPosition, toRevision: number, changesMax: number, visitor: EventVisitor): void {
-    scanEvents(this.backend, position, toRevision, changesMax, visitor);
+  scanEvents(
+    position: EventPosition,
+    toRevision: number,
+    changesMax: number,
+    visitor: EventVisitor,
+    isLate?: () => boolean,
+  ): void {
+    scanEvents(this.backend, position, { toRevision, changesMax, isLate }, visitor);
   }
 
   // --- Writing -----------------------------------------------------------------------------------------------------------------

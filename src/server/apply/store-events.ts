@@ -2,12 +2,21 @@
 import type { EventPosition, EventVisitor } from "../../core/mvcc/event-scan.ts";
 import type { Store } from "../../core/mvcc/store.ts";
 import type { EventSource } from "../../core/watch/event-source.ts";
+import type { Clock } from "../../io/clock.ts";
+
+/**
+ * Of one scan. The disk may be slow, and so may memory: while V8 collects for the sake of array buffers, it makes a step of 0.2 ms for each new one, and
+ * each event is one.
+ */
+const SCAN_MS_MAX = 5;
 
 export class StoreEvents implements EventSource {
   #store: Store;
+  readonly #clock: Clock;
 
-  constructor(store: Store) {
+  constructor(store: Store, clock: Clock) {
     this.#store = store;
+    this.#clock = clock;
   }
 
   /** Another store serves from now on (a snapshot was installed). */
@@ -24,7 +33,8 @@ export class StoreEvents implements EventSource {
   }
 
   scanEvents(position: EventPosition, toRevision: number, changesMax: number, visitor: EventVisitor): void {
-    this.#store.scanEvents(position, toRevision, changesMax, visitor);
+    const endMs = this.#clock.now() + SCAN_MS_MAX;
+    this.#store.scanEvents(position, toRevision, changesMax, visitor, () => this.#clock.now() > endMs);
   }
 
   valueAt(key: string, revision: number): Uint8Array | undefined {
