@@ -298,8 +298,11 @@ export class BoltFile {
   }
 
   async close(): Promise<void> {
-    this.pager.forgetAll();
-    await this.file.close();
+    try {
+      await this.file.close();
+    } finally {
+      await this.pager.forgetAll();
+    }
   }
 }
 

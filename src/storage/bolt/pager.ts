@@ -11,6 +11,7 @@ import { LOW_WORD } from "../../codec/bolt/layout.ts";
 import { checkNodePage, type NodeBounds, type NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
 import type { File } from "../../io/file-system.ts";
 import { readMemory } from "../../io/read-memory.ts";
+import { Slices } from "../../io/slices.ts";
 import type { CachedPage, PageOwner } from "./cached-page.ts";
 import { BoltDamagedError } from "./errors.ts";
 import type { PageCache } from "./page-cache.ts";
@@ -19,6 +20,8 @@ import type { PageCache } from "./page-cache.ts";
 const SYNC_READ_BYTES = 16384;
 /** What one read takes; bbolt's values are shorter (MaxValueSize). */
 const RUN_BYTES_MAX = 2 ** 31 - 1;
+/** Pages between two looks at the clock. */
+const FORGOTTEN_AT_ONCE = 1024;
 
 export class Pager implements PageOwner {
   readonly pageSize: number;
@@ -125,9 +128,13 @@ export class Pager implements PageOwner {
     if (this.#slotOf[id] === slot + 1) this.#slotOf[id] = 0;
   }
 
-  /** Takes all pages out of the cache, when the file is closed. */
-  forgetAll(): void {
-    for (let id = 0; id < this.pageCount; id++) this.forget(id);
+  /** Takes all pages out of the cache, once the file is closed. In slices: a full cache takes 10 ms. */
+  async forgetAll(): Promise<void> {
+    const slices = new Slices(this.cache.clock);
+    for (let id = 0; id < this.pageCount; id++) {
+      this.forget(id);
+      if (id % FORGOTTEN_AT_ONCE === 0 && slices.isOver) await slices.next();
+    }
   }
 
   damaged(page: number, reason: string): BoltDamagedError {
