@@ -27,5 +27,8 @@ for (const [changeMs, changesPerTurn] of [
       events.scanEvents(position, store.revision, 1000, { wants: () => true, visit: () => pass(changeMs) });
       turns.push((clock.now() - beganMs) / changeMs);
     }
-    assert.deepEqual(turns, new Array(30 / changesPerTurn).fill(changesPerTurn));
+    assert.deepEqual(
+      turns,
+      Array.from({ length: 30 / changesPerTurn }, () => changesPerTurn),
+    );
   });
