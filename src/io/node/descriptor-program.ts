@@ -3,8 +3,8 @@
  * The child inherits the descriptor as its number 3, so it works on our open file description.
  *
  * Starting a child copies the page tables of this process and holds the loop meanwhile: about 1 ms in a small process and 11 ms at 0.5 GB,
- * 21 ms at 1 GB resident (Linux 6.18, Node 20). From {@link LARGE_PROCESS_BYTES} on, a short-lived worker thread starts the child instead; then
- * the loop only waits for page faults, half as long. The worker itself takes 30 ms and more: at a start, where nobody waits for the loop, there is none.
+ * 21 ms at 1 GB resident (Linux 6.18, Node 20). From {@link LARGE_PROCESS_BYTES} on, a worker thread starts the child instead; then
+ * the loop only waits for page faults, half as long.
  */
 import { spawn } from "node:child_process";
 import { Worker } from "node:worker_threads";
@@ -18,19 +18,14 @@ export type ProgramEnd =
   | { readonly kind: "missing" }
   | { readonly kind: "failed"; readonly cause: unknown };
 
-/** Runs `program args` with descriptor 3 = fd and no other input or output. Never rejects. */
+/** Runs `program args` with descriptor 3 = fd and no other input or output. Without a `thread` it may hold the loop. Never rejects. */
 export function runOnDescriptor(
   program: string,
   args: readonly string[],
   fd: number,
-  mayHoldLoop = false,
+  thread?: ProgramThread,
 ): Promise<ProgramEnd> {
-  const isHere = mayHoldLoop || memoryUsage().rss < LARGE_PROCESS_BYTES;
-  return isHere ? spawnHere(program, args, fd) : spawnInWorker(program, args, fd);
-}
-
-/** @internal exported for its test */
-export function spawnHere(program: string, args: readonly string[], fd: number): Promise<ProgramEnd> {
+  if (thread !== undefined && memoryUsage().rss >= LARGE_PROCESS_BYTES) return thread.run(program, args, fd);
   return new Promise((resolve) => {
     const child = spawn(program, args, { stdio: ["ignore", "ignore", "ignore", fd] });
     child.once("error", (cause) => resolve(endOfError(cause)));
@@ -42,11 +37,15 @@ export function spawnHere(program: string, args: readonly string[], fd: number):
 
 // Plain text, because a worker file would need a path that holds in source, build and bundle alike.
 const WORKER_TEXT = `
-const { parentPort, workerData } = require("node:worker_threads");
+const { parentPort, workerData: idleMs } = require("node:worker_threads");
 const { spawnSync } = require("node:child_process");
-const { program, args, fd } = workerData;
-const end = spawnSync(program, args, { stdio: ["ignore", "ignore", "ignore", fd] });
-parentPort.postMessage({ status: end.status, signal: end.signal, code: end.error?.code });
+let idle;
+parentPort.on("message", ({ program, args, fd }) => {
+  clearTimeout(idle);
+  const end = spawnSync(program, args, { stdio: ["ignore", "ignore", "ignore", fd] });
+  parentPort.postMessage({ status: end.status, signal: end.signal, code: end.error?.code });
+  idle = setTimeout(() => parentPort.postMessage("idle"), idleMs);
+});
 `;
 
 interface WorkerAnswer {
@@ -55,17 +54,64 @@ interface WorkerAnswer {
   readonly code: string | undefined;
 }
 
-/** @internal exported for its test */
-export function spawnInWorker(program: string, args: readonly string[], fd: number): Promise<ProgramEnd> {
-  return new Promise((resolve) => {
-    const worker = new Worker(WORKER_TEXT, { eval: true, workerData: { program, args, fd }, execArgv: [] });
-    worker.once("message", (answer: WorkerAnswer) => {
-      if (answer.status !== null) resolve({ kind: "exit", status: answer.status });
-      else resolve(answer.code === undefined ? { kind: "failed", cause: answer.signal } : endOfError(answer));
+interface StartedWorker {
+  readonly worker: Worker;
+  /** For the ends of its programs, in their order. */
+  readonly waiting: ((end: ProgramEnd) => void)[];
+}
+
+/** Large values fill a segment of the log each second, and each needs a child. */
+const IDLE_MS = 10_000;
+
+/**
+ * A worker thread that runs programs one after the other. It takes 10 MB, and its start up to 0.1 s of CPU: so it comes with the first program and goes when
+ * there was none for a while. It keeps the process alive only while a program runs.
+ */
+export class ProgramThread {
+  readonly #idleMs: number;
+  #running: StartedWorker | undefined;
+
+  constructor(idleMs: number = IDLE_MS) {
+    this.#idleMs = idleMs;
+    this.#running = undefined;
+  }
+
+  /** As {@link runOnDescriptor}. */
+  run(program: string, args: readonly string[], fd: number): Promise<ProgramEnd> {
+    return new Promise((resolve) => {
+      const { worker, waiting } = (this.#running ??= this.#start());
+      waiting.push(resolve);
+      worker.ref();
+      worker.postMessage({ program, args, fd });
     });
-    worker.once("error", (cause) => resolve({ kind: "failed", cause }));
-    worker.once("exit", (status) => resolve({ kind: "failed", cause: status }));
-  });
+  }
+
+  #start(): StartedWorker {
+    const worker = new Worker(WORKER_TEXT, { eval: true, workerData: this.#idleMs, execArgv: [] });
+    const waiting: StartedWorker["waiting"] = [];
+    const forget = (cause: unknown): void => {
+      if (this.#running?.worker === worker) this.#running = undefined;
+      for (const resolve of waiting.splice(0)) resolve({ kind: "failed", cause });
+    };
+    worker.on("message", (answer: WorkerAnswer | "idle") => {
+      if (answer !== "idle") {
+        waiting.shift()?.(endOfAnswer(answer));
+        if (waiting.length === 0) worker.unref();
+      } else if (waiting.length === 0) {
+        // Decided here: the worker cannot know whether a program is on its way to it.
+        forget(undefined);
+        void worker.terminate();
+      }
+    });
+    worker.once("error", forget);
+    worker.once("exit", forget);
+    return { worker, waiting };
+  }
+}
+
+function endOfAnswer(answer: WorkerAnswer): ProgramEnd {
+  if (answer.status !== null) return { kind: "exit", status: answer.status };
+  return answer.code === undefined ? { kind: "failed", cause: answer.signal } : endOfError(answer);
 }
 
 function endOfError(cause: unknown): ProgramEnd {

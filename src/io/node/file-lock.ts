@@ -15,9 +15,9 @@ import { connect, createServer, type Server } from "node:net";
 import { basename, dirname, join } from "node:path";
 import { FileError, type LockOptions } from "../file-system.ts";
 import type { Logger } from "../logger.ts";
-import { type ProgramEnd, runOnDescriptor } from "./descriptor-program.ts";
+import { type ProgramEnd, type ProgramThread, runOnDescriptor } from "./descriptor-program.ts";
 
-export interface LockTarget extends Required<Omit<LockOptions, "reserveBytes">> {
+export interface LockTarget extends Required<Pick<LockOptions, "flockOnly">> {
   readonly fd: number;
   readonly path: string;
   /** st_dev and st_ino of the open file. */
@@ -25,6 +25,8 @@ export interface LockTarget extends Required<Omit<LockOptions, "reserveBytes">> 
   readonly inode: number;
   /** A program and its arguments, to run on the descriptor once it is locked. */
   readonly next: readonly string[] | undefined;
+  /** Undefined where the loop may be held. */
+  readonly thread: ProgramThread | undefined;
 }
 
 /** How a lock is held: `descriptor` ends by closing, a lock file must be given back. */
@@ -69,13 +71,13 @@ export async function takeLock(target: LockTarget, program: string | null, log: 
 }
 
 /** With `next` a shell runs both: the second child that this process starts would cost it as much as the first. */
-async function flock(program: string, { fd, mayHoldLoop, next }: LockTarget): Promise<ProgramEnd> {
+async function flock(program: string, { fd, thread, next }: LockTarget): Promise<ProgramEnd> {
   if (next !== undefined) {
     const script = '"$0" -xn 3 && { "$@"; exit 0; }';
-    const end = await runOnDescriptor("sh", ["-c", script, program, ...next], fd, mayHoldLoop);
+    const end = await runOnDescriptor("sh", ["-c", script, program, ...next], fd, thread);
     if (end.kind === "exit" && end.status !== NOT_FOUND) return end;
   }
-  return runOnDescriptor(program, ["-xn", "3"], fd, mayHoldLoop);
+  return runOnDescriptor(program, ["-xn", "3"], fd, thread);
 }
 
 /** Gives back what {@link takeLock} took besides the descriptor, which must still be open. */

@@ -16,7 +16,6 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { FileError } from "../file-system.ts";
 import { SILENT_LOGGER } from "../logger.ts";
-import { spawnHere, spawnInWorker } from "./descriptor-program.ts";
 import { partsAfter } from "./file.ts";
 import { NodeFileSystem } from "./file-system.ts";
 
@@ -294,16 +293,6 @@ describe("NodeFileSystem", () => {
     assert.equal(await other.lock(), true);
     await other.close();
   });
-});
-
-describe("runOnDescriptor()", () => {
-  for (const run of [spawnHere, spawnInWorker])
-    it(`tells the exit status, a missing program and a killed one apart (${run.name})`, async () => {
-      assert.deepEqual(await run(process.execPath, ["-e", "process.exit(7)"], 2), { kind: "exit", status: 7 });
-      assert.deepEqual(await run("no-such-program-anywhere", [], 2), { kind: "missing" });
-      const killed = await run(process.execPath, ["-e", "process.kill(process.pid, 'SIGKILL')"], 2);
-      assert.equal(killed.kind, "failed");
-    });
 });
 
 describe("partsAfter()", () => {

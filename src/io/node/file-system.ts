@@ -4,6 +4,7 @@ import { constants } from "node:fs";
 import { dirname } from "node:path";
 import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../file-system.ts";
 import { SILENT_LOGGER } from "../logger.ts";
+import { ProgramThread } from "./descriptor-program.ts";
 import { type FileEnvironment, NodeFile } from "./file.ts";
 import { fileError } from "./file-error.ts";
 
@@ -17,7 +18,7 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   truncate: constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC,
 };
 
-const ENVIRONMENT: FileEnvironment = {
+const ENVIRONMENT: Omit<FileEnvironment, "programThread"> = {
   log: SILENT_LOGGER,
   flockProgram: "flock",
   fallocateProgram: "fallocate",
@@ -28,7 +29,7 @@ export class NodeFileSystem implements FileSystem {
   readonly #environment: FileEnvironment;
 
   constructor(environment: Partial<FileEnvironment> = {}) {
-    this.#environment = { ...ENVIRONMENT, ...environment };
+    this.#environment = { ...ENVIRONMENT, programThread: new ProgramThread(), ...environment };
   }
 
   open(path: string, mode: OpenMode): Promise<File> {

@@ -11,7 +11,7 @@ import * as fs from "node:fs";
 import { assert } from "../../base/assert.ts";
 import { type File, FileError, type LockOptions } from "../file-system.ts";
 import type { Logger } from "../logger.ts";
-import { runOnDescriptor } from "./descriptor-program.ts";
+import { type ProgramThread, runOnDescriptor } from "./descriptor-program.ts";
 import { fileError } from "./file-error.ts";
 import { type HeldLock, type LockTarget, releaseLock, takeLock } from "./file-lock.ts";
 import { freeBytes, mayFit } from "./free-space.ts";
@@ -23,6 +23,8 @@ export interface FileEnvironment {
   readonly flockProgram: string | null;
   /** Name or path of fallocate(1); null: write zeros. */
   readonly fallocateProgram: string | null;
+  /** Starts the two in a large process. */
+  readonly programThread: ProgramThread;
   /**
    * Nobody else knows the files: locks are given without asking the system, and space is not reserved while there is enough. Both take a child and 10 ms
    * each.
@@ -179,7 +181,7 @@ export class NodeFile implements File {
       return before < size ? this.truncate(size) : undefined;
     const program = await this.#reserver(size - blocks * STAT_BLOCK_BYTES);
     if (program !== undefined) {
-      const end = await runOnDescriptor(program, reservation(size), this.#fd);
+      const end = await runOnDescriptor(program, reservation(size), this.#fd, this.#environment.programThread);
       if (end.kind === "exit" && end.status === 0) return;
     }
     if (before >= size) return;
@@ -206,14 +208,15 @@ export class NodeFile implements File {
   async lock({ flockOnly = false, mayHoldLoop = false, reserveBytes = 0 }: LockOptions = {}): Promise<boolean> {
     assert(this.#fd !== CLOSED_FD, "a closed file is not locked");
     if (this.#lock !== undefined || this.#environment.isPrivate) return true;
-    const { flockProgram, log } = this.#environment;
+    const { flockProgram, programThread, log } = this.#environment;
+    const thread = mayHoldLoop ? undefined : programThread;
     const program = reserveBytes > 0 ? await this.#reserver(reserveBytes) : undefined;
     const next = program === undefined ? undefined : [program, ...reservation(reserveBytes)];
-    this.#lock = await takeLock({ ...this.#lockTarget(), flockOnly, mayHoldLoop, next }, flockProgram, log);
+    this.#lock = await takeLock({ ...this.#lockTarget(), flockOnly, thread, next }, flockProgram, log);
     return this.#lock !== undefined;
   }
 
-  #lockTarget(): Omit<LockTarget, keyof LockOptions | "next"> {
+  #lockTarget(): Omit<LockTarget, "flockOnly" | "thread" | "next"> {
     try {
       const { dev, ino } = fs.fstatSync(this.#fd);
       return { fd: this.#fd, path: this.path, device: dev, inode: ino };
