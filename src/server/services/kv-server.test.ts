@@ -29,6 +29,7 @@ test("near the quota a put counts by its key and value alone, and one that has n
     const proposed: RequestField[] = [];
     const logged: string[] = [];
     const member = {
+      clock: new NodeClock(),
       config: { maxTxnOps: 128 },
       state: {
         quota: new BackendQuota(bytesMax),
@@ -76,7 +77,12 @@ test("a long list is as long as its message says, also when a term with a longer
       return true;
     }
   }
-  const member = { clock, header, config: { maxTxnOps: 128 }, state: { store, backend } };
+  const member = {
+    clock,
+    header,
+    config: { maxTxnOps: 128 },
+    state: { store, backend: { pinWithBuffers: () => backend.pin() } },
+  };
   const request = RangeRequest.create({ key: utf8("a"), rangeEnd: utf8("z") });
   const { large } = planRange(store, request, { keys: 1, bytes: 1, entries: 1 });
   const call = new ListCall();
@@ -121,7 +127,7 @@ test("the pieces of a long list take a few milliseconds each on a slow disk, and
     clock: new DiskClock(),
     header: new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }, 1),
     config: { maxTxnOps: 128 },
-    state: { store, backend: { pin: () => Promise.resolve({ get, release: () => undefined }) } },
+    state: { store, backend: { pinWithBuffers: () => Promise.resolve({ get, release: () => undefined }) } },
   };
   const { large } = planRange(store, RangeRequest.create({ key: utf8("a"), rangeEnd: utf8("z") }));
   await new MemberKvServer(member as unknown as Member).streamLarge(large!, new ListCall());

@@ -130,7 +130,7 @@ export class MemberKvServer implements KvServer {
     let reader: PinnedReader | undefined;
     let pinned: Timer | undefined;
     try {
-      reader = await state.backend.pin();
+      reader = await state.backend.pinWithBuffers();
       const pages = reader;
       await this.#longReads.repeat(() => call.cancelled || large.prepare(pages));
       if (call.cancelled) return;

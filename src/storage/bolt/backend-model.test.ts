@@ -207,7 +207,7 @@ async function run(seed: number, steps: number): Promise<void> {
       const done = r.backend.commit();
       if (r.random.chance(0.5)) await done;
     } else if (what < 0.95 && pins.length < 3) {
-      const reader = await r.backend.pin();
+      const reader = await (r.random.chance(0.5) ? r.backend.pin() : r.backend.pinWithBuffers());
       await r.twin.commit();
       pins.push({ reader, twin: r.twin.crash() });
     } else if (what < 0.97 && pins.length > 0) {

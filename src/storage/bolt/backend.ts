@@ -25,6 +25,10 @@ import type { Visit } from "./tree-read.ts";
 import { committedInMemory } from "./unwritten-pages.ts";
 import type { WriteBuffer } from "./write-buffer.ts";
 
+/** Of buffered writes that a reader keeps in memory instead of waiting for their commit. */
+const KEPT_WRITES_MAX = 20_000;
+const KEPT_BYTES_MAX = 4 << 20;
+
 export class BoltBackend implements Backend {
   readonly path: string;
   /** Defragmentations under way. */
@@ -188,6 +192,17 @@ export class BoltBackend implements Backend {
       return this.pinCommitted(this.#writes.buffer.copy());
     }
     return this.pinCommitted();
+  }
+
+  /** As {@link pin}, but need not wait for the disk: unless very much is buffered, the reader has a copy of the references to that. */
+  pinWithBuffers(): Promise<BoltPinnedReader> {
+    const { buffer, committing } = this.#writes;
+    const writes = buffer.writes + (committing?.writes ?? 0);
+    const bytes = buffer.bytes + (committing?.bytes ?? 0);
+    if (writes > KEPT_WRITES_MAX || bytes > KEPT_BYTES_MAX || this.#closing !== undefined) return this.pin();
+    const buffered = buffer.copy();
+    if (committing !== undefined) buffered.mergeUnder(committing.copy());
+    return Promise.resolve(this.pinCommitted(buffered));
   }
 
   /** Pins the newest durable transaction without a commit: of what is buffered only what is given is in it. */

@@ -75,7 +75,7 @@ export class BucketBuffer implements TreeOps {
     const { keys } = this;
     const last = keys.length - 1;
     if (last < 0) return undefined;
-    if (compareKey(keys[last]!, key) < 0) return undefined;
+    if (compareKey(keys[0]!, key) > 0 || compareKey(keys[last]!, key) < 0) return undefined;
     const at = lowerBoundOf(keys, key, 0, last);
     return compareKey(keys[at]!, key) === 0 ? bytesOfValue(this.values[at]!) : undefined;
   }

@@ -1,4 +1,4 @@
-/** Long lists that their client does not read on. */
+/** Long lists that their client does not read on, or whose disk stands still. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
@@ -40,4 +40,22 @@ test("a list that nobody reads on keeps no old pages of the database, and goes o
   assert.ok(lists[0]!.call.bytes > KEYS * VALUE_BYTES);
   await compact(cluster, leader, revision + 1);
   await assert.rejects(readOn(lists[1]!), /required revision has been compacted/);
+});
+
+test("a long list does not wait for the commit of what was written before it", async () => {
+  const { cluster, leader } = await clusterOf(1, 1);
+  const { kv } = leader.running!;
+  leader.disk.inject({ operations: ["datasync"], path: "snap/db", stallMs: 60_000 });
+  cluster.blameDisk(leader);
+  for (let i = 0; i < KEYS; i++) {
+    await put(cluster, leader, `k${i}`, "a".repeat(100));
+    // A commit begins, and the others are buffered behind it.
+    if (i === KEYS / 2) await cluster.run(200);
+  }
+  const call = new PiecesCall();
+  call.takesMore = true;
+  const request = RangeRequest.create({ key: utf8("k"), rangeEnd: utf8("l") });
+  const { large } = planRange(kv.store, request, { keys: 10, bytes: 1000, entries: 10 });
+  await cluster.await(kv.streamLarge(large!, call), 100, "the list");
+  assert.ok(call.bytes > KEYS * 100);
 });
