@@ -18,7 +18,7 @@ import { isTombstoneKey, mainOf, revisionKey, subOf } from "./revision-key.ts";
 export const CompactionStep = {
   /** Not this job's turn (an older one runs, or an older revision is held): try again a little later. */
   Waiting: "waiting",
-  /** More of the index is left: yield to the event loop, then step again. */
+  /** More of the index is left: step again, now or in a later turn. */
   Again: "again",
   /** The index is done: pass the entries of the backend to `add`. */
   Entries: "entries",
@@ -44,7 +44,8 @@ export interface CompactedStore {
   compactionDone(job: CompactionJob, hash: KeyValueHash | undefined): void;
 }
 
-const INDEX_ENTRIES_PER_STEP = 8192;
+/** An entry takes 0.1 us, or 2 us when its key leaves the index. */
+const INDEX_ENTRIES_PER_STEP = 256;
 
 /**
  *     while (job.step() !== CompactionStep.Entries) await yieldTurn();
@@ -102,7 +103,7 @@ export class CompactionJob {
     return this.#batchEntries;
   }
 
-  /** One slice of work on the index, or what else is to be done. */
+  /** One short step of work on the index, or what else is to be done. */
   step(): CompactionStep {
     if (this.isDone) return CompactionStep.Done;
     if (this.#store.compaction !== this) return CompactionStep.Waiting;

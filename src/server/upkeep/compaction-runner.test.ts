@@ -125,3 +125,31 @@ test("a compaction changes its reader now and then, and still sees each entry on
   assert.deepEqual(job.hash, twin.job.hash);
   await backend.close();
 });
+
+test("a turn compacts the index for a millisecond or two, also when forgetting a key is slow", async (t) => {
+  const backend = await BoltBackend.open(options(new MemoryDisk()));
+  const store = new Store({ backend, leases: new NoLeases(), crc32c });
+  const keys = Array.from({ length: 10_000 }, (_, i) => `k${String(i).padStart(4, "0")}`);
+  store.beginWrite();
+  for (const key of keys) store.put(key, utf8(key), utf8(""), 0n);
+  store.endWrite();
+  store.deleteKeys(keys);
+  store.beginWrite();
+  store.put("last", utf8("last"), utf8(""), 0n);
+  store.endWrite();
+  const job = store.scheduleCompaction(store.revision);
+  backend.endBatch();
+  const clock = new HandClock();
+  // 2 us for each key that has left the index.
+  t.mock.method(clock, "now", () => (keys.length + 1 - store.index.size) / 500);
+  const config = { compactionBatchLimit: 100_000, compactionSleepIntervalMs: 0 };
+  const done = new CompactionRunner({ clock, logger: SILENT_LOGGER, config }).run(job, backend);
+  for (let beforeMs = 0; store.index.size > 1; beforeMs = clock.now()) {
+    clock.turn();
+    await new Promise((resolve) => setImmediate(resolve));
+    assert.ok(clock.now() - beforeMs <= 2.1, `${clock.now() - beforeMs} ms`);
+  }
+  clock.settle();
+  await done;
+  await backend.close();
+});

@@ -7,9 +7,10 @@ import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { exponentialBounds, Histogram } from "../../base/histogram.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { type CompactionJob, CompactionStep } from "../../core/mvcc/compaction.ts";
-import { type Clock, yieldTurn } from "../../io/clock.ts";
+import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { Pauses } from "../../io/pauses.ts";
+import { Slices } from "../../io/slices.ts";
 import type { BoltBackend } from "../../storage/bolt/backend.ts";
 import { BackendOutOfSpaceError } from "../../storage/bolt/errors.ts";
 import type { MemberConfig } from "../member-config.ts";
@@ -146,19 +147,27 @@ export class CompactionRunner {
     this.pauseMs.observe(this.#clock.now() - startMs);
   }
 
+  /** As many steps on the index as fit; returns what is to be done next. */
+  #slice(job: CompactionJob, slices: Slices): CompactionStep {
+    const startMs = this.#clock.now();
+    let step = job.step();
+    if (step !== CompactionStep.Again) return step;
+    while (step === CompactionStep.Again && !slices.isOver) step = job.step();
+    this.indexPauseMs.observe(this.#clock.now() - startMs);
+    return step;
+  }
+
   async #steps(job: CompactionJob, backend: CompactedBackend): Promise<void> {
     const startMs = this.#clock.now();
+    const slices = new Slices(this.#clock);
     for (;;) {
       if (this.#isOver(backend))
         throw new Error("compaction interrupted: the member stops, or its database was replaced");
-      const sliceMs = this.#clock.now();
-      const step = job.step();
+      const step = this.#slice(job, slices);
       if (step === CompactionStep.Done) break;
       if (step === CompactionStep.Waiting) await this.#pause(backend, WAIT_MS);
-      else if (step === CompactionStep.Again) {
-        this.indexPauseMs.observe(this.#clock.now() - sliceMs);
-        await yieldTurn(this.#clock);
-      } else await this.#deleteEntries(job, backend);
+      else if (step === CompactionStep.Again) await slices.next();
+      else await this.#deleteEntries(job, backend);
     }
     const tookMs = this.#clock.now() - startMs;
     this.totalMs.observe(tookMs);
