@@ -21,7 +21,7 @@ import { answeredHits, executeRange, fetchLimit, finishRange, RangeResult, type 
 import { type RangeHit, RangeHits } from "./range-hits.ts";
 
 /** What a small range may cost: about 2 ms at 1 us a key. */
-export const SMALL: RangeSlice = { keys: 2000, bytes: 1024 * 1024, entries: 20_000 };
+export const SMALL: RangeSlice = { keys: 2000, bytes: 1024 * 1024, entries: 5000 };
 
 export interface RangePlan {
   /** The result of a small range. */

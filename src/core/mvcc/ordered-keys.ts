@@ -17,6 +17,8 @@ import type { KeyEntry } from "./key-entry.ts";
 const BLOCK_ENTRIES_MAX = 256;
 /** To put an entry in its place costs a slice as much as to look at so many (test/bench/key-index.ts). */
 const ORDERING_ENTRIES = 5;
+/** To add the count of a block that knows it costs as much as to look at so many. */
+const KNOWN_COUNT_ENTRIES = 0.25;
 
 /** The end that means "no upper bound". */
 export const FROM_KEY = "\0";
@@ -152,7 +154,7 @@ export class OrderedKeys {
         return false;
       }
       if (whole) {
-        left -= block.knowsCountAt(atRevision) ? 1 : block.size;
+        left -= block.knowsCountAt(atRevision) ? KNOWN_COUNT_ENTRIES : block.size;
         cursor.count += block.countAt(atRevision);
         continue;
       }
