@@ -2,7 +2,7 @@
 import { latin1 } from "../../base/bytes.ts";
 import type { DeleteRangeRequest } from "../../proto/generated/rpc.ts";
 import { putBytes, putInt64, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
-import { liveInRange } from "../mvcc/live-entries.ts";
+import { liveInRange, PASSED_PER_ENTRY } from "../mvcc/live-entries.ts";
 import { LongDeletion } from "../mvcc/long-deletion.ts";
 import type { Store } from "../mvcc/store.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
@@ -95,10 +95,14 @@ export class LongDeleteRange implements WriteInSteps {
   }
 }
 
-/** Whether the range has more keys than `keysPerTurn`. */
+/** Whether the range has more keys than `keysPerTurn`, or they lie among too many deleted ones for one turn. */
 export function deletesMany(store: Store, request: DeleteRangeRequest, keysPerTurn: number): boolean {
   if (request.rangeEnd.length === 0) return false;
-  return store.index.count(latin1(request.key), latin1(request.rangeEnd), store.revision) > keysPerTurn;
+  const key = latin1(request.key);
+  const end = latin1(request.rangeEnd);
+  return (
+    store.index.countCollected(key, end, store.revision, keysPerTurn + 1, keysPerTurn * PASSED_PER_ENTRY) > keysPerTurn
+  );
 }
 
 function answer(

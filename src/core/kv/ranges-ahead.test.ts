@@ -111,3 +111,19 @@ for (const [name, more] of Object.entries({ "a count": { countOnly: true }, "a s
     assert.ok(turns > 3, `${turns} turns`);
     assert.deepEqual(write.finish(header()).response, applyTxn(twin!, request, header()).response);
   });
+
+for (const [name, op] of Object.entries({ range: range("a", "d"), deletion: deletion("a", "d") }))
+  test(`a ${name} of few keys among many deleted ones takes several turns`, () => {
+    const [store, twin] = [0, 1].map(() => {
+      const filled = filledStore().store;
+      const keys = Array.from({ length: 1500 }, (_, i) => `${"abc"[i % 3]}${Math.floor(i / 3)}`).sort();
+      filled.deleteKeys(keys.filter((_, i) => i % 100 > 0));
+      return filled;
+    });
+    const request = TxnRequest.decode(TxnRequest.encode({ success: [put("x"), op] }));
+    const write = new TxnInSteps(store!, request, true, 20);
+    let turns = 1;
+    while (!write.step()) turns++;
+    assert.ok(turns > 3, `${turns} turns`);
+    assert.deepEqual(write.finish(header()).response, applyTxn(twin!, request, header()).response);
+  });

@@ -94,13 +94,13 @@ export class RangesAhead {
   }
 }
 
-/** How many keys it reads or sorts; infinitely many when even its count takes more than a turn. */
+/** How many keys it reads or sorts; infinitely many when it takes more than a turn to find or to count them. */
 function keysOf(store: Store, request: RangeRequest, keysPerTurn: number): number {
   if (request.rangeEnd.length === 0) return 0;
   const atRevision = store.resolveRevision(request.revision);
-  const cursor = new CountCursor(latin1(request.key), latin1(request.rangeEnd), atRevision);
-  if (!store.index.countSome(cursor, keysPerTurn * ENTRIES_PER_KEY)) return Number.POSITIVE_INFINITY;
-  if (request.countOnly) return 0;
-  const limit = fetchLimit(request);
-  return limit === 0 ? cursor.count : Math.min(limit, cursor.count);
+  const key = latin1(request.key);
+  const end = latin1(request.rangeEnd);
+  const entriesMax = keysPerTurn * ENTRIES_PER_KEY;
+  if (!store.index.countSome(new CountCursor(key, end, atRevision), entriesMax)) return Number.POSITIVE_INFINITY;
+  return request.countOnly ? 0 : store.index.countCollected(key, end, atRevision, fetchLimit(request), entriesMax);
 }

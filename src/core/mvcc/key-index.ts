@@ -96,6 +96,13 @@ export class KeyIndex {
     return this.scan(key, end, entriesMax, visit, atRevision);
   }
 
+  /** How many keys {@link collect} would find; infinitely many when it would have to look at more than `entriesMax` entries. */
+  countCollected(key: string, end: string, atRevision: number, limit: number, entriesMax: number): number {
+    let count = 0;
+    const rest = this.collect(key, end, atRevision, limit, { add: () => void count++ }, entriesMax);
+    return rest === undefined || (limit > 0 && count === limit) ? count : Number.POSITIVE_INFINITY;
+  }
+
   /** How many keys of a range exist at a revision. */
   count(key: string, end: string, atRevision: number): number {
     if (end === "") return this.get(key)?.existsAt(atRevision) ? 1 : 0;

@@ -7,8 +7,8 @@ import type { KeyIndex } from "./key-index.ts";
 export type EntrySlice = readonly KeyEntry[];
 
 const NOTHING: EntrySlice = [];
-/** Entries of deleted keys that a slice may skip for each live one that it may return: skipping costs a twentieth. */
-const PASSED_PER_ENTRY = 20;
+/** Entries of deleted keys that a slice may skip for each live one that it may return: skipping costs a fifth. */
+export const PASSED_PER_ENTRY = 5;
 /** Steps of collecting and sorting in a slice for each entry that it may return: a step costs a fifth. */
 const MOVES_PER_ENTRY = 5;
 
