@@ -26,7 +26,7 @@ test("a job hears of the error of its piece, and the others go on", async () => 
   const failure = jobs.run(() => {
     throw new Error("no");
   });
-  const other = jobs.run((sliceMs) => sliceMs);
+  const other = jobs.run(() => 1);
   nextTurn();
   nextTurn();
   await assert.rejects(failure, /no/);

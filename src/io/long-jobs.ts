@@ -14,12 +14,12 @@ export class LongJobs {
     this.#isScheduled = false;
   }
 
-  /** Does a piece in a later turn, and tells it how many milliseconds it should take at most. Rejects with what it throws. */
-  run<T>(piece: (sliceMs: number) => T): Promise<T> {
+  /** Does a piece in a later turn. Rejects with what it throws. */
+  run<T>(piece: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#waiting.push(() => {
         try {
-          resolve(piece(this.#slices.lengthMs));
+          resolve(piece());
         } catch (error) {
           reject(error);
         }

@@ -24,7 +24,11 @@ test("on a busy loop each turn has a slice, of a fifth of the time but at most 4
   const slices = new Slices(clock);
   const lengthsMs: number[] = [];
   for (const othersMs of [2, 8, 100, 1]) {
-    slices.onNext(() => lengthsMs.push(slices.lengthMs));
+    slices.onNext(() => {
+      const beganMs = clock.now();
+      while (!slices.isOver) pass(0.5);
+      lengthsMs.push(clock.now() - beganMs);
+    });
     pass(othersMs);
     nextTurn();
   }

@@ -28,11 +28,6 @@ export class Slices {
     this.#endMs = clock.now() + SLICE_MS_MIN;
   }
 
-  /** Of the present slice. */
-  get lengthMs(): number {
-    return this.#lengthMs;
-  }
-
   get isOver(): boolean {
     return this.#clock.now() >= this.#endMs;
   }

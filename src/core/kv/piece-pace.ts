@@ -1,5 +1,5 @@
 /**
- * How many bytes the next piece of a long answer gets, so that reading it takes about as long as it may. A value that is not cached takes ten to a
+ * How many bytes the next piece of a long answer gets, so that reading it takes about `pieceMs`. A value that is not cached takes ten to a
  * thousand times as long as one that is, and only the time of the last piece tells which kind comes.
  */
 
@@ -11,10 +11,12 @@ const GROWTH_MAX = 8;
 export class PiecePace {
   #bytes: number;
   readonly #bytesMax: number;
+  readonly #pieceMs: number;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, pieceMs: number) {
     this.#bytes = Math.min(FIRST_BYTES, bytesMax);
     this.#bytesMax = bytesMax;
+    this.#pieceMs = pieceMs;
   }
 
   /** For the next piece, which holds one KeyValue in any case. */
@@ -22,9 +24,9 @@ export class PiecePace {
     return this.#bytes;
   }
 
-  /** The last piece had `bytes` and took so many milliseconds; the next one is to take `wantedMs`. */
-  took(bytes: number, ms: number, wantedMs: number): void {
-    const growth = Math.min(GROWTH_MAX, wantedMs / ms);
+  /** The last piece had `bytes` and took so many milliseconds. */
+  took(bytes: number, ms: number): void {
+    const growth = Math.min(GROWTH_MAX, this.#pieceMs / ms);
     // A short piece, such as the tags between two ranges, is no reason for more short ones unless it was slow.
     const least = growth < 1 ? 1 : this.#bytes;
     this.#bytes = Math.min(this.#bytesMax, Math.max(least, Math.floor(bytes * growth)));

@@ -33,7 +33,7 @@ export class RangesAhead {
     this.#store = store;
     const bytes = Math.min(PIECE_BYTES, keysPerTurn * BYTES_PER_KEY);
     this.#slice = { keys: keysPerTurn, bytes, entries: keysPerTurn * ENTRIES_PER_KEY };
-    this.#pace = new PiecePace(bytes);
+    this.#pace = new PiecePace(bytes, PIECE_WAIT_MS);
     this.#waiting = requests;
     this.#made = new Map();
     this.#current = undefined;
@@ -69,7 +69,7 @@ export class RangesAhead {
     if (!range.prepare(backend)) return false;
     const { waitedMs } = backend;
     const piece = range.nextPiece(backend, NO_HEADER, this.#pace.bytes)!;
-    this.#pace.took(piece.length, backend.waitedMs - waitedMs, PIECE_WAIT_MS);
+    this.#pace.took(piece.length, backend.waitedMs - waitedMs);
     this.#made.get(this.#waiting[0]!)!.add(piece);
     if (!range.isWritten) return false;
     range.close();

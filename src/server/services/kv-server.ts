@@ -26,6 +26,8 @@ import type { AskingCall } from "../raft/pending-requests.ts";
 const COMPACTION_POLL_MS = 5;
 /** Quicker reads are not counted: for single keys the count would cost more than it brings. */
 const NOTED_MS = 0.05;
+/** Half a slice, so that the last piece of a slice does not double it. */
+const PIECE_MS = 0.5;
 /** How long a slow client may hold an old transaction. Meanwhile its pages are not used again, so the file grows by all that is written. */
 const PINNED_MS_MAX = 20_000;
 
@@ -139,22 +141,25 @@ export class MemberKvServer implements KvServer {
         reader = undefined;
       });
       let isBegun = false;
-      const pace = new PiecePace(PIECE_BYTES);
+      const pace = new PiecePace(PIECE_BYTES, PIECE_MS);
+      const sendPiece = (): boolean => {
+        if (call.cancelled) return true;
+        // In the turn of the first piece: in a later one a new term may have made the header in it longer.
+        if (!isBegun) call.beginMessage(large.messageBytes(header));
+        isBegun = true;
+        const startMs = clock.now();
+        const piece = large.nextPiece(reader ?? this.#unpinned(large), header, pace.bytes, (bytes) =>
+          call.lend(bytes),
+        )!;
+        pace.took(piece.length, clock.now() - startMs);
+        const takesMore = call.continueMessage(piece);
+        drain.sent(takesMore);
+        return !takesMore || large.isWritten;
+      };
       while (!large.isWritten) {
         await drain.wait();
         if (call.cancelled) return;
-        await this.#longReads.run((sliceMs) => {
-          if (call.cancelled) return;
-          // In the turn of the first piece: in a later one a new term may have made the header in it longer.
-          if (!isBegun) call.beginMessage(large.messageBytes(header));
-          isBegun = true;
-          const startMs = clock.now();
-          const piece = large.nextPiece(reader ?? this.#unpinned(large), header, pace.bytes, (bytes) =>
-            call.lend(bytes),
-          )!;
-          pace.took(piece.length, clock.now() - startMs, sliceMs);
-          drain.sent(call.continueMessage(piece));
-        });
+        await this.#longReads.repeat(sendPiece);
       }
       call.end();
     } finally {
