@@ -8,7 +8,8 @@
  * official etcdctl, not by this process, whose garbage collector has four threads that compete with the server for the cores.
  * Needs dist/ (npm run build) and, for the second column, a real etcd (default: the reference folder). Prints one row per phase: the writer's p50,
  * p99 and maximum of both servers in milliseconds, and for ours the p99.9 and maximum of the loop's delay, and of what the loop's thread
- * computed at a time. The second pair does not depend on what else the machine does. Linux.
+ * computed at a time. The second pair hardly depends on what else the machine does. "stolen" is the share of the cores' time that the host of a
+ * virtual machine gave to others during the phase: with more than a few percent the row says little. Linux.
  */
 import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -76,6 +77,16 @@ async function writeDuring(server: Server, until: () => Promise<unknown>): Promi
 
 const at = (sorted: readonly number[], q: number): number =>
   sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * q))] ?? Number.NaN;
+
+/** Tells the percentage of the cores' time that was stolen since this call. */
+function stolenFromNow(): () => number {
+  const ticks = (): number[] => readFileSync("/proc/stat", "latin1").split(/\s+/, 9).slice(1).map(Number);
+  const before = ticks();
+  return () => {
+    const passed = ticks().map((now, i) => now - before[i]!);
+    return (100 * passed.at(-1)!) / passed.reduce((sum, part) => sum + part);
+  };
+}
 
 const phases: readonly (readonly [string, (server: Server) => Promise<unknown>])[] = [
   ["nothing else, 3 s", () => sleep(3000)],
@@ -171,6 +182,7 @@ try {
   for (const [name, phase] of phases) {
     for (const server of servers) {
       let took = 0;
+      const stolen = stolenFromNow();
       const { latencies, failures } = await writeDuring(server, async () => {
         if (server.name === "ours") await loopDelays(server);
         const began = performance.now();
@@ -187,7 +199,7 @@ try {
           ? ""
           : `${loop.p999.toFixed(1)} / ${loop.max.toFixed(1)}, cpu ${loop.cpu.p999.toFixed(1)} / ${loop.cpu.max.toFixed(1)}`;
       console.log(
-        `${name.padEnd(40)} ${server.name.padEnd(6)} ${(took / 1000).toFixed(2).padStart(8)} ${at(latencies, 0.5).toFixed(2).padStart(11)} ${at(latencies, 0.99).toFixed(2).padStart(9)} ${at(latencies, 1).toFixed(2).padStart(9)}   ${loopText}${failures > 0 ? `${failures} puts failed` : ""}`,
+        `${name.padEnd(40)} ${server.name.padEnd(6)} ${(took / 1000).toFixed(2).padStart(8)} ${at(latencies, 0.5).toFixed(2).padStart(11)} ${at(latencies, 0.99).toFixed(2).padStart(9)} ${at(latencies, 1).toFixed(2).padStart(9)}   ${loopText} stolen ${stolen().toFixed(0)} % ${failures > 0 ? `${failures} puts failed` : ""}`,
       );
     }
   }
