@@ -20,7 +20,7 @@ import { LargeRange } from "./large-range.ts";
 import { answeredHits, executeRange, fetchLimit, finishRange, RangeResult, type RangeSlice } from "./range.ts";
 import { type RangeHit, RangeHits } from "./range-hits.ts";
 
-/** What a small range may cost: about 2 ms at 1 us a key. */
+/** What a small range may cost: about 2 ms at 1 us a key, and as much to pass over others or count them. */
 export const SMALL: RangeSlice = { keys: 2000, bytes: 1024 * 1024, entries: 5000 };
 
 export interface RangePlan {

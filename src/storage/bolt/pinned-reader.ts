@@ -1,4 +1,4 @@
-/** A pinned transaction: reads that no later write changes, also long ones in slices. Writes that found no space in the file may lie over it. */
+/** A pinned transaction: reads that no later write changes, also long ones in slices. Writes that are not in the file may lie over it. */
 import { assert } from "../../base/assert.ts";
 import type { PinnedReader } from "../../core/mvcc/backend.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -60,7 +60,7 @@ export class BoltPinnedReader implements PinnedReader {
   }
 
   /**
-   * As {@link scan} for ranges of any size: reads ahead off the main thread, holds the loop for at most about 2 ms at a time. Views are
+   * As {@link scan} for ranges of any size: reads ahead off the main thread, holds the loop for one slice at a time. Views are
    * good until the visitor returns. The reader must not be released before it resolves. `pause` is asked after some entries each: a promise is waited for.
    */
   async scanSlices(
