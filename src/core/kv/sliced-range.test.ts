@@ -200,8 +200,10 @@ class Run {
     const stream = new RangeStream(store, request, random.pick([1, 100, 1000, 100_000]), this.slice());
     const kvs: RangeResponse["kvs"] = [];
     let last: RangeResponse | undefined;
+    const atRevision = request.revision || expected.header!.revision;
     while (!stream.isDone) {
-      if (store.compactRevision > (request.revision || expected.header!.revision)) {
+      // While it counts the keys behind its last chunk it holds its revision, and comes to its end.
+      if (store.compactRevision > atRevision && !store.isHeldBelow(atRevision + 1)) {
         assert.throws(
           () => stream.step(header),
           (error) => error instanceof EtcdError && error.kind === "Compacted",
@@ -216,6 +218,7 @@ class Run {
       this.disturb();
     }
     assert.deepEqual({ ...last!, kvs }, expected);
+    assert.equal(store.isHeldBelow(Number.POSITIVE_INFINITY), false);
     return true;
   }
 }
