@@ -63,7 +63,9 @@ function failures(tap) {
     if (!/^\s*not ok /.test(lines[i])) continue;
     text += `${lines[i]}\n`;
     const indent = /^\s*/.exec(lines[i])[0].length;
-    for (let j = i + 1; j < lines.length && /^\s*/.exec(lines[j])[0].length > indent; j++) text += `${lines[j]}\n`;
+    // Its error is indented; its diagnostics, such as its seed, follow as comments.
+    const isItsOwn = (line) => /^\s*/.exec(line)[0].length > indent || /^\s*# (?!Subtest:)/.test(line);
+    for (let j = i + 1; j < lines.length && isItsOwn(lines[j]); j++) text += `${lines[j]}\n`;
   }
   return text;
 }

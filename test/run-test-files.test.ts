@@ -53,6 +53,14 @@ test("one failure is enough, in a suite as well, and is printed with its error",
   assert.match(out, /not today/);
 });
 
+test("what a failed test said of itself, such as its seed, is printed with it", () => {
+  const { out } = run(
+    'test("bad", (t) => { t.diagnostic("SEED=7"); throw 1; });\ntest("good", (t) => t.diagnostic("SEED=8"));',
+  );
+  assert.match(out, /SEED=7/);
+  assert.doesNotMatch(out, /SEED=8|good/);
+});
+
 test("the names of what failed stand right above the closing line, where the end of a log still has them", () => {
   const { out } = run('test("bad", () => { throw new Error("not today"); });', 'test("worse", () => { throw 1; });');
   assert.deepEqual(out.trimEnd().split("\n").slice(-3), ["failed: bad", "failed: worse", "0 passed, 2 failed"]);
