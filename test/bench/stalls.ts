@@ -8,7 +8,7 @@
  * official etcdctl, not by this process, whose garbage collector has four threads that compete with the server for the cores.
  * Needs dist/ (npm run build) and, for the second column, a real etcd (default: the reference folder). Prints one row per phase: the writer's p50,
  * p99 and maximum of both servers in milliseconds, and for ours the p99.9 and maximum of the loop's delay, and of what the loop's thread
- * computed at a time. The second pair hardly depends on what else the machine does. "stolen" is the share of the cores' time that the host of a
+ * computed at a time. The second pair leaves out the waits for a core. "stolen" is the share of the cores' time that the host of a
  * virtual machine gave to others during the phase: with more than a few percent the row says little. Linux.
  */
 import { fork, spawn } from "node:child_process";
