@@ -194,14 +194,10 @@ export class LargeRange implements LargeAnswer {
    */
   messageBytes(header: HeaderField): number {
     assert(this.#phase === "ready", "the range is prepared");
-    const bytes = header.size(this.revision) + this.#kvBytes + this.#tailSize();
+    const bytes = header.size(this.revision) + this.#kvBytes + rangeTailSize(this.#more, this.#count);
     const refusal = refuseResponse(bytes);
     if (refusal !== undefined) throw refusal;
     return bytes;
-  }
-
-  #tailSize(): number {
-    return rangeTailSize(this.#more, this.#count);
   }
 
   /** The last piece was returned. */
@@ -228,7 +224,7 @@ export class LargeRange implements LargeAnswer {
     }
     const isLast = last === this.#kvs;
     const kvEnd = bytes;
-    if (isLast) bytes += this.#tailSize();
+    if (isLast) bytes += rangeTailSize(this.#more, this.#count);
     const piece = allocate(bytes);
     if (first === 0) header.put(piece, headBytes, this.revision);
     let at = headBytes;

@@ -6,7 +6,7 @@
 import { keyAfter, latin1 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
-import { putUint32, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
+import { putUint32, sizeOfDelimited } from "../../proto/writer.ts";
 import { WAIT_MS_MAX } from "../mvcc/backend.ts";
 import { KeyValueReader } from "../mvcc/key-value.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";
@@ -150,7 +150,7 @@ export class RangeStream {
   /** The size that sets the next one's is that of the chunk as a plain range would answer it: with header, more and the count it saw. */
   #innerChunk(header: ResponseHeaderEncoder, lender: Lender | undefined): Uint8Array {
     const { count, bytes } = this.#chunk;
-    const size = revisionHeaderSize(this.store.revision) + bytes + 2 + 1 + sizeOfInt64(count + 1);
+    const size = revisionHeaderSize(this.store.revision) + bytes + rangeTailSize(true, count + 1);
     this.#chunkKeys = adjustedChunkKeys(this.#chunkKeys, size, this.#targetBytes);
     this.#chunkKeys = Math.min(this.#chunkKeys, this.#keysMax - this.#sent);
     this.store.counts.ranges++;

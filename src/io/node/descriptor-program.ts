@@ -64,7 +64,7 @@ interface StartedWorker {
 const IDLE_MS = 10_000;
 
 /**
- * A worker thread that runs programs one after the other. It takes 10 MB, and its start up to 0.1 s of CPU: so it comes with the first program and goes when
+ * A worker thread that runs programs one after the other. It has a heap of its own, and its start takes up to 0.1 s of CPU: so it comes with the first program and goes when
  * there was none for a while. It keeps the process alive only while a program runs.
  */
 export class ProgramThread {

@@ -23,7 +23,7 @@ export interface FileEnvironment {
   readonly flockProgram: string | null;
   /** Name or path of fallocate(1); null: write zeros. */
   readonly fallocateProgram: string | null;
-  /** Starts the two in a large process. */
+  /** Starts flock and fallocate when this process is large. */
   readonly programThread: ProgramThread;
   /**
    * Nobody else knows the files: locks are given without asking the system, and space is not reserved while there is enough. Both take a child and 10 ms
