@@ -10,6 +10,9 @@
  */
 import { ERRNO_TEXTS } from "../base/errno-text.ts";
 
+/** What disks and file systems write as a unit, or a multiple of it. */
+export const BLOCK_BYTES = 4096;
+
 export interface FileSystem {
   open(path: string, mode: OpenMode): Promise<File>;
   /** Names in a folder, sorted. Rejects when it is not there. */
@@ -54,7 +57,7 @@ export interface File {
   readSync(into: Uint8Array, position: number): number;
   writev(parts: readonly Uint8Array[], position: number): Promise<void>;
   /**
-   * Writes and makes durable in one trip off the main thread (write + fdatasync).
+   * Writes and makes durable in one trip off the main thread (write + fdatasync). Whole blocks ({@link BLOCK_BYTES}) may go past the system's cache.
    * After a rejection the file's durable state is unknown: the caller must treat it as fatal.
    */
   writevDurable(parts: readonly Uint8Array[], position: number): Promise<void>;

@@ -16,8 +16,8 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { FileError } from "../file-system.ts";
 import { SILENT_LOGGER } from "../logger.ts";
-import { partsAfter } from "./file.ts";
 import { NodeFileSystem } from "./file-system.ts";
+import { partsAfter } from "./write-all.ts";
 
 let folder = "";
 before(() => {

@@ -4,6 +4,7 @@ import { constants } from "node:fs";
 import { dirname } from "node:path";
 import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../file-system.ts";
 import { SILENT_LOGGER } from "../logger.ts";
+import { AlignedMemory } from "./aligned-memory.ts";
 import { ProgramThread } from "./descriptor-program.ts";
 import { type FileEnvironment, NodeFile } from "./file.ts";
 import { fileError } from "./file-error.ts";
@@ -18,7 +19,7 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   truncate: constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC,
 };
 
-const ENVIRONMENT: Omit<FileEnvironment, "programThread"> = {
+const ENVIRONMENT: Omit<FileEnvironment, "programThread" | "alignedMemory"> = {
   log: SILENT_LOGGER,
   flockProgram: "flock",
   fallocateProgram: "fallocate",
@@ -29,7 +30,12 @@ export class NodeFileSystem implements FileSystem {
   readonly #environment: FileEnvironment;
 
   constructor(environment: Partial<FileEnvironment> = {}) {
-    this.#environment = { ...ENVIRONMENT, programThread: new ProgramThread(), ...environment };
+    this.#environment = {
+      ...ENVIRONMENT,
+      programThread: new ProgramThread(),
+      alignedMemory: new AlignedMemory(),
+      ...environment,
+    };
   }
 
   open(path: string, mode: OpenMode): Promise<File> {

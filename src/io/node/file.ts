@@ -1,20 +1,21 @@
 /**
  * One open file: node:fs callbacks, wrapped thinly (a FileHandle costs a second promise and a reference count per operation).
  *
- * `writevDurable` writes through a second descriptor opened with O_DSYNC: one trip to the thread pool instead of two. 1-kB appends into a
- * preallocated file on ext4: 133-139 us against 159-211 us for write + fdatasync, and a third of the CPU time (600 writes each, 3 runs).
- * An O_DSYNC write makes only its own range durable. So when plain writes went before it, write + fdatasync is used: after
- * writevDurable everything written to the file earlier is durable as well.
+ * `writevDurable` takes one step (`durable-writes.ts`), which makes only its own range durable. So when plain writes went before it, write + fdatasync is
+ * used: after writevDurable everything written to the file earlier is durable as well.
  */
 
 import * as fs from "node:fs";
 import { assert } from "../../base/assert.ts";
 import { type File, FileError, type LockOptions } from "../file-system.ts";
 import type { Logger } from "../logger.ts";
+import type { AlignedMemory } from "./aligned-memory.ts";
 import { type ProgramThread, runOnDescriptor } from "./descriptor-program.ts";
+import { DurableWrites } from "./durable-writes.ts";
 import { fileError } from "./file-error.ts";
 import { type HeldLock, type LockTarget, releaseLock, takeLock } from "./file-lock.ts";
 import { freeBytes, mayFit } from "./free-space.ts";
+import { writeAll } from "./write-all.ts";
 
 /** What the files of one file system share. */
 export interface FileEnvironment {
@@ -25,6 +26,7 @@ export interface FileEnvironment {
   readonly fallocateProgram: string | null;
   /** Starts flock and fallocate when this process is large. */
   readonly programThread: ProgramThread;
+  readonly alignedMemory: AlignedMemory;
   /**
    * Nobody else knows the files: locks are given without asking the system, and space is not reserved while there is enough. Both take a child and 10 ms
    * each.
@@ -46,8 +48,9 @@ export class NodeFile implements File {
   readonly path: string;
   #fd: number;
   readonly #environment: FileEnvironment;
-  /** Descriptor with O_DSYNC; -1 not opened yet; -2 there is none on this system. */
-  #durableFd: number;
+  #durable: DurableWrites | undefined;
+  /** From the first durable write on. Settled from the start where there is nothing to open. */
+  #durableOpening: Promise<DurableWrites | undefined> | undefined;
   /** Counts plain writes; `#syncedWrites` is its value at the start of the last datasync that succeeded. */
   #writes: number;
   #syncedWrites: number;
@@ -57,7 +60,8 @@ export class NodeFile implements File {
     this.path = path;
     this.#fd = fd;
     this.#environment = environment;
-    this.#durableFd = process.platform === "linux" ? -1 : -2;
+    this.#durable = undefined;
+    this.#durableOpening = process.platform === "linux" ? undefined : Promise.resolve(undefined);
     this.#writes = 0;
     this.#syncedWrites = 0;
     this.#lock = undefined;
@@ -101,42 +105,21 @@ export class NodeFile implements File {
     });
   }
 
-  writevDurable(parts: readonly Uint8Array[], position: number): Promise<void> {
-    if (this.#writes === this.#syncedWrites) {
-      if (this.#durableFd >= 0) return writeAll(this.#durableFd, this.path, parts, position);
-      if (this.#durableFd === -1) return this.#openDurable().then(() => this.writevDurable(parts, position));
-    }
-    return this.writev(parts, position).then(() => this.datasync());
+  async writevDurable(parts: readonly Uint8Array[], position: number): Promise<void> {
+    if (this.#durable === undefined && this.#writes === this.#syncedWrites) await this.#openDurable();
+    if (this.#writes === this.#syncedWrites && (await this.#durable?.write(parts, position))) return;
+    await this.writev(parts, position);
+    await this.datasync();
   }
 
   writevDurableSync(parts: readonly Uint8Array[], position: number): boolean {
-    if (this.#durableFd < 0 || this.#writes !== this.#syncedWrites) return false;
-    let left = parts;
-    let at = position;
-    try {
-      while (left.length > 0) {
-        const bytes = fs.writevSync(this.#durableFd, left as Uint8Array[], at);
-        if (bytes === 0) throw new FileError("write", this.path, "EIO");
-        at += bytes;
-        left = partsAfter(left, bytes);
-      }
-    } catch (error) {
-      throw error instanceof FileError ? error : fileError("write", this.path, error as NodeJS.ErrnoException);
-    }
-    return true;
+    return this.#writes === this.#syncedWrites && this.#durable?.writeSync(parts, position) === true;
   }
 
-  /** The same inode again, with O_DSYNC. By way of /proc/self/fd, as the name may have changed since it was opened. */
-  #openDurable(): Promise<void> {
-    return new Promise((resolve) => {
-      fs.open(`/proc/self/fd/${this.#fd}`, fs.constants.O_RDWR | fs.constants.O_DSYNC, (error, fd) => {
-        if (error) this.#durableFd = -2;
-        // Two first writes at once: one descriptor is enough.
-        else if (this.#durableFd >= 0 || this.#fd === CLOSED_FD) fs.closeSync(fd);
-        else this.#durableFd = fd;
-        resolve();
-      });
-    });
+  async #openDurable(): Promise<void> {
+    this.#durableOpening ??= DurableWrites.open(this.#fd, this.path, this.#environment.alignedMemory);
+    const opened = await this.#durableOpening;
+    if (this.#fd !== CLOSED_FD) this.#durable = opened;
   }
 
   datasync(): Promise<void> {
@@ -227,13 +210,12 @@ export class NodeFile implements File {
 
   async close(): Promise<void> {
     const fd = this.#fd;
-    const durableFd = this.#durableFd;
     if (fd === CLOSED_FD) return;
     const released = this.#lock === undefined ? undefined : releaseLock(this.#lockTarget(), this.#lock);
     this.#fd = CLOSED_FD;
-    this.#durableFd = -2;
+    this.#durable = undefined;
     await released;
-    if (durableFd >= 0) await closeDescriptor(durableFd, this.path);
+    for (const other of (await this.#durableOpening)?.descriptors ?? []) await closeDescriptor(other, this.path);
     await closeDescriptor(fd, this.path);
   }
 }
@@ -247,41 +229,4 @@ function closeDescriptor(fd: number, path: string): Promise<void> {
   return new Promise((resolve, reject) => {
     fs.close(fd, (error) => (error ? reject(fileError("close", path, error)) : resolve()));
   });
-}
-
-/** Writes every byte: goes on after short writes. */
-function writeAll(fd: number, path: string, parts: readonly Uint8Array[], position: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    let left = parts;
-    let at = position;
-    let bytesLeft = 0;
-    for (const part of parts) bytesLeft += part.length;
-    const written = (error: NodeJS.ErrnoException | null, bytes: number): void => {
-      bytesLeft -= bytes;
-      if (error) reject(fileError("write", path, error));
-      else if (bytesLeft === 0) resolve();
-      else if (bytes === 0) reject(new FileError("write", path, "EIO"));
-      else {
-        at += bytes;
-        left = partsAfter(left, bytes);
-        next();
-      }
-    };
-    const next = (): void => {
-      if (left.length === 1) fs.write(fd, left[0]!, 0, left[0]!.length, at, written);
-      else fs.writev(fd, left as Uint8Array[], at, written);
-    };
-    if (bytesLeft === 0) resolve();
-    else next();
-  });
-}
-
-/** What remains of the parts after their first `bytes` bytes. */
-export function partsAfter(parts: readonly Uint8Array[], bytes: number): Uint8Array[] {
-  let skip = bytes;
-  let i = 0;
-  while (i < parts.length && skip >= parts[i]!.length) skip -= parts[i++]!.length;
-  const rest = parts.slice(i);
-  if (skip > 0) rest[0] = rest[0]!.subarray(skip);
-  return rest;
 }

@@ -9,8 +9,9 @@ import { goDurationTextMs } from "../../base/go-duration.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { SECTOR_BYTES } from "../../codec/wal/record.ts";
 import type { EncodedBatch } from "../../codec/wal/record-encoder.ts";
-import { type File, isOutOfSpace } from "../../io/file-system.ts";
+import { BLOCK_BYTES, type File, isOutOfSpace } from "../../io/file-system.ts";
 import { BriefWrites } from "./brief-writes.ts";
+import { LastBlock } from "./last-block.ts";
 import { RoomWait } from "./room-wait.ts";
 import type { WalOptions } from "./wal-options.ts";
 
@@ -37,6 +38,11 @@ export interface Chunk {
   readonly batch: EncodedBatch;
 }
 
+/** The end of the block that lies so far ahead of the records' end. Zeros go up to there, but not beyond what is reserved. */
+function blockEnd(recordsEnd: number, { reservedBytes }: Segment, ahead = 0): number {
+  return Math.max(recordsEnd, Math.min(Math.ceil((recordsEnd + ahead) / BLOCK_BYTES) * BLOCK_BYTES, reservedBytes));
+}
+
 export class SegmentWriter {
   readonly #options: WalOptions;
   /** Named and locked, oldest first. */
@@ -51,6 +57,7 @@ export class SegmentWriter {
    */
   #mayHoldRemains: boolean;
   readonly #zeros: Uint8Array;
+  readonly #lastBlock: LastBlock;
   #bytesWritten: number;
   readonly #brief: BriefWrites;
   readonly #room: RoomWait;
@@ -62,7 +69,8 @@ export class SegmentWriter {
     this.#tailEnd = tail.offset;
     this.#filledTo = tail.offset;
     this.#mayHoldRemains = !tail.isNew;
-    this.#zeros = new Uint8Array(ZEROS_AHEAD_BYTES);
+    this.#zeros = new Uint8Array(ZEROS_AHEAD_BYTES + BLOCK_BYTES);
+    this.#lastBlock = new LastBlock();
     this.#bytesWritten = 0;
     this.#brief = new BriefWrites(options.clock);
     this.#room = new RoomWait(options.clock, options.log, "WAL records");
@@ -99,9 +107,10 @@ export class SegmentWriter {
     const end = offset + batch.length;
     if (segment !== this.tail || this.#needsZeros(end) || this.#options.noSync === true) return false;
     if (!this.#brief.expectsBrief()) return false;
+    const { parts, position } = this.#inBlocks(chunk, blockEnd(end, segment));
     const began = this.#options.clock.now();
     try {
-      if (!segment.file.writevDurableSync(batch.parts, offset)) return false;
+      if (!segment.file.writevDurableSync(parts, position)) return false;
     } catch (error) {
       if (isOutOfSpace(error)) return false;
       throw error;
@@ -121,25 +130,33 @@ export class SegmentWriter {
     }
     const end = offset + batch.length;
     const ahead = batch.length < LONG_BATCH_BYTES ? ZEROS_AHEAD_BYTES : SECTOR_BYTES;
-    const zeros = this.#needsZeros(end) ? Math.max(0, Math.min(ahead, segment.reservedBytes - end)) : 0;
-    let { parts } = batch;
-    if (this.#mayHoldRemains) await this.#zeroTo(segment.file, Math.min(end + zeros, segment.reservedBytes));
-    else if (zeros > 0) parts = [...parts, this.#zeros.subarray(0, zeros)];
-    await this.#writeParts(segment.file, parts, offset);
+    const filledTo = blockEnd(end, segment, this.#needsZeros(end) ? ahead : 0);
+    if (this.#mayHoldRemains) await this.#zeroTo(segment.file, Math.min(filledTo, segment.reservedBytes));
+    const { parts, position } = this.#inBlocks(chunk, this.#mayHoldRemains ? blockEnd(end, segment) : filledTo);
+    await this.#writeParts(segment.file, parts, position);
     if (segment !== tail) await this.#publish(segment);
-    this.#filledTo = Math.max(this.#filledTo, end + zeros);
+    this.#filledTo = Math.max(this.#filledTo, filledTo);
     this.#written(end, batch);
+  }
+
+  /** The chunk from the beginning of its first block, and zeros behind it up to `zerosEnd`. */
+  #inBlocks({ offset, batch }: Chunk, zerosEnd: number): { readonly parts: Uint8Array[]; readonly position: number } {
+    const before = this.#lastBlock.before(offset);
+    const zeros = this.#zeros.subarray(0, zerosEnd - offset - batch.length);
+    return { parts: [before, ...batch.parts, zeros], position: offset - before.length };
   }
 
   /** Nothing to do when the file is filled beyond that. */
   async #zeroTo(file: File, end: number): Promise<void> {
     const parts: Uint8Array[] = [];
-    for (let at = this.#filledTo; at < end; at += ZEROS_AHEAD_BYTES) parts.push(this.#zeros.subarray(0, end - at));
+    for (let at = this.#filledTo; at < end; at += ZEROS_AHEAD_BYTES)
+      parts.push(this.#zeros.subarray(0, Math.min(end - at, ZEROS_AHEAD_BYTES)));
     if (parts.length > 0) await this.#writeParts(file, parts, this.#filledTo);
   }
 
   #written(end: number, batch: EncodedBatch): void {
     this.#tailEnd = end;
+    this.#lastBlock.written(batch.parts, end);
     this.#bytesWritten += batch.length;
   }
 

@@ -21,10 +21,11 @@ import {
   VOTE,
 } from "../../../test/support/simulated-wal.ts";
 import { sleep } from "../../io/clock.ts";
-import type { File, FileSystem } from "../../io/file-system.ts";
+import { BLOCK_BYTES, type File, type FileSystem } from "../../io/file-system.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
+import type { Entry } from "../../proto/generated/raft.ts";
 import { newestSnapshotEntry } from "./newest-snapshot.ts";
 import { repairWal } from "./repair.ts";
 import { Wal } from "./wal.ts";
@@ -38,7 +39,7 @@ function withRecordedWrites(disk: SimulatedDisk, writes: { path: string; from: n
         const value: unknown = Reflect.get(target, name, target);
         if (typeof value !== "function") return value;
         return (...args: unknown[]): unknown => {
-          if (name === "writevDurable") {
+          if (name === "writevDurable" || name === "writevDurableSync") {
             const [parts, from] = args as [Uint8Array[], number];
             const to = from + parts.reduce((sum, part) => sum + part.length, 0);
             writes.push({ path: target.path, from, to });
@@ -119,15 +120,42 @@ describe("Wal", () => {
     assert.ok(writes.length >= 700 && first <= 8, `${first} of ${writes.length} writes went where nothing was`);
   });
 
-  simulated("writes no more zeros behind a long record than fill its sector", async (s) => {
+  simulated("writes no more zeros behind a long record than fill its block, or the next one", async (s) => {
     const writes: { path: string; from: number; to: number }[] = [];
     const fileSystem = withRecordedWrites(s.disk, writes);
     const wal = await Wal.create({ ...optionsOf(s, 4_000_000), fileSystem }, METADATA);
     for (let i = 1; i <= 10; i++) await wal.save(undefined, [entry(i, 1, 300_000)]);
     await wal.close();
     assert.equal((await contentsOf(s.disk)).entries.length, 10);
-    for (const { from, to } of writes.slice(1)) assert.ok(to - from < 301_000, `${to - from} bytes`);
+    for (const { from, to } of writes.slice(1)) assert.ok(to - from < 301_000 + 2 * BLOCK_BYTES, `${to - from} bytes`);
   });
+
+  simulated(
+    "writes whole blocks, but for the one in which it began, and leaves earlier records as they are",
+    async (s) => {
+      const writes: { path: string; from: number; to: number }[] = [];
+      const options = { ...optionsOf(s, 100 * BLOCK_BYTES), fileSystem: withRecordedWrites(s.disk, writes) };
+      await (await Wal.create(options, METADATA)).close();
+      const saved: Entry[] = [];
+      for (let start = 0; start < 5; start++) {
+        const { wal } = await opened(options);
+        writes.length = 0;
+        for (let i = 0; i < 100; i++) {
+          const bytes = s.random.integer([100, 3000, 20_000][i % 3]!);
+          const batch = entries(saved.length + 1, 1 + s.random.integer(2), 1, bytes);
+          saved.push(...batch);
+          await wal.append(undefined, batch, i % 2 === 0);
+        }
+        await wal.close();
+        assert.deepEqual((await contentsOf(s.disk)).entries, saved);
+        const firstBlock = Math.floor(writes[0]!.from / BLOCK_BYTES);
+        const partial = writes.filter(({ from, to }) => from % BLOCK_BYTES !== 0 || to % BLOCK_BYTES !== 0);
+        assert.ok(partial.length < 10, `${partial.length} of ${writes.length} writes`);
+        for (const { from } of partial) assert.equal(Math.floor(from / BLOCK_BYTES), firstBlock);
+      }
+    },
+    0.2,
+  );
 
   simulated(
     "gathers the saves that arrive during a write into one more write",
