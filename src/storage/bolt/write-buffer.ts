@@ -57,8 +57,13 @@ export class BucketBuffer implements TreeOps {
     const last = this.keys.at(-1);
     const isBehind = entries.length > 0 && (last === undefined || compareKey(last, bytesOfKey(entries[0]!)) < 0);
     assert(isBehind, "appended keys are behind all others");
-    this.keys = this.keys.concat(entries);
-    this.values = this.values.concat(entries);
+    const length = this.keys.length + entries.length;
+    // V8 keeps the room that is cut off again. Without it the next put would copy both arrays once more.
+    const room = entries.slice(0, entries.length >> 4);
+    this.keys = this.keys.concat(entries, room);
+    this.values = this.values.concat(entries, room);
+    this.keys.length = length;
+    this.values.length = length;
   }
 
   /** First index with a key >= `key`. */
