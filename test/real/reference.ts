@@ -3,7 +3,7 @@
  * Programs come from the folder in ETCD_TS_REFERENCE (default ~/.cache/etcd-ts-reference, where the reference build puts them).
  */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { accessSync, constants, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
+import { accessSync, closeSync, constants, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "../support/free-port.ts";
@@ -153,6 +153,7 @@ export async function startMember(options: {
     ],
     { stdio: ["ignore", fd, fd] },
   );
+  closeSync(fd);
   const ended = new Promise<number | string>((resolve) => {
     child.once("exit", (code, signal) => resolve(code ?? signal ?? "unknown"));
   });

@@ -1,24 +1,63 @@
-/** A small tmpfs, to fill. */
+/** A small file system of its own, to fill or to lose power: in memory, or on a loop device. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { closeSync, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";
+import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, truncateSync, writeFileSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { until } from "./until.ts";
+
+/** ramfs has no size, and tells no numbers. ext3 cannot reserve space. */
+export type FileSystemType = "tmpfs" | "ramfs" | "ext3" | "ext4" | "xfs";
+
+export interface SmallFileSystem {
+  readonly path: string;
+  /** Drops all that has not been sent to the disk, and mounts what is left once no file is open. For ext3, ext4 and xfs. */
+  losePower(): Promise<void>;
+  remove(): void;
+}
+
+/** FS_IOC_SHUTDOWN with FS_SHUTDOWN_FLAGS_NOLOGFLUSH, as the kernel's own crash tests use it. Node has no ioctl. */
+const SHUT_DOWN =
+  'open(my $fs, "<", $ARGV[0]) or die $!; my $how = pack("L", 2); ioctl($fs, 0x8004587d, $how) or die $!';
+
+/** Why the program failed, if it did. */
+function failureOf(program: string, ...args: string[]): string | undefined {
+  const { status, error, stderr } = spawnSync(program, args, { encoding: "utf8" });
+  return status === 0 ? undefined : `${program}: ${error?.message ?? stderr.trim()}`;
+}
 
 /** A mounted file system of that size, or why there is none. */
-export function smallFileSystem(megabytes: number): { path: string; remove: () => void } | string {
-  if (process.getuid?.() !== 0) return "only root mounts a tmpfs";
-  const path = mkdtempSync(join(tmpdir(), "etcd-ts-full-"));
-  const mounted = spawnSync("mount", ["-t", "tmpfs", "-o", `size=${megabytes}m`, "tmpfs", path], { encoding: "utf8" });
-  if (mounted.status !== 0) {
-    rmSync(path, { recursive: true });
-    return `no tmpfs can be mounted here: ${mounted.error?.message ?? mounted.stderr.trim()}`;
-  }
-  const remove = (): void => {
-    spawnSync("umount", [path]);
-    rmSync(path, { recursive: true });
+export function smallFileSystem(megabytes: number, type: FileSystemType = "tmpfs"): SmallFileSystem | string {
+  if (process.getuid?.() !== 0) return `only root mounts ${type}`;
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-disk-"));
+  const [path, image] = [join(folder, "mounted"), join(folder, "image")];
+  const isInMemory = type === "tmpfs" || type === "ramfs";
+  const source = isInMemory ? ["-o", `size=${megabytes}m`, type] : ["-o", "loop", image];
+  const mount = (): string | undefined => failureOf("mount", "-t", type, ...source, path);
+  const format = (): string | undefined => {
+    writeFileSync(image, "");
+    truncateSync(image, megabytes * 2 ** 20);
+    return failureOf(`mkfs.${type}`, "-q", ...(type.startsWith("ext") ? ["-b", "4096"] : []), image);
   };
-  return { path, remove };
+  const remove = (): void => {
+    spawnSync("umount", ["--lazy", path]);
+    rmSync(folder, { recursive: true });
+  };
+  mkdirSync(path);
+  const failure = (isInMemory ? undefined : format()) ?? mount();
+  if (failure !== undefined) {
+    remove();
+    return `no ${type} can be mounted here: ${failure}`;
+  }
+  return {
+    path,
+    async losePower() {
+      assert.equal(failureOf("perl", "-e", SHUT_DOWN, path), undefined);
+      await until(() => failureOf("umount", path) === undefined, `${path} can be unmounted`);
+      assert.equal(mount(), undefined);
+    },
+    remove,
+  };
 }
 
 /** Takes all the space that is left. */
