@@ -14,6 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { smallFileSystem } from "../../../test/support/small-file-system.ts";
 import { FileError } from "../file-system.ts";
 import { SILENT_LOGGER } from "../logger.ts";
 import { NodeFileSystem } from "./file-system.ts";
@@ -179,6 +180,16 @@ describe("NodeFileSystem", () => {
     assert.equal(await file.size(), 3);
     await file.preallocate(100_000);
     if (process.platform === "linux") assert.equal(readFileSync(`${fallocateProgram}.calls`, "utf8"), "100000\n");
+    await file.close();
+  });
+
+  it("preallocates on a file system that neither reserves nor tells its size", async (t) => {
+    const disk = smallFileSystem(10, "ramfs");
+    if (typeof disk === "string") return t.skip(disk);
+    t.after(disk.remove);
+    const file = await fileSystem.open(join(disk.path, "segment"), "create");
+    await file.preallocate(3_000_000);
+    assert.equal(await file.size(), 3_000_000);
     await file.close();
   });
 

@@ -8,10 +8,10 @@ function statOf(path: string): Promise<StatsFs> {
   });
 }
 
-/** Free bytes for an unprivileged writer. Rejects with FileError. */
+/** Free bytes for an unprivileged writer; Infinity where the file system tells no numbers. Rejects with FileError. */
 export async function freeBytes(path: string): Promise<number> {
-  const { bavail, bsize } = await statOf(path);
-  return bavail * bsize;
+  const { blocks, bavail, bsize } = await statOf(path);
+  return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
 }
 
 /**
