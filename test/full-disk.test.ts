@@ -3,7 +3,7 @@
  * so do writes; nothing that was acknowledged is lost. (At every operation, on the simulated disk: `test/sim/disk-faults.test.ts`.)
  */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { existsSync, rmSync, statfsSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -143,6 +143,20 @@ test("a member whose disk is full stops and starts", { skip: SKIP, timeout: 60_0
   } finally {
     small.remove();
   }
+});
+
+test("a member starts where no file can be created, as on a full XFS", { timeout: 60_000 }, async (t) => {
+  const small = smallFileSystem(160);
+  if (typeof small === "string") return t.skip(small);
+  t.after(small.remove);
+  const options = { dataDir: join(small.path, "data") };
+  const first = await startEtcd(options);
+  await put(first, 0);
+  await first.close();
+  const { files, ffree } = statfsSync(small.path);
+  execFileSync("mount", ["-o", `remount,nr_inodes=${files - ffree}`, small.path]);
+  await using etcd = await startEtcd(options);
+  assert.equal(await count(etcd, false), 1);
 });
 
 test("a snapshot that has no room is refused by the name of its file", {

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
 import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import { PutRequest } from "../../src/proto/generated/rpc.ts";
+import { AlarmRequest, AlarmType, PutRequest } from "../../src/proto/generated/rpc.ts";
 import { probeRead } from "../../src/server/services/health-source.ts";
 import { Wal } from "../../src/storage/wal/wal.ts";
 import { readWal } from "../../src/storage/wal/wal-reader.ts";
@@ -201,8 +201,7 @@ test("a member that is started while its disk is full may end, and starts when t
   cluster.blameDisk(node);
   node.disk.capacityBytes = node.disk.usedBytes;
   cluster.crash(node, true);
-  // As when the torn end of a log is to be copied before it is cut off.
-  node.disk.inject({ operations: ["open"], path: ".touch", code: "ENOSPC" });
+  node.disk.inject({ operations: ["open"], path: ".wal", code: "ENOSPC" });
   cluster.start(node);
   await cluster.run(1000);
   assert.ok(node.end !== undefined);
@@ -210,6 +209,24 @@ test("a member that is started while its disk is full may end, and starts when t
   cluster.crash(node, false);
   cluster.start(node);
   assert.ok(await cluster.runUntil(() => node.running?.member.isPublished === true, 10_000));
+});
+
+test("a member whose log finds no room, as on btrfs, refuses writes, tells who asks for alarms, and recovers", async () => {
+  const { cluster, leader } = await clusterOf(1, 1);
+  const { kv, maintenance } = leader.running!;
+  const alarms = async (): Promise<unknown> => {
+    const { alarms } = await cluster.await(maintenance.alarm(AlarmRequest.create(), undefined), 1000, "the alarms");
+    return alarms.map(({ alarm }) => alarm);
+  };
+  const request = PutRequest.encode({ key: utf8("key") });
+  leader.disk.inject({ operations: ["write"], path: ".wal", times: 3, code: "ENOSPC" });
+  const waiting = requestPut(leader, "key");
+  await cluster.run(500);
+  assert.equal(kv.hasRoomForPut(request), false);
+  assert.deepEqual(await alarms(), [AlarmType.NOSPACE]);
+  await cluster.await(waiting, 5000, "the put");
+  assert.equal(kv.hasRoomForPut(request), true);
+  assert.deepEqual(await alarms(), []);
 });
 
 test("a member whose log fails while it stops closes its database all the same", async () => {
@@ -227,7 +244,7 @@ test("a member whose log's folder cannot be written to says so at the start, not
   const node = cluster.nodes[0]!;
   cluster.crash(node, true);
   cluster.blameDisk(node);
-  node.disk.inject({ operations: ["open"], path: "wal/.touch", code: "ENOSPC" });
+  node.disk.inject({ operations: ["open"], path: "wal/.touch", code: "EACCES" });
   cluster.start(node);
   await cluster.run(1000);
   assert.ok(node.end !== undefined);

@@ -9,7 +9,7 @@
  */
 import { goQuote } from "../../base/go-quote.ts";
 import { parentOf } from "../../base/parent-path.ts";
-import { FileError, type FileSystem } from "../../io/file-system.ts";
+import { FileError, type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import { walExists } from "../../storage/wal/wal-reader.ts";
 
@@ -74,9 +74,13 @@ export async function makeDurableDirectory(fileSystem: FileSystem, path: string,
   for (const each of made.reverse()) await fileSystem.syncDirectory(parentOf(each));
 }
 
+/** A full disk is no reason not to start, though on XFS it has no room for an empty file. */
 async function touch(fileSystem: FileSystem, path: string): Promise<void> {
   const probe = `${path}/.touch`;
-  const file = await fileSystem.open(probe, "truncate");
-  await file.close();
+  try {
+    await (await fileSystem.open(probe, "truncate")).close();
+  } catch (error) {
+    if (!isOutOfSpace(error)) throw error;
+  }
   await fileSystem.remove(probe);
 }

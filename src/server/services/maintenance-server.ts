@@ -74,13 +74,12 @@ export class MemberMaintenanceServer implements MaintenanceServer {
   }
 
   async alarm(request: AlarmRequest, identity: AuthInfo | undefined, call?: AskingCall): Promise<AlarmResponse> {
-    const { response } = await this.#member.proposer.request(RequestField.Alarm, AlarmRequest.encode(request), {
-      identity,
-      call,
-    });
-    const answer = AlarmResponse.decode(response);
-    if (request.action !== AlarmAction.GET) return answer;
-    return { ...answer, alarms: [...toldAlarms(this.#member, request.alarm)] };
+    const member = this.#member;
+    const propose = () => member.proposer.request(RequestField.Alarm, AlarmRequest.encode(request), { identity, call });
+    if (request.action !== AlarmAction.GET) return AlarmResponse.decode((await propose()).response);
+    // As in etcd the question goes through the log, which a full disk may not take.
+    if (!member.outOfSpace) await propose();
+    return AlarmResponse.create({ alarms: [...toldAlarms(member, request.alarm)] });
   }
 
   async defragment(): Promise<void> {

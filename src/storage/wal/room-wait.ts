@@ -12,12 +12,19 @@ export class RoomWait {
   /** What is written, for log lines. */
   readonly #what: string;
   #isEnded: boolean;
+  #waiting: number;
 
   constructor(clock: Clock, log: Logger, what: string) {
     this.#pauses = new Pauses(clock);
     this.#log = log;
     this.#what = what;
     this.#isEnded = false;
+    this.#waiting = 0;
+  }
+
+  /** A write has found no room, and has not ended since. */
+  get isWaiting(): boolean {
+    return this.#waiting > 0;
   }
 
   /** {@link end} was called. */
@@ -29,15 +36,26 @@ export class RoomWait {
    * Resolves when an attempt has succeeded. Rejects at any other error, at one that `isFinal`, and after {@link end} also when the disk is full.
    */
   async write(attempt: () => Promise<void>, isFinal?: (error: FileError) => boolean): Promise<void> {
-    for (let isFirst = true; ; isFirst = false) {
+    const mayWait = (error: unknown): error is FileError =>
+      isOutOfSpace(error) && !this.#isEnded && isFinal?.(error) !== true;
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!mayWait(error)) throw error;
+      this.#log.error(`no room for ${this.#what}; waiting for space`, { error: error.message });
+    }
+    this.#waiting++;
+    await this.#retry(attempt, mayWait).finally(() => this.#waiting--);
+    this.#log.info(`there is room for ${this.#what} again`);
+  }
+
+  async #retry(attempt: () => Promise<void>, mayWait: (error: unknown) => boolean): Promise<void> {
+    for (;;) {
+      await this.#pauses.wait(RETRY_MS);
       try {
-        await attempt();
-        if (!isFirst) this.#log.info(`there is room for ${this.#what} again`);
-        return;
+        return await attempt();
       } catch (error) {
-        if (!isOutOfSpace(error) || this.#isEnded || isFinal?.(error) === true) throw error;
-        if (isFirst) this.#log.error(`no room for ${this.#what}; waiting for space`, { error: error.message });
-        await this.#pauses.wait(RETRY_MS);
+        if (!mayWait(error)) throw error;
       }
     }
   }

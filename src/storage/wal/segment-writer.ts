@@ -9,7 +9,7 @@ import { goDurationTextMs } from "../../base/go-duration.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { SECTOR_BYTES } from "../../codec/wal/record.ts";
 import type { EncodedBatch } from "../../codec/wal/record-encoder.ts";
-import { BLOCK_BYTES, type File, isOutOfSpace } from "../../io/file-system.ts";
+import { BLOCK_BYTES, type File, FileError, isOutOfSpace } from "../../io/file-system.ts";
 import { BriefWrites } from "./brief-writes.ts";
 import { LastBlock } from "./last-block.ts";
 import { RoomWait } from "./room-wait.ts";
@@ -85,15 +85,19 @@ export class SegmentWriter {
     return this.#bytesWritten;
   }
 
+  get waitsForRoom(): boolean {
+    return this.#room.isWaiting;
+  }
+
   /**
    * Makes a batch durable; one at a time. Rejects with FileError.
    *
-   * Writes beyond the reserved part of a segment meet a full disk: they are waited for, tried again every second. What such a write has left of its
-   * records is written over; nobody was told that they are durable. A failed fsync is final all the same.
+   * Writes beyond the reserved part of a segment meet a full disk, and all writes do on a file system that copies on write. They are waited for, tried again
+   * every second. What such a write has left of its records is written over; nobody was told that they are durable. A failed fsync is final all the same.
    */
   write(chunk: Chunk): Promise<void> {
     return this.#room.write(
-      () => this.#writeChunk(chunk),
+      () => this.#writeChunk(chunk).catch((error: unknown) => Promise.reject(this.#withPresentName(error))),
       ({ operation }) => operation !== "write",
     );
   }
@@ -113,7 +117,7 @@ export class SegmentWriter {
       if (!segment.file.writevDurableSync(parts, position)) return false;
     } catch (error) {
       if (isOutOfSpace(error)) return false;
-      throw error;
+      throw this.#withPresentName(error);
     }
     this.#synced(began, true);
     this.#written(end, batch);
@@ -144,6 +148,13 @@ export class SegmentWriter {
     const before = this.#lastBlock.before(offset);
     const zeros = this.#zeros.subarray(0, zerosEnd - offset - batch.length);
     return { parts: [before, ...batch.parts, zeros], position: offset - before.length };
+  }
+
+  /** A file knows the name under which it was opened, which for a new segment was a temporary one. */
+  #withPresentName(error: unknown): unknown {
+    const { file, path } = this.tail;
+    if (!(error instanceof FileError) || error.path !== file.path) return error;
+    return new FileError(error.operation, path, error.code, error.cause);
   }
 
   /** Nothing to do when the file is filled beyond that. */

@@ -14,9 +14,10 @@ import {
   simulated,
   VOTE,
 } from "../../../test/support/simulated-wal.ts";
+import { segmentFileName } from "../../codec/wal/file-name.ts";
 import { sleep } from "../../io/clock.ts";
 import { FileError } from "../../io/file-system.ts";
-import { SILENT_LOGGER } from "../../io/logger.ts";
+import { type LogFields, SILENT_LOGGER } from "../../io/logger.ts";
 import { repairWal } from "./repair.ts";
 import { Wal } from "./wal.ts";
 import { WalWriteError } from "./wal-problem.ts";
@@ -152,6 +153,21 @@ describe("Wal", () => {
     await Promise.all([...saves, late]);
     await wal.close();
     assert.equal((await contentsOf(s.disk)).entries.length, total + 1);
+  });
+
+  simulated("says outOfSpace, and the segment's name, while reserved space has no room (copy on write)", async (s) => {
+    const errors: unknown[] = [];
+    const log = { ...SILENT_LOGGER, error: (_: string, fields?: LogFields) => void errors.push(fields?.["error"]) };
+    const wal = await Wal.create({ ...optionsOf(s, 1 << 20), log }, METADATA);
+    await sleep(s.clock, 100);
+    s.disk.inject({ operations: ["write"], path: ".wal", code: "ENOSPC", times: 3 });
+    const save = wal.save(undefined, [entry(1)]);
+    await sleep(s.clock, 1500);
+    assert.equal(wal.outOfSpace, true);
+    await save;
+    assert.equal(wal.outOfSpace, false);
+    assert.deepEqual(errors, [`write ${DIRECTORY}/${segmentFileName(0, 0)}: no space left on device`]);
+    await wal.close();
   });
 
   simulated("is closed while it waits for room: those saves reject, what was durable before stays", async (s) => {

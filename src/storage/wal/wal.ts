@@ -92,9 +92,10 @@ export class Wal {
 
   /**
    * True while the disk has no room for the next segment and the present one is half full: writes should be refused until it is false again. (Before that a
-   * volume with room for one segment is as good as any.)
+   * volume with room for one segment is as good as any.) Also while a write waits for room.
    */
   get outOfSpace(): boolean {
+    if (this.#writer.waitsForRoom) return true;
     return this.#pipeline.outOfSpace && this.#offset + this.#encoder.length > this.#target.reservedBytes / 2;
   }
 
