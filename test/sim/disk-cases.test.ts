@@ -229,6 +229,24 @@ test("a member whose log finds no room, as on btrfs, refuses writes, tells who a
   assert.deepEqual(await alarms(), []);
 });
 
+test("a start removes old files at once: they may be what fills the disk", async () => {
+  const config = { snapshotCount: 5, maxSnapshots: 2, purgeMs: 3_600_000 };
+  const { cluster, leader } = await clusterOf(1, 1, config);
+  const snapshots = async (): Promise<number> => {
+    const names = await cluster.await(leader.disk.list("/data/member/snap"), 1000, "the list");
+    return names.filter((name) => name.endsWith(".snap")).length;
+  };
+  for (let i = 0; i < 50; i++) {
+    await put(cluster, leader, "key", "value");
+    await cluster.run(50);
+  }
+  assert.ok((await snapshots()) > 5);
+  cluster.crash(leader, false);
+  cluster.start(leader);
+  await cluster.run(1000);
+  assert.ok((await snapshots()) <= 3, "two, and one that this start may have added");
+});
+
 test("a member whose log fails while it stops closes its database all the same", async () => {
   const { cluster, leader } = await clusterOf(1, 1);
   await put(cluster, leader, "key", "value");

@@ -182,7 +182,7 @@ for (const [reader, fault, reason] of [
     } else write({ key: utf8("new") }, { key: utf8("k9"), prevKv: true }).catch(() => undefined);
     await world.run(1000);
     assert.ok(node.end !== undefined);
-    assert.match(log.text(10), reason);
+    assert.match(log.text(30), reason);
     await world.runUntil(node.stopInProcess());
     if (fault === "damage") return;
     await start();

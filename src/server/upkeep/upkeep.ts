@@ -24,6 +24,8 @@ export class Upkeep {
   start(): void {
     const { downgradeCheckTimeMs, purgeMs } = this.#member.config;
     this.#repeat(LEASE_TICK_MS, () => this.#leases.tick());
+    // At once, as in etcd: old files may be what fills the disk.
+    this.#purge();
     this.#repeat(purgeMs, () => this.#purge());
     this.#repeat(MONITOR_VERSION_INTERVAL_MS, () => this.#versions.monitor());
     if (downgradeCheckTimeMs > 0) this.#repeat(downgradeCheckTimeMs, () => this.#versions.checkDowngrade());
