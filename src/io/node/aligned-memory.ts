@@ -3,7 +3,7 @@
  * others from `malloc`. Should that ever change, the system refuses the write and `durable-writes.ts` does without.
  */
 
-/** Only what was used is resident. A copy of this much holds the loop for some 0.4 ms. */
+/** Only what was used is resident. A copy of this much holds the loop for 0.5 ms, and 3 ms the first time. */
 export const ALIGNED_BYTES_MAX: number = 4 << 20;
 
 /** ES2024, which Node 20 has. */
