@@ -57,15 +57,20 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
 
 /** A fresh array with the parts in order. */
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
-  let size = 0;
-  for (const part of parts) size += part.length;
-  const out = new Uint8Array(size);
+  const out = new Uint8Array(totalLength(parts));
   let at = 0;
   for (const part of parts) {
     out.set(part, at);
     at += part.length;
   }
   return out;
+}
+
+/** Bytes of all parts. */
+export function totalLength(parts: readonly Uint8Array[]): number {
+  let length = 0;
+  for (const part of parts) length += part.length;
+  return length;
 }
 
 /**

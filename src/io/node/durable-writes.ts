@@ -7,9 +7,10 @@
  * Whole blocks also go past the system's cache, with O_DIRECT (ADR 0044). A file system that refuses this gets them through the cache.
  */
 import * as fs from "node:fs";
+import { totalLength } from "../../base/bytes.ts";
 import { BLOCK_BYTES, FileError } from "../file-system.ts";
 import type { AlignedMemory } from "./aligned-memory.ts";
-import { lengthOfAll, writeAll, writeAllSync } from "./write-all.ts";
+import { writeAll, writeAllSync } from "./write-all.ts";
 
 const DURABLE = fs.constants.O_RDWR | fs.constants.O_DSYNC;
 
@@ -70,7 +71,7 @@ export class DurableWrites {
   /** The parts in lent memory, if they can go past the cache. */
   #blocksOf(parts: readonly Uint8Array[], position: number): Uint8Array | undefined {
     if (this.#directFd === undefined || position % BLOCK_BYTES !== 0) return undefined;
-    const length = lengthOfAll(parts);
+    const length = totalLength(parts);
     return length % BLOCK_BYTES === 0 ? this.#memory.lend(parts, length) : undefined;
   }
 

@@ -1,5 +1,6 @@
 /** Writes of every byte: they go on after a short write. */
 import * as fs from "node:fs";
+import { totalLength } from "../../base/bytes.ts";
 import { FileError } from "../file-system.ts";
 import { fileError } from "./file-error.ts";
 
@@ -8,7 +9,7 @@ export function writeAll(fd: number, path: string, parts: readonly Uint8Array[],
   return new Promise((resolve, reject) => {
     let left = parts;
     let at = position;
-    let bytesLeft = lengthOfAll(parts);
+    let bytesLeft = totalLength(parts);
     const written = (error: NodeJS.ErrnoException | null, bytes: number): void => {
       bytesLeft -= bytes;
       if (error) reject(fileError("write", path, error));
@@ -43,12 +44,6 @@ export function writeAllSync(fd: number, path: string, parts: readonly Uint8Arra
   } catch (error) {
     throw error instanceof FileError ? error : fileError("write", path, error as NodeJS.ErrnoException);
   }
-}
-
-export function lengthOfAll(parts: readonly Uint8Array[]): number {
-  let length = 0;
-  for (const part of parts) length += part.length;
-  return length;
 }
 
 /** What remains of the parts after their first `bytes` bytes. */

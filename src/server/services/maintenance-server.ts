@@ -77,7 +77,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     const member = this.#member;
     const propose = () => member.proposer.request(RequestField.Alarm, AlarmRequest.encode(request), { identity, call });
     if (request.action !== AlarmAction.GET) return AlarmResponse.decode((await propose()).response);
-    // As in etcd the question goes through the log, which a full disk may not take.
+    // As in etcd the question goes through the log. DIVERGES: not on a full disk, which may not take it (docs/compat/failures.md).
     if (!member.outOfSpace) await propose();
     return AlarmResponse.create({ alarms: [...toldAlarms(member, request.alarm)] });
   }

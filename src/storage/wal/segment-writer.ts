@@ -4,6 +4,8 @@
  *
  * Zeros run ahead of the records: a write that comes to blocks which were never written takes a quarter of a megabyte of them along (ADR 0036). So
  * whatever a torn write left behind the end of the log is gone before a record comes there (etcd zeroes the whole rest at each start).
+ *
+ * A write is widened to whole blocks, so that it can go past the system's cache (`last-block.ts`, ADR 0044).
  */
 import { goDurationTextMs } from "../../base/go-duration.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
