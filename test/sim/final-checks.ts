@@ -122,7 +122,10 @@ async function checkHashes(cluster: SimulatedCluster): Promise<void> {
     }
     // A compaction went through in between: leases end, and databases that outgrew their quota are cared for. If it was one of the newest revision, some know
     // that one's hash from before it.
-    await put(cluster, cluster.leader!, "one more", "revision");
+    await put(cluster, cluster.leader!, "one more", "revision").catch((error: unknown) => {
+      // The quota may be reached just now; the room keeper sees to that.
+      if (!(error instanceof EtcdError && error.kind === "NoSpace")) throw error;
+    });
     await cluster.run(500);
   }
   throw new Violation("members do not come to the same compaction");
