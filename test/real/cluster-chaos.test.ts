@@ -8,6 +8,7 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { smallFileSystem } from "../support/small-file-system.ts";
 import {
   fillDisk,
   killAll,
@@ -23,7 +24,6 @@ import {
 import { type Call, History } from "./chaos/history.ts";
 import { askPorcupine, buildPorcupine } from "./chaos/porcupine.ts";
 import { runChaos } from "./chaos/run.ts";
-import { SmallDisk, smallDiskMissing } from "./chaos/small-disk.ts";
 import { NamespaceNetwork, namespacesMissing } from "./member-network.ts";
 import { type Kind, ProcessCluster, type ProcessClusterOptions } from "./process-cluster.ts";
 import { temporaryFolder } from "./reference.ts";
@@ -116,15 +116,17 @@ describe(`a cluster under load, ${rounds} rounds of each fault`, { timeout: time
     });
   });
 
-  test("the disk of one member is full", { timeout, skip: smallDiskMissing(`${folder.path}/probe`) }, async (t) => {
-    const disks = THREE.map((_, at) => new SmallDisk(`${folder.path}/disk${at}`, (40 + 10 * rounds) * 2 ** 20));
+  test("the disk of one member is full", { timeout }, async (t) => {
+    const mounted = THREE.map(() => smallFileSystem(40 + 10 * rounds));
+    const disks = mounted.filter((disk) => typeof disk !== "string");
+    t.after(() => {
+      for (const disk of disks) disk.remove();
+    });
+    const refusal = mounted.find((disk) => typeof disk === "string");
+    if (refusal !== undefined) return t.skip(refusal);
     const ours = [process.execPath, fileURLToPath(new URL("./chaos/small-segment-member.js", import.meta.url))];
-    try {
-      await withCluster({ ours, dataDirOf: (at) => `${disks[at]!.path}/data` }, async (cluster) => {
-        await runChaos(t, { ...common, cluster, fault: fillDisk(disks), valueBytes: 8000 });
-      });
-    } finally {
-      for (const disk of disks) disk.close();
-    }
+    await withCluster({ ours, dataDirOf: (at) => `${disks[at]!.path}/data` }, async (cluster) => {
+      await runChaos(t, { ...common, cluster, fault: fillDisk(disks), valueBytes: 8000 });
+    });
   });
 });

@@ -1,11 +1,12 @@
 /** What is done to a cluster in a round, until it is whole again, and how long the others took to go on. */
 import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Prng } from "../../support/prng.ts";
+import { fill, type SmallFileSystem } from "../../support/small-file-system.ts";
 import type { NamespaceNetwork } from "../member-network.ts";
 import type { ProcessCluster, ProcessMember } from "../process-cluster.ts";
 import type { Load } from "./load.ts";
-import type { SmallDisk } from "./small-disk.ts";
 import { starvation } from "./starvation.ts";
 
 export interface FaultContext {
@@ -153,14 +154,14 @@ export const partition =
 
 /** In turns the leader's disk and a follower's. */
 export const fillDisk =
-  (disks: readonly SmallDisk[]): Fault =>
+  (disks: readonly SmallFileSystem[]): Fault =>
   async ({ cluster, load, random, round }) => {
     const leader = await cluster.ready();
     const role = round % 2 === 0 ? "leader" : "follower";
     const victim = role === "leader" ? leader : random.pick(others(cluster, leader));
-    const disk = disks[victim.at]!;
+    const filler = `${disks[victim.at]!.path}/filler`;
     const startMs = performance.now();
-    disk.fill();
+    fill(filler);
     await pause(4000);
     const outcome: Record<string, number> = {};
     // Somebody takes writes while it is full.
@@ -173,7 +174,7 @@ export const fillDisk =
         "a member with a full disk does not lead",
       );
     }
-    disk.empty();
+    rmSync(filler);
     const emptiedMs = performance.now();
     if (victim.process === undefined) cluster.spawn(victim, "existing");
     await cluster.ready();
