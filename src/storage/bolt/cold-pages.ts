@@ -36,13 +36,13 @@ export class ColdPageReader {
     for (let at = 0; at < ids.length; ) {
       const count = Math.min(STEP_PAGES_MAX, Math.ceil(STEP_BYTES / this.#pageBytes));
       const step = ids.slice(at, at + count);
-      await this.#window.load(step);
-      for (const id of step) {
+      const loaded = await this.#window.load(step);
+      for (const id of step.slice(0, loaded)) {
         const page = this.#window.page(id);
         this.#pageBytes += (page.length - this.#pageBytes) / 4;
         if (cold.needs(page)) this.#pager.keep(page);
       }
-      at += count;
+      at += loaded;
     }
   }
 

@@ -46,19 +46,21 @@ test("a walk over cold pages sees each entry once and whole, values of one byte 
   );
 });
 
-test("a walk over large values takes several of them with one read, and holds a few megabytes however large they are", async () => {
+test("a walk over large values takes several of them with one read, and holds a few megabytes however large they are, also behind small ones", async () => {
   const clock = new SimulatedClock();
   const disk = new SimulatedDisk({ clock, random: new SeededRandom(1) });
   await clock.runUntil(
     (async () => {
-      for (const { bytes, count, readsMax } of [
-        { bytes: 100 << 10, count: 400, readsMax: 150 },
-        { bytes: 1 << 20, count: 100, readsMax: 150 },
+      for (const { small, bytes, count, readsMax } of [
+        { small: 0, bytes: 100 << 10, count: 400, readsMax: 150 },
+        { small: 0, bytes: 1 << 20, count: 100, readsMax: 150 },
+        { small: 2000, bytes: 1 << 20, count: 150, readsMax: 400 },
       ]) {
-        const file = await disk.open(`/${bytes}`, "create");
+        const file = await disk.open(`/${small}-${bytes}`, "create");
         await BoltFile.create(file, 4096, []);
         const written = await BoltFile.open(file, { clock, cache: 1 << 22 });
         const ops = new BucketBuffer();
+        for (let i = 0; i < small; i++) ops.set(Buffer.from(`first ${1000 + i}`), new Uint8Array(1000));
         for (let i = 0; i < count; i++) ops.set(Buffer.from(`key ${1000 + i}`), new Uint8Array(bytes));
         await written.commit(new Map([["b", ops]]));
         let reads = 0;
@@ -75,7 +77,7 @@ test("a walk over large values takes several of them with one read, and holds a 
           held -= value.length;
         });
         assert.ok(reads <= readsMax, `${reads} reads for ${count} values of ${bytes} bytes`);
-        assert.ok(heldMax < 64 << 20, `${heldMax} bytes ahead`);
+        assert.ok(heldMax < 32 << 20, `${heldMax} bytes ahead`);
       }
     })(),
   );

@@ -2,7 +2,7 @@
  * Pages that a walk sees once: read off the main thread in large pieces, into memory that the next ones use again. They do not enter the cache: that
  * would cost a copy and an object each, and push out what others read again.
  *
- *     await window.load([17, 18, 19, 40]);      one read of 17..19, one of 40; cached pages are not read
+ *     await window.load([17, 18, 19, 40]);      4: one read of 17..19, one of 40; cached pages are not read
  *     window.page(18);                          good until the next load
  */
 import { wordsOf } from "../../codec/bolt/layout.ts";
@@ -17,6 +17,8 @@ const BRIDGED_BYTES = 32768;
 const MEMORY_BYTES_MIN = 524288;
 /** Most bytes in all that are read for nothing when pages are shorter than the last ones. */
 const GUESSED_BYTES_MAX = 16 << 20;
+/** With so many bytes of runs that were longer than expected, a load takes no further one: behind small values, its 128 pages may be hundreds of megabytes. */
+const LONG_BYTES = 2 << 20;
 
 interface Group {
   readonly ids: number[];
@@ -33,11 +35,13 @@ export class PageWindow {
   readonly #offsets: Map<number, number>;
   /** Runs that were longer than the read that met them. */
   readonly #long: Map<number, NodePage>;
+  /** Overflow pages of such runs, until they are read. */
+  readonly #unread: Map<number, number>;
   /** Memory of such runs that is free: fresh one for each makes V8 collect the whole heap again and again. */
   readonly #spare: Uint8Array[];
   /** Overflow pages of the run that was met last: the next ones are likely as long. */
   #overflow: number;
-  #loading: Promise<void>;
+  #loading: Promise<unknown>;
 
   constructor(pager: Pager) {
     this.#pager = pager;
@@ -45,15 +49,20 @@ export class PageWindow {
     this.#words = new Uint32Array(0);
     this.#offsets = new Map();
     this.#long = new Map();
+    this.#unread = new Map();
     this.#spare = [];
     this.#overflow = 0;
     this.#loading = Promise.resolve();
   }
 
-  /** Forgets what was loaded and reads those of the pages that are not cached. Rejects with BoltDamagedError or FileError. */
-  load(ids: readonly number[]): Promise<void> {
-    this.#loading = this.#load(ids);
-    return this.#loading;
+  /**
+   * Forgets what was loaded and reads those of the pages that are not cached. Resolves to how many of them are loaded, from the first on: fewer than all, but
+   * at least one, when they turn out to be long. Rejects with BoltDamagedError or FileError.
+   */
+  load(ids: readonly number[]): Promise<number> {
+    const loading = this.#load(ids);
+    this.#loading = loading;
+    return loading;
   }
 
   /** The last call. The memory goes to other windows as soon as no read is under way. */
@@ -64,12 +73,13 @@ export class PageWindow {
     this.#loading.then(giveBack, giveBack);
   }
 
-  async #load(ids: readonly number[]): Promise<void> {
+  async #load(ids: readonly number[]): Promise<number> {
     this.#offsets.clear();
     for (const { bytes } of this.#long.values()) this.#spare.push(bytes);
     this.#long.clear();
+    this.#unread.clear();
     const groups = this.#groups(ids);
-    if (groups.length === 0) return;
+    if (groups.length === 0) return ids.length;
     const { at, length } = groups.at(-1)!;
     if (at + length > this.#bytes.length) {
       this.#bytes = this.#pager.windowMemory.take(Math.max(at + length, 2 * this.#bytes.length, MEMORY_BYTES_MIN));
@@ -77,6 +87,20 @@ export class PageWindow {
     }
     // One at a time: each more at once takes a processor from the loop, and a thread from the writes of the log.
     for (const group of groups) await this.#read(group);
+    return this.#unread.size === 0 ? ids.length : this.#loadLong(ids);
+  }
+
+  async #loadLong(ids: readonly number[]): Promise<number> {
+    let bytes = 0;
+    for (const [i, id] of ids.entries()) {
+      const overflow = this.#unread.get(id);
+      if (overflow === undefined) continue;
+      if (bytes >= LONG_BYTES) return i;
+      const page = await this.#readLong(id, overflow);
+      this.#long.set(id, page);
+      bytes += page.length;
+    }
+    return ids.length;
   }
 
   /** One of the pages that were loaded. */
@@ -122,7 +146,7 @@ export class PageWindow {
       if (offset + pageSize > got) throw this.#pager.damaged(id, `the file ends at ${first * pageSize + got}`);
       this.#overflow = this.#pager.overflowOf(this.#words, at + offset, id);
       if (offset + (this.#overflow + 1) * pageSize <= got) this.#offsets.set(id, at + offset);
-      else this.#long.set(id, await this.#readLong(id, this.#overflow));
+      else this.#unread.set(id, this.#overflow);
     }
   }
 

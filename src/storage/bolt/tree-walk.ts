@@ -126,8 +126,11 @@ export class TreeWalk {
   /** Resolves to the first child that was not read. */
   #readAhead(window: PageWindow, children: readonly number[], start: number): Promise<number> {
     const pages = Math.min(AHEAD_PAGES, Math.ceil(AHEAD_BYTES / this.#leafBytes));
-    const end = Math.min(start + pages, children.length);
-    const reading = window.load(children.slice(start, end)).then(() => end);
+    const ids = children.slice(start, start + pages);
+    const reading = window.load(ids).then((loaded) => {
+      if (loaded < ids.length) this.#leafBytes = Math.max(this.#leafBytes, AHEAD_BYTES / loaded);
+      return start + loaded;
+    });
     // Awaited one step later, or never if the visitor stops or throws first: then its failure concerns nobody.
     reading.catch(() => undefined);
     return reading;
