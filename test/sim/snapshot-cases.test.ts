@@ -89,7 +89,11 @@ test("a received database takes the place of the old one when the log durably ha
     cluster.crash(follower, true);
     const names = await cluster.await(follower.disk.list("data/member/snap"), 1000, "the files");
     assert.ok(!names.some((name) => name.endsWith(".snap.db")), "it was adopted");
-    const known = await cluster.await(newestSnapshotEntry(follower.disk, "data/member/wal", 0), 1000, "the log");
+    const known = await cluster.await(
+      newestSnapshotEntry(follower.disk, "data/member/wal", { index: 0, term: 0 }),
+      1000,
+      "the log",
+    );
     assert.ok(known.ok && known.snapshot!.index > 60, `seed ${seed}`);
     cluster.start(follower);
     await checkSame(cluster, leader, follower);

@@ -80,8 +80,8 @@ export interface KnownSnapshot {
 export async function newestSnapshot(environment: MemberEnvironment): Promise<KnownSnapshot | undefined> {
   const { fileSystem, dirs } = environment;
   const files = (await fileSystem.list(dirs.snap)).map(parseSnapshotFileName);
-  const expectedIndex = files.findLast((file) => file !== undefined)?.index ?? 0;
-  const found = await newestSnapshotEntry(fileSystem, dirs.wal, expectedIndex);
+  const expected = files.findLast((file) => file !== undefined) ?? { index: 0, term: 0 };
+  const found = await newestSnapshotEntry(fileSystem, dirs.wal, expected);
   if (!found.ok) throw new BootstrapError(problemText(found.problem));
   const { snapshot, tail } = found;
   if (snapshot === undefined) return undefined;

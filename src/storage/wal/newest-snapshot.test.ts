@@ -55,10 +55,14 @@ test("a log that is opened with what the look for its snapshot has read is as it
     const options = optionsOf(s, 16384);
     const check = async (): Promise<void> => {
       await writeLog(options, random);
-      const plainly = await newestSnapshotEntry(options.fileSystem, DIRECTORY, Number.MAX_SAFE_INTEGER);
+      const plainly = await newestSnapshotEntry(options.fileSystem, DIRECTORY, {
+        index: Number.MAX_SAFE_INTEGER,
+        term: 0,
+      });
       assert.ok(plainly.ok);
       // Nearly always the right one.
-      const expected = random.integer(10) === 0 ? random.integer(300) : (plainly.snapshot?.index ?? 0);
+      const expected =
+        random.integer(10) === 0 ? { index: random.integer(300), term: random.integer(10) } : (plainly.snapshot ?? ALL);
       const newest = await newestSnapshotEntry(options.fileSystem, DIRECTORY, expected);
       assert.ok(newest.ok);
       assert.deepEqual(newest.snapshot, plainly.snapshot);

@@ -4,7 +4,6 @@
  *
  * DIVERGES: etcd reads the whole log, and does not start when a part is damaged that nobody needs any more (ADR 0002).
  */
-import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import type { WalSnapshot } from "../../codec/wal/record-data.ts";
 import type { FileSystem } from "../../io/file-system.ts";
@@ -31,16 +30,16 @@ export type NewestSnapshotResult =
     }
   | { readonly ok: false; readonly problem: WalProblem };
 
-/** `expectedIndex`: of the snapshot that it probably is. Rejects with FileError. */
+/** `expected`: the snapshot that it probably is. Rejects with FileError. */
 export async function newestSnapshotEntry(
   fileSystem: FileSystem,
   directory: string,
-  expectedIndex: number,
+  expected: WalStart,
 ): Promise<NewestSnapshotResult> {
   const selected = await selectSegments(fileSystem, directory, undefined);
   if (!selected.ok) return selected;
-  const expected = await selectSegments(fileSystem, directory, expectedIndex);
-  const found = expected.ok ? await readTail(fileSystem, expected.paths) : undefined;
+  const newest = await selectSegments(fileSystem, directory, expected.index);
+  const found = newest.ok ? await readTail(fileSystem, newest.paths, expected) : undefined;
   if (found !== undefined) return found;
   let snapshots: WalSnapshot[] = [];
   let commit: number | undefined;
@@ -60,8 +59,12 @@ export async function newestSnapshotEntry(
 }
 
 /** Undefined when the segments, the newest ones, are damaged or hold no committed snapshot. */
-async function readTail(fileSystem: FileSystem, paths: readonly string[]): Promise<NewestSnapshotResult | undefined> {
-  const collector = new TailCollector(paths[0]!);
+async function readTail(
+  fileSystem: FileSystem,
+  paths: readonly string[],
+  expected: WalStart,
+): Promise<NewestSnapshotResult | undefined> {
+  const collector = new TailCollector(expected);
   return reading(fileSystem, paths, async (segments) => {
     const end = await readSegments(segments, crc32c, collector);
     if (end.problem !== undefined && end.problem.kind !== "torn") return undefined;
@@ -90,10 +93,10 @@ class TailCollector extends SnapshotCollector {
   /** Undefined once the segment turned out not to hold everything. */
   #contents: ContentsCollector | undefined;
 
-  constructor(path: string) {
+  /** Entries up to `expected` are not kept: they can be most of a segment. */
+  constructor(expected: WalStart) {
     super();
-    const { index } = parseSegmentFileName(path.slice(path.lastIndexOf("/") + 1))!;
-    this.#contents = new ContentsCollector({ index: Math.max(0, index - 1), term: 0 });
+    this.#contents = new ContentsCollector(expected);
   }
 
   override record(type: number, bytes: Uint8Array, start: number, end: number): RecordProblem | undefined {
@@ -115,15 +118,15 @@ class TailCollector extends SnapshotCollector {
 
   /** After the last record: the contents behind the newest committed snapshot, if the segment holds them all. */
   finish(): ContentsCollector | undefined {
-    this.#moveStart();
-    return this.#contents;
+    return this.#moveStart() ? this.#contents : undefined;
   }
 
-  #moveStart(): void {
+  /** To the newest committed snapshot; false when there is none, or it lies before what is kept. */
+  #moveStart(): boolean {
     const newest = newestOf(this.snapshots, this.commit);
-    if (newest === undefined || this.#contents === undefined) return;
-    if (newest.index < this.#contents.start.index) this.#contents = undefined;
-    else this.#contents.moveStart(newest);
+    if (newest === undefined || this.#contents === undefined || newest.index < this.#contents.start.index) return false;
+    this.#contents.moveStart(newest);
+    return true;
   }
 }
 

@@ -231,7 +231,7 @@ describe("Wal", () => {
       await wal.saveSnapshot({ index: 6, term: 2, confState: CONF_STATE });
       await wal.save({ term: 2, vote: VOTE, commit: 6 }, []);
       await wal.close();
-      const newest = await newestSnapshotEntry(s.disk, DIRECTORY, 6);
+      const newest = await newestSnapshotEntry(s.disk, DIRECTORY, { index: 6, term: 2 });
       assert.ok(newest.ok && newest.tail !== undefined);
       const again = await Wal.open(optionsOf(s), { index: 6, term: 2 }, 0, readsAhead ? newest.tail : undefined);
       assert.ok(again.ok);
@@ -257,7 +257,7 @@ describe("Wal", () => {
       [0, 50, 100, 150, 200],
     );
     assert.deepEqual(snapshots.snapshots[3]?.confState, CONF_STATE);
-    const newest = await newestSnapshotEntry(s.disk, DIRECTORY, 200);
+    const newest = await newestSnapshotEntry(s.disk, DIRECTORY, { index: 200, term: 1 });
     assert.deepEqual(newest.ok && newest.snapshot, snapshots.snapshots[4]);
     const { wal: again, contents } = await opened(optionsOf(s), { index: 150, term: 1 });
     assert.deepEqual(plain(contents.entries), plain(entries(151, 50)));
@@ -339,7 +339,7 @@ describe("Wal", () => {
     const all = await validSnapshotEntries(s.disk, DIRECTORY);
     assert.equal(all.ok ? undefined : all.problem.kind, "damaged");
     for (const expected of [0, 100, 150]) {
-      const newest = await newestSnapshotEntry(s.disk, DIRECTORY, expected);
+      const newest = await newestSnapshotEntry(s.disk, DIRECTORY, { index: expected, term: expected === 0 ? 0 : 1 });
       assert.equal(newest.ok ? newest.snapshot?.index : newest.problem.reason, 100);
     }
     const { wal: again, contents } = await opened(optionsOf(s), { index: 100, term: 1 });
@@ -448,7 +448,7 @@ describe("a log of five segments that etcd's own WAL package wrote (test/golden/
         [38, 1, `1,${2n ** 63n}`],
       ],
     );
-    const newest = await newestSnapshotEntry(fileSystem, directory, 38);
+    const newest = await newestSnapshotEntry(fileSystem, directory, { index: 38, term: 1 });
     assert.deepEqual(newest.ok && newest.snapshot, snapshots.snapshots[1]);
     for (const { index, term } of snapshots.snapshots) {
       const read = await readWal(fileSystem, directory, { index, term });
