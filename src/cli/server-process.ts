@@ -1,16 +1,17 @@
 /** What the server and the proxies set for their process before anything else. */
 import { writeFileSync } from "node:fs";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { memoryLimit } from "../io/node/memory-usage.ts";
+import { garbageBytes } from "../server/memory-budget.ts";
 import { endWhenUncaught } from "./print/uncaught.ts";
 import { outliveUserSignals } from "./signals.ts";
 
-const HEAP_GROWTH_PERCENT = 200;
-const HEAP_GROWTH_BYTES_MIN = 64 << 20;
 const HEAP_LOOK_MS = 1000;
 
 export function prepareProcess(): void {
-  collectSeldom();
-  setInterval(collectSeldom, HEAP_LOOK_MS).unref();
+  const memoryBytes = memoryLimit();
+  paceCollections(memoryBytes);
+  setInterval(paceCollections, HEAP_LOOK_MS, memoryBytes).unref();
   nameProcess();
   outliveUserSignals();
   endWhenUncaught();
@@ -18,11 +19,11 @@ export function prepareProcess(): void {
 
 /**
  * V8 collects the whole heap when it, with the buffers outside of it, has grown by a share of what lived last time. Of a small heap that is little: puts of
- * 4 KiB had a collection every 200 ms. Twice what lives may come in addition, and 64 MB in any case (docs/performance.md).
+ * 4 KiB had a collection every 200 ms. The share is set anew as the heap grows (docs/performance.md).
  */
-function collectSeldom(): void {
-  const growth = Math.ceil((HEAP_GROWTH_BYTES_MIN / getHeapStatistics().used_heap_size) * 100);
-  setFlagsFromString(`--heap-growing-percent=${Math.max(HEAP_GROWTH_PERCENT, growth)}`);
+function paceCollections(memoryBytes: number): void {
+  const heapBytes = getHeapStatistics().used_heap_size;
+  setFlagsFromString(`--heap-growing-percent=${Math.ceil((garbageBytes(memoryBytes, heapBytes) / heapBytes) * 100)}`);
 }
 
 /** `pgrep etcd`, `killall etcd` and `ps -C etcd` of scripts and monitors find the program, where they would see some node. The command line stays as it was given. */

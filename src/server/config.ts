@@ -40,7 +40,7 @@ export interface ServerConfig {
   readonly memoryMlock: boolean;
   /** 0: the default of 2 GiB; negative: no quota. */
   readonly quotaBackendBytes: number;
-  /** Memory for pages of the database, used as needed; 0: 256 MiB. No flag of etcd, which maps the file. */
+  /** Memory for pages of the database, used as needed; 0: an eighth of the memory, at most 256 MiB. No flag of etcd, which maps the file. */
   readonly backendCacheBytes: number;
   readonly backendFreelistType: "array" | "map";
   /** 0: the backend's default (100 ms, 10000). */

@@ -6,6 +6,7 @@ import { idHex } from "../base/bytes.ts";
 import { urlTexts } from "../base/go-url.ts";
 import { settlement } from "../base/settlement.ts";
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
+import { memoryLimit } from "../io/node/memory-usage.ts";
 import { ServingStatus } from "../proto/generated/health.ts";
 import { walExists } from "../storage/wal/wal-reader.ts";
 import { dataDir } from "./bootstrap/data-dir.ts";
@@ -71,14 +72,14 @@ export async function startEtcdServer(settings: ServerConfig, outside: Outside):
 async function configAtStart(settings: ServerConfig, { fileSystem, logger }: Outside): Promise<MemberConfig> {
   const walDirectory = dataDir(settings.dataDir, settings.walDir).wal;
   if (!(await walExists(fileSystem, walDirectory)))
-    return memberConfig(await planInitialCluster(settings, MACHINE_RESOLVER, logger));
+    return memberConfig(await planInitialCluster(settings, MACHINE_RESOLVER, logger), memoryLimit());
   if (settings.discovery.endpoints.length > 0) {
     logger.warn("discovery token is ignored since cluster already initialized; valid logs are found", {
       "wal-dir": walDirectory,
     });
   }
   const initialCluster = parseUrlsMap(settings.initialCluster).ok ? settings.initialCluster : "";
-  return memberConfig({ ...settings, initialCluster });
+  return memberConfig({ ...settings, initialCluster }, memoryLimit());
 }
 
 /** A member behind its listeners: in which order they begin and end. */

@@ -1,12 +1,13 @@
 /** The settings of a server as its member reads them: the same names, but parsed, judged as a whole, and without zeros that stand for a default. */
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
-import { memoryLimit } from "../io/node/memory-usage.ts";
-import { CACHE_BYTES_MAX } from "../storage/bolt/backend-options.ts";
 import { BootstrapError } from "./bootstrap/bootstrap-error.ts";
 import { electionTicks, type ServerConfig, timingRefusal } from "./config.ts";
+import { type MemoryBudget, memoryBudget } from "./memory-budget.ts";
 import { type AutoCompactionPolicy, compactionPolicy } from "./upkeep/compaction-policy.ts";
 
-export interface MemberConfig extends Omit<ServerConfig, "initialCluster" | "electionTimeoutMs" | "autoCompaction"> {
+export interface MemberConfig
+  extends Omit<ServerConfig, "initialCluster" | "electionTimeoutMs" | "autoCompaction">,
+    MemoryBudget {
   /** Name -> peer URLs of every initial member, this one included. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
   /** Heartbeats that make an election timeout. */
@@ -14,17 +15,13 @@ export interface MemberConfig extends Omit<ServerConfig, "initialCluster" | "ele
   readonly autoCompaction: AutoCompactionPolicy | undefined;
 
   // What no flag sets.
-  /** Bytes of applied entries after which the log is cut, however few they are. */
-  readonly snapshotBytes: number;
-  /** Bytes of writes at which a commit begins at once. When as much gathers behind a slow commit, writers wait. */
-  readonly backendBatchBytes: number;
   /** Keys that one write looks at or deletes in one turn of the event loop, where it can take several. */
   readonly keysPerTurn: number;
   /** What may wait for a client that does not read its watches, bytes; beyond that they catch up later. */
   readonly watchQueuedBytes: number;
   /** How often what is left of a long lease is written down, with the feature LeaseCheckpoint. */
   readonly leaseCheckpointMs: number;
-  /** How long all entries are kept for a follower that was given a snapshot. */
+  /** How long entries are kept for a follower that was given a snapshot. */
   readonly snapshotReleaseMs: number;
   /** How often snapshots and log segments beyond `maxSnapshots` and `maxWals` are removed. */
   readonly purgeMs: number;
@@ -32,30 +29,30 @@ export interface MemberConfig extends Omit<ServerConfig, "initialCluster" | "ele
 
 export const DEFAULT_QUOTA_BYTES: number = 2 * 1024 * 1024 * 1024;
 
-/** Throws BootstrapError that says what does not fit. */
-export function memberConfig(config: ServerConfig): MemberConfig {
+/** `memoryBytes`: what the process may use. Throws BootstrapError that says what does not fit. */
+export function memberConfig(config: ServerConfig, memoryBytes: number): MemberConfig {
   const timing = timingRefusal(config);
   if (timing !== undefined) throw new BootstrapError(timing);
   const initialCluster = parseUrlsMap(config.initialCluster);
   if (!initialCluster.ok) throw new BootstrapError(`error setting up initial cluster: ${initialCluster.reason}`);
   const compaction = compactionPolicy(config.autoCompaction);
   if (!compaction.ok) throw new BootstrapError(compaction.reason);
+  const budget = memoryBudget(memoryBytes);
   return {
     ...config,
+    ...budget,
     initialCluster: initialCluster.members,
     electionTicks: electionTicks(config),
     autoCompaction: compaction.policy,
     snapshotCount: config.snapshotCount || 10_000,
     snapshotCatchupEntries: config.snapshotCatchupEntries || 5000,
     quotaBackendBytes: config.quotaBackendBytes || DEFAULT_QUOTA_BYTES,
-    backendCacheBytes: config.backendCacheBytes || pageCacheBytes(memoryLimit()),
+    backendCacheBytes: config.backendCacheBytes || budget.backendCacheBytes,
     backendBatchIntervalMs: config.backendBatchIntervalMs || 100,
     backendBatchLimit: config.backendBatchLimit || 10_000,
     compactionBatchLimit: config.compactionBatchLimit || 1000,
     compactionSleepIntervalMs: config.compactionSleepIntervalMs || 10,
     watchProgressNotifyIntervalMs: progressIntervalMs(config.watchProgressNotifyIntervalMs),
-    snapshotBytes: 256 << 20,
-    backendBatchBytes: 16 << 20,
     keysPerTurn: 500,
     watchQueuedBytes: 8 << 20,
     leaseCheckpointMs: 300_000,
@@ -67,14 +64,6 @@ export function memberConfig(config: ServerConfig): MemberConfig {
 /** Watchers hear of progress ten times a second at most, as in etcd. */
 function progressIntervalMs(givenMs: number): number {
   return givenMs > 0 ? Math.max(100, givenMs) : 600_000;
-}
-
-/**
- * Small machines and containers get a smaller cache. etcd maps its file, and the system takes that memory back when a container is full; our pages are
- * memory of the process, which the container would kill.
- */
-function pageCacheBytes(memoryBytes: number): number {
-  return Math.min(CACHE_BYTES_MAX, memoryBytes / 8);
 }
 
 /** How long a request may wait for consensus: 5 s for the queue, plus two elections (etcd ServerConfig.ReqTimeout). */

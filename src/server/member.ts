@@ -113,6 +113,7 @@ export class Member implements MemberHost {
     this.hub = new WatchHub(this.#events, {
       secret: random.integer(2 ** 32),
       queuedBytesMax: config.watchQueuedBytes,
+      totalBytesMax: config.watchTotalBytes,
     });
 
     this.raft = new MemberRaft(this, parts, {

@@ -13,7 +13,6 @@ import { type MemberConfig, memberConfig } from "../../src/server/member-config.
 import type { MemberNetwork } from "../../src/server/member-parts.ts";
 import { handOverLeadership } from "../../src/server/raft/leadership-transfer.ts";
 import { type RunningMember, runMember } from "../../src/server/running-member.ts";
-import { CACHE_BYTES_MAX } from "../../src/storage/bolt/backend-options.ts";
 import type { SimulatedClock } from "./clock.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { ProcessClock, type ProcessClockOptions } from "./process-clock.ts";
@@ -28,6 +27,7 @@ const TOY_BCRYPT: Bcrypt = {
 };
 
 const DISCONNECTED_MS = 100;
+const MEMORY_BYTES = 8 * 2 ** 30;
 
 export interface LogLine {
   readonly atMs: number;
@@ -149,17 +149,18 @@ export class SimulatedNode {
     this.name = name;
     this.peerUrls = [peerUrl.text];
     this.config = {
-      ...memberConfig({
-        ...DEFAULT_SERVER_CONFIG,
-        name,
-        dataDir: "data",
-        initialCluster: `${name}=${peerUrl.text}`,
-        advertisePeerUrls: [peerUrl],
-        advertiseClientUrls: [hostUrl("http", `${name}:2379`)],
-        // Else the machine's memory had a say.
-        backendCacheBytes: CACHE_BYTES_MAX,
-        walSegmentBytes: 256 * 1024,
-      }),
+      ...memberConfig(
+        {
+          ...DEFAULT_SERVER_CONFIG,
+          name,
+          dataDir: "data",
+          initialCluster: `${name}=${peerUrl.text}`,
+          advertisePeerUrls: [peerUrl],
+          advertiseClientUrls: [hostUrl("http", `${name}:2379`)],
+          walSegmentBytes: 256 * 1024,
+        },
+        MEMORY_BYTES,
+      ),
       ...options.config,
     };
     this.#world = world;

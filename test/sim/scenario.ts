@@ -133,6 +133,8 @@ export function variantOf(seed: number): Partial<MemberConfig> {
     autoCompaction,
     snapshotCount,
     snapshotBytes,
+    catchupBytes: snapshotBytes,
+    catchupAfterSnapshotBytes: 2 * snapshotBytes,
     snapshotCatchupEntries,
     features,
     keysPerTurn,

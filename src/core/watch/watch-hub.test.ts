@@ -319,16 +319,16 @@ test("for a stream that is full no old values are gathered while keys are delete
   assert.equal(history.lookups, 100);
 });
 
-test("a thousand streams that nobody reads have less than half a gigabyte queued together, and lose nothing", () => {
+test("a thousand streams that nobody reads have less than twice the bound queued together, and lose nothing", () => {
   const history = new EventHistory();
-  const hub = new WatchHub(history);
+  const hub = new WatchHub(history, { totalBytesMax: 128e6 });
   const streams = Array.from({ length: 1000 }, () => hub.openStream({ streamReady() {}, catchUpReady() {} }));
   for (const stream of streams) hub.create(stream, { ...ANY, key: "k" });
   const value = "v".repeat(100_000);
   const write = (): void => hub.notify(history.write([{ key: "k", value }]), history.revision);
   for (let i = 0; i < 100; i++) write();
   const queuedBytes = streams.reduce((sum, stream) => sum + stream.queuedBytes, 0);
-  assert.ok(queuedBytes < 500e6, `${queuedBytes} bytes`);
+  assert.ok(queuedBytes < 256e6, `${queuedBytes} bytes`);
   let events = 0;
   const take = (stream: WatchStream): void => {
     for (let next = hub.take(stream); next !== undefined; next = hub.take(stream)) events += next.eventCount;

@@ -27,6 +27,9 @@ import { Watcher, WatcherState, type WatchSpec } from "./watcher.ts";
 /** Default bound of a stream's queue. */
 const QUEUED_BYTES_MAX: number = 8 * 1024 * 1024;
 
+/** Default bound of all queues together. */
+const TOTAL_BYTES_MAX: number = 256 * 1024 * 1024;
+
 /** Default of {@link WatchHubOptions.joinFrom}: etcd's chanBufLen, what a stream holds there with one revision each. */
 const JOIN_FROM = 128;
 
@@ -40,6 +43,8 @@ const DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 export interface WatchHubOptions {
   /** Bound in bytes of what is queued for one stream; default {@link QUEUED_BYTES_MAX}. */
   readonly queuedBytesMax?: number;
+  /** Bytes queued for all streams from which on each takes little more; default {@link TOTAL_BYTES_MAX}. */
+  readonly totalBytesMax?: number;
   /** Messages that a stream has waiting from which on further revisions join them; default {@link JOIN_FROM}. */
   readonly joinFrom?: number;
   /** A random integer: clients choose what they watch, and how many ranges (see `interval-tree.ts`). */
@@ -64,6 +69,7 @@ export class WatchHub {
     this.#source = source;
     this.#streamOptions = {
       queuedBytesMax: options?.queuedBytesMax ?? QUEUED_BYTES_MAX,
+      totalBytesMax: options?.totalBytesMax ?? TOTAL_BYTES_MAX,
       joinFrom: options?.joinFrom ?? JOIN_FROM,
       total: { bytes: 0 },
     };

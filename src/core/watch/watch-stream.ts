@@ -30,8 +30,7 @@ const RESPONSE_BYTES = 160;
 /** An entry that has so much takes no further revision. A Go client spends more on a message than on its events. */
 const JOINED_EVENTS_MAX = 200;
 const JOINED_BYTES_MAX = 12 * 1024;
-/** When all streams together have so much queued, none takes more than its share: two thousand that nobody reads could fill any heap. */
-const TOTAL_BYTES_MAX = 256 * 1024 * 1024;
+/** See {@link WatchStreamOptions.totalBytesMax}. */
 const SHARE_BYTES = 64 * 1024;
 /** A ring that grew beyond this is given back when it is empty. */
 const RING_SLOTS_KEPT = 64;
@@ -40,6 +39,8 @@ const RING_SLOTS_MIN = 4;
 export interface WatchStreamOptions {
   /** Bound in bytes of what is queued. */
   readonly queuedBytesMax: number;
+  /** When all streams together have so much queued, none takes more than its share: two thousand that nobody reads could fill any heap. */
+  readonly totalBytesMax: number;
   /** Messages waiting from which on changes of further revisions join those queued. */
   readonly joinFrom: number;
   /** What all streams of the hub have queued. Changed by them. */
@@ -113,8 +114,8 @@ export class WatchStream {
   }
 
   get #bytesMax(): number {
-    const { queuedBytesMax, total } = this.#options;
-    return total.bytes < TOTAL_BYTES_MAX ? queuedBytesMax : Math.min(queuedBytesMax, SHARE_BYTES);
+    const { queuedBytesMax, totalBytesMax, total } = this.#options;
+    return total.bytes < totalBytesMax ? queuedBytesMax : Math.min(queuedBytesMax, SHARE_BYTES);
   }
 
   #hold(bytes: number): void {

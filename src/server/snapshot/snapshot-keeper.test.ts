@@ -19,7 +19,7 @@ function keptEntries(
   const host = {
     appliedIndex: 0,
     clock: new HandClock(),
-    config: { snapshotCount: 10_000, snapshotCatchupEntries },
+    config: { snapshotCount: 10_000, snapshotCatchupEntries, catchupBytes: 256 << 20 },
     confState,
     logger: SILENT_LOGGER,
     memberId: 1n,
@@ -57,14 +57,19 @@ test("of large entries fewer stay in memory: 256 MB for followers, 16 MB where t
   assert.equal(keptEntries({ voters }, 5000, { largeBytes: 1 << 20, largeFrom: 2900 }), 3000);
 });
 
-test("a follower that was given a snapshot has the entries behind it for a while, without a timer that outlives the member", async () => {
+test("a follower that was given a snapshot has the entries behind it for a while and up to a size, without a timer that outlives the member", async () => {
   const clock = new HandClock();
   const storage = new MemoryStorage();
   const reader = { get: () => undefined, scan: () => true };
   const host = {
     appliedIndex: 0,
     clock,
-    config: { snapshotCount: 10_000, snapshotCatchupEntries: 10, snapshotReleaseMs: 30_000 },
+    config: {
+      snapshotCount: 10_000,
+      snapshotCatchupEntries: 10,
+      snapshotReleaseMs: 30_000,
+      catchupAfterSnapshotBytes: 500,
+    },
     confState: { voters: [1n, 2n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false },
     logger: SILENT_LOGGER,
     memberId: 1n,
@@ -88,9 +93,11 @@ test("a follower that was given a snapshot has the entries behind it for a while
   apply(300);
   assert.equal(storage.firstIndex(), 1);
   assert.equal(clock.timers, 0);
+  apply(306);
+  assert.equal(storage.firstIndex(), 107);
   clock.advance(1000);
   apply(300);
-  assert.ok(storage.firstIndex() > 400, `${storage.firstIndex()}`);
+  assert.ok(storage.firstIndex() > 700, `${storage.firstIndex()}`);
 });
 
 test("a member whose folder was removed ends when it saves a snapshot; on a full disk it goes on", async () => {

@@ -1,10 +1,10 @@
 /**
- * When raft's log is cut: snapshots in memory every hundred entries, on disk every --snapshot-count or 256 MB, and the whole database for a follower that
+ * When raft's log is cut: snapshots in memory every hundred entries, on disk every --snapshot-count or `snapshotBytes`, and the whole database for a follower that
  * is too far behind (etcd server/etcdserver/server.go: snapshot, compactRaftLog, sendMergedSnap).
  *
  * Invariants:
  * - The database is durable up to a snapshot's index, in both of its meta pages, before anything below it is let go.
- * - While a follower is given a snapshot, and a while after, the entries behind it are kept.
+ * - While a follower is given a snapshot, and a while after, the entries behind it are kept, as far as memory allows.
  */
 import { idHex } from "../../base/bytes.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
@@ -21,11 +21,14 @@ import type { MemberHost } from "../member-host.ts";
 /** Applied entries between compactions of raft's log in memory, and their bytes. */
 const MEMORY_COMPACTION_ENTRIES = 100;
 const MEMORY_COMPACTION_BYTES = 8 << 20;
-/** Applied entries that stay in memory for followers, in bytes. A follower further behind is given the database. */
-const KEPT_BYTES = 256 << 20;
-/** Applied entries that stay in memory where there is no follower that could need them, and their bytes. */
-const KEPT_ALONE_ENTRIES = 100;
-const KEPT_ALONE_BYTES = 8 << 20;
+/** What stays in memory where there is no follower that could need it. */
+const KEPT_ALONE: Kept = { entries: 100, bytes: 8 << 20 };
+
+/** Applied entries in memory: how many at most, and their bytes. */
+interface Kept {
+  readonly entries: number;
+  readonly bytes: number;
+}
 
 export class SnapshotKeeper {
   readonly #member: MemberHost;
@@ -39,7 +42,7 @@ export class SnapshotKeeper {
   #keptBytes: number;
   #newBytes: number;
   #inFlight: number;
-  /** Clock time until which raft's log is not compacted: a follower that was given a snapshot is still to take what follows it. */
+  /** Clock time until which more of raft's log is kept: a follower that was given a snapshot is still to take what follows it. */
   #keptUntilMs: number;
   #force: boolean;
   #saving: Promise<void>;
@@ -143,18 +146,25 @@ export class SnapshotKeeper {
   }
 
   #compact(applied: number): void {
-    const { clock, config, confState } = this.#member;
-    if (this.#inFlight > 0 || clock.now() < this.#keptUntilMs) return;
-    // DIVERGES: etcd keeps five thousand entries, also where there is no follower and however long they are: with a megabyte each, five gigabytes in every
-    // member. (They would also outlive V8's young generation, with the memory that their requests came in.)
-    const isAlone = confState.voters.length === 1 && confState.learners.length === 0;
-    const entriesMax = Math.min(config.snapshotCatchupEntries, isAlone ? KEPT_ALONE_ENTRIES : Number.POSITIVE_INFINITY);
-    const bytesMax = isAlone ? KEPT_ALONE_BYTES : KEPT_BYTES;
+    const { entries, bytes } = this.#kept();
     const lengths = this.#lengths;
     let drop = 0;
-    while (lengths.length - drop > entriesMax || this.#keptBytes > bytesMax) this.#keptBytes -= lengths[drop++]!;
+    while (lengths.length - drop > entries || this.#keptBytes > bytes) this.#keptBytes -= lengths[drop++]!;
     lengths.splice(0, drop);
     this.#storage.compact(applied - lengths.length);
+  }
+
+  /**
+   * DIVERGES: etcd keeps five thousand entries, also where there is no follower and however long they are: with a megabyte each, five gigabytes in every
+   * member. (They would also outlive V8's young generation, with the memory that their requests came in.) Around a snapshot it keeps all.
+   */
+  #kept(): Kept {
+    const { clock, config, confState } = this.#member;
+    if (this.#inFlight > 0 || clock.now() < this.#keptUntilMs)
+      return { entries: Number.POSITIVE_INFINITY, bytes: config.catchupAfterSnapshotBytes };
+    const isAlone = confState.voters.length === 1 && confState.learners.length === 0;
+    if (!isAlone) return { entries: config.snapshotCatchupEntries, bytes: config.catchupBytes };
+    return { entries: Math.min(config.snapshotCatchupEntries, KEPT_ALONE.entries), bytes: KEPT_ALONE.bytes };
   }
 
   /** Gives a follower the database as it is now; resolves to whether it has it. */

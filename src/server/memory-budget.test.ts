@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { garbageBytes, memoryBudget } from "./memory-budget.ts";
+
+const MIB = 2 ** 20;
+
+test("from 2 GiB on, a member keeps the same, but for the entries around a snapshot", () => {
+  for (const memoryBytes of [2048 * MIB, 65_536 * MIB]) {
+    assert.deepEqual(memoryBudget(memoryBytes), {
+      backendCacheBytes: 256 * MIB,
+      backendBatchBytes: 16 * MIB,
+      snapshotBytes: 256 * MIB,
+      watchTotalBytes: 256 * MIB,
+      catchupBytes: 256 * MIB,
+      catchupAfterSnapshotBytes: memoryBytes / 4,
+    });
+  }
+});
+
+test("what a running member keeps is little more than half of its memory, in whole bytes", () => {
+  for (const memoryBytes of [128 * MIB, 500_000_001, 2048 * MIB]) {
+    const budget = memoryBudget(memoryBytes);
+    const { backendCacheBytes, backendBatchBytes, watchTotalBytes, catchupAfterSnapshotBytes } = budget;
+    const sum = backendCacheBytes + 2 * backendBatchBytes + watchTotalBytes + catchupAfterSnapshotBytes;
+    assert.ok(sum < 0.55 * memoryBytes, `${sum} of ${memoryBytes}`);
+    assert.ok(Object.values(budget).every(Number.isInteger));
+  }
+});
+
+test("garbage may be twice the heap and 64 MiB where there is room, and less in a small or full container", () => {
+  const garbage = (memory: number, heap: number): number => garbageBytes(memory * MIB, heap * MIB) / MIB;
+  assert.equal(garbage(24_000, 10), 64);
+  assert.equal(garbage(24_000, 1000), 2000);
+  assert.equal(garbage(512, 20), 64);
+  assert.equal(garbage(2048, 400), 496);
+  assert.equal(garbage(2048, 900), 128);
+  assert.equal(garbage(256, 20), 16);
+});

@@ -1,0 +1,49 @@
+/**
+ * How much a member keeps in memory by choice, given what its machine or container has. From 2 GiB on, only the last of these grows.
+ *
+ * DIVERGES: etcd counts entries, whatever their size, and is killed in a container that they fill. Its pages are a mapped file, which the system takes back;
+ * ours are memory of the process (ADR 0045).
+ */
+import { CACHE_BYTES_MAX } from "../storage/bolt/backend-options.ts";
+
+/** All in bytes. */
+export interface MemoryBudget {
+  /** Pages of the database. */
+  readonly backendCacheBytes: number;
+  /** Writes at which a commit begins at once. When as much gathers behind a slow commit, writers wait. */
+  readonly backendBatchBytes: number;
+  /** Applied entries after which the log is cut, however few they are: a start holds all that is behind the cut. */
+  readonly snapshotBytes: number;
+  /** What may wait for all clients that do not read their watches. */
+  readonly watchTotalBytes: number;
+  /** Applied entries that stay in memory for followers. One that is further behind is given the database. */
+  readonly catchupBytes: number;
+  /** The same while a follower is given the database, and for `snapshotReleaseMs` after that. */
+  readonly catchupAfterSnapshotBytes: number;
+}
+
+export function memoryBudget(memoryBytes: number): MemoryBudget {
+  const share = (divisor: number, bytesMax: number): number => Math.min(Math.floor(memoryBytes / divisor), bytesMax);
+  return {
+    backendCacheBytes: share(8, CACHE_BYTES_MAX),
+    backendBatchBytes: share(64, 16 << 20),
+    snapshotBytes: share(8, 256 << 20),
+    watchTotalBytes: share(8, 256 << 20),
+    catchupBytes: share(8, 256 << 20),
+    catchupAfterSnapshotBytes: share(4, Number.POSITIVE_INFINITY),
+  };
+}
+
+const GARBAGE_BYTES_MIN = 64 << 20;
+/** Node itself, buffers on their way, and what `malloc` keeps of them. */
+const FIXED_BYTES = 128 << 20;
+
+/**
+ * How much may be allocated, on V8's heap and in buffers, between two collections of the whole heap: twice the heap, and 64 MB in any case, if that fits into
+ * the half of the memory that the budget leaves. Where it does not, less, down to a sixteenth of the memory.
+ */
+export function garbageBytes(memoryBytes: number, heapBytes: number): number {
+  const wanted = Math.max(GARBAGE_BYTES_MIN, 2 * heapBytes);
+  const room = memoryBytes / 2 - heapBytes - FIXED_BYTES;
+  return Math.min(wanted, Math.max(room, memoryBytes / 16));
+}
