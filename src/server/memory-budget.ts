@@ -16,7 +16,7 @@ export interface MemoryBudget {
   readonly snapshotBytes: number;
   /** What may wait for all clients that do not read their watches. */
   readonly watchTotalBytes: number;
-  /** Applied entries that stay in memory for followers. One that is further behind is given the database. */
+  /** Applied entries that stay in memory for followers. One that is further behind is given the database. A follower holds as much that is not applied. */
   readonly catchupBytes: number;
   /** The same while a follower is given the database, and for `snapshotReleaseMs` after that. */
   readonly catchupAfterSnapshotBytes: number;

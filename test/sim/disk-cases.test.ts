@@ -267,3 +267,18 @@ test("a member whose log's folder cannot be written to says so at the start, not
   await cluster.run(1000);
   assert.ok(node.end !== undefined);
 });
+
+test("a follower whose log or database stands still takes a bounded amount of entries, and the rest later", async () => {
+  for (const path of [".wal", "snap/db"]) {
+    const { cluster, leader } = await clusterOf(3, 1, { catchupBytes: 200_000, backendBatchBytes: 20_000 });
+    const follower = cluster.nodes.find((node) => node !== leader)!;
+    const { member } = follower.running!;
+    follower.disk.inject({ operations: ["datasync"], path, stallMs: 20_000 });
+    cluster.blameDisk(follower);
+    for (let i = 0; i < 90; i++) await cluster.await(requestPut(leader, "key", 10_000), 2000, "a put");
+    const held = member.raft.driver.node.basicStatus().hardState.commit - member.appliedIndex;
+    assert.ok(held >= 15 && held <= 25, `${held} entries wait for ${path}`);
+    await cluster.run(25_000);
+    assert.equal(member.state.store.revision, leader.running!.member.state.store.revision, path);
+  }
+});

@@ -79,6 +79,10 @@ export class LogWrites {
     this.#snapshotInstalled = undefined;
   }
 
+  get isWriting(): boolean {
+    return this.#writing > 0;
+  }
+
   /** For how long the disk has not ended a write that it was given, milliseconds. */
   stallMs(): number {
     return this.#writing === 0 ? 0 : this.#clock.now() - this.#progressMs;

@@ -63,6 +63,7 @@ export class MemberRaft {
       node: createRaftNode(raft, parts),
       clock,
       hardState,
+      backlogBytes: config.catchupBytes,
       log: this.log,
       transport: { send: (messages) => this.#send(messages) },
       consumer: {

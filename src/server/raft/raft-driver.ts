@@ -22,6 +22,7 @@ import {
   NONE,
 } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
+import { Backlog } from "./backlog.ts";
 import { type LogConsumer, LogWrites, type RaftLogWriter } from "./log-writes.ts";
 import { type ProposalOwner, ProposalQueue } from "./proposal-queue.ts";
 import { RaftOutbox } from "./raft-outbox.ts";
@@ -51,6 +52,7 @@ export class RaftDriver {
   readonly #node: RawNode;
   readonly #clock: Clock;
   readonly #writes: LogWrites;
+  readonly #backlog: Backlog;
   readonly #transport: RaftTransport;
   readonly #consumer: RaftConsumer;
   readonly #proposals: ProposalQueue;
@@ -73,6 +75,8 @@ export class RaftDriver {
     transport: RaftTransport;
     consumer: RaftConsumer;
     hardState: HardState;
+    /** Bytes of entries that are not applied, beyond which a follower takes no more. */
+    backlogBytes: number;
   }) {
     this.#id = options.id;
     this.#node = options.node;
@@ -81,6 +85,10 @@ export class RaftDriver {
       isAlone: () => this.#node.ownReadIndex() >= 0,
       deliver: (responses, isCommitOnly) => this.#deliver(responses, isCommitOnly),
       failed: (error) => this.#fail(error),
+    });
+    this.#backlog = new Backlog(options.backlogBytes, () => {
+      const { applied, hardState } = this.#node.basicStatus();
+      return this.#writes.isWriting || applied < hardState.commit;
     });
     this.#transport = options.transport;
     this.#consumer = options.consumer;
@@ -133,6 +141,7 @@ export class RaftDriver {
       this.#proposals.hold(message, this.#clock.now());
       return;
     }
+    if (message.type === MessageType.MsgApp && message.entries.length > 0 && this.#backlog.refuses()) return;
     // What a peer sends can break an invariant, when this member lost its log say. Whoever called cannot stop the member.
     try {
       this.#node.step(message);
@@ -238,7 +247,7 @@ export class RaftDriver {
     // First, as the others' disks are further away than ours, and applying takes its time.
     this.#sendOutbox();
     for (const message of work) {
-      if (message.to === LOCAL_APPEND_THREAD) this.#writes.append(message);
+      if (message.to === LOCAL_APPEND_THREAD) this.#append(message);
       else this.#apply(message);
     }
   }
@@ -248,9 +257,15 @@ export class RaftDriver {
     if (messages.length > 0 && !this.#stopped) this.#transport.send(messages);
   }
 
+  #append(message: Message): void {
+    this.#backlog.taken(message.entries);
+    this.#writes.append(message);
+  }
+
   #apply(message: Message): void {
     assert(message.entries.length > 0, "apply request without entries");
     this.#consumer.applyEntries(message.entries, () => {
+      this.#backlog.applied(message.entries);
       this.#deliver(message.responses);
       // A change of the membership may have waited for this.
       if (!this.#proposals.isEmpty) this.schedule();

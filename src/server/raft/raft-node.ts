@@ -30,6 +30,8 @@ export function createRaftNode(
     asyncStorageWrites: true,
     maxSizePerMsg: MAX_SIZE_PER_MESSAGE,
     maxInflightMsgs: MAX_INFLIGHT_MESSAGES,
+    // DIVERGES: etcd has no such bound. A follower like this member would pass over more (`backlog.ts`).
+    maxInflightBytes: Math.max(MAX_SIZE_PER_MESSAGE, config.catchupBytes),
     checkQuorum: true,
     preVote: config.preVote,
   });

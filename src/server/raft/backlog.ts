@@ -1,0 +1,42 @@
+/**
+ * The bytes of entries that a member has taken and not yet applied. A follower whose disk is slower than the others' holds them all in memory: beyond a bound it
+ * passes over further ones, as if the network had lost them, and its leader sends them again (Raft paper, section 5.3).
+ *
+ * DIVERGES: etcd's raft loop waits for the disk, and so reads no more messages. Ours goes on answering heartbeats and votes.
+ */
+import { payloadsSize } from "../../core/raft/entry-size.ts";
+import type { Entry } from "../../core/raft/types.ts";
+
+export class Backlog {
+  readonly #bytesMax: number;
+  readonly #hasWork: () => boolean;
+  #bytes: number;
+
+  /** `hasWork`: whether entries are being written, or committed ones are still to be applied. */
+  constructor(bytesMax: number, hasWork: () => boolean) {
+    this.#bytesMax = bytesMax;
+    this.#hasWork = hasWork;
+    this.#bytes = 0;
+  }
+
+  /** These go to the log. */
+  taken(entries: readonly Entry[]): void {
+    this.#bytes += payloadsSize(entries);
+  }
+
+  /** After a start, these were never taken. */
+  applied(entries: readonly Entry[]): void {
+    this.#bytes = Math.max(0, this.#bytes - payloadsSize(entries));
+  }
+
+  /**
+   * Whether further entries are to be passed over. Never while the member has nothing to do: what is counted then was replaced by other entries or a snapshot,
+   * or is not committed, and may become so only through the next ones.
+   */
+  refuses(): boolean {
+    if (this.#bytes <= this.#bytesMax) return false;
+    if (this.#hasWork()) return true;
+    this.#bytes = 0;
+    return false;
+  }
+}
