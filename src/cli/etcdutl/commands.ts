@@ -6,7 +6,14 @@
 import { humanBytes } from "../../base/human-bytes.ts";
 import { type CommandSpec, exactArgs, type Invocation, onlyValidArgs, type ProgramSpec } from "../cobra/command.ts";
 import { outputForm, resultText } from "./result-output.ts";
-import { databasePath, ExitStatus, requireFile, type ToolEnvironment, ToolError } from "./tool-environment.ts";
+import {
+  databasePath,
+  ExitStatus,
+  requireFile,
+  storageFailure,
+  type ToolEnvironment,
+  ToolError,
+} from "./tool-environment.ts";
 
 export interface CommandSurroundings {
   readonly environment: ToolEnvironment;
@@ -67,13 +74,15 @@ function defragCommand({ environment }: CommandSurroundings): CommandSpec {
     ],
     async run({ flags }) {
       const dataDir = flags.text("data-dir");
-      try {
-        await requireFile(environment.fileSystem, databasePath(dataDir));
-      } catch (error) {
-        if (!(error instanceof ToolError)) throw error;
-        throw new ToolError(`Failed to defragment etcd data[${dataDir}] (${error.message})`, error.status, error);
-      }
-      await withDatabase(environment, dataDir, flags.durationMs("timeout"), (backend) => backend.defragment());
+      const fail = (error: unknown): never => {
+        const failure = error instanceof ToolError ? error : storageFailure(error);
+        if (failure === undefined) throw error;
+        throw new ToolError(`Failed to defragment etcd data[${dataDir}] (${failure.message})`, ExitStatus.Error, error);
+      };
+      await requireFile(environment.fileSystem, databasePath(dataDir)).catch(fail);
+      await withDatabase(environment, dataDir, flags.durationMs("timeout"), (backend) =>
+        backend.defragment().catch(fail),
+      );
     },
   };
 }

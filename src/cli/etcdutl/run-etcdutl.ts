@@ -1,9 +1,8 @@
 /** Runs one command line of etcdutl and gives its exit status: the program, and tests without a process. */
-import { FileError } from "../../io/file-system.ts";
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
 import { runProgram } from "../cobra/program.ts";
 import { type CommandSurroundings, etcdutlProgram } from "./commands.ts";
-import { ExitStatus, ToolError } from "./tool-environment.ts";
+import { ExitStatus, storageFailure, ToolError } from "./tool-environment.ts";
 
 /** Exit statuses: 0, 1 failed, 2 the database is locked, 4 output form not supported, 128 wrong arguments. */
 export async function runEtcdutl(args: readonly string[], surroundings: CommandSurroundings): Promise<number> {
@@ -17,10 +16,9 @@ export async function runEtcdutl(args: readonly string[], surroundings: CommandS
       stderr(`Error: ${error.message}\n`);
       return error.status;
     }
-    if (error instanceof FileError) {
-      stderr(`Error: ${error.message}\n`);
-      return ExitStatus.Error;
-    }
-    throw error;
+    const failure = storageFailure(error);
+    if (failure === undefined) throw error;
+    stderr(`Error: ${failure.message}\n`);
+    return ExitStatus.Error;
   }
 }

@@ -179,7 +179,7 @@ async function writeLog(
     throw new ToolError(`expected ${goQuote(walDir)} to be empty, got [${names.map(goQuote).join(" ")}]`);
   const metadata = Metadata.encode({ nodeID: local.id, clusterID: clusterId });
   await makeDurableDirectory(fileSystem, parentOf(walDir));
-  const wal = await Wal.create({ fileSystem, clock, log: logger, directory: walDir }, metadata);
+  const wal = await Wal.create({ fileSystem, clock, log: logger, directory: walDir, failsWhenFull: true }, metadata);
   try {
     const entries = members.map((member, i) =>
       Entry.create({

@@ -3,9 +3,9 @@
 import { ERRNO_TEXTS } from "../../base/errno-text.ts";
 import type { Clock } from "../../io/clock.ts";
 import { sleep } from "../../io/clock.ts";
-import type { FileSystem } from "../../io/file-system.ts";
+import { FileError, type FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
-import { BoltLockedError } from "../../storage/bolt/errors.ts";
+import { BoltDamagedError, BoltLockedError } from "../../storage/bolt/errors.ts";
 
 export interface ToolEnvironment {
   readonly fileSystem: FileSystem;
@@ -28,6 +28,12 @@ export class ToolError extends Error {
     super(message, cause === undefined ? undefined : { cause });
     this.status = status;
   }
+}
+
+/** The refusal of the disk, or the damage in a file, that an error goes back to; undefined when it has another cause. */
+export function storageFailure(error: unknown): Error | undefined {
+  if (error instanceof FileError || error instanceof BoltDamagedError) return error;
+  return error instanceof Error ? storageFailure(error.cause) : undefined;
 }
 
 /** How long a locked database is waited for in milliseconds; 0: without end. */

@@ -76,6 +76,7 @@ export class SegmentWriter {
     this.#bytesWritten = 0;
     this.#brief = new BriefWrites(options.clock);
     this.#room = new RoomWait(options.clock, options.log, "WAL records");
+    if (options.failsWhenFull === true) this.#room.end();
   }
 
   /** The last segment that has its name. */

@@ -18,6 +18,8 @@ export interface WalOptions {
   readonly nextSegmentAfterMs?: number;
   /** `--unsafe-no-fsync`: writes are not made durable. */
   readonly noSync?: boolean;
+  /** A write that finds the disk full fails, where a member's waits for room: for tools. */
+  readonly failsWhenFull?: boolean;
   /** Told how long each durable write took (etcd_disk_wal_fsync_duration_seconds). */
   readonly observeSync?: (seconds: number) => void;
 }

@@ -1,0 +1,96 @@
+/** Each command of etcdutl, with a disk that is full or fails at each of its operations in turn. */
+import assert from "node:assert/strict";
+import { before, test } from "node:test";
+import { SimulatedDisk } from "../../../test/sim/disk.ts";
+import type { DiskFault } from "../../../test/sim/disk-operations.ts";
+import { SeededRandom } from "../../../test/sim/random.ts";
+import { concatBytes } from "../../base/bytes.ts";
+import { EtcdClient } from "../../client/index.ts";
+import type { Timer } from "../../io/clock.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import { startEtcd } from "../../server/index.ts";
+import { runEtcdutl } from "./run-etcdutl.ts";
+
+const RESTORE = ["snapshot", "restore", "snapshot.db", "--data-dir"];
+const DATABASE = "data/member/snap/db";
+const COMMANDS = [
+  [...RESTORE, "other"],
+  ["snapshot", "status", "snapshot.db"],
+  ["hashkv", DATABASE],
+  ["defrag", "--data-dir", "data"],
+  ["migrate", "--data-dir", "data", "--target-version", "3.6"],
+];
+const FAULTS: readonly DiskFault[] = [
+  { code: "ENOSPC", operations: ["write", "datasync", "preallocate"], times: Number.POSITIVE_INFINITY },
+  { code: "EIO", operations: ["open", "read", "write", "datasync", "rename", "syncDirectory"] },
+];
+
+let snapshot: Uint8Array;
+
+before(async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  for (let i = 0; i < 50; i++) await client.put(`k/${i}`, "v".repeat(500));
+  const pieces: Uint8Array[] = [];
+  for await (const piece of client.maintenance.snapshot()) pieces.push(piece);
+  snapshot = concatBytes(pieces);
+});
+
+/** The commands import their parts when they need them, which a simulated clock would not wait for. */
+function atOnce(_ms: number, callback: () => void): Timer {
+  const immediate = setImmediate(callback);
+  return { cancel: () => clearImmediate(immediate) };
+}
+
+/** A disk with the snapshot, and a data directory that was restored from it. */
+async function machine() {
+  const clock = new NodeClock();
+  const disk = new SimulatedDisk({ clock: { setTimer: atOnce }, random: new SeededRandom(1) });
+  const etcdutl = async (...args: string[]): Promise<{ code: number; text: string }> => {
+    let text = "";
+    const print = (part: string): void => {
+      text += part;
+    };
+    const environment = { fileSystem: disk, clock, logger: SILENT_LOGGER, resolve: async () => undefined };
+    const code = await runEtcdutl(args, { environment, stdout: print, stderr: print });
+    return { code, text };
+  };
+  const file = await disk.open("snapshot.db", "create");
+  await file.writev([snapshot], 0);
+  await file.close();
+  assert.deepEqual(await etcdutl(...RESTORE, "data"), { code: 0, text: "" });
+  return { disk, etcdutl };
+}
+
+for (const command of COMMANDS) {
+  test(`${command.slice(0, 2).join(" ")} on a bad disk ends with one line that tells why, and the keys stay`, async () => {
+    const sound = await machine();
+    const hash = await sound.etcdutl("hashkv", DATABASE);
+    const operationsBefore = sound.disk.operations;
+    const expected = await sound.etcdutl(...command);
+    assert.equal(expected.code, 0, expected.text);
+    const operations = sound.disk.operations - operationsBefore;
+    let failures = 0;
+    for (const fault of FAULTS) {
+      for (let skip = 0; skip < operations; skip++) {
+        const where = `${fault.code} after ${skip} operations`;
+        const { disk, etcdutl } = await machine();
+        disk.inject({ ...fault, skip });
+        const result = await etcdutl(...command).catch((error: unknown) => assert.fail(`${where}: ${String(error)}`));
+        if (result.code === 0) assert.deepEqual(result, expected, where);
+        else {
+          failures++;
+          assert.match(
+            result.text,
+            /^Error: .*(no space left on device|input\/output error).*\n$/,
+            `${where}: ${result.text}`,
+          );
+        }
+        disk.clearFaults();
+        assert.deepEqual(await etcdutl("hashkv", DATABASE), hash, where);
+      }
+    }
+    assert.ok(failures > 0);
+  });
+}
