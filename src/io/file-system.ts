@@ -50,7 +50,8 @@ export interface LockOptions {
 }
 
 export interface File {
-  readonly path: string;
+  /** The name that errors give. Whoever renames an open file sets it. */
+  path: string;
   /** Reads up to `into.length` bytes at `position`; fewer only at the end of the file. Resolves to the number read. */
   read(into: Uint8Array, position: number): Promise<number>;
   /** As {@link read} but holds the loop: for single cold pages only. */

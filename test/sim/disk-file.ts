@@ -21,7 +21,7 @@ export interface FileDisk {
 }
 
 export class SimulatedFile implements File {
-  readonly path: string;
+  path: string;
   readonly #disk: FileDisk;
   readonly #node: FileNode;
   readonly #writable: boolean;

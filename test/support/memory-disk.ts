@@ -148,7 +148,7 @@ export class MemoryDisk implements FileSystem {
 }
 
 class MemoryFile implements File {
-  readonly path: string;
+  path: string;
   readonly #disk: MemoryDisk;
   readonly #inode: Inode;
   #locked: boolean;

@@ -8,32 +8,34 @@
  */
 import * as fs from "node:fs";
 import { totalLength } from "../../base/bytes.ts";
-import { BLOCK_BYTES, FileError } from "../file-system.ts";
+import { BLOCK_BYTES, type File, FileError } from "../file-system.ts";
 import type { AlignedMemory } from "./aligned-memory.ts";
 import { writeAll, writeAllSync } from "./write-all.ts";
 
 const DURABLE = fs.constants.O_RDWR | fs.constants.O_DSYNC;
 
+type NamedFile = Readonly<Pick<File, "path">>;
+
 export class DurableWrites {
   /** For the file to close. */
   readonly descriptors: readonly number[];
-  readonly #path: string;
+  readonly #file: NamedFile;
   readonly #memory: AlignedMemory;
   readonly #cachedFd: number;
   #directFd: number | undefined;
 
-  private constructor(path: string, memory: AlignedMemory, cachedFd: number, directFd: number | undefined) {
+  private constructor(file: NamedFile, memory: AlignedMemory, cachedFd: number, directFd: number | undefined) {
     this.descriptors = directFd === undefined ? [cachedFd] : [cachedFd, directFd];
-    this.#path = path;
+    this.#file = file;
     this.#memory = memory;
     this.#cachedFd = cachedFd;
     this.#directFd = directFd;
   }
 
   /** Undefined where the file cannot be opened again. */
-  static async open(fd: number, path: string, memory: AlignedMemory): Promise<DurableWrites | undefined> {
+  static async open(fd: number, file: NamedFile, memory: AlignedMemory): Promise<DurableWrites | undefined> {
     const [cachedFd, directFd] = await Promise.all([reopen(fd, DURABLE), reopen(fd, DURABLE | fs.constants.O_DIRECT)]);
-    if (cachedFd !== undefined) return new DurableWrites(path, memory, cachedFd, directFd);
+    if (cachedFd !== undefined) return new DurableWrites(file, memory, cachedFd, directFd);
     if (directFd !== undefined) fs.closeSync(directFd);
     return undefined;
   }
@@ -41,10 +43,10 @@ export class DurableWrites {
   /** Resolves to false when it has to be tried again. Rejects with FileError. */
   async write(parts: readonly Uint8Array[], position: number): Promise<boolean> {
     const blocks = this.#blocksOf(parts, position);
-    if (blocks === undefined) await writeAll(this.#cachedFd, this.#path, parts, position);
+    if (blocks === undefined) await writeAll(this.#cachedFd, this.#file.path, parts, position);
     else
       try {
-        await writeAll(this.#directFd!, this.#path, [blocks], position);
+        await writeAll(this.#directFd!, this.#file.path, [blocks], position);
       } catch (error) {
         return this.#refused(error);
       } finally {
@@ -56,10 +58,10 @@ export class DurableWrites {
   /** As {@link write}, but holds the loop. */
   writeSync(parts: readonly Uint8Array[], position: number): boolean {
     const blocks = this.#blocksOf(parts, position);
-    if (blocks === undefined) writeAllSync(this.#cachedFd, this.#path, parts, position);
+    if (blocks === undefined) writeAllSync(this.#cachedFd, this.#file.path, parts, position);
     else
       try {
-        writeAllSync(this.#directFd!, this.#path, [blocks], position);
+        writeAllSync(this.#directFd!, this.#file.path, [blocks], position);
       } catch (error) {
         return this.#refused(error);
       } finally {

@@ -45,7 +45,7 @@ const STAT_BLOCK_BYTES = 512;
 const CLOSED_FD = 2 ** 31 - 1;
 
 export class NodeFile implements File {
-  readonly path: string;
+  path: string;
   #fd: number;
   readonly #environment: FileEnvironment;
   #durable: DurableWrites | undefined;
@@ -117,7 +117,7 @@ export class NodeFile implements File {
   }
 
   async #openDurable(): Promise<void> {
-    this.#durableOpening ??= DurableWrites.open(this.#fd, this.path, this.#environment.alignedMemory);
+    this.#durableOpening ??= DurableWrites.open(this.#fd, this, this.#environment.alignedMemory);
     const opened = await this.#durableOpening;
     if (this.#fd !== CLOSED_FD) this.#durable = opened;
   }

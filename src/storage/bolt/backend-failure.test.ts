@@ -103,3 +103,17 @@ test("writes during a snapshot do not change it, and it opens as a database of i
   assert.equal(backend.openReaders, 0);
   await backend.close();
 });
+
+test("after a defragmentation, errors name the database and not the copy that took its place", async () => {
+  const disk = new MemoryDisk();
+  const backend = await BoltBackend.open(options(disk));
+  put(backend, 0, 100, "a");
+  await backend.defragment();
+  put(backend, 100, 200, "b");
+  disk.failAt("write", 1, "EIO");
+  const failure = await backend.commit().catch((error: unknown) => error);
+  assert.ok(failure instanceof BackendFatalError && failure.cause instanceof FileError);
+  assert.equal(failure.cause.path, PATH);
+  assert.equal(backend.file.pager.damaged(7, "a reason").path, PATH);
+  await backend.close();
+});

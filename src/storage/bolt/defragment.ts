@@ -153,6 +153,7 @@ export class Defragmentation {
   async publish(): Promise<void> {
     const { fileSystem, path } = this.#options;
     await fileSystem.rename(this.#temporaryPath, path);
+    this.#target!.file.path = path;
     if (this.#options.sync) await fileSystem.syncDirectory(parentOf(path));
   }
 

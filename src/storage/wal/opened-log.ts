@@ -59,6 +59,7 @@ export async function createLog(options: WalOptions, metadata: Uint8Array): Prom
     await file.preallocate(reservedBytes);
     await file.writevDurable(head.parts, 0);
     await fileSystem.rename(temporary, path);
+    file.path = path;
     await fileSystem.syncDirectory(directory);
   } catch (error) {
     await file.close();

@@ -11,7 +11,7 @@ import { goDurationTextMs } from "../../base/go-duration.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { SECTOR_BYTES } from "../../codec/wal/record.ts";
 import type { EncodedBatch } from "../../codec/wal/record-encoder.ts";
-import { BLOCK_BYTES, type File, FileError, isOutOfSpace } from "../../io/file-system.ts";
+import { BLOCK_BYTES, type File, isOutOfSpace } from "../../io/file-system.ts";
 import { BriefWrites } from "./brief-writes.ts";
 import { LastBlock } from "./last-block.ts";
 import { RoomWait } from "./room-wait.ts";
@@ -100,7 +100,7 @@ export class SegmentWriter {
    */
   write(chunk: Chunk): Promise<void> {
     return this.#room.write(
-      () => this.#writeChunk(chunk).catch((error: unknown) => Promise.reject(this.#withPresentName(error))),
+      () => this.#writeChunk(chunk),
       ({ operation }) => operation !== "write",
     );
   }
@@ -120,7 +120,7 @@ export class SegmentWriter {
       if (!segment.file.writevDurableSync(parts, position)) return false;
     } catch (error) {
       if (isOutOfSpace(error)) return false;
-      throw this.#withPresentName(error);
+      throw error;
     }
     this.#synced(began, true);
     this.#written(end, batch);
@@ -151,13 +151,6 @@ export class SegmentWriter {
     const before = this.#lastBlock.before(offset);
     const zeros = this.#zeros.subarray(0, zerosEnd - offset - batch.length);
     return { parts: [before, ...batch.parts, zeros], position: offset - before.length };
-  }
-
-  /** A file knows the name under which it was opened, which for a new segment was a temporary one. */
-  #withPresentName(error: unknown): unknown {
-    const { file, path } = this.tail;
-    if (!(error instanceof FileError) || error.path !== file.path) return error;
-    return new FileError(error.operation, path, error.code, error.cause);
   }
 
   /** Nothing to do when the file is filled beyond that. */
@@ -204,6 +197,7 @@ export class SegmentWriter {
   async #publish(segment: Segment): Promise<void> {
     const { fileSystem, directory, log } = this.#options;
     await fileSystem.rename(segment.temporaryPath!, segment.path);
+    segment.file.path = segment.path;
     if (this.#options.noSync !== true) await fileSystem.syncDirectory(directory);
     this.#segments.push(segment);
     log.info("created a new WAL segment", { path: segment.path });

@@ -33,7 +33,8 @@ import { readWal, validSnapshotEntries } from "./wal-reader.ts";
 
 /** The same files; durable writes are listed. */
 function withRecordedWrites(disk: SimulatedDisk, writes: { path: string; from: number; to: number }[]): FileSystem {
-  const record = (file: File): File =>
+  // Under the name that it is opened with: a segment is renamed between its writes.
+  const record = (file: File, path: string): File =>
     new Proxy(file, {
       get(target, name) {
         const value: unknown = Reflect.get(target, name, target);
@@ -42,7 +43,7 @@ function withRecordedWrites(disk: SimulatedDisk, writes: { path: string; from: n
           if (name === "writevDurable" || name === "writevDurableSync") {
             const [parts, from] = args as [Uint8Array[], number];
             const to = from + parts.reduce((sum, part) => sum + part.length, 0);
-            writes.push({ path: target.path, from, to });
+            writes.push({ path, from, to });
           }
           return Reflect.apply(value, target, args);
         };
@@ -50,7 +51,8 @@ function withRecordedWrites(disk: SimulatedDisk, writes: { path: string; from: n
     });
   return new Proxy<FileSystem>(disk, {
     get(target, name) {
-      if (name === "open") return async (...args: Parameters<FileSystem["open"]>) => record(await target.open(...args));
+      if (name === "open")
+        return async (...args: Parameters<FileSystem["open"]>) => record(await target.open(...args), args[0]);
       const value: unknown = Reflect.get(target, name, target);
       return typeof value === "function" ? value.bind(target) : value;
     },
