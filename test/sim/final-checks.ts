@@ -37,7 +37,6 @@ export async function settle(cluster: SimulatedCluster, nemesis: Nemesis): Promi
       applied: leader.running!.member.appliedIndex,
     };
     if (leader.running!.member.committedIndex !== applied || applied < cluster.raft.committedIndex) return false;
-    const urls = new Set(members.flatMap((member) => member.peerURLs));
     const known = new Set(cluster.nodes.flatMap(({ peerUrls }) => peerUrls));
     // Its disk was lost, or the answer that it had been added.
     const missing = members.find(({ peerURLs }) => !known.has(peerURLs[0]!));
@@ -46,7 +45,9 @@ export async function settle(cluster: SimulatedCluster, nemesis: Nemesis): Promi
       return false;
     }
     for (const node of cluster.nodes) {
-      if (!urls.has(node.peerUrls[0]!)) cluster.forget(node);
+      const listed = members.find(({ peerURLs }) => peerURLs.includes(node.peerUrls[0]!));
+      // A successor has no place while the member that it is to replace is listed.
+      if (listed === undefined || (node.lives === 0 && listed.clientURLs.length > 0)) cluster.forget(node);
       // Added by a request whose answer was lost with the process that was asked: the operator sees it in the list, and starts it.
       else if (node.lives === 0) cluster.start(node);
     }
