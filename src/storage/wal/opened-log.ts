@@ -68,7 +68,7 @@ export async function createLog(options: WalOptions, metadata: Uint8Array): Prom
     throw error;
   }
   return {
-    segments: [{ file, path, temporaryPath: undefined, sequence: 0, index: 0, reservedBytes }],
+    segments: [{ file, path, sequence: 0, index: 0, reservedBytes }],
     tail: { offset: head.length, crc: encoder.crc, isNew: true },
     metadata: metadata.slice(),
     hardState: undefined,
@@ -126,7 +126,7 @@ function tooShort(end: ReadEnd, lastIndex: number, reach: number): WalProblem | 
 /** A segment that was read, with what is reserved of it. */
 async function segmentOf({ file, path }: SegmentFile): Promise<Segment> {
   const { sequence, index } = parseSegmentFileName(path.slice(path.lastIndexOf("/") + 1))!;
-  return { file, path, temporaryPath: undefined, sequence, index, reservedBytes: await file.size() };
+  return { file, path, sequence, index, reservedBytes: await file.size() };
 }
 
 /** Reserves the tail's full size if the disk has room. */

@@ -14,7 +14,6 @@ const ATTEMPTS_PER_LINE = 60;
 /** An empty, locked file with reserved blocks under a temporary name. */
 export interface PreparedSegment {
   readonly file: File;
-  readonly path: string;
   readonly reservedBytes: number;
 }
 
@@ -88,7 +87,7 @@ export class SegmentPipeline {
     this.#ready = undefined;
     if (left === undefined) return;
     await left.file.close();
-    await this.#options.fileSystem.remove(left.path);
+    await this.#options.fileSystem.remove(left.file.path);
   }
 
   #prepareAfter(ms: number): void {
@@ -137,6 +136,6 @@ export class SegmentPipeline {
       await fileSystem.remove(path);
       throw error;
     }
-    return { file, path, reservedBytes: segmentBytes };
+    return { file, reservedBytes: segmentBytes };
   }
 }

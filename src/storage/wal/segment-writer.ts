@@ -25,9 +25,8 @@ const LONG_BATCH_BYTES = 64 * 1024;
 /** A segment on disk that this log holds locked. */
 export interface Segment {
   readonly file: File;
-  /** `<directory>/<sequence>-<index>.wal`; under a temporary name until its head is durable. */
+  /** `<directory>/<sequence>-<index>.wal`; `file.path` is a temporary name until its head is durable. */
   readonly path: string;
-  readonly temporaryPath: string | undefined;
   readonly sequence: number;
   readonly index: number;
   readonly reservedBytes: number;
@@ -196,7 +195,7 @@ export class SegmentWriter {
 
   async #publish(segment: Segment): Promise<void> {
     const { fileSystem, directory, log } = this.#options;
-    await fileSystem.rename(segment.temporaryPath!, segment.path);
+    await fileSystem.rename(segment.file.path, segment.path);
     segment.file.path = segment.path;
     if (this.#options.noSync !== true) await fileSystem.syncDirectory(directory);
     this.#segments.push(segment);

@@ -213,7 +213,6 @@ export class Wal {
     this.#target = {
       file: prepared.file,
       path: `${this.#options.directory}/${segmentFileName(sequence, index)}`,
-      temporaryPath: prepared.path,
       sequence,
       index,
       reservedBytes: prepared.reservedBytes,
