@@ -1,5 +1,5 @@
 /**
- * How much a member keeps in memory by choice, given what its machine or container has. From 2 GiB on, only the last of these grows.
+ * How much a member keeps in memory by choice, given what its machine or container has. From 2 GiB on, only `catchupAfterSnapshotBytes` grows.
  *
  * DIVERGES: etcd counts entries, whatever their size, and is killed in a container that they fill. Its pages are a mapped file, which the system takes back;
  * ours are memory of the process (ADR 0045).

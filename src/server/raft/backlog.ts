@@ -2,7 +2,7 @@
  * The bytes of entries that a member has taken and not yet applied. A follower whose disk is slower than the others' holds them all in memory: beyond a bound it
  * passes over further ones, as if the network had lost them, and its leader sends them again (Raft paper, section 5.3).
  *
- * DIVERGES: etcd's follower takes what its leader sends (ADR 0045). Heartbeats and votes are answered as before.
+ * DIVERGES: etcd's follower takes what its leader sends (ADR 0045). Heartbeats and votes are never passed over.
  */
 import { payloadsSize } from "../../core/raft/entry-size.ts";
 import type { Entry } from "../../core/raft/types.ts";
