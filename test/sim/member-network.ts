@@ -10,6 +10,7 @@ import { sleep } from "../../src/io/clock.ts";
 import type { MemberHost } from "../../src/server/member-host.ts";
 import type { MemberNetwork } from "../../src/server/member-parts.ts";
 import type { PeerTransport } from "../../src/server/peer-transport.ts";
+import type { RunningMember } from "../../src/server/running-member.ts";
 import type { Listener, SimulatedNetwork } from "./network.ts";
 import type { SimulatedNode } from "./node.ts";
 import { SimulatedRequests } from "./peer-requests.ts";
@@ -87,14 +88,7 @@ class SimulatedPeers implements PeerTransport, Listener {
   #deliver(target: SimulatedNode, packet: readonly Uint8Array[]): void {
     const { running, process } = target;
     if (running === undefined || !process.alive) return;
-    const { cluster } = running.member.state;
-    if (cluster.isRemoved(this.#member.memberId)) {
-      this.#network.carry(target.name, this.#node.name, 0, () => {
-        if (this.#isUp) this.#node.removedByPeers();
-      });
-      return;
-    }
-    this.#network.introduce(target, this.#member.memberId, this.#node.peerUrls);
+    if (!this.#isAdmittedBy(target, running)) return;
     for (const bytes of packet) {
       const message = MessageCodec.decode(bytes.slice());
       // Another one may have its address by now.
@@ -109,6 +103,18 @@ class SimulatedPeers implements PeerTransport, Listener {
   #target(id: bigint): SimulatedNode | undefined {
     const node = this.#network.nodeAt(this.#urls.get(id) ?? this.#remotes.get(id) ?? []);
     return node?.running === undefined || node.running.member.memberId === id ? node : undefined;
+  }
+
+  /** A member that was removed is told so. */
+  #isAdmittedBy(target: SimulatedNode, running: RunningMember): boolean {
+    if (running.member.state.cluster.isRemoved(this.#member.memberId)) {
+      this.#network.carry(target.name, this.#node.name, 0, () => {
+        if (this.#isUp) this.#node.removedByPeers();
+      });
+      return false;
+    }
+    this.#network.introduce(target, this.#member.memberId, this.#node.peerUrls);
+    return true;
   }
 
   async sendSnapshot(
@@ -135,9 +141,11 @@ class SimulatedPeers implements PeerTransport, Listener {
       }
     });
     let stored: boolean | undefined;
-    running.member.snapshotFiles.receiveDatabase(message.snapshot!.metadata!.index, channel).then(
+    running.member.snapshotFiles.databases.receive(message.snapshot!.metadata!.index, channel).then(
       () => {
         stored = true;
+        // As `SnapshotReceiver` does: in this turn, whatever has become of the sender.
+        if (this.#isAdmittedBy(target, running)) running.member.raft.driver.step(MessageCodec.decode(bytes));
       },
       () => {
         stored = false;
@@ -152,7 +160,6 @@ class SimulatedPeers implements PeerTransport, Listener {
       channel.end();
       while (stored === undefined && isUp()) await sleep(this.#process, SNAPSHOT_POLL_MS);
       if (stored !== true || !isUp()) return false;
-      this.#deliver(target, [bytes]);
       // The answer may get lost: the sender then believes that it failed.
       return network.isOpen(target.name, this.#node.name);
     } finally {

@@ -11,57 +11,13 @@ import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
 import type { Message, Snapshot } from "../../src/core/raft/types.ts";
 import { RangeRequest, RangeStreamResponse } from "../../src/proto/generated/rpc.ts";
 import { saveConfState } from "../../src/server/apply/consistent-index.ts";
-import type { MemberConfig } from "../../src/server/member-config.ts";
 import { newestSnapshotEntry } from "../../src/storage/wal/newest-snapshot.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import { decodeV2Membership } from "../support/v2-membership.ts";
 import { AuthWorld } from "./auth-clients.ts";
-import type { SimulatedCluster } from "./cluster.ts";
-import type { LogLine, SimulatedNode } from "./node.ts";
+import { checkSame, fallBehind, laggingFollower, SNAPSHOTS } from "./lagging-follower.ts";
+import type { LogLine } from "./node.ts";
 import { clusterOf, compact, put } from "./serving-cluster.ts";
-
-/** A follower that is a little behind is sent a snapshot. */
-const SNAPSHOTS = { snapshotCount: 10, snapshotCatchupEntries: 2 };
-
-/** A follower that has to catch up by snapshot, and nobody writes any more. */
-async function laggingFollower(
-  seed: number,
-  config: Partial<MemberConfig> = {},
-): Promise<{
-  cluster: SimulatedCluster;
-  leader: SimulatedNode;
-  follower: SimulatedNode;
-}> {
-  const { cluster, leader } = await clusterOf(3, seed, { ...SNAPSHOTS, ...config });
-  const follower = cluster.nodes.find((node) => node !== leader)!;
-  await fallBehind(cluster, leader, follower);
-  return { cluster, leader, follower };
-}
-
-/** `last` is done when the follower has fallen behind and cannot be reached yet. */
-async function fallBehind(
-  cluster: SimulatedCluster,
-  leader: SimulatedNode,
-  follower: SimulatedNode,
-  last?: () => Promise<void>,
-): Promise<void> {
-  for (const other of cluster.nodes) {
-    cluster.network.block(other.name, follower.name);
-    cluster.network.block(follower.name, other.name);
-  }
-  for (let i = 0; i < 60; i++) await put(cluster, leader, `k${i}`, "v".repeat(100));
-  await last?.();
-  cluster.network.healAll();
-}
-
-async function checkSame(cluster: SimulatedCluster, leader: SimulatedNode, follower: SimulatedNode): Promise<void> {
-  const { appliedIndex, state } = leader.running!.member;
-  const caughtUp = (): boolean => (follower.running?.member.appliedIndex ?? 0) >= appliedIndex;
-  assert.ok(await cluster.runUntil(caughtUp, 10_000));
-  const hashes = [leader, follower].map((node) => node.running!.maintenance.hashKv(state.store.revision));
-  const [ours, theirs] = await cluster.await(Promise.all(hashes), 10_000, "hashes");
-  assert.equal(theirs!.hash, ours!.hash);
-}
 
 test("a follower that loses its power after it has installed a snapshot still has it (etcd issue 10219)", async () => {
   for (let seed = 1; seed <= 5; seed++) {
@@ -371,18 +327,4 @@ test("a RangeStream that failed is read no further, as for a client that asked f
   call.drain(Number.POSITIVE_INFINITY);
   await cluster.run(1000);
   assert.equal(call.sent.length, 1);
-});
-
-test("a follower without room for the file of a snapshot waits for it, and may be stopped meanwhile", async () => {
-  for (const stops of [false, true]) {
-    const { cluster, leader, follower } = await laggingFollower(1);
-    cluster.blameDisk(follower);
-    follower.disk.inject({ operations: ["write"], path: ".snap.tmp", times: 1000, code: "ENOSPC" });
-    await cluster.run(3000);
-    assert.equal(follower.end, undefined, "it goes on");
-    if (stops) await cluster.await(cluster.stop(follower), 5000, "the stop");
-    follower.disk.clearFaults();
-    if (stops) cluster.start(follower);
-    await checkSame(cluster, leader, follower);
-  }
 });

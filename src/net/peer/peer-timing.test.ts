@@ -13,6 +13,7 @@ import { Peer } from "./peer.ts";
 import { PeerCounters } from "./peer-metrics.ts";
 import { PeerSearch } from "./peer-search.ts";
 import { Pipeline } from "./pipeline.ts";
+import { postFailure } from "./post-response.ts";
 import { Prober, probedTimeMs } from "./prober.ts";
 import { MESSAGE_STREAM, MSGAPP_STREAM } from "./stream-kind.ts";
 import { StreamReader } from "./stream-reader.ts";
@@ -287,4 +288,12 @@ test("only a probe's answer is taken for one", () => {
     '{"OK":true}',
   ])
     assert.equal(probedTimeMs(text), undefined, text);
+});
+
+test("the failure of a post has the peer's own reason, cut to a bounded length", async () => {
+  const reason = async (body: string): Promise<string | undefined> =>
+    (await postFailure(new ScriptedResponse(500, {}, body), peerLink(new SimulatedClock(), {})))?.message;
+  assert.equal(await reason(""), "unexpected http status 500 while posting");
+  assert.equal(await reason("no space left\n"), "unexpected http status 500 while posting: no space left");
+  assert.ok((await reason("x".repeat(10_000)))!.length < 300);
 });

@@ -6,6 +6,8 @@ import { MemberRemovedError, PeerResponseError } from "./peer-error.ts";
 import type { LocalPeer } from "./peer-headers.ts";
 
 const BODY_BYTES_MAX = 64 * 1024;
+/** Of what the peer says, so much goes into our log. */
+const REASON_BYTES_MAX = 256;
 
 /** Reads the answer; the error, or undefined when the message was taken. Rejects with DialError. */
 export async function postFailure(
@@ -33,7 +35,10 @@ export async function postFailure(
         });
       return new PeerResponseError(412, reason);
     }
-    default:
-      return new PeerResponseError(response.status, `unexpected http status ${response.status} while posting`);
+    default: {
+      const said = utf8Text(body.subarray(0, REASON_BYTES_MAX)).trimEnd();
+      const reason = `unexpected http status ${response.status} while posting`;
+      return new PeerResponseError(response.status, said === "" ? reason : `${reason}: ${said}`);
+    }
   }
 }

@@ -18,6 +18,7 @@ import { Proposer } from "./proposer.ts";
 import { RaftDriver } from "./raft-driver.ts";
 import { createRaftNode } from "./raft-node.ts";
 import { RequestIdGenerator } from "./request-id.ts";
+import { SnapshotRetries } from "./snapshot-retries.ts";
 import { SoleVoter } from "./sole-voter.ts";
 import { UnwritableLeader } from "./unwritable-leader.ts";
 
@@ -45,6 +46,7 @@ export class MemberRaft {
   readonly #soleVoter: SoleVoter;
   readonly #electionTicks: ElectionTickAdvance;
   readonly #unwritable: UnwritableLeader;
+  readonly #snapshotRetries: SnapshotRetries;
   #heartbeat: Timer | undefined;
 
   constructor(member: MemberHost, parts: MemberParts, decisions: RaftDecisions) {
@@ -56,7 +58,12 @@ export class MemberRaft {
     this.#decisions = decisions;
     this.#heartbeat = undefined;
     this.ids = new RequestIdGenerator(memberId, clock.wallNow());
-    this.snapshotFiles = new SnapshotFiles({ ...parts, wal });
+    this.snapshotFiles = new SnapshotFiles({
+      ...parts,
+      wal,
+      maxWals: config.maxWals,
+      commitIndex: () => this.driver.node.basicStatus().hardState.commit,
+    });
     this.log = new MemberLog({ wal, storage, snapshots: this.snapshotFiles, committedIndex: hardState.commit });
     this.driver = new RaftDriver({
       id: memberId,
@@ -95,6 +102,7 @@ export class MemberRaft {
     this.#soleVoter = new SoleVoter({ memberId, driver, logger });
     this.#electionTicks = electionTicksOf(member, driver);
     this.#unwritable = new UnwritableLeader(member);
+    this.#snapshotRetries = new SnapshotRetries();
   }
 
   start(): void {
@@ -125,7 +133,9 @@ export class MemberRaft {
     // After a pause of the whole process what the disk ended meanwhile was not heard of yet.
     if (isInTime) this.#unwritable.tick(this.driver.writeStallMs());
     this.proposer.tick((startMs) => this.leadership.timeoutError(startMs));
-    this.reads.tick(this.#member.clock.now());
+    const nowMs = this.#member.clock.now();
+    this.reads.tick(nowMs);
+    for (const to of this.#snapshotRetries.takeDue(nowMs)) this.driver.reportSnapshot(to, "failure");
   }
 
   #applyEntries(entries: readonly Entry[], done: () => void): void {
@@ -149,7 +159,11 @@ export class MemberRaft {
   }
 
   async #sendSnapshot(message: Message): Promise<void> {
-    const isDelivered = await this.#decisions.sendSnapshot(message);
-    this.driver.reportSnapshot(message.to, isDelivered ? "finish" : "failure");
+    const { to } = message;
+    this.#snapshotRetries.began(to);
+    if (await this.#decisions.sendSnapshot(message)) {
+      this.#snapshotRetries.delivered(to);
+      this.driver.reportSnapshot(to, "finish");
+    } else this.#snapshotRetries.failed(to, this.#member.clock.now());
   }
 }

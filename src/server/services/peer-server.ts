@@ -14,7 +14,7 @@ export function peerServer(running: () => RunningMember): PeerServer {
     removedFromCluster: () => running().member.end(new MemberRemovedError()),
     isRemoved: (id) => running().member.state.cluster.isRemoved(id),
     members: () => running().member.state.cluster.members(),
-    saveDatabase: (index, chunks) => running().member.snapshotFiles.receiveDatabase(index, chunks),
+    saveDatabase: (index, chunks) => running().member.snapshotFiles.databases.receive(index, chunks),
     versions: () => running().member.state.versions(),
     // DIVERGES: with authentication on, etcd wants an administrator's token here. One who is known by a certificate has none, and a follower could not pass
     // his request on. The token would protect nothing either: whoever is let in at this port can propose anything.

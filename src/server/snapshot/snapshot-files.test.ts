@@ -13,6 +13,9 @@ import { SnapshotFiles } from "./snapshot-files.ts";
 
 const CONF_STATE = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
+/** Raft has taken the snapshots up to here. */
+const COMMIT_INDEX = 10;
+
 const snapshotAt = (index: number): Snapshot => ({
   data: new Uint8Array(0),
   metadata: { index, term: 1, confState: CONF_STATE },
@@ -21,6 +24,10 @@ const snapshotAt = (index: number): Snapshot => ({
 const entryAt = (index: number): Entry => ({ type: EntryType.EntryNormal, term: 1, index, data: new Uint8Array(8) });
 
 const DIRS = { root: "/data", member: "/data", snap: "/data/snap", wal: "/data/wal", db: "/data/snap/db" };
+
+async function* chunks(): AsyncGenerator<Uint8Array> {
+  yield new Uint8Array(10);
+}
 
 /** Runs with the files of a member that has just begun. */
 async function withFiles(use: (files: SnapshotFiles, wal: Wal, disk: SimulatedDisk) => Promise<void>): Promise<void> {
@@ -40,6 +47,8 @@ async function withFiles(use: (files: SnapshotFiles, wal: Wal, disk: SimulatedDi
       dirs: DIRS,
       wal,
       metrics: new MemberMetrics(),
+      maxWals: 5,
+      commitIndex: () => COMMIT_INDEX,
     });
     await use(files, wal, disk);
   };
@@ -69,10 +78,7 @@ test("a snapshot of the leader whose turn comes when the member has stopped leav
 
 test("received databases stay until they are in place, however many there are: a slow disk may hold up the first of them", () =>
   withFiles(async (files, wal, disk) => {
-    async function* chunks(): AsyncGenerator<Uint8Array> {
-      yield new Uint8Array(10);
-    }
-    for (const index of [5, 7, 9]) await files.receiveDatabase(index, chunks());
+    for (const index of [5, 7, 9]) await files.databases.receive(index, chunks());
     await files.purge({ maxSnapshots: 1, maxWals: 1 }, 3);
     assert.deepEqual(await disk.list(DIRS.snap), [5, 7, 9].map(databaseFileName));
     await files.purge({ maxSnapshots: 1, maxWals: 1 }, 8);
@@ -82,13 +88,34 @@ test("received databases stay until they are in place, however many there are: a
 
 test("received databases that an own snapshot has overtaken go, newer ones stay", () =>
   withFiles(async (files, wal, disk) => {
-    async function* chunks(): AsyncGenerator<Uint8Array> {
-      yield new Uint8Array(10);
-    }
-    for (const index of [5, 9]) await files.receiveDatabase(index, chunks());
+    for (const index of [5, 9]) await files.databases.receive(index, chunks());
     await wal.save({ term: 1, vote: 1n, commit: 7 }, [1, 2, 3, 4, 5, 6, 7].map(entryAt));
     await files.save(snapshotAt(7));
     const databases = (await disk.list(DIRS.snap)).filter((name) => name.endsWith(".snap.db"));
     assert.deepEqual(databases, [databaseFileName(9)]);
+    await wal.close();
+  }));
+
+test("no database is taken while the log waits for room: it would be installed behind that write", () =>
+  withFiles(async (files, wal, disk) => {
+    disk.inject({ operations: ["write"], path: DIRS.wal, code: "ENOSPC" });
+    const saved = wal.save({ term: 1, vote: 1n, commit: 1 }, [entryAt(1)]);
+    while (!wal.waitsForRoom) await disk.stat(DIRS.wal);
+    await assert.rejects(files.databases.receive(5, chunks()), /the log waits for room/);
+    assert.deepEqual(await disk.list(DIRS.snap), []);
+    await saved;
+    await files.databases.receive(5, chunks());
+    await wal.close();
+  }));
+
+test("a database that raft did not take goes when the next one comes, but not one that raft has yet to hear of", () =>
+  withFiles(async (files, wal, disk) => {
+    disk.inject({ operations: ["syncDirectory"], path: DIRS.snap, stallMs: 100 });
+    const slow = files.databases.receive(11, chunks());
+    while (!(await disk.list(DIRS.snap)).includes(databaseFileName(11)));
+    await Promise.all([slow, files.databases.receive(12, chunks())]);
+    assert.deepEqual(await disk.list(DIRS.snap), [11, 12].map(databaseFileName));
+    await files.databases.receive(13, chunks());
+    assert.deepEqual(await disk.list(DIRS.snap), [databaseFileName(13)]);
     await wal.close();
   }));

@@ -12,8 +12,10 @@ import type { Wal } from "../../storage/wal/wal.ts";
 import type { DataDir } from "../bootstrap/data-dir.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { MemberMetrics } from "../monitoring/member-metrics.ts";
+import { ReceivedDatabases } from "./received-databases.ts";
 
 export class SnapshotFiles {
+  readonly databases: ReceivedDatabases;
   readonly #clock: Clock;
   readonly #wal: Wal;
   readonly #metrics: MemberMetrics;
@@ -23,8 +25,6 @@ export class SnapshotFiles {
   readonly #room: RoomWait;
   /** The file of a received snapshot; never rejects. */
   #saving: Promise<void>;
-  /** Databases that the leader sends; they never reject. */
-  readonly #receipts: Set<Promise<void>>;
 
   constructor(options: {
     fileSystem: FileSystem;
@@ -33,6 +33,8 @@ export class SnapshotFiles {
     dirs: DataDir;
     wal: Wal;
     metrics: MemberMetrics;
+    maxWals: number;
+    commitIndex(): number;
   }) {
     this.#clock = options.clock;
     this.#wal = options.wal;
@@ -52,16 +54,7 @@ export class SnapshotFiles {
     this.#recordedIndex = 0;
     this.#room = new RoomWait(options.clock, options.logger, "a received snapshot");
     this.#saving = Promise.resolve();
-    this.#receipts = new Set();
-  }
-
-  /** Keeps the database that comes with a snapshot of the leader, as {@link Snapshotter.saveDatabase}. */
-  receiveDatabase(index: number, chunks: AsyncIterable<Uint8Array>): Promise<number> {
-    const receipt = this.#snapshotter.saveDatabase(index, chunks);
-    const ended = (): void => void this.#receipts.delete(settled);
-    const settled = receipt.then(ended, ended);
-    this.#receipts.add(settled);
-    return receipt;
+    this.databases = new ReceivedDatabases({ ...options, snapshotter: this.#snapshotter });
   }
 
   /** A snapshot of our own, of entries that the database holds durably. */
@@ -74,7 +67,7 @@ export class SnapshotFiles {
     if (index < this.#recordedIndex) return;
     await this.#record(snapshot);
     await this.#wal.releaseTo(index);
-    await this.#snapshotter.releaseDatabases(index);
+    await this.#snapshotter.releaseDatabases((found) => found < index);
   }
 
   #record(snapshot: Snapshot): Promise<void> {
@@ -103,7 +96,7 @@ export class SnapshotFiles {
   /** Before the log is closed, and when nobody sends anything any more: no file is written when this resolves. */
   async close(): Promise<void> {
     this.#room.end();
-    await Promise.all([this.#saving, ...this.#receipts]);
+    await Promise.all([this.#saving, this.databases.idle]);
   }
 
   /**
@@ -115,7 +108,7 @@ export class SnapshotFiles {
     appliedIndex: number,
   ): Promise<void> {
     if (maxSnapshots > 0) await this.#snapshotter.purge(maxSnapshots);
-    await this.#snapshotter.releaseDatabases(appliedIndex);
+    await this.#snapshotter.releaseDatabases((found) => found < appliedIndex);
     if (maxWals > 0) await this.#wal.purge(maxWals);
   }
 }

@@ -119,7 +119,7 @@ describe("Snapshotter", () => {
       await assert.rejects(snapshotter.saveDatabase(302, chunksOf(sizes)), FileError);
       assert.deepEqual(await disk.list(DIRECTORY), ["000000000000012c.snap.db"]);
       await snapshotter.saveDatabase(400, chunksOf([1]));
-      await snapshotter.releaseDatabases(400);
+      await snapshotter.releaseDatabases((index) => index < 400);
       assert.deepEqual(await disk.list(DIRECTORY), [databaseFileName(400)]);
     });
   });

@@ -103,11 +103,11 @@ export class Snapshotter {
     return bytes;
   }
 
-  /** Removes received databases of snapshots before this index. */
-  async releaseDatabases(index: number): Promise<void> {
+  /** Removes the received databases that are `unneeded`, which is asked with the index of each right before. */
+  async releaseDatabases(unneeded: (index: number) => boolean): Promise<void> {
     for (const name of await this.#fileSystem.list(this.#directory)) {
       const found = parseDatabaseFileName(name);
-      if (found === undefined || found >= index) continue;
+      if (found === undefined || !unneeded(found)) continue;
       this.#log.info("found orphaned .snap.db file; deleting", { path: this.#path(name) });
       await this.#fileSystem.remove(this.#path(name));
     }

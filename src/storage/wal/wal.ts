@@ -95,8 +95,13 @@ export class Wal {
    * volume with room for one segment is as good as any.) Also while a write waits for room.
    */
   get outOfSpace(): boolean {
-    if (this.#writer.waitsForRoom) return true;
+    if (this.waitsForRoom) return true;
     return this.#pipeline.outOfSpace && this.#offset + this.#encoder.length > this.#target.reservedBytes / 2;
+  }
+
+  /** A write has met a full disk, and is tried again. */
+  get waitsForRoom(): boolean {
+    return this.#writer.waitsForRoom;
   }
 
   /** Index of the entry (or of the snapshot ahead of it) that was saved last. */

@@ -1,0 +1,66 @@
+/**
+ * Databases that leaders send with their snapshots. One needs room beside the member's own database, until it takes that one's place.
+ *
+ * DIVERGES: etcd writes whatever comes. Here the log goes first, and files that nothing needs make room: a follower on a tight disk comes back by itself.
+ */
+import { isOutOfSpace } from "../../io/file-system.ts";
+import type { Snapshotter } from "../../storage/snap/snapshotter.ts";
+import type { Wal } from "../../storage/wal/wal.ts";
+
+export interface ReceivedDatabasesParts {
+  readonly snapshotter: Snapshotter;
+  readonly wal: Wal;
+  /** `--max-wals`; 0: no segment is ever removed. */
+  readonly maxWals: number;
+  /** Raft's, which is at least the index of every snapshot that it has taken. */
+  commitIndex(): number;
+}
+
+export class ReceivedDatabases {
+  readonly #parts: ReceivedDatabasesParts;
+  /** Those under way; they never reject. */
+  readonly #receipts: Set<Promise<void>>;
+
+  constructor(parts: ReceivedDatabasesParts) {
+    this.#parts = parts;
+    this.#receipts = new Set();
+  }
+
+  /** Resolves when those that are under way have ended. */
+  get idle(): Promise<unknown> {
+    return Promise.all(this.#receipts);
+  }
+
+  /**
+   * Keeps the database of the snapshot with this index, as {@link Snapshotter.saveDatabase}. Raft must be given the snapshot in the turn in which this
+   * resolves: later the file counts as one that raft did not want.
+   */
+  receive(index: number, chunks: AsyncIterable<Uint8Array>): Promise<number> {
+    const receipt = this.#save(index, chunks);
+    const ended = (): void => void this.#receipts.delete(settled);
+    const settled = receipt.then(ended, ended);
+    this.#receipts.add(settled);
+    return receipt;
+  }
+
+  async #save(index: number, chunks: AsyncIterable<Uint8Array>): Promise<number> {
+    const { snapshotter, wal, maxWals, commitIndex } = this.#parts;
+    // Such as that of a leader that was deposed while it sent it.
+    await snapshotter.releaseDatabases((found) => found > commitIndex() && this.#receipts.size === 1);
+    try {
+      return await snapshotter.saveDatabase(index, this.#behindTheLog(chunks));
+    } catch (error) {
+      // For the leader's next attempt. Segments that a start would read stay.
+      if (isOutOfSpace(error) && maxWals > 0) await wal.purge(1);
+      throw error;
+    }
+  }
+
+  /** A database is installed behind what the log has yet to write. If it took the room that this waits for, both would wait for ever. */
+  async *#behindTheLog(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+    for await (const chunk of chunks) {
+      if (this.#parts.wal.waitsForRoom) throw new Error("the disk is full: the log waits for room");
+      yield chunk;
+    }
+  }
+}
