@@ -61,7 +61,6 @@ export class MemberRaft {
     this.snapshotFiles = new SnapshotFiles({
       ...parts,
       wal,
-      maxWals: config.maxWals,
       commitIndex: () => this.driver.node.basicStatus().hardState.commit,
     });
     this.log = new MemberLog({ wal, storage, snapshots: this.snapshotFiles, committedIndex: hardState.commit });

@@ -15,6 +15,7 @@ import { parseDowngradeTarget, refuseDowngrade, refuseDowngradeCancel } from "..
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import { loadStorageVersion } from "../../core/version/storage-version.ts";
 import { sleep, yieldTurn } from "../../io/clock.ts";
+import { isOutOfSpace } from "../../io/file-system.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { ServingStatus } from "../../proto/generated/health.ts";
 import { DowngradeInfoSetRequest } from "../../proto/generated/membership.ts";
@@ -27,6 +28,7 @@ import {
   type ResponseHeader,
   type StatusResponse,
 } from "../../proto/generated/rpc.ts";
+import { BackendOutOfSpaceError } from "../../storage/bolt/errors.ts";
 import { toldAlarms } from "../apply/no-space-alarm.ts";
 import type { Member } from "../member.ts";
 import { requestTimeoutMs } from "../member-config.ts";
@@ -83,16 +85,30 @@ export class MemberMaintenanceServer implements MaintenanceServer {
   }
 
   async defragment(): Promise<void> {
-    const { logger, state, config } = this.#member;
+    const { logger, config } = this.#member;
     logger.info("starting defragment");
     const announce = config.features.StopGRPCServiceOnDefrag;
     if (announce) this.#health.setStatus(ServingStatus.NOT_SERVING, "defrag is active");
     try {
-      await state.backend.defragment();
+      await this.#defragmentInRoom();
+    } catch (error) {
+      logger.warn("failed to defragment", { error: String(error) });
+      throw error;
     } finally {
       if (announce) this.#health.setStatus(ServingStatus.SERVING);
     }
     logger.info("finished defragment");
+  }
+
+  async #defragmentInRoom(): Promise<void> {
+    const { state, snapshotFiles } = this.#member;
+    try {
+      await state.backend.defragment();
+    } catch (error) {
+      const isFull = error instanceof BackendOutOfSpaceError || isOutOfSpace(error);
+      if (!isFull || !(await snapshotFiles.makeRoom())) throw error;
+      await state.backend.defragment();
+    }
   }
 
   async hash(): Promise<{ hash: number; revision: number }> {

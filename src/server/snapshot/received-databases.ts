@@ -10,10 +10,10 @@ import type { Wal } from "../../storage/wal/wal.ts";
 export interface ReceivedDatabasesParts {
   readonly snapshotter: Snapshotter;
   readonly wal: Wal;
-  /** `--max-wals`; 0: no segment is ever removed. */
-  readonly maxWals: number;
   /** Raft's, which is at least the index of every snapshot that it has taken. */
   commitIndex(): number;
+  /** As `SnapshotFiles.makeRoom`. */
+  makeRoom(): Promise<boolean>;
 }
 
 export class ReceivedDatabases {
@@ -44,14 +44,14 @@ export class ReceivedDatabases {
   }
 
   async #save(index: number, chunks: AsyncIterable<Uint8Array>): Promise<number> {
-    const { snapshotter, wal, maxWals, commitIndex } = this.#parts;
+    const { snapshotter, wal, commitIndex, makeRoom } = this.#parts;
     // Such as that of a leader that was deposed while it sent it.
     await snapshotter.releaseDatabases((found) => found > commitIndex() && this.#receipts.size === 1);
     try {
       return await snapshotter.saveDatabase(index, this.#behindTheLog(chunks));
     } catch (error) {
-      // For the leader's next attempt. Segments that a start would read stay.
-      if (isOutOfSpace(error) && maxWals > 0) await wal.purge(1);
+      // For the leader's next attempt.
+      if (isOutOfSpace(error) || wal.waitsForRoom) await makeRoom();
       throw error;
     }
   }

@@ -47,7 +47,7 @@ async function withFiles(use: (files: SnapshotFiles, wal: Wal, disk: SimulatedDi
       dirs: DIRS,
       wal,
       metrics: new MemberMetrics(),
-      maxWals: 5,
+      config: { maxSnapshots: 1, maxWals: 1 },
       commitIndex: () => COMMIT_INDEX,
     });
     await use(files, wal, disk);
@@ -79,9 +79,9 @@ test("a snapshot of the leader whose turn comes when the member has stopped leav
 test("received databases stay until they are in place, however many there are: a slow disk may hold up the first of them", () =>
   withFiles(async (files, wal, disk) => {
     for (const index of [5, 7, 9]) await files.databases.receive(index, chunks());
-    await files.purge({ maxSnapshots: 1, maxWals: 1 }, 3);
+    await files.purge(3);
     assert.deepEqual(await disk.list(DIRS.snap), [5, 7, 9].map(databaseFileName));
-    await files.purge({ maxSnapshots: 1, maxWals: 1 }, 8);
+    await files.purge(8);
     assert.deepEqual(await disk.list(DIRS.snap), [databaseFileName(9)]);
     await wal.close();
   }));
@@ -96,12 +96,14 @@ test("received databases that an own snapshot has overtaken go, newer ones stay"
     await wal.close();
   }));
 
-test("no database is taken while the log waits for room: it would be installed behind that write", () =>
+test("no database is taken while the log waits for room: it would be installed behind that write", (t) =>
   withFiles(async (files, wal, disk) => {
     disk.inject({ operations: ["write"], path: DIRS.wal, code: "ENOSPC" });
     const saved = wal.save({ term: 1, vote: 1n, commit: 1 }, [entryAt(1)]);
     while (!wal.waitsForRoom) await disk.stat(DIRS.wal);
+    const makeRoom = t.mock.method(files, "makeRoom");
     await assert.rejects(files.databases.receive(5, chunks()), /the log waits for room/);
+    assert.equal(makeRoom.mock.callCount(), 1);
     assert.deepEqual(await disk.list(DIRS.snap), []);
     await saved;
     await files.databases.receive(5, chunks());

@@ -14,10 +14,15 @@ import type { MemberConfig } from "../member-config.ts";
 import type { MemberMetrics } from "../monitoring/member-metrics.ts";
 import { ReceivedDatabases } from "./received-databases.ts";
 
+/** How many files are kept; 0: all. */
+type FileLimits = Pick<MemberConfig, "maxSnapshots" | "maxWals">;
+
 export class SnapshotFiles {
   readonly databases: ReceivedDatabases;
   readonly #clock: Clock;
+  readonly #logger: Logger;
   readonly #wal: Wal;
+  readonly #limits: FileLimits;
   readonly #metrics: MemberMetrics;
   readonly #snapshotter: Snapshotter;
   /** Of the newest snapshot in the log: a start takes the record that stands last, and reads the entries behind it. */
@@ -33,11 +38,13 @@ export class SnapshotFiles {
     dirs: DataDir;
     wal: Wal;
     metrics: MemberMetrics;
-    maxWals: number;
+    config: FileLimits;
     commitIndex(): number;
   }) {
     this.#clock = options.clock;
+    this.#logger = options.logger;
     this.#wal = options.wal;
+    this.#limits = options.config;
     this.#metrics = options.metrics;
     this.#snapshotter = new Snapshotter({
       fileSystem: options.fileSystem,
@@ -54,7 +61,11 @@ export class SnapshotFiles {
     this.#recordedIndex = 0;
     this.#room = new RoomWait(options.clock, options.logger, "a received snapshot");
     this.#saving = Promise.resolve();
-    this.databases = new ReceivedDatabases({ ...options, snapshotter: this.#snapshotter });
+    this.databases = new ReceivedDatabases({
+      ...options,
+      snapshotter: this.#snapshotter,
+      makeRoom: () => this.makeRoom(),
+    });
   }
 
   /** A snapshot of our own, of entries that the database holds durably. */
@@ -100,15 +111,26 @@ export class SnapshotFiles {
   }
 
   /**
-   * Removes files beyond those limits; 0: no limit. DIVERGES: etcd leaves as many received databases as snapshots. Here they go when more is applied than
+   * Removes files beyond the limits. DIVERGES: etcd leaves as many received databases as snapshots. Here they go when more is applied than
    * they hold: one that waits for a slow disk is still to be installed, however many have come behind it.
    */
-  async purge(
-    { maxSnapshots, maxWals }: Pick<MemberConfig, "maxSnapshots" | "maxWals">,
-    appliedIndex: number,
-  ): Promise<void> {
+  async purge(appliedIndex: number): Promise<void> {
+    const { maxSnapshots, maxWals } = this.#limits;
     if (maxSnapshots > 0) await this.#snapshotter.purge(maxSnapshots);
     await this.#snapshotter.releaseDatabases((found) => found < appliedIndex);
     if (maxWals > 0) await this.#wal.purge(maxWals);
+  }
+
+  /**
+   * Removes all segments of the log that a start would not read, unless every one is to be kept; true when there were any. They are the reserve of a full
+   * disk: for the work that gets a member out of that, not for more writes. Never rejects.
+   */
+  async makeRoom(): Promise<boolean> {
+    try {
+      return this.#limits.maxWals > 0 && (await this.#wal.purge(1)).length > 0;
+    } catch (error) {
+      this.#logger.warn("failed to purge old files", { error: String(error) });
+      return false;
+    }
   }
 }

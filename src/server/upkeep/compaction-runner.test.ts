@@ -44,7 +44,7 @@ async function start(sleepMs: number): Promise<{
   const clock = new HandClock();
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   const config = { compactionBatchLimit: 1, compactionSleepIntervalMs: sleepMs };
-  const runner = new CompactionRunner({ clock, logger: SILENT_LOGGER, config });
+  const runner = new CompactionRunner({ clock, logger: SILENT_LOGGER, config, makeRoom: async () => false });
   const { job } = compactedStore(backend);
   const settled = async (done: Promise<unknown>): Promise<void> => {
     let isDone = false;
@@ -143,7 +143,10 @@ test("a turn compacts the index for a millisecond or two, also when forgetting a
   // 2 us for each key that has left the index.
   t.mock.method(clock, "now", () => (keys.length + 1 - store.index.size) / 500);
   const config = { compactionBatchLimit: 100_000, compactionSleepIntervalMs: 0 };
-  const done = new CompactionRunner({ clock, logger: SILENT_LOGGER, config }).run(job, backend);
+  const done = new CompactionRunner({ clock, logger: SILENT_LOGGER, config, makeRoom: async () => false }).run(
+    job,
+    backend,
+  );
   for (let beforeMs = 0; store.index.size > 1; beforeMs = clock.now()) {
     clock.turn();
     await new Promise((resolve) => setImmediate(resolve));

@@ -29,6 +29,7 @@ export class CompactionRunner {
   readonly #logger: Logger;
   readonly #batchLimit: number;
   readonly #sleepMs: number;
+  readonly #makeRoom: () => Promise<boolean>;
   /** etcd_debugging_mvcc_db_compaction_*. */
   readonly pauseMs: Histogram;
   readonly totalMs: Histogram;
@@ -46,11 +47,14 @@ export class CompactionRunner {
     clock: Clock;
     logger: Logger;
     config: Pick<MemberConfig, "compactionBatchLimit" | "compactionSleepIntervalMs">;
+    /** The disk is full. True when something was removed from it. */
+    makeRoom(): Promise<boolean>;
   }) {
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#batchLimit = options.config.compactionBatchLimit;
     this.#sleepMs = options.config.compactionSleepIntervalMs;
+    this.#makeRoom = options.makeRoom;
     this.pauseMs = new Histogram(exponentialBounds(1, 2, 13));
     this.totalMs = new Histogram(exponentialBounds(100, 2, 14));
     this.indexPauseMs = new Histogram(exponentialBounds(0.5, 2, 14));
@@ -100,7 +104,7 @@ export class CompactionRunner {
         return;
       } catch (error) {
         if (!(error instanceof BackendOutOfSpaceError)) throw error;
-        await this.#pause(backend, OUT_OF_SPACE_RETRY_MS);
+        if (!(await this.#makeRoom())) await this.#pause(backend, OUT_OF_SPACE_RETRY_MS);
       }
     }
   }

@@ -42,8 +42,8 @@ export class Upkeep {
   }
 
   #purge(): void {
-    const { appliedIndex, config, logger, snapshotFiles } = this.#member;
-    snapshotFiles.purge(config, appliedIndex).catch((error: unknown) => {
+    const { appliedIndex, logger, snapshotFiles } = this.#member;
+    snapshotFiles.purge(appliedIndex).catch((error: unknown) => {
       logger.warn("failed to purge old files", { error: String(error) });
     });
   }
