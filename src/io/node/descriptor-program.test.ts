@@ -8,7 +8,7 @@ import { ProgramThread, runOnDescriptor } from "./descriptor-program.ts";
 const exitWith = (status: number) => [process.execPath, ["-e", `process.exit(${status})`], 2] as const;
 
 const thread = new ProgramThread();
-for (const [where, run] of Object.entries({ here: runOnDescriptor, "in a thread": thread.run.bind(thread) }))
+for (const [where, run] of Object.entries({ here: runOnDescriptor, "in a thread": thread.run.bind(thread) })) {
   test(`an exit status, a missing program and a killed one are told apart: ${where}`, async () => {
     const ends = await Promise.all([
       run(...exitWith(7)),
@@ -17,6 +17,13 @@ for (const [where, run] of Object.entries({ here: runOnDescriptor, "in a thread"
     ]);
     assert.deepEqual(ends, [{ kind: "exit", status: 7 }, { kind: "missing" }, { kind: "failed", cause: "SIGKILL" }]);
   });
+
+  // Node throws this one, as it does ENOMEM, and tells of others by an event.
+  test(`a program that the system does not start has failed, and nothing is thrown: ${where}`, async () => {
+    const end = await run(process.execPath, ["x".repeat(4 << 20)], 2);
+    assert.equal(end.kind === "failed" && (end.cause as NodeJS.ErrnoException).code, "E2BIG");
+  });
+}
 
 /** The workers that this process starts from now on, until the test ends. */
 function startedWorkers(t: { after(undo: () => void): void }): Worker[] {

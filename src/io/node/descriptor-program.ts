@@ -26,13 +26,14 @@ export function runOnDescriptor(
   thread?: ProgramThread,
 ): Promise<ProgramEnd> {
   if (thread !== undefined && memoryUsage().rss >= LARGE_PROCESS_BYTES) return thread.run(program, args, fd);
-  return new Promise((resolve) => {
+  // Node tells of some failures to start by an event, and throws others: ENOMEM, say.
+  return new Promise<ProgramEnd>((resolve) => {
     const child = spawn(program, args, { stdio: ["ignore", "ignore", "ignore", fd] });
     child.once("error", (cause) => resolve(endOfError(cause)));
     child.once("exit", (status, signal) =>
       resolve(status === null ? { kind: "failed", cause: signal } : { kind: "exit", status }),
     );
-  });
+  }).catch(endOfError);
 }
 
 // Plain text, because a worker file would need a path that holds in source, build and bundle alike.
@@ -78,12 +79,12 @@ export class ProgramThread {
 
   /** As {@link runOnDescriptor}. */
   run(program: string, args: readonly string[], fd: number): Promise<ProgramEnd> {
-    return new Promise((resolve) => {
+    return new Promise<ProgramEnd>((resolve) => {
       const { worker, waiting } = (this.#running ??= this.#start());
       waiting.push(resolve);
       worker.ref();
       worker.postMessage({ program, args, fd });
-    });
+    }).catch(endOfError);
   }
 
   #start(): StartedWorker {
@@ -116,5 +117,5 @@ function endOfAnswer(answer: WorkerAnswer): ProgramEnd {
 
 function endOfError(cause: unknown): ProgramEnd {
   const { code } = cause as { readonly code?: string };
-  return code === "ENOENT" || code === "EACCES" ? { kind: "missing" } : { kind: "failed", cause };
+  return code === "ENOENT" || code === "EACCES" || code === "EPERM" ? { kind: "missing" } : { kind: "failed", cause };
 }

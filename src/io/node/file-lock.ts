@@ -32,7 +32,7 @@ export interface LockTarget extends Required<Pick<LockOptions, "flockOnly">> {
 /** How a lock is held: `descriptor` ends by closing, a lock file must be given back. */
 export type HeldLock = "descriptor" | LockFile;
 
-interface LockFile {
+export interface LockFile {
   /** Absent where no socket could be made. */
   readonly socket: Server | undefined;
   readonly socketName: string;
@@ -53,10 +53,14 @@ export async function takeLock(target: LockTarget, program: string | null, log: 
     ]);
     if (end.kind === "exit") {
       if (end.status === 1) return undefined;
-      if (end.status !== 0) throw new FileError("lock", target.path, `EXIT${end.status}`);
+      if (end.status !== 0) throw new FileError("lock", target.path, `flock ended with status ${end.status}`);
       return isLockedByOthers ? undefined : "descriptor";
     }
-    if (end.kind === "failed") throw new FileError("lock", target.path, "EIO", end.cause);
+    if (end.kind === "failed") {
+      // The cause is a signal's name, or an error of the system.
+      const code = typeof end.cause === "string" ? end.cause : (end.cause as NodeJS.ErrnoException | undefined)?.code;
+      throw new FileError("start flock for", target.path, code ?? "EIO", end.cause);
+    }
   }
   log.warn("flock program not found; locking with a lock file, which other programs do not respect", {
     path: target.path,
@@ -80,9 +84,8 @@ async function flock(program: string, { fd, thread, next }: LockTarget): Promise
   return runOnDescriptor(program, ["-xn", "3"], fd, thread);
 }
 
-/** Gives back what {@link takeLock} took besides the descriptor, which must still be open. */
-export async function releaseLock(target: Pick<LockTarget, "fd" | "path" | "inode">, held: HeldLock): Promise<void> {
-  if (held === "descriptor") return;
+/** Gives back a lock file that {@link takeLock} took. The descriptor must still be open. */
+export async function releaseLock(target: Pick<LockTarget, "fd" | "path" | "inode">, held: LockFile): Promise<void> {
   const lockFile = await lockFilePath(target);
   await succeeds(() => unlink(lockFile), "ENOENT", lockFile);
   held.socket?.close();

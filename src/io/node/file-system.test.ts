@@ -234,6 +234,18 @@ describe("NodeFileSystem", () => {
       );
     });
 
+  it("says why the program for a lock did not run, or how it ended", async () => {
+    writeFileSync(path("failing"), "#!/bin/sh\nexit 65\n", { mode: 0o755 });
+    for (const [flockProgram, reason] of [
+      [path("failing"), /^lock .*unlocked: flock ended with status 65$/],
+      [path("failing/flock"), /^start flock for .*unlocked: not a directory$/],
+    ] as const) {
+      const file = await new NodeFileSystem({ flockProgram }).open(path("unlocked"), "write");
+      await assert.rejects(file.lock(), { name: "FileError", message: reason });
+      await file.close();
+    }
+  });
+
   it("takes a lock and reserves blocks by one child; without fallocate(1) the lock is taken all the same", {
     skip: hasFlock && process.platform === "linux" ? false : "needs flock(1), and fallocate(1) on Linux",
   }, async () => {

@@ -211,7 +211,7 @@ export class NodeFile implements File {
   async close(): Promise<void> {
     const fd = this.#fd;
     if (fd === CLOSED_FD) return;
-    const released = this.#lock === undefined ? undefined : releaseLock(this.#lockTarget(), this.#lock);
+    const released = typeof this.#lock === "object" ? releaseLock(this.#lockTarget(), this.#lock) : undefined;
     this.#fd = CLOSED_FD;
     this.#durable = undefined;
     await released;
