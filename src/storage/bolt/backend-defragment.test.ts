@@ -102,6 +102,18 @@ test("a defragmented database is locked, and what is committed to it is durable,
   await backend.close();
 });
 
+test("a copy that finds no room for its name is given up, and the database goes on", async () => {
+  const disk = new MemoryDisk();
+  const backend = await BoltBackend.open(options(disk));
+  put(backend, 0, 100, "a");
+  disk.failAt("rename", 1, "ENOSPC");
+  await assert.rejects(backend.defragment(), { name: "FileError", code: "ENOSPC" });
+  put(backend, 0, 10, "b");
+  await backend.commit();
+  await checked(backend);
+  await backend.close();
+});
+
 test("who waits for a commit while a defragmentation fails to put its copy in place is told", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));

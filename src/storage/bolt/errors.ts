@@ -1,4 +1,5 @@
 /** What can go wrong with a bbolt file, as types: callers decide by class and field, never by text. */
+import { reasonOf } from "../../base/failure-reason.ts";
 
 /** The file is not what it should be. Names file, page and reason. */
 export class BoltDamagedError extends Error {
@@ -57,7 +58,7 @@ export class BackendFatalError extends Error {
   override readonly name = "BackendFatalError";
 
   constructor(path: string, cause: unknown) {
-    super(`${path}: the disk failed, the backend takes no more writes`, { cause });
+    super(`${path}: the disk failed, the backend takes no more writes: ${reasonOf(cause)}`, { cause });
   }
 }
 

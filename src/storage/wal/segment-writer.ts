@@ -44,6 +44,9 @@ function blockEnd(recordsEnd: number, { reservedBytes }: Segment, ahead = 0): nu
   return Math.max(recordsEnd, Math.min(Math.ceil((recordsEnd + ahead) / BLOCK_BYTES) * BLOCK_BYTES, reservedBytes));
 }
 
+/** They may be tried again when they have found no room; a sync may not. */
+const REPEATABLE_OPERATIONS: readonly string[] = ["write", "truncate", "rename"];
+
 export class SegmentWriter {
   readonly #options: WalOptions;
   /** Named and locked, oldest first. */
@@ -100,7 +103,7 @@ export class SegmentWriter {
   write(chunk: Chunk): Promise<void> {
     return this.#room.write(
       () => this.#writeChunk(chunk),
-      ({ operation }) => operation !== "write",
+      ({ operation }) => !REPEATABLE_OPERATIONS.includes(operation),
     );
   }
 

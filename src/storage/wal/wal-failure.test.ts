@@ -79,6 +79,7 @@ describe("Wal", () => {
         assert.equal(result.status, "rejected");
         assert.ok(result.status === "rejected" && result.reason instanceof WalWriteError);
         assert.ok(result.status === "rejected" && result.reason.cause instanceof FileError);
+        assert.match(result.reason.message, new RegExp(`${operation} .*\\.wal: `));
       }
       assert.ok(wal.failure !== undefined);
       const before = s.disk.operations;
@@ -169,6 +170,18 @@ describe("Wal", () => {
     assert.deepEqual(errors, [`write ${DIRECTORY}/${segmentFileName(0, 0)}: no space left on device`]);
     await wal.close();
   });
+
+  for (const operation of ["truncate", "rename"] as const)
+    simulated(`waits when there is no room to ${operation} a segment, between one and the next`, async (s) => {
+      const wal = await Wal.create(optionsOf(s), METADATA);
+      await sleep(s.clock, 100);
+      s.disk.inject({ operations: [operation], path: DIRECTORY, code: "ENOSPC", times: 2 });
+      const startMs = s.clock.now();
+      for (const each of entries(1, 100)) await wal.save(undefined, [each]);
+      assert.ok(s.clock.now() - startMs > 2000, "it has waited");
+      await wal.close();
+      assert.deepEqual((await contentsOf(s.disk)).entries, entries(1, 100));
+    });
 
   simulated("is closed while it waits for room: those saves reject, what was durable before stays", async (s) => {
     const wal = await Wal.create(optionsOf(s, 1 << 16), METADATA);

@@ -1,4 +1,5 @@
 /** What can be wrong with a write-ahead log: results of reading it, and the error of a write that failed. */
+import { reasonOf } from "../../base/failure-reason.ts";
 
 /**
  * - `noFiles`: no segment in the folder.
@@ -48,6 +49,6 @@ export class WalWriteError extends Error {
   override readonly name = "WalWriteError";
 
   constructor(cause: unknown) {
-    super("writing the write-ahead log failed", { cause });
+    super(`writing the write-ahead log failed: ${reasonOf(cause)}`, { cause });
   }
 }
