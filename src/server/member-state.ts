@@ -13,7 +13,7 @@ import type { ResponseHeaderEncoder } from "../core/kv/response-header.ts";
 import { Lessor } from "../core/lease/lessor.ts";
 import { RaftCluster } from "../core/membership/cluster.ts";
 import type { Member } from "../core/membership/member.ts";
-import { type Backend, Bucket } from "../core/mvcc/backend.ts";
+import type { Backend } from "../core/mvcc/backend.ts";
 import type { CompactionJob } from "../core/mvcc/compaction.ts";
 import type { LeaseHooks } from "../core/mvcc/lease-hooks.ts";
 import type { Store, StoreParts } from "../core/mvcc/store.ts";
@@ -22,10 +22,9 @@ import { detectStorageVersion } from "../core/version/storage-version.ts";
 import { inTurns, yieldTurn } from "../io/clock.ts";
 import type { ResponseHeader } from "../proto/generated/rpc.ts";
 import { BoltBackend } from "../storage/bolt/backend.ts";
-import { BoltDamagedError } from "../storage/bolt/errors.ts";
 import { crc32c } from "../storage/crc32c.ts";
 import { type ConsistentIndex, loadConsistentIndex } from "./apply/consistent-index.ts";
-import { unreadableEntry } from "./bootstrap/unreadable-entry.ts";
+import { entryCheck } from "./bootstrap/unreadable-entry.ts";
 import { type MemberConfig, minLeaseTtlSeconds } from "./member-config.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
 
@@ -66,13 +65,7 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
     batchBytes: config.backendBatchBytes,
     unsafeNoFsync: config.unsafeNoFsync,
     cacheBytes: config.backendCacheBytes,
-    visit: (bucket, key, value) => {
-      let reason: string | undefined;
-      if (bucket !== Bucket.Key) reason = unreadableEntry(bucket, key, value);
-      else if (!restore.add(key, value))
-        reason = `bucket "key": entry ${Buffer.from(key).toString("hex")} is no revision, no KeyValue or out of order`;
-      if (reason !== undefined) throw new BoltDamagedError(path, -1, -1, reason);
-    },
+    visit: entryCheck(path, (key, value) => restore.add(key, value)),
     onFatal: environment.onFatal,
     onOutOfSpace: (outOfSpace) => {
       if (outOfSpace) logger.warn("the disk is full: writes are refused until there is space again", { path });

@@ -16,9 +16,9 @@ import { readCompactionMarks } from "./compaction-marks.ts";
 import { KeyEntry } from "./key-entry.ts";
 import { KeyIndex } from "./key-index.ts";
 import { KeyMap } from "./key-map.ts";
-import { KeyValueReader } from "./key-value.ts";
-import { isRevisionKey, isTombstoneKey, mainOf, subOf } from "./revision-key.ts";
+import { isTombstoneKey, mainOf } from "./revision-key.ts";
 import { Store, type StoreParts } from "./store.ts";
+import { StoredRevisions } from "./stored-revisions.ts";
 
 /** A key whose lease is gone; logged, as etcd does. */
 export interface OrphanedKey {
@@ -36,35 +36,24 @@ export interface RestoredStore {
 export class StoreRestore {
   readonly #parts: StoreParts;
   readonly #index: KeyIndex = new KeyIndex();
-  readonly #kv: KeyValueReader = new KeyValueReader();
+  readonly #revisions: StoredRevisions = new StoredRevisions();
   /** Leases by key as of the last entry of the key; attached at the end, when it is known which lived on. */
   readonly #leaseOf: KeyMap<bigint> = new KeyMap();
   readonly #orphans: OrphanedKey[] = [];
   #attaching: IterableIterator<[string, bigint]> | undefined;
   #attached: boolean;
-  #lastMain: number;
-  #lastSub: number;
 
   constructor(parts: StoreParts) {
     this.#parts = parts;
     this.#attaching = undefined;
     this.#attached = false;
-    this.#lastMain = 1;
-    this.#lastSub = -1;
   }
 
   /** Takes the next entry; nothing of it is kept. False when it is damaged: no revision, no KeyValue or out of order. */
   add(revisionBytes: Uint8Array, kvBytes: Uint8Array): boolean {
-    if (!isRevisionKey(revisionBytes)) return false;
-    const main = mainOf(revisionBytes);
-    if (main === 0) return true; // Below every revision: etcd does not look at it either.
-    const sub = subOf(revisionBytes);
-    if (main < this.#lastMain || (main === this.#lastMain && sub <= this.#lastSub)) return false;
-    const kv = this.#kv;
-    if (!kv.parse(kvBytes)) return false;
-    if (!Number.isSafeInteger(kv.createRevision) || !Number.isSafeInteger(kv.version)) return false;
-    this.#lastMain = main;
-    this.#lastSub = sub;
+    if (!this.#revisions.read(revisionBytes, kvBytes)) return false;
+    if (mainOf(revisionBytes) === 0) return true;
+    const { kv, main, sub } = this.#revisions;
     const { key } = kv;
     const entry = this.#index.get(key);
     if (isTombstoneKey(revisionBytes)) {
@@ -105,7 +94,7 @@ export class StoreRestore {
     assert(this.#attached, "leases are attached before a store is finished");
     const { scheduled = 0, finished } = readCompactionMarks(this.#parts.backend);
     const compactRevision = finished ?? -1;
-    const revision = Math.max(this.#lastMain, compactRevision, scheduled);
+    const revision = Math.max(this.#revisions.main, compactRevision, scheduled);
     const store = new Store(this.#parts, { index: this.#index, revision, compactRevision });
     const resumed = scheduled > compactRevision && scheduled > 0 ? store.scheduleCompaction(scheduled) : undefined;
     return { store, resumed, orphans: this.#orphans };

@@ -1,6 +1,6 @@
 /**
  * Users, leases, members and whatever else has small buckets in the database, read back entry by entry while it is opened: what is damaged is refused where
- * it can be named, before any part of the member is built on it. (Keys and values are looked at by the pass that builds the key index.)
+ * it can be named, before any part of the member is built on it.
  */
 import { utf8Text } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/failure-reason.ts";
@@ -15,6 +15,8 @@ import {
   loadRemovedIds,
 } from "../../core/membership/membership-store.ts";
 import { type BackendReader, Bucket } from "../../core/mvcc/backend.ts";
+import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
+import { BoltDamagedError } from "../../storage/bolt/errors.ts";
 
 /** What the parts of a member read their buckets with. */
 const READERS: ReadonlyMap<string, (reader: BackendReader) => void> = new Map([
@@ -34,8 +36,19 @@ const READERS: ReadonlyMap<string, (reader: BackendReader) => void> = new Map([
   [Bucket.MembersRemoved, loadRemovedIds],
 ] as const);
 
+/** Throws BoltDamagedError at the first entry of that file which cannot be read back. `readRevision` gets those of the `key` bucket, and tells. */
+export function entryCheck(path: string, readRevision: (key: Uint8Array, value: Uint8Array) => boolean): EntryVisitor {
+  return (bucket, key, value) => {
+    let reason: string | undefined;
+    if (bucket !== Bucket.Key) reason = unreadableEntry(bucket, key, value);
+    else if (!readRevision(key, value))
+      reason = `bucket "key": entry ${Buffer.from(key).toString("hex")} is no revision, no KeyValue or out of order`;
+    if (reason !== undefined) throw new BoltDamagedError(path, -1, -1, reason);
+  };
+}
+
 /** What is wrong with an entry, and which one it is; undefined when it can be read back. */
-export function unreadableEntry(bucket: string, key: Uint8Array, value: Uint8Array): string | undefined {
+function unreadableEntry(bucket: string, key: Uint8Array, value: Uint8Array): string | undefined {
   const read = READERS.get(bucket);
   if (read === undefined) return undefined;
   try {

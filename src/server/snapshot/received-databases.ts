@@ -1,13 +1,21 @@
 /**
  * Databases that leaders send with their snapshots. One needs room beside the member's own database, until it takes that one's place.
  *
- * DIVERGES: etcd writes whatever comes. Here the log goes first, and files that nothing needs make room: a follower on a tight disk comes back by itself.
+ * DIVERGES: etcd takes whatever comes. Here the log goes first, and files that nothing needs make room: a follower on a tight disk comes back by itself. And
+ * a database is read through before raft hears of it: else one leader's bad disk would cost its followers their good databases.
  */
-import { isOutOfSpace } from "../../io/file-system.ts";
+import { StoredRevisions } from "../../core/mvcc/stored-revisions.ts";
+import type { Clock } from "../../io/clock.ts";
+import { type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
+import { BoltDamagedError } from "../../storage/bolt/errors.ts";
+import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import type { Snapshotter } from "../../storage/snap/snapshotter.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
+import { entryCheck } from "../bootstrap/unreadable-entry.ts";
 
 export interface ReceivedDatabasesParts {
+  readonly fileSystem: FileSystem;
+  readonly clock: Clock;
   readonly snapshotter: Snapshotter;
   readonly wal: Wal;
   /** Raft's, which is at least the index of every snapshot that it has taken. */
@@ -48,7 +56,7 @@ export class ReceivedDatabases {
     // Such as that of a leader that was deposed while it sent it.
     await snapshotter.releaseDatabases((found) => found > commitIndex() && this.#receipts.size === 1);
     try {
-      return await snapshotter.saveDatabase(index, this.#behindTheLog(chunks));
+      return await snapshotter.saveDatabase(index, this.#behindTheLog(chunks), (path) => this.#check(path));
     } catch (error) {
       // For the leader's next attempt.
       if (isOutOfSpace(error) || wal.waitsForRoom) await makeRoom();
@@ -56,11 +64,29 @@ export class ReceivedDatabases {
     }
   }
 
-  /** A database is installed behind what the log has yet to write. If it took the room that this waits for, both would wait for ever. */
+  /** Rejects where a start on that file would. */
+  async #check(path: string): Promise<void> {
+    const { fileSystem, clock } = this.#parts;
+    const revisions = new StoredRevisions();
+    const visit = entryCheck(path, (key, value) => revisions.read(key, value));
+    try {
+      await (await OfflineBolt.open({ fileSystem, clock, path, lock: false, cacheBytes: 0, visit })).close();
+    } catch (cause) {
+      if (!(cause instanceof BoltDamagedError)) throw cause;
+      throw new Error(`the leader's database is damaged: ${cause.message}`, { cause });
+    }
+    this.#yieldToLog();
+  }
+
   async *#behindTheLog(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
     for await (const chunk of chunks) {
-      if (this.#parts.wal.waitsForRoom) throw new Error("the disk is full: the log waits for room");
+      this.#yieldToLog();
       yield chunk;
     }
+  }
+
+  /** A database is installed behind what the log has yet to write. If it took the room that this waits for, both would wait for ever. */
+  #yieldToLog(): void {
+    if (this.#parts.wal.waitsForRoom) throw new Error("the disk is full: the log waits for room");
   }
 }

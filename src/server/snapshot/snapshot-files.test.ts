@@ -3,9 +3,11 @@ import { test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { SimulatedDisk } from "../../../test/sim/disk.ts";
 import { SeededRandom } from "../../../test/sim/random.ts";
+import { MemoryDisk } from "../../../test/support/memory-disk.ts";
 import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
 import { type Entry, EntryType, type Snapshot } from "../../core/raft/types.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
+import { BoltFile } from "../../storage/bolt/bolt-file.ts";
 import { Wal } from "../../storage/wal/wal.ts";
 import { readWal, validSnapshotEntries } from "../../storage/wal/wal-reader.ts";
 import { MemberMetrics } from "../monitoring/member-metrics.ts";
@@ -25,8 +27,12 @@ const entryAt = (index: number): Entry => ({ type: EntryType.EntryNormal, term: 
 
 const DIRS = { root: "/data", member: "/data", snap: "/data/snap", wal: "/data/wal", db: "/data/snap/db" };
 
+const leaderDisk = new MemoryDisk();
+await BoltFile.create(await leaderDisk.open("db", "create"), 4096, []);
+
+/** An empty database. */
 async function* chunks(): AsyncGenerator<Uint8Array> {
-  yield new Uint8Array(10);
+  yield leaderDisk.contents("db");
 }
 
 /** Runs with the files of a member that has just begun. */

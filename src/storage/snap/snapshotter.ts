@@ -72,10 +72,14 @@ export class Snapshotter {
   }
 
   /**
-   * Keeps a database received from the leader, the one that belongs to the snapshot of this index. Gives its size in bytes. When the chunks fail, nothing
-   * is kept and their error is thrown. A chunk is used up when the next one is asked for. Rejects with FileError.
+   * Keeps a database received from the leader, the one that belongs to the snapshot of this index. Gives its size in bytes. When the chunks fail, or the
+   * `check` of the whole file under its temporary name, nothing is kept and that error is thrown. A chunk is used up when the next one is asked for. Rejects with FileError.
    */
-  async saveDatabase(index: number, chunks: AsyncIterable<Uint8Array>): Promise<number> {
+  async saveDatabase(
+    index: number,
+    chunks: AsyncIterable<Uint8Array>,
+    check?: (path: string) => Promise<void>,
+  ): Promise<number> {
     let bytes = 0;
     let syncedBytes = 0;
     const startMs = this.#now();
@@ -96,6 +100,7 @@ export class Snapshotter {
       } finally {
         await syncing;
       }
+      await check?.(file.path);
     });
     this.#observer?.databaseSync(syncSeconds);
     this.#observer?.databaseSave(this.#secondsSince(startMs));

@@ -1,0 +1,30 @@
+/** Reads the entries of the `key` bucket in their order, and tells those that are damaged. */
+import { KeyValueReader } from "./key-value.ts";
+import { isRevisionKey, mainOf, subOf } from "./revision-key.ts";
+
+export class StoredRevisions {
+  /** Of the last entry that was read. */
+  readonly kv: KeyValueReader = new KeyValueReader();
+  main: number;
+  sub: number;
+
+  constructor() {
+    this.main = 1;
+    this.sub = -1;
+  }
+
+  /** False when the entry is no revision, no KeyValue or out of order. One at revision 0 is passed over: etcd does not look at it either. */
+  read(revisionBytes: Uint8Array, kvBytes: Uint8Array): boolean {
+    if (!isRevisionKey(revisionBytes)) return false;
+    const main = mainOf(revisionBytes);
+    if (main === 0) return true;
+    const sub = subOf(revisionBytes);
+    if (main < this.main || (main === this.main && sub <= this.sub)) return false;
+    const { kv } = this;
+    if (!kv.parse(kvBytes)) return false;
+    if (!Number.isSafeInteger(kv.createRevision) || !Number.isSafeInteger(kv.version)) return false;
+    this.main = main;
+    this.sub = sub;
+    return true;
+  }
+}
