@@ -65,7 +65,7 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
     batchBytes: config.backendBatchBytes,
     unsafeNoFsync: config.unsafeNoFsync,
     cacheBytes: config.backendCacheBytes,
-    visit: entryCheck(path, (key, value) => restore.add(key, value)),
+    visit: entryCheck(path, restore),
     onFatal: environment.onFatal,
     onOutOfSpace: (outOfSpace) => {
       if (outOfSpace) logger.warn("the disk is full: writes are refused until there is space again", { path });

@@ -16,7 +16,7 @@ import { FakeCall } from "../support/fake-call.ts";
 import { decodeV2Membership } from "../support/v2-membership.ts";
 import { AuthWorld } from "./auth-clients.ts";
 import { checkSame, fallBehind, laggingFollower, SNAPSHOTS } from "./lagging-follower.ts";
-import type { LogLine, SimulatedNode } from "./node.ts";
+import type { LogLine } from "./node.ts";
 import { clusterOf, compact, put } from "./serving-cluster.ts";
 
 test("a follower that loses its power after it has installed a snapshot still has it (etcd issue 10219)", async () => {
@@ -328,26 +328,3 @@ test("a RangeStream that failed is read no further, as for a client that asked f
   await cluster.run(1000);
   assert.equal(call.sent.length, 1);
 });
-
-for (const [what, harm] of [
-  ["the head of a page", (_marker: number, page: number) => page],
-  ["the length of a value", (marker: number) => marker - 1],
-] as const)
-  test(`a follower keeps its own database when the leader's disk has damaged ${what}, and catches up with another leader`, async () => {
-    const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
-    const [follower, next] = cluster.nodes.filter((node) => node !== leader) as [SimulatedNode, SimulatedNode];
-    const path = "data/member/snap/db";
-    await put(cluster, leader, "first", "the marker");
-    await fallBehind(cluster, leader, follower, async () => {
-      await cluster.run(200);
-      const file = Buffer.from(leader.disk.contents(path));
-      for (let at = file.indexOf("the marker"); at >= 0; at = file.indexOf("the marker", at + 1))
-        leader.disk.flipBit(path, harm(at, at - (at % 4096)), 6);
-    });
-    await cluster.run(3000);
-    assert.equal(follower.end, undefined, "it goes on");
-    assert.ok(follower.running!.member.appliedIndex < leader.running!.member.appliedIndex);
-    cluster.crash(leader, false);
-    assert.ok(await cluster.runUntil(() => next.running!.member.isLeader, 5000));
-    await checkSame(cluster, next, follower);
-  });

@@ -51,7 +51,7 @@ export class StoreRestore {
 
   /** Takes the next entry; nothing of it is kept. False when it is damaged: no revision, no KeyValue or out of order. */
   add(revisionBytes: Uint8Array, kvBytes: Uint8Array): boolean {
-    if (!this.#revisions.read(revisionBytes, kvBytes)) return false;
+    if (!this.#revisions.add(revisionBytes, kvBytes)) return false;
     if (mainOf(revisionBytes) === 0) return true;
     const { kv, main, sub } = this.#revisions;
     const { key } = kv;

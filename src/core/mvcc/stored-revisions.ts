@@ -3,7 +3,7 @@ import { KeyValueReader } from "./key-value.ts";
 import { isRevisionKey, mainOf, subOf } from "./revision-key.ts";
 
 export class StoredRevisions {
-  /** Of the last entry that was read. */
+  /** Of the last entry that was added. */
   readonly kv: KeyValueReader = new KeyValueReader();
   main: number;
   sub: number;
@@ -14,7 +14,7 @@ export class StoredRevisions {
   }
 
   /** False when the entry is no revision, no KeyValue or out of order. One at revision 0 is passed over: etcd does not look at it either. */
-  read(revisionBytes: Uint8Array, kvBytes: Uint8Array): boolean {
+  add(revisionBytes: Uint8Array, kvBytes: Uint8Array): boolean {
     if (!isRevisionKey(revisionBytes)) return false;
     const main = mainOf(revisionBytes);
     if (main === 0) return true;

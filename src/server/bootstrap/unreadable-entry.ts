@@ -15,6 +15,7 @@ import {
   loadRemovedIds,
 } from "../../core/membership/membership-store.ts";
 import { type BackendReader, Bucket } from "../../core/mvcc/backend.ts";
+import { StoredRevisions } from "../../core/mvcc/stored-revisions.ts";
 import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
 
@@ -36,12 +37,17 @@ const READERS: ReadonlyMap<string, (reader: BackendReader) => void> = new Map([
   [Bucket.MembersRemoved, loadRemovedIds],
 ] as const);
 
-/** Throws BoltDamagedError at the first entry of that file which cannot be read back. `readRevision` gets those of the `key` bucket, and tells. */
-export function entryCheck(path: string, readRevision: (key: Uint8Array, value: Uint8Array) => boolean): EntryVisitor {
+/** Takes the entries of the `key` bucket in their order; false for a damaged one. */
+interface RevisionReader {
+  add(revisionBytes: Uint8Array, kvBytes: Uint8Array): boolean;
+}
+
+/** Throws BoltDamagedError at the first entry of that file which cannot be read back. */
+export function entryCheck(path: string, revisions: RevisionReader = new StoredRevisions()): EntryVisitor {
   return (bucket, key, value) => {
     let reason: string | undefined;
     if (bucket !== Bucket.Key) reason = unreadableEntry(bucket, key, value);
-    else if (!readRevision(key, value))
+    else if (!revisions.add(key, value))
       reason = `bucket "key": entry ${Buffer.from(key).toString("hex")} is no revision, no KeyValue or out of order`;
     if (reason !== undefined) throw new BoltDamagedError(path, -1, -1, reason);
   };

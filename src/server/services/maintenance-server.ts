@@ -1,5 +1,5 @@
 /** The Maintenance service's view of a member. */
-import { createHash } from "node:crypto";
+import { createHash, type Hash } from "node:crypto";
 import type { HealthService } from "../../api/grpc/health.ts";
 import type { MaintenanceServer } from "../../api/grpc/maintenance.ts";
 import type { DatabaseSnapshot } from "../../api/grpc/snapshot-call.ts";
@@ -28,8 +28,10 @@ import {
   type ResponseHeader,
   type StatusResponse,
 } from "../../proto/generated/rpc.ts";
-import { BackendOutOfSpaceError } from "../../storage/bolt/errors.ts";
+import { BackendOutOfSpaceError, BoltDamagedError } from "../../storage/bolt/errors.ts";
+import type { BoltSnapshot } from "../../storage/bolt/snapshot.ts";
 import { toldAlarms } from "../apply/no-space-alarm.ts";
+import { entryCheck } from "../bootstrap/unreadable-entry.ts";
 import type { Member } from "../member.ts";
 import { requestTimeoutMs } from "../member-config.ts";
 import { logTransfer } from "../raft/leadership-transfer.ts";
@@ -169,7 +171,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     return {
       totalBytes: snapshot.sizeBytes,
       storageVersion,
-      pieces: digested(snapshot, digest),
+      pieces: this.#checkedPieces(snapshot, digest),
       digest: () => {
         logger.info("successfully sent database snapshot to client", {
           "total-bytes": snapshot.sizeBytes,
@@ -179,6 +181,25 @@ export class MemberMaintenanceServer implements MaintenanceServer {
       },
       close: () => snapshot.close(),
     };
+  }
+
+  /** DIVERGES: etcd signs whatever the disk gives, and that a backup is of no use shows when it is needed (docs/compat/failures.md). */
+  async *#checkedPieces(snapshot: BoltSnapshot, digest: Hash): AsyncGenerator<Uint8Array, void, void> {
+    const { logger, state } = this.#member;
+    try {
+      for (let piece = await snapshot.read(); piece !== undefined; piece = await snapshot.read()) {
+        digest.update(piece);
+        yield piece;
+      }
+      // Last: the system has the file in memory then.
+      await snapshot.check(entryCheck(state.backend.path));
+    } catch (error) {
+      if (error instanceof BoltDamagedError)
+        logger.error("the database is damaged: no backup was made", { error: error.message });
+      throw error;
+    } finally {
+      snapshot.close();
+    }
   }
 
   async moveLeader(target: bigint, call: ServerCall): Promise<void> {
@@ -231,16 +252,6 @@ export class MemberMaintenanceServer implements MaintenanceServer {
   #minorVersionText(): string {
     const version = this.#member.state.cluster.version;
     return version === undefined ? "" : minorVersionText(version);
-  }
-}
-
-async function* digested(
-  snapshot: AsyncIterable<Uint8Array>,
-  digest: { update(bytes: Uint8Array): unknown },
-): AsyncGenerator<Uint8Array, void, void> {
-  for await (const piece of snapshot) {
-    digest.update(piece);
-    yield piece;
   }
 }
 

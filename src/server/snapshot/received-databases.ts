@@ -4,7 +4,6 @@
  * DIVERGES: etcd takes whatever comes. Here the log goes first, and files that nothing needs make room: a follower on a tight disk comes back by itself. And
  * a database is read through before raft hears of it: else one leader's bad disk would cost its followers their good databases.
  */
-import { StoredRevisions } from "../../core/mvcc/stored-revisions.ts";
 import type { Clock } from "../../io/clock.ts";
 import { type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
@@ -67,8 +66,7 @@ export class ReceivedDatabases {
   /** Rejects where a start on that file would. */
   async #check(path: string): Promise<void> {
     const { fileSystem, clock } = this.#parts;
-    const revisions = new StoredRevisions();
-    const visit = entryCheck(path, (key, value) => revisions.read(key, value));
+    const visit = entryCheck(path);
     try {
       await (await OfflineBolt.open({ fileSystem, clock, path, lock: false, cacheBytes: 0, visit })).close();
     } catch (cause) {

@@ -5,6 +5,9 @@
  */
 import { encodeMeta } from "../../codec/bolt/meta.ts";
 import { FileError } from "../../io/file-system.ts";
+import { type EntryVisitor, walkFile } from "./bolt-open.ts";
+import { PageCache } from "./page-cache.ts";
+import { Pager } from "./pager.ts";
 import type { BoltPinnedReader } from "./pinned-reader.ts";
 
 /** Bytes of a piece of the stream: for 128 KiB each, sending a database took twice the CPU time. */
@@ -47,6 +50,19 @@ export class BoltSnapshot {
     if (got < piece.length) throw new FileError("read", this.reader.file.file.path, "EOF");
     this.#at += piece.length;
     return piece;
+  }
+
+  /**
+   * Walks its transaction as opening the copy would. It reads the file, not the cache, which would hide what the disk has done to a page.
+   * Does nothing once closed. Rejects with BoltDamagedError or FileError.
+   */
+  async check(visit: EntryVisitor): Promise<void> {
+    if (this.#closed) return;
+    const { file, cache } = this.reader.file.pager;
+    const { clock, pageSize } = cache;
+    const meta = { ...this.reader.state.meta, freelist: undefined };
+    const pager = new Pager(file, new PageCache({ clock, pageSize, cacheBytes: 0 }), meta.pageCount);
+    await walkFile(pager, clock, meta, visit);
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void, void> {

@@ -1,0 +1,52 @@
+/** A member's disk has damaged its database, which the member does not notice: it has the pages in memory. Copies of that file must not pass for good. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { checkSame, fallBehind, SNAPSHOTS } from "./lagging-follower.ts";
+import type { SimulatedNode } from "./node.ts";
+import { clusterOf, put } from "./serving-cluster.ts";
+
+const PATH = "data/member/snap/db";
+const VALUE = "the marker";
+
+/** The byte to damage, by where the value is. */
+const PLACES: Record<string, (valueAt: number) => number> = {
+  "the head of a page": (valueAt) => valueAt - (valueAt % 4096),
+  "the length of a value": (valueAt) => valueAt - 1,
+};
+
+for (const [what, place] of Object.entries(PLACES)) {
+  const damage = ({ disk }: SimulatedNode): void => {
+    const file = Buffer.from(disk.contents(PATH));
+    for (let at = file.indexOf(VALUE); at >= 0; at = file.indexOf(VALUE, at + 1)) disk.flipBit(PATH, place(at), 6);
+  };
+
+  test(`a follower keeps its own database, and catches up with another leader: ${what}`, async () => {
+    const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
+    const [follower, next] = cluster.nodes.filter((node) => node !== leader) as [SimulatedNode, SimulatedNode];
+    await put(cluster, leader, "first", VALUE);
+    await fallBehind(cluster, leader, follower, async () => {
+      await cluster.run(200);
+      damage(leader);
+    });
+    await cluster.run(3000);
+    assert.equal(follower.end, undefined, "it goes on");
+    assert.ok(follower.running!.member.appliedIndex < leader.running!.member.appliedIndex);
+    cluster.crash(leader, false);
+    assert.ok(await cluster.runUntil(() => next.running!.member.isLeader, 5000));
+    await checkSame(cluster, next, follower);
+  });
+
+  test(`a backup that could not be restored fails: ${what}`, async () => {
+    const { cluster, leader } = await clusterOf(1, 1);
+    await put(cluster, leader, "first", VALUE);
+    await cluster.run(200);
+    const backUp = async (): Promise<void> => {
+      for await (const _ of (await leader.running!.maintenance.snapshot()).pieces);
+    };
+    await cluster.await(backUp(), 1000, "a backup");
+    damage(leader);
+    await assert.rejects(cluster.await(backUp(), 1000, "a backup"), { name: "BoltDamagedError", path: PATH });
+    assert.match(cluster.log.text(5), /the database is damaged/);
+    assert.equal(leader.running!.member.state.backend.openReaders, 0);
+  });
+}
