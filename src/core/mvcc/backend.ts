@@ -46,7 +46,7 @@ export interface BackendReader {
 /** Longest that one turn waits for the disk, in milliseconds: see {@link Backend.waitedMs}. */
 export const WAIT_MS_MAX = 3;
 
-/** A transaction that no later write changes. Costs file space while held: freed pages are not reused. */
+/** A transaction that no later write changes. Costs file space while held: its pages are not reused. */
 export interface PinnedReader extends BackendReader {
   release(): void;
 }

@@ -28,7 +28,7 @@ const COMPACTION_POLL_MS = 5;
 const NOTED_MS = 0.05;
 /** Half a slice, so that the last piece of a slice does not double it. */
 const PIECE_MS = 0.5;
-/** How long a slow client may hold an old transaction. Meanwhile its pages are not used again, so the file grows by all that is written. */
+/** How long a slow client may hold an old transaction. Meanwhile its pages are not used again, so the file grows by all of them that are replaced. */
 const PINNED_MS_MAX = 20_000;
 
 export class MemberKvServer implements KvServer {

@@ -180,17 +180,17 @@ class Run {
     const report = await checkBoltFile(this.backend.file.file, new RestlessClock(), free);
     assert.deepEqual(report.problems, [], this.label);
     assert.equal(
-      (report.pagesReachable + pending(free) - free.spareCount(this.backend.file.state.meta.txid)) * this.pageSize,
+      (report.pagesReachable + pending(free.pending) - free.pending.spareCount) * this.pageSize,
       this.backend.sizeInUseBytes,
       this.label,
     );
   }
 }
 
-function pending(free: { pendingRuns(): Iterable<readonly [number, number]> }): number {
-  let pages = 0;
-  for (const [, count] of free.pendingRuns()) pages += count;
-  return pages;
+function pending(pages: { runs(): Iterable<readonly [number, number]> }): number {
+  let sum = 0;
+  for (const [, count] of pages.runs()) sum += count;
+  return sum;
 }
 
 async function run(seed: number, steps: number): Promise<void> {

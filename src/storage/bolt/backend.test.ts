@@ -200,7 +200,7 @@ test("old revisions that are deleted while a reader holds them wait in few runs,
     backend.endBatch();
     await backend.commit();
   }
-  const runs = [...backend.file.freePages.pendingRuns()];
+  const runs = [...backend.file.freePages.pending.runs()];
   const pages = runs.reduce((sum, [, count]) => sum + count, 0);
   assert.ok(pages > 1000, `${pages} pages`);
   assert.ok(runs.length < 200, `${runs.length} runs`);

@@ -147,8 +147,8 @@ export class BoltFile {
 
   /** Bytes of pages that the newest transaction or a pinned one holds (etcd's dbSizeInUse). */
   get sizeInUseBytes(): number {
-    const { pageCount, txid } = this.#state.meta;
-    const unused = this.#free.freeCount + this.#free.spareCount(txid);
+    const { pageCount } = this.#state.meta;
+    const unused = this.#free.freeCount + this.#free.pending.spareCount;
     return (pageCount - Math.min(pageCount, unused)) * this.pager.pageSize;
   }
 
@@ -158,7 +158,7 @@ export class BoltFile {
   }
 
   get readerCount(): number {
-    return this.#free.readerCount;
+    return this.#free.pending.readerCount;
   }
 
   /** The free pages; for the checker. */
@@ -168,12 +168,12 @@ export class BoltFile {
 
   /** Keeps the pages of the newest transaction until {@link unpin}. */
   pin(): TransactionState {
-    this.#free.addReader(this.#state.meta.txid);
+    this.#free.pending.addReader(this.#state.meta.txid);
     return this.#state;
   }
 
   unpin(state: TransactionState): void {
-    this.#free.removeReader(state.meta.txid);
+    this.#free.pending.removeReader(state.meta.txid);
     if (!this.#committing) this.#release();
   }
 
@@ -195,7 +195,7 @@ export class BoltFile {
     let buildMs = 0;
     try {
       if (this.#olderIsUnsure && changes.size > 0) await this.#publishToOtherMetaPage();
-      const transaction = new WriteTransaction(this.pager, this.#free, this.#clock);
+      const transaction = new WriteTransaction(this.#state.meta.txid + 1, this.pager, this.#free, this.#clock);
       try {
         const next = await this.#build(transaction, changes);
         buildMs = this.#clock.now() - startMs;
@@ -226,7 +226,7 @@ export class BoltFile {
     this.#state = next;
     this.sizeBytes = next.meta.pageCount * this.pager.pageSize;
     this.#isInBothMetaPages = false;
-    this.#free.addPending(next.meta.txid, transaction.freed);
+    this.#free.pending.add(next.meta.txid, transaction.freed);
     this.#release();
   }
 

@@ -226,7 +226,7 @@ class Checker {
 
   #leaks(free: FreePages): void {
     const pending = new Uint8Array(this.#pageCount);
-    for (const [first, count] of free.pendingRuns()) pending.fill(1, first, first + count);
+    for (const [first, count] of free.pending.runs()) pending.fill(1, first, first + count);
     if (free.pageCount !== this.#pageCount)
       this.#problem(`the free-page map counts ${free.pageCount} pages, the meta page ${this.#pageCount}`);
     for (let page = 2; page < this.#pageCount; page++) {

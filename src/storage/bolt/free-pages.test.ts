@@ -20,7 +20,11 @@ test("FreePages equals sets of page numbers through random allocation, pending p
     pages.add(2, 98);
     const free = new Set<number>(Array.from({ length: 98 }, (_, i) => i + 2));
     const used: [number, number][] = [];
-    const pending: { txid: number; runs: number[] }[] = [];
+    /** For each page, the transactions that wrote it and that replaced it. */
+    const written = new Map<number, number>();
+    const replaced = new Map<number, number>();
+    const isRead = (id: number): boolean =>
+      readers.some((reader) => written.get(id)! <= reader && reader < replaced.get(id)!);
     const readers: number[] = [];
     let txid = 1;
     let pageCount = 100;
@@ -31,31 +35,36 @@ test("FreePages equals sets of page numbers through random allocation, pending p
         const count = random.chance(0.7) ? 1 : 1 + random.integer(40);
         const first = placeFor(count, free, next, pageCount);
         assert.equal(pages.allocate(count), first, `seed ${seed}, step ${step}`);
-        for (let id = first; id < first + count; id++) free.delete(id);
+        pages.pending.written(txid + 1, first, count);
+        for (let id = first; id < first + count; id++) {
+          free.delete(id);
+          written.set(id, txid + 1);
+        }
         next = first + count;
         pageCount = Math.max(pageCount, next);
-        used.push([first, count]);
+        // Pages of several transactions are replaced as one run.
+        const last = used.at(-1);
+        if (last !== undefined && last[0] + last[1] === first && random.chance(0.5)) last[1] += count;
+        else used.push([first, count]);
       } else if (what < 0.9) {
         txid++;
         const runs: number[] = [];
         for (let i = random.integer(4); i > 0 && used.length > 0; i--)
           runs.push(...used.splice(random.integer(used.length), 1)[0]!);
-        pages.addPending(txid, runs);
-        pending.push({ txid, runs });
-        const oldest = Math.min(txid, ...readers);
-        pages.release(txid, () => undefined);
-        while (pending.length > 0 && pending[0]!.txid <= oldest) {
-          const { runs: freed } = pending.shift()!;
-          for (let i = 0; i < freed.length; i += 2)
-            for (let id = freed[i]!; id < freed[i]! + freed[i + 1]!; id++) free.add(id);
-        }
+        for (let i = 0; i < runs.length; i += 2)
+          for (let id = runs[i]!; id < runs[i]! + runs[i + 1]!; id++) replaced.set(id, txid);
+        pages.pending.add(txid, runs);
+        const oldest = txid - random.integer(2);
+        pages.release(oldest, () => undefined);
+        for (const [id, by] of replaced) if (by <= oldest && !isRead(id) && replaced.delete(id)) free.add(id);
       } else if (what < 0.95) {
-        pages.addReader(txid);
+        pages.pending.addReader(txid);
         readers.push(txid);
-      } else if (readers.length > 0) pages.removeReader(readers.splice(random.integer(readers.length), 1)[0]!);
+      } else if (readers.length > 0) pages.pending.removeReader(readers.splice(random.integer(readers.length), 1)[0]!);
       assert.equal(pages.freeCount, free.size, `seed ${seed}, step ${step}`);
       assert.equal(pages.pageCount, pageCount);
-      assert.equal(pages.readerCount, readers.length);
+      assert.equal(pages.pending.readerCount, readers.length);
+      assert.equal(pages.pending.spareCount, [...replaced.keys()].filter((id) => !isRead(id)).length);
     }
     for (let id = 0; id < pageCount + 10; id++)
       assert.equal(pages.isFree(id), free.has(id), `seed ${seed}: page ${id}`);

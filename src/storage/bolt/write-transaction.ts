@@ -14,15 +14,17 @@ export class WriteTransaction {
   /** Runs (first page, count) that the new transaction does not use. */
   readonly freed: number[];
   readonly slices: Slices;
+  readonly #txid: number;
   readonly #free: FreePages;
   readonly #allocated: number[];
   readonly #pageCountBefore: number;
 
-  constructor(pager: Pager, free: FreePages, clock: Clock) {
+  constructor(txid: number, pager: Pager, free: FreePages, clock: Clock) {
     this.pager = pager;
     this.writer = new PageWriter(pager);
     this.freed = [];
     this.slices = new Slices(clock);
+    this.#txid = txid;
     this.#free = free;
     this.#allocated = [];
     this.#pageCountBefore = free.pageCount;
@@ -36,6 +38,7 @@ export class WriteTransaction {
   /** A fresh pinned page of so many adjacent pages, which will be written with this commit. */
   newPage(pages: number): CachedPage {
     const id = this.#free.allocate(pages);
+    this.#free.pending.written(this.#txid, id, pages);
     this.#allocated.push(id, pages);
     if (this.#free.pageCount > this.pager.pageCount) this.pager.pageCount = this.#free.pageCount;
     const page = this.pager.newPage(id, pages);
@@ -48,7 +51,7 @@ export class WriteTransaction {
     const { freed } = this;
     const pages = page.length / this.pager.pageSize;
     const last = freed.length - 2;
-    // Old revisions lie side by side. A backup that is read slowly keeps all that compactions free meanwhile, and then it is given free in one turn.
+    // Old revisions lie side by side. A backup that is read slowly keeps all of its own that compactions free meanwhile, and then that is given free in one turn.
     if (last >= 0 && freed[last]! + freed[last + 1]! === page.id) freed[last + 1]! += pages;
     else freed.push(page.id, pages);
   }

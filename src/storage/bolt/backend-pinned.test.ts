@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { checked, dump, options, PATH, put } from "../../../test/support/disk-backend.ts";
+import { MemoryDisk } from "../../../test/support/memory-disk.ts";
+import { concatBytes } from "../../base/bytes.ts";
+import { BoltBackend } from "./backend.ts";
+
+test("a backup that stands still keeps its own pages and no others: the file does not grow by all that is written", async () => {
+  const backend = await BoltBackend.open(options(new MemoryDisk()));
+  put(backend, 0, 2000, "a");
+  const before = dump(backend);
+  const snapshot = await backend.snapshot();
+  for (let round = 0; round < 30; round++) {
+    put(backend, 0, 2000, "b");
+    await backend.commit();
+  }
+  assert.ok(backend.sizeBytes < 5 * snapshot.sizeBytes, `${backend.sizeBytes} bytes beside ${snapshot.sizeBytes}`);
+  await checked(backend);
+  const pieces: Uint8Array[] = [];
+  for await (const piece of snapshot) pieces.push(piece);
+  const disk = new MemoryDisk();
+  disk.setContents(PATH, concatBytes(pieces));
+  const copy = await BoltBackend.open(options(disk));
+  assert.equal(dump(copy), before);
+  await Promise.all([copy.close(), backend.close()]);
+});
