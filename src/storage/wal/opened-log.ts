@@ -94,7 +94,7 @@ export async function openLog(
   let isOpen = false;
   try {
     for (const path of selected.paths) files.push({ file: await fileSystem.open(path, "write"), path });
-    const locks = await Promise.all(files.map(({ file }) => file.lock({ mayHoldLoop: true })));
+    const locks = await allEnded(files.map(({ file }) => file.lock({ mayHoldLoop: true })));
     const path = selected.paths[locks.indexOf(false)];
     if (path !== undefined)
       return { ok: false, problem: { kind: "locked", path, offset: undefined, reason: "locked by another process" } };
@@ -104,8 +104,8 @@ export async function openLog(
     const { lastIndex } = collector;
     const problem = tooShort(end, lastIndex, reach) ?? end.problem ?? collector.missing(directory);
     if (problem !== undefined) return { ok: false, problem };
-    const segments = await Promise.all(files.map(segmentOf));
-    const [last] = await Promise.all([reserveTail(segments.pop()!, options), makeDurable(options, files, end.offset)]);
+    const segments = await allEnded(files.map(segmentOf));
+    const [last] = await allEnded([reserveTail(segments.pop()!, options), makeDurable(options, files, end.offset)]);
     segments.push(last);
     const contents = collector.contents();
     const { metadata, hardState } = contents;
@@ -159,5 +159,13 @@ async function makeDurable(options: WalOptions, files: readonly SegmentFile[], e
     // Where nothing is written in place.
     if (!isOutOfSpace(error)) throw error;
   }
-  await Promise.all([options.fileSystem.syncDirectory(options.directory), ...files.map(({ file }) => file.datasync())]);
+  await allEnded([options.fileSystem.syncDirectory(options.directory), ...files.map(({ file }) => file.datasync())]);
+}
+
+/** As Promise.all, but rejects only when all have ended: the files are closed then, and their descriptors may go to others. */
+async function allEnded<const T extends readonly unknown[]>(
+  promises: T,
+): Promise<{ -readonly [K in keyof T]: Awaited<T[K]> }> {
+  await Promise.allSettled(promises);
+  return Promise.all(promises);
 }

@@ -90,6 +90,15 @@ describe("Wal", () => {
       await wal.close();
     });
 
+  for (const failing of ["preallocate", "syncDirectory"] as const)
+    simulated(`that fails to ${failing} while it is opened closes no file under a sync`, async (s) => {
+      await (await Wal.create(optionsOf(s), METADATA)).close();
+      s.disk.inject({ operations: ["datasync"], stallMs: 100 });
+      s.disk.inject({ operations: [failing], stallMs: 50, code: "EIO" });
+      await assert.rejects(Wal.open(optionsOf(s), ALL), { name: "FileError", operation: failing });
+      assert.deepEqual(s.disk.openPaths("all"), []);
+    });
+
   simulated("says every minute that no next segment can be prepared, and goes on in the present one", async (s) => {
     const lines: string[] = [];
     const log = { ...SILENT_LOGGER, error: (message: string) => void lines.push(message) };
