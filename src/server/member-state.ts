@@ -24,7 +24,7 @@ import type { ResponseHeader } from "../proto/generated/rpc.ts";
 import { BoltBackend } from "../storage/bolt/backend.ts";
 import { crc32c } from "../storage/crc32c.ts";
 import { type ConsistentIndex, loadConsistentIndex } from "./apply/consistent-index.ts";
-import { entryCheck } from "./bootstrap/unreadable-entry.ts";
+import { entryCheck } from "./entry-check.ts";
 import { type MemberConfig, minLeaseTtlSeconds } from "./member-config.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
 

@@ -31,7 +31,7 @@ import {
 import { BackendOutOfSpaceError, BoltDamagedError } from "../../storage/bolt/errors.ts";
 import type { BoltSnapshot } from "../../storage/bolt/snapshot.ts";
 import { toldAlarms } from "../apply/no-space-alarm.ts";
-import { entryCheck } from "../bootstrap/unreadable-entry.ts";
+import { entryCheck } from "../entry-check.ts";
 import type { Member } from "../member.ts";
 import { requestTimeoutMs } from "../member-config.ts";
 import { logTransfer } from "../raft/leadership-transfer.ts";
@@ -187,18 +187,14 @@ export class MemberMaintenanceServer implements MaintenanceServer {
   async *#checkedPieces(snapshot: BoltSnapshot, digest: Hash): AsyncGenerator<Uint8Array, void, void> {
     const { logger, state } = this.#member;
     try {
-      for (let piece = await snapshot.read(); piece !== undefined; piece = await snapshot.read()) {
+      for await (const piece of snapshot.pieces(entryCheck(state.backend.path))) {
         digest.update(piece);
         yield piece;
       }
-      // Last: the system has the file in memory then.
-      await snapshot.check(entryCheck(state.backend.path));
     } catch (error) {
       if (error instanceof BoltDamagedError)
         logger.error("the database is damaged: no backup was made", { error: error.message });
       throw error;
-    } finally {
-      snapshot.close();
     }
   }
 

@@ -10,7 +10,7 @@ import { BoltDamagedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import type { Snapshotter } from "../../storage/snap/snapshotter.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
-import { entryCheck } from "../bootstrap/unreadable-entry.ts";
+import { entryCheck } from "../entry-check.ts";
 
 export interface ReceivedDatabasesParts {
   readonly fileSystem: FileSystem;

@@ -1,7 +1,8 @@
 /**
  * Which pages of a file are free, and which will be.
  *
- * Pages that a transaction replaced are pending while older ones need them (`pending-pages.ts`). Nothing of this is on disk (NoFreelistSync): opening a file rebuilds it from what the tree reaches.
+ * Pages that a transaction replaced are pending while older ones need them (`pending-pages.ts`). Nothing of this is on disk (NoFreelistSync):
+ * opening a file rebuilds it from what the tree reaches.
  *
  * New pages come from the front of the file. That keeps free pages together at its end, where long runs fit: a file of values of 0.1 to 20 kB is an
  * eighth smaller than when the search goes on behind the last find.

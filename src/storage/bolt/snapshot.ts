@@ -53,24 +53,29 @@ export class BoltSnapshot {
   }
 
   /**
-   * Walks its transaction as opening the copy would. It reads the file, not the cache, which would hide what the disk has done to a page.
-   * Does nothing once closed. Rejects with BoltDamagedError or FileError.
+   * All pieces; closes the snapshot at the end. With `check` the transaction is walked behind the last one, when the system has the file in memory, as
+   * opening the copy would. Throws BoltDamagedError or FileError.
    */
-  async check(visit: EntryVisitor): Promise<void> {
-    if (this.#closed) return;
+  async *pieces(check?: EntryVisitor): AsyncGenerator<Uint8Array, void, void> {
+    try {
+      for (let piece = await this.read(); piece !== undefined; piece = await this.read()) yield piece;
+      if (check !== undefined && !this.#closed) await this.#walk(check);
+    } finally {
+      this.close();
+    }
+  }
+
+  [Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void, void> {
+    return this.pieces();
+  }
+
+  /** Reads the file, not the cache, which would hide what the disk has done to a page. */
+  async #walk(visit: EntryVisitor): Promise<void> {
     const { file, cache } = this.reader.file.pager;
     const { clock, pageSize } = cache;
     const meta = { ...this.reader.state.meta, freelist: undefined };
     const pager = new Pager(file, new PageCache({ clock, pageSize, cacheBytes: 0 }), meta.pageCount);
     await walkFile(pager, clock, meta, visit);
-  }
-
-  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void, void> {
-    try {
-      for (let piece = await this.read(); piece !== undefined; piece = await this.read()) yield piece;
-    } finally {
-      this.close();
-    }
   }
 
   /** Gives the transaction free. May be called more than once. */

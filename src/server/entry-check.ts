@@ -1,23 +1,23 @@
 /**
- * Users, leases, members and whatever else has small buckets in the database, read back entry by entry while it is opened: what is damaged is refused where
- * it can be named, before any part of the member is built on it.
+ * Reads back each entry of a database while its file is walked: revisions, and users, leases, members and whatever else has a small bucket. What is damaged
+ * is refused where it can be named, before a member is built on it. A start, a received database and a backup have this one check.
  */
-import { utf8Text } from "../../base/bytes.ts";
-import { reasonOf } from "../../base/failure-reason.ts";
-import { goQuote } from "../../base/go-quote.ts";
-import { loadAlarms } from "../../core/alarm/alarm-store.ts";
-import { loadAuthRevision, loadRoles, loadUsers } from "../../core/auth/auth-records.ts";
-import { readLeaseRecords } from "../../core/lease/lease-record.ts";
+import { utf8Text } from "../base/bytes.ts";
+import { reasonOf } from "../base/failure-reason.ts";
+import { goQuote } from "../base/go-quote.ts";
+import { loadAlarms } from "../core/alarm/alarm-store.ts";
+import { loadAuthRevision, loadRoles, loadUsers } from "../core/auth/auth-records.ts";
+import { readLeaseRecords } from "../core/lease/lease-record.ts";
 import {
   loadClusterVersion,
   loadDowngradeInfo,
   loadMembers,
   loadRemovedIds,
-} from "../../core/membership/membership-store.ts";
-import { type BackendReader, Bucket } from "../../core/mvcc/backend.ts";
-import { StoredRevisions } from "../../core/mvcc/stored-revisions.ts";
-import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
-import { BoltDamagedError } from "../../storage/bolt/errors.ts";
+} from "../core/membership/membership-store.ts";
+import { type BackendReader, Bucket } from "../core/mvcc/backend.ts";
+import { StoredRevisions } from "../core/mvcc/stored-revisions.ts";
+import type { EntryVisitor } from "../storage/bolt/bolt-open.ts";
+import { BoltDamagedError } from "../storage/bolt/errors.ts";
 
 /** What the parts of a member read their buckets with. */
 const READERS: ReadonlyMap<string, (reader: BackendReader) => void> = new Map([
