@@ -9,6 +9,7 @@ import { EtcdClient } from "../../client/index.ts";
 import type { Timer } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
+import { dataDir, prepareDataDir } from "../../server/bootstrap/data-dir.ts";
 import { startEtcd } from "../../server/index.ts";
 import { runEtcdutl } from "./run-etcdutl.ts";
 
@@ -43,21 +44,26 @@ function atOnce(_ms: number, callback: () => void): Timer {
   return { cancel: () => clearImmediate(immediate) };
 }
 
-/** A disk with the snapshot, and a data directory that was restored from it. */
-async function machine() {
-  const clock = new NodeClock();
-  const disk = new SimulatedDisk({ clock: { setTimer: atOnce }, random: new SeededRandom(1) });
-  const etcdutl = async (...args: string[]): Promise<{ code: number; text: string }> => {
+function etcdutlOn(disk: SimulatedDisk) {
+  return async (...args: string[]): Promise<{ code: number; text: string }> => {
     let text = "";
     const print = (part: string): void => {
       text += part;
     };
+    const clock = new NodeClock();
     const environment = { fileSystem: disk, clock, logger: SILENT_LOGGER, resolve: async () => undefined };
     const code = await runEtcdutl(args, { environment, stdout: print, stderr: print });
     return { code, text };
   };
+}
+
+/** A disk with the snapshot, and a data directory that was restored from it. */
+async function machine(seed = 1) {
+  const disk = new SimulatedDisk({ clock: { setTimer: atOnce }, random: new SeededRandom(seed) });
+  const etcdutl = etcdutlOn(disk);
   const file = await disk.open("snapshot.db", "create");
   await file.writev([snapshot], 0);
+  await file.datasync();
   await file.close();
   assert.deepEqual(await etcdutl(...RESTORE, "data"), { code: 0, text: "" });
   return { disk, etcdutl };
@@ -94,3 +100,49 @@ for (const command of COMMANDS) {
     assert.ok(failures > 0);
   });
 }
+
+test("a restore that is killed, or loses power, leaves no empty cluster behind, and can be repeated", async () => {
+  const sound = await machine();
+  const hash = await sound.etcdutl("hashkv", DATABASE);
+  const operationsBefore = sound.disk.operations;
+  await sound.etcdutl(...RESTORE, "other");
+  const operations = sound.disk.operations - operationsBefore;
+  const dirs = dataDir("other", "");
+  let repeats = 0;
+  for (const powerLoss of [false, true]) {
+    for (let operation = 1; operation <= operations; operation++) {
+      const where = `at operation ${operation}${powerLoss ? ", without power" : ""}`;
+      const { disk: dying, etcdutl: doomed } = await machine(operation);
+      const died = new Promise<void>((resolve) => dying.dieAt(dying.operations + operation, resolve));
+      await Promise.race([died, doomed(...RESTORE, "other")]);
+      const disk = dying.crash({ powerLoss });
+      const etcdutl = etcdutlOn(disk);
+      if ((await disk.stat(dirs.root)) === undefined || (await disk.list(dirs.root)).length === 0) continue;
+      if ((await disk.stat(dirs.db)) === undefined)
+        await assert.rejects(prepareDataDir(disk, dirs, SILENT_LOGGER), /a restore has failed here/, where);
+      if ((await disk.stat(dirs.member)) === undefined) {
+        repeats++;
+        assert.deepEqual(await etcdutl(...RESTORE, "other"), { code: 0, text: "" }, where);
+        assert.deepEqual(await disk.list(dirs.root), ["member"], where);
+      }
+      if ((await disk.stat(dirs.db)) !== undefined) assert.deepEqual(await etcdutl("hashkv", dirs.db), hash, where);
+    }
+  }
+  assert.ok(repeats > 20, `${repeats} repeats`);
+});
+
+test("of two restores into one directory, one is refused, whenever the second begins", async () => {
+  for (let turns = 0, overlaps = true; overlaps; turns++) {
+    const { etcdutl } = await machine();
+    let hasEnded = false;
+    const first = etcdutl(...RESTORE, "other").finally(() => {
+      hasEnded = true;
+    });
+    for (let turn = 0; turn < turns; turn++) await new Promise(setImmediate);
+    overlaps = !hasEnded;
+    const [won, lost] = (await Promise.all([first, etcdutl(...RESTORE, "other")])).sort((a, b) => a.code - b.code);
+    assert.deepEqual([won.code, lost.code], [0, 1], `after ${turns} turns: ${won.text}`);
+    assert.match(lost.text, /"other" (is being restored by another process|not empty)/);
+    assert.deepEqual(await etcdutl("hashkv", "other/member/snap/db"), await etcdutl("hashkv", DATABASE));
+  }
+});

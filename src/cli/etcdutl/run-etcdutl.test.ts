@@ -1,6 +1,6 @@
 /** etcdutl on snapshots of our own server: restored members serve what was saved, damage is refused. The original is compared in test/real. */
 import assert from "node:assert/strict";
-import { copyFile, mkdir, mkdtemp, open, readFile, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, open, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -118,6 +118,11 @@ test("a snapshot that was changed or cut is refused, unless the check is skipped
   const changed = await restore("changed.db");
   assert.equal(changed.code, 1);
   assert.match(changed.stderr, /^Error: expected sha256 \[\d+( \d+){31}\], got \[/);
+  assert.deepEqual(await readdir(at("out-changed.db")), ["restore.unfinished"]);
+  await assert.rejects(startEtcd({ dataDir: at("out-changed.db") }), /restore\.unfinished: a restore has failed here/);
+  await writeFile(at("changed.db"), whole);
+  assert.equal((await restore("changed.db")).code, 0);
+  assert.deepEqual(await readdir(at("out-changed.db")), ["member"]);
   await writeFile(at("bare.db"), whole.subarray(0, whole.length - 32));
   const bare = await restore("bare.db");
   assert.deepEqual([bare.code, bare.stderr], [1, "Error: snapshot missing hash but --skip-hash-check=false\n"]);

@@ -9,7 +9,6 @@
 import { createHash } from "node:crypto";
 import { equalBytes } from "../../base/bytes.ts";
 import { type File, FileError, type FileSystem } from "../../io/file-system.ts";
-import { makeDurableDirectory } from "../../server/bootstrap/data-dir.ts";
 import { wasNeverCreated } from "../../storage/bolt/database-path.ts";
 import { ToolError } from "./tool-environment.ts";
 
@@ -17,51 +16,52 @@ const PIECE_BYTES = 1 << 20;
 const HASH_BYTES = 32;
 const SECTOR_BYTES = 512;
 
-export interface SnapshotCopy {
-  readonly fileSystem: FileSystem;
-  readonly from: string;
-  readonly to: string;
-  /** Made, with its parents, once the source was opened. */
-  readonly folder: string;
-  readonly skipHashCheck: boolean;
+export interface SnapshotSource {
+  readonly file: File;
+  /** Of the database, without the hash behind it. */
+  readonly bytes: number;
+  /** What the database must hash to; undefined when that is not checked. */
+  readonly hash: Uint8Array | undefined;
 }
 
-/** Throws ToolError when the hash is missing, before anything is written, or wrong; the copy stays then, as the original leaves it. */
-export async function copySnapshot(copy: SnapshotCopy): Promise<void> {
-  const source = await openSource(copy);
+/** The caller closes the file. Throws ToolError when there is none, or its hash is missing. */
+export async function openSnapshot(
+  fileSystem: FileSystem,
+  path: string,
+  skipHashCheck: boolean,
+): Promise<SnapshotSource> {
+  const file = await fileSystem.open(path, "read").catch((error: unknown) => {
+    throw error instanceof FileError ? new ToolError(error.message, undefined, error) : error;
+  });
   try {
-    const size = await source.size();
-    if (size < HASH_BYTES) throw new ToolError(`seek ${copy.from}: invalid argument`);
-    const wanted = new Uint8Array(HASH_BYTES);
-    await source.read(wanted, size - HASH_BYTES);
+    const size = await file.size();
+    if (size < HASH_BYTES) throw new ToolError(`seek ${path}: invalid argument`);
+    const hash = new Uint8Array(HASH_BYTES);
+    await file.read(hash, size - HASH_BYTES);
     const hasHash = size % SECTOR_BYTES === HASH_BYTES;
-    if (!hasHash && !copy.skipHashCheck) throw new ToolError("snapshot missing hash but --skip-hash-check=false");
-    await makeDurableDirectory(copy.fileSystem, copy.folder);
-    const bytes = hasHash ? size - HASH_BYTES : size;
-    const target = await copy.fileSystem.open(copy.to, "write");
-    try {
-      const checks = hasHash && !copy.skipHashCheck;
-      const found = await copyBytes(source, target, bytes, checks);
-      await target.truncate(bytes);
-      if (checks && !equalBytes(found, wanted)) {
-        throw new ToolError(`expected sha256 [${wanted.join(" ")}], got [${found.join(" ")}]`);
-      }
-      // A member would take it for a database that it has yet to make.
-      if (await wasNeverCreated(target)) throw new ToolError("invalid database");
-    } finally {
-      await target.close();
-    }
-  } finally {
-    await source.close();
+    if (!hasHash && !skipHashCheck) throw new ToolError("snapshot missing hash but --skip-hash-check=false");
+    return { file, bytes: hasHash ? size - HASH_BYTES : size, hash: skipHashCheck ? undefined : hash };
+  } catch (error) {
+    await file.close();
+    throw error;
   }
 }
 
-async function openSource(copy: SnapshotCopy): Promise<File> {
+/** Writes over what is at `path`, and does not sync. Throws ToolError when the hash is wrong. */
+export async function copySnapshot(
+  fileSystem: FileSystem,
+  { file, bytes, hash }: SnapshotSource,
+  path: string,
+): Promise<void> {
+  const target = await fileSystem.open(path, "truncate");
   try {
-    return await copy.fileSystem.open(copy.from, "read");
-  } catch (error) {
-    if (error instanceof FileError) throw new ToolError(error.message, undefined, error);
-    throw error;
+    const found = await copyBytes(file, target, bytes, hash !== undefined);
+    if (hash !== undefined && !equalBytes(found, hash))
+      throw new ToolError(`expected sha256 [${hash.join(" ")}], got [${found.join(" ")}]`);
+    // A member would take it for a database that it has yet to make.
+    if (await wasNeverCreated(target)) throw new ToolError("invalid database");
+  } finally {
+    await target.close();
   }
 }
 

@@ -23,14 +23,15 @@ import { isRevisionKey, mainOf, revisionKey } from "../../core/mvcc/revision-key
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import { ConfChange, Entry, EntryType } from "../../proto/generated/raft.ts";
 import { saveConsistentIndex } from "../../server/apply/consistent-index.ts";
-import { makeDurableDirectory } from "../../server/bootstrap/data-dir.ts";
+import { makeDurableDirectory, RESTORE_MARK } from "../../server/bootstrap/data-dir.ts";
 import { bootstrapRefusal } from "../../server/bootstrap/verify-bootstrap.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
 import { Snapshotter } from "../../storage/snap/snapshotter.ts";
 import { Wal } from "../../storage/wal/wal.ts";
-import { copySnapshot } from "./snapshot-copy.ts";
+import { RestoreStaging, requireVacant } from "./restore-staging.ts";
+import { copySnapshot, openSnapshot } from "./snapshot-copy.ts";
 import { opened } from "./snapshot-status.ts";
-import { joinPath, type ToolEnvironment, ToolError } from "./tool-environment.ts";
+import { databasePath, joinPath, type ToolEnvironment, ToolError } from "./tool-environment.ts";
 
 export interface RestoreOptions {
   readonly snapshotPath: string;
@@ -63,8 +64,7 @@ export async function restoreSnapshot(environment: ToolEnvironment, options: Res
   const { fileSystem, logger } = environment;
   const plan = await planRestore(environment, options);
   const { dataDir } = options;
-  if ((await fileSystem.stat(dataDir)) !== undefined && !(await isEmptyFolder(environment, dataDir)))
-    throw new ToolError(`data-dir ${goQuote(dataDir)} not empty or could not be read`);
+  await requireVacant(fileSystem, dataDir);
   const walDir = options.walDir === "" ? joinPath(dataDir, "member", "wal") : options.walDir;
   if ((await fileSystem.stat(walDir)) !== undefined) throw new ToolError(`wal-dir ${goQuote(walDir)} exists`);
   const snapDir = joinPath(dataDir, "member", "snap");
@@ -77,16 +77,19 @@ export async function restoreSnapshot(environment: ToolEnvironment, options: Res
     "initial-memory-map-size": options.initialMemoryMapBytes,
   };
   logger.info("restoring snapshot", fields);
-  const path = `${snapDir}/db`;
-  await copySnapshot({
-    fileSystem,
-    from: options.snapshotPath,
-    to: path,
-    folder: snapDir,
-    skipHashCheck: options.skipHashCheck,
-  });
-  await rewriteDatabase(environment, path, plan, options.revisionBump);
-  await writeLog(environment, { walDir, snapDir }, plan);
+  const source = await openSnapshot(fileSystem, options.snapshotPath, options.skipHashCheck);
+  let staging: RestoreStaging | undefined;
+  try {
+    staging = await RestoreStaging.claim(fileSystem, dataDir);
+    await copySnapshot(fileSystem, source, staging.databasePath);
+    await rewriteDatabase(environment, staging.databasePath, plan, options.revisionBump);
+    await staging.install(databasePath(dataDir));
+    await writeLog(environment, { walDir, snapDir }, plan);
+    await staging.finish();
+  } finally {
+    await staging?.close();
+    await source.file.close();
+  }
   logger.info("restored snapshot", fields);
 }
 
@@ -104,11 +107,6 @@ async function planRestore(environment: ToolEnvironment, options: RestoreOptions
   const local = planned.members.find((member) => member.name === options.name);
   assert(local !== undefined, "a cluster that was not refused has the local member");
   return { members: planned.members, clusterId: planned.clusterId, local };
-}
-
-async function isEmptyFolder({ fileSystem }: ToolEnvironment, path: string): Promise<boolean> {
-  if ((await fileSystem.stat(path))?.isDirectory !== true) return false;
-  return (await fileSystem.list(path)).length === 0;
 }
 
 async function rewriteDatabase(
@@ -174,7 +172,8 @@ async function writeLog(
   const { fileSystem, clock, logger } = environment;
   const { members, local, clusterId } = plan;
   // It did not exist before: this is our own database, when the flag named a folder above it.
-  const names = (await fileSystem.stat(walDir)) === undefined ? [] : await fileSystem.list(walDir);
+  const found = (await fileSystem.stat(walDir)) === undefined ? [] : await fileSystem.list(walDir);
+  const names = found.filter((name) => name !== RESTORE_MARK);
   if (names.length > 0)
     throw new ToolError(`expected ${goQuote(walDir)} to be empty, got [${names.map(goQuote).join(" ")}]`);
   const metadata = Metadata.encode({ nodeID: local.id, clusterID: clusterId });

@@ -6,12 +6,16 @@
  *   <data>/member/snap/db          the database
  *   <data>/member/snap/*.snap.db   databases received from a leader
  *   <data>/fixtures/               certificates of --auto-tls
+ *   <data>/restore.unfinished      ours: `etcdutl snapshot restore` has not come to its end
  */
 import { goQuote } from "../../base/go-quote.ts";
 import { parentOf } from "../../base/parent-path.ts";
 import { FileError, type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import { walExists } from "../../storage/wal/wal-reader.ts";
+import { BootstrapError } from "./bootstrap-error.ts";
+
+export const RESTORE_MARK = "restore.unfinished";
 
 export interface DataDir {
   readonly root: string;
@@ -32,10 +36,15 @@ export function dataDir(root: string, walDir: string): DataDir {
   };
 }
 
-/** Makes the folders and proves that they can be written to. Resolves to whether a log is there. Rejects with FileError. */
+/** Makes the folders and proves that they can be written to. Resolves to whether a log is there. Rejects with FileError or BootstrapError. */
 export async function prepareDataDir(fileSystem: FileSystem, dirs: DataDir, logger: Logger): Promise<boolean> {
-  // The first start may have been cut short between making a folder and making it durable. (The folder of the log may be somebody else's work.)
   const haveWal = await walExists(fileSystem, dirs.wal);
+  // DIVERGES: etcd would begin an empty cluster, whose clients take all their keys for deleted.
+  if (!haveWal && (await fileSystem.stat(`${dirs.root}/${RESTORE_MARK}`)) !== undefined)
+    throw new BootstrapError(
+      `${dirs.root}/${RESTORE_MARK}: a restore has failed here, or still runs: repeat it, or empty the directory`,
+    );
+  // The first start may have been cut short between making a folder and making it durable. (The folder of the log may be somebody else's work.)
   for (const path of [dirs.root, dirs.member, dirs.snap]) {
     try {
       await makeDurableDirectory(fileSystem, path, !haveWal);
