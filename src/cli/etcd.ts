@@ -65,7 +65,7 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
     isStopping = true;
     logger.info("received signal; shutting down", { signal: signalText(signal) });
     void (async () => {
-      await server?.close();
+      await server?.close().catch((error: unknown) => endAfterFailure(error, logger));
       logger.flushSync();
       endBySignal(signal);
     })();
@@ -95,6 +95,10 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
     logger.flushSync();
     process.exit(0);
   }
+  endAfterFailure(reason, logger);
+}
+
+function endAfterFailure(reason: unknown, logger: ServerLogger): never {
   logger.fatal("the member failed and stops", { error: reasonOf(reason) });
   process.exit(1);
 }
