@@ -192,6 +192,27 @@ test("a snapshot was saved when its name is durable as well", { skip }, async ()
   assert.deepEqual([stderr, code], ["synced saved.db\n", 0]);
 });
 
+/** A disk that fails, and is read-only from then on. */
+const failing = (method: string): string =>
+  `data:text/javascript,${encodeURIComponent(`
+  import promises from "node:fs/promises";
+  import { syncBuiltinESMExports } from "node:module";
+  const fail = (code) => () => Promise.reject(Object.assign(new Error(code), { code }));
+  const { open } = promises;
+  promises.open = async (...args) => Object.assign(await open(...args), { ${method}: fail("EIO") });
+  promises.rm = fail("EROFS");
+  syncBuiltinESMExports();
+`)}`;
+
+test("a snapshot that the disk refuses ends with one line that tells the first reason", { skip }, async () => {
+  for (const method of ["stat", "sync"]) {
+    const args = ["snapshot", "save", join(etcd.dataDir, "refused.db")];
+    const { stderr, code } = await etcdctl(args, { NODE_OPTIONS: `--import=${failing(method)}` });
+    assert.match(stderr, /^Error: could not .*: input\/output error\)?\n$/, method);
+    assert.equal(code, 5, method);
+  }
+});
+
 test("get --stream takes a part of very many keys, as a negative limit asks for", { skip }, async () => {
   const half = 75_000;
   const server = await startEtcd({ config: { maxTxnOps: half, maxRequestBytes: 10_000_000 } });

@@ -3,6 +3,7 @@ export const ERRNO_TEXTS: Readonly<Record<string, string>> = {
   E2BIG: "argument list too long",
   EACCES: "permission denied",
   EAGAIN: "resource temporarily unavailable",
+  EBADMSG: "bad message",
   EBUSY: "device or resource busy",
   ECONNRESET: "connection reset by peer",
   EDQUOT: "disk quota exceeded",
@@ -23,5 +24,7 @@ export const ERRNO_TEXTS: Readonly<Record<string, string>> = {
   EPERM: "operation not permitted",
   EPIPE: "broken pipe",
   EROFS: "read-only file system",
+  ESTALE: "stale file handle",
   ETIMEDOUT: "connection timed out",
+  EUCLEAN: "structure needs cleaning",
 };

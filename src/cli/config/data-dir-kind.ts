@@ -1,7 +1,6 @@
 /** What the data directory holds before the member touches it (etcd server/etcdmain/etcd.go, identifyDataDirOrDie). */
 import { readdirSync } from "node:fs";
-import { ERRNO_TEXTS } from "../../base/errno-text.ts";
-import { codeOf } from "../log/log-sink.ts";
+import { codeOf, fileErrorText } from "../../io/node/file-error.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 
 /**
@@ -13,11 +12,10 @@ export function inspectDataDir(dir: string, logger: ServerLogger): boolean {
   try {
     names = readdirSync(dir).sort();
   } catch (error) {
-    const code = codeOf(error);
-    if (code !== "ENOENT") {
+    if (codeOf(error) !== "ENOENT") {
       logger.fatal("failed to list data directory", {
         dir,
-        error: `open ${dir}: ${ERRNO_TEXTS[code] ?? String(error)}`,
+        error: `open ${dir}: ${fileErrorText(error)}`,
       });
       return false;
     }

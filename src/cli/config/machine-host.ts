@@ -1,7 +1,7 @@
 /** The default host of this machine, from the tables of its network. */
 import { readFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
-import { codeOf } from "../log/log-sink.ts";
+import { codeOf } from "../../io/node/file-error.ts";
 import { type DefaultHost, defaultHost } from "./default-host.ts";
 
 export function readDefaultHost(): DefaultHost {

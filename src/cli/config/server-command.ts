@@ -9,12 +9,12 @@
 import { ERRNO_TEXTS } from "../../base/errno-text.ts";
 import { goQuote } from "../../base/go-quote.ts";
 import { hostUrl } from "../../base/go-url.ts";
+import { codeOf } from "../../io/node/file-error.ts";
 import type { LoggingConfig, ServerConfig } from "../../server/config.ts";
 import { FlagSet } from "../flags/flag-set.ts";
 import { flagsHelp, type ProgramVersions, USAGE, versionLines } from "../flags/help.ts";
 import { renamedFlags } from "../flags/renamed-flags.ts";
 import { DEPRECATED_FLAGS, SERVER_FLAGS } from "../flags/server-flags.ts";
-import { codeOf } from "../log/log-sink.ts";
 import type { LoggerResult, ServerLogger } from "../log/zap-logger.ts";
 import { type ConfigDraft, draftFromFlags } from "./config-draft.ts";
 import { draftFromFile, type FileResult } from "./config-file.ts";

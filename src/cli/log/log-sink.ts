@@ -1,5 +1,6 @@
 /** Where log lines go. Writing never waits: lines gather and are written at the end of the turn, off the main thread. */
 import { close, openSync, write, writeSync } from "node:fs";
+import { codeOf } from "../../io/node/file-error.ts";
 
 export interface LogSink {
   /** Takes one line; it may be written later. */
@@ -120,10 +121,6 @@ export class DescriptorSink implements LogSink {
 /** A sink that appends to a file, created when absent. Throws the system's error when it cannot be opened. */
 export function fileSink(path: string): LogSink {
   return new DescriptorSink(openSync(path, "a", 0o666), true);
-}
-
-export function codeOf(error: unknown): string {
-  return error instanceof Error && "code" in error ? String(error.code) : "";
 }
 
 /** Holds the whole thread: for exits only. */

@@ -7,8 +7,9 @@ import { type FileHandle, mkdir, open, readdir, rename, rm, stat } from "node:fs
 import { basename, dirname, extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
+import { codeOf } from "../../io/node/file-error.ts";
 import type { LogRotationConfig } from "../../server/config.ts";
-import { codeOf, IN_FLIGHT_WAIT_MS, type LogSink, pause } from "./log-sink.ts";
+import { IN_FLIGHT_WAIT_MS, type LogSink, pause } from "./log-sink.ts";
 
 const MEGABYTE = 1024 * 1024;
 const DEFAULT_MEGABYTES = 100;

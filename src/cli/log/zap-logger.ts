@@ -5,10 +5,10 @@
  *
  *   const log = logger.with({ caller: "etcdserver/server.ts" });
  */
-import { ERRNO_TEXTS } from "../../base/errno-text.ts";
 import type { LogFields, Logger } from "../../io/logger.ts";
+import { fileErrorText } from "../../io/node/file-error.ts";
 import type { LoggingConfig, LogLevel } from "../../server/config.ts";
-import { codeOf, DescriptorSink, fileSink, type LogSink } from "./log-sink.ts";
+import { DescriptorSink, fileSink, type LogSink } from "./log-sink.ts";
 import { RotatingSink } from "./rotating-sink.ts";
 import { consoleLine, fieldsText, jsonLine } from "./zap-line.ts";
 
@@ -213,5 +213,5 @@ class WallClock {
 
 /** The error of Go's os.Open. */
 function openText(path: string, error: unknown): string {
-  return `open ${path}: ${ERRNO_TEXTS[codeOf(error)] ?? String(error)}`;
+  return `open ${path}: ${fileErrorText(error)}`;
 }

@@ -1,6 +1,27 @@
-/** Errors of node:fs as the FileError that users of a file system expect. */
+/** Errors of node:fs by their errno names, in Go's words, and as the FileError that users of a file system expect. */
+import { constants } from "node:os";
+import { ERRNO_TEXTS } from "../../base/errno-text.ts";
 import { FileError } from "../file-system.ts";
 
+/** libuv has no name for some numbers, and says so in the place of the code. One of them is EDQUOT: a full disk to a user with a quota, and on ZFS. */
+const UNNAMED = /^Unknown system error -(\d+)$/;
+/** Linux's answer for a damaged file system, which Node's table lacks too. */
+const EUCLEAN = 117;
+
+/** The errno name, such as ENOSPC; empty for an error without a code. */
+export function codeOf(error: unknown): string {
+  const code = error instanceof Error && "code" in error ? String(error.code) : "";
+  const unnamed = UNNAMED.exec(code);
+  if (unnamed === null) return code;
+  const errno = Number(unnamed[1]);
+  return Object.entries({ ...constants.errno, EUCLEAN }).find(([, number]) => number === errno)?.[0] ?? code;
+}
+
+/** The system's text, without the operation and the path. */
+export function fileErrorText(error: unknown): string {
+  return ERRNO_TEXTS[codeOf(error)] ?? (error as Error).message;
+}
+
 export function fileError(operation: string, path: string, cause: NodeJS.ErrnoException): FileError {
-  return new FileError(operation, path, cause.code ?? "UNKNOWN", cause);
+  return new FileError(operation, path, codeOf(cause) || "UNKNOWN", cause);
 }

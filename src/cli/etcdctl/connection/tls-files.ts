@@ -4,11 +4,11 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { ConnectionOptions, PeerCertificate } from "node:tls";
+import { fileErrorText } from "../../../io/node/file-error.ts";
 import { hostMismatch, matchesHost } from "../../../server/tls/peer-names.ts";
 import { plainPem } from "../../../server/tls/pem-blocks.ts";
 import { systemAuthorities } from "../../../server/tls/system-authorities.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
-import { fileErrorText } from "../terminal/file-error-text.ts";
 import { keyPairRefusal } from "./key-pair-check.ts";
 
 export interface SecureFlags {

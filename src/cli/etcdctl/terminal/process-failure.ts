@@ -1,7 +1,7 @@
 /** Runs a program, and says why it did not end well in the words of Go's os/exec. */
 import { spawn } from "node:child_process";
 import { goQuote } from "../../../base/go-quote.ts";
-import { fileErrorText } from "./file-error-text.ts";
+import { fileErrorText } from "../../../io/node/file-error.ts";
 
 /** Of signals that end programs, and stand in Go's messages. */
 const SIGNAL_TEXTS: Readonly<Partial<Record<NodeJS.Signals, string>>> = {

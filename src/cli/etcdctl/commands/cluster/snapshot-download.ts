@@ -9,6 +9,7 @@ import { GrpcCode } from "../../../../base/grpc-code.ts";
 import { humanBytes } from "../../../../base/human-bytes.ts";
 import { settlement } from "../../../../base/settlement.ts";
 import { sleep } from "../../../../io/clock.ts";
+import { fileErrorText } from "../../../../io/node/file-error.ts";
 import type { GrpcClientCall } from "../../../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../../../net/transport/client/grpc-error.ts";
 import { MaintenanceService, SnapshotRequest, SnapshotResponse } from "../../../../proto/generated/rpc.ts";
@@ -16,7 +17,6 @@ import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { ClientError, clientError } from "../../connection/client-error.ts";
 import type { Connection, Deadline } from "../../connection/connection.ts";
 import { clock } from "../../connection/session.ts";
-import { fileErrorText } from "../../terminal/file-error-text.ts";
 import { Progress } from "../../terminal/progress.ts";
 
 export const SHA256_BYTES = 32;

@@ -7,13 +7,13 @@ import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { rawBytes } from "../../../../base/raw-text.ts";
 import { runOnDescriptor } from "../../../../io/node/descriptor-program.ts";
+import { fileErrorText } from "../../../../io/node/file-error.ts";
 import { NodeFileSystem } from "../../../../io/node/file-system.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";
 import type { Connection, Deadline } from "../../connection/connection.ts";
 import { badArgs, clientSettings, commandDeadline, connect, failed } from "../../connection/session.ts";
-import { fileErrorText } from "../../terminal/file-error-text.ts";
 import { refusal, SHA256_BYTES, SnapshotDownload } from "./snapshot-download.ts";
 
 const SECTOR_BYTES = 512;
@@ -89,7 +89,8 @@ async function save(connection: Connection, path: string, deadline: Deadline): P
     await new NodeFileSystem().syncDirectory(named(dirname(path))).catch(unsynced);
     return download.version;
   } catch (error) {
-    await rm(named(partPath), { force: true, recursive: true });
+    // The reason why it failed matters more, and the next one writes over what stays.
+    await rm(named(partPath), { force: true, recursive: true }).catch(() => undefined);
     throw error;
   } finally {
     // Last of all: with it the lock ends, and the name may be somebody else's.
@@ -102,22 +103,20 @@ async function save(connection: Connection, path: string, deadline: Deadline): P
  * locked. What a killed one has left is written over.
  */
 async function openPart(path: string): Promise<FileHandle> {
+  const unopened = (error: unknown): never => {
+    throw refusal(`could not open ${path} (open ${path}: ${fileErrorText(error)})`);
+  };
   for (;;) {
-    let file: FileHandle;
-    try {
-      file = await open(named(path), constants.O_WRONLY | constants.O_CREAT, 0o600);
-    } catch (error) {
-      throw refusal(`could not open ${path} (open ${path}: ${fileErrorText(error)})`);
-    }
+    const file = await open(named(path), constants.O_WRONLY | constants.O_CREAT, 0o600).catch(unopened);
     const end = await runOnDescriptor("flock", ["-xn", "3"], file.fd);
     if (end.kind === "exit" && end.status === 1) {
       await file.close();
       throw refusal(`could not open ${path}: another snapshot is being saved to it`);
     }
-    const { ino, size } = await file.stat();
+    const { ino, size } = await file.stat().catch(unopened);
     const found = await stat(named(path)).catch(() => undefined);
     if (found?.ino === ino) {
-      if (size > 0) await file.truncate();
+      if (size > 0) await file.truncate().catch(unopened);
       return file;
     }
     // Whoever had the lock has finished meanwhile: this is a whole snapshot by now.

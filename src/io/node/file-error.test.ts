@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { constants } from "node:os";
+import { test } from "node:test";
+import { getSystemErrorName } from "node:util";
+import { isOutOfSpace } from "../file-system.ts";
+import { codeOf, fileError, fileErrorText } from "./file-error.ts";
+
+/** As node:fs makes it: libuv gives the name, and has none for some numbers. */
+function failure(errno: number): NodeJS.ErrnoException {
+  const code = getSystemErrorName(-errno);
+  return Object.assign(new Error(`${code}, write`), { code, errno: -errno });
+}
+
+const skip = process.platform === "linux" ? false : "the numbers are those of Linux";
+
+test("an exceeded disk quota counts as a full disk, though Node has no name for it", { skip }, () => {
+  const error = fileError("write", "db", failure(constants.errno.EDQUOT));
+  assert.equal(error.message, "write db: disk quota exceeded");
+  assert.ok(isOutOfSpace(error));
+});
+
+test("what NFS and damaged file systems answer is told in words", { skip }, () => {
+  const texts = [constants.errno.ESTALE, constants.errno.EBADMSG, 117].map((errno) => fileErrorText(failure(errno)));
+  assert.deepEqual(texts, ["stale file handle", "bad message", "structure needs cleaning"]);
+});
+
+test("other errors keep their code, or have none", () => {
+  assert.equal(codeOf(failure(constants.errno.ENOENT)), "ENOENT");
+  assert.equal(codeOf(failure(4000)), "Unknown system error -4000");
+  assert.deepEqual([codeOf(new Error("broken")), fileErrorText(new Error("broken"))], ["", "broken"]);
+});
