@@ -50,6 +50,23 @@ test("a pair is synced before anybody uses it: a power failure would leave two e
   assert.equal(synced.mock.callCount(), 2);
 });
 
+test("a pair that a full disk has cut short is made anew, also beside the key of an older one", (t) => {
+  const { writeSync } = fs;
+  for (const failing of [1, 2]) {
+    const directory = `cut-${failing}`;
+    rmSync(make(directory).certFile);
+    let writes = 0;
+    const write = t.mock.method(fs, "writeSync", (...args: Parameters<typeof writeSync>) => {
+      if (++writes === failing) throw Object.assign(new Error("ENOSPC"), { code: "ENOSPC" });
+      return writeSync(...args);
+    });
+    assert.throws(() => make(directory), /cannot write .*cut-\d: no space left on device$/);
+    write.mock.restore();
+    const { certFile, keyFile } = make(directory);
+    assert.ok(new X509Certificate(readFileSync(certFile)).checkPrivateKey(createPrivateKey(readFileSync(keyFile))));
+  }
+});
+
 test("a pair that is there is kept, a validity of 0 is refused", () => {
   const before = readFileSync(make("kept").certFile, "utf8");
   assert.equal(readFileSync(make("kept").certFile, "utf8"), before);

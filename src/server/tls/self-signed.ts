@@ -2,11 +2,12 @@
  * --auto-tls and --peer-auto-tls: a certificate of one's own, made once and kept (etcd client/pkg/transport, SelfCert):
  * `<data dir>/fixtures/{client,peer}/{cert,key}.pem`, ECDSA on P-521, for the hosts of the listen URLs. Whoever wants another one removes the files.
  */
-import { mkdirSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { GoUrl } from "../../base/go-url.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
+import { fileErrorText } from "../../io/node/file-error.ts";
 import type { Random } from "../../io/random.ts";
 import { buildCertificate } from "./certificate-builder.ts";
 import { pemText } from "./der.ts";
@@ -64,13 +65,15 @@ export function selfSignedCertificate(options: SelfSignedOptions): CertificatePa
   });
   try {
     mkdirSync(options.directory, { recursive: true, mode: 0o700 });
-    // Synced: a power failure would leave empty files, with which no start succeeds.
+    // Two files count as a pair, and no start succeeds with a broken one. So the key comes last, whole and synced.
+    rmSync(keyFile, { force: true });
     writeFileSync(certFile, pemText("CERTIFICATE", certificate), { flush: true });
     logger.info("created cert file", { path: certFile });
-    writeFileSync(keyFile, key.export({ type: "sec1", format: "pem" }), { mode: 0o600, flush: true });
+    writeFileSync(`${keyFile}.tmp`, key.export({ type: "sec1", format: "pem" }), { mode: 0o600, flush: true });
+    renameSync(`${keyFile}.tmp`, keyFile);
     logger.info("created key file", { path: keyFile });
   } catch (cause) {
-    throw new TlsFileError(`cannot write ${options.directory}: ${(cause as Error).message}`, { cause });
+    throw new TlsFileError(`cannot write ${options.directory}: ${fileErrorText(cause)}`, { cause });
   }
   return paths;
 }
