@@ -37,6 +37,8 @@ export async function settle(cluster: SimulatedCluster, nemesis: Nemesis): Promi
       applied: leader.running!.member.appliedIndex,
     };
     if (leader.running!.member.committedIndex !== applied || applied < cluster.raft.committedIndex) return false;
+    // It has removed itself a moment ago, and the others have yet to elect one.
+    if (!members.some(({ id }) => id === leader.running!.member.memberId)) return false;
     const known = new Set(cluster.nodes.flatMap(({ peerUrls }) => peerUrls));
     // Its disk was lost, or the answer that it had been added.
     const missing = members.find(({ peerURLs }) => !known.has(peerURLs[0]!));
