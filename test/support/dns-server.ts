@@ -1,4 +1,4 @@
-/** A name server on port 53 of some loopback address that answers SRV questions from a table, and says of all else that it is not there. */
+/** A name server on some loopback address that answers SRV and A questions from a table, and says of all else that it is not there. */
 import { createSocket } from "node:dgram";
 
 export interface SrvRecord {
@@ -7,30 +7,40 @@ export interface SrvRecord {
   readonly port: number;
 }
 
+export interface AddressRecord {
+  readonly name: string;
+  /** IPv4. */
+  readonly address: string;
+}
+
+type DnsRecord = SrvRecord | AddressRecord;
+
 export interface DnsServer {
+  readonly port: number;
   close(): Promise<void>;
 }
 
+const A = 1;
 const SRV = 33;
 const NAME_ERROR = 3;
 const HEADER_BYTES = 12;
 
 /** Rejects when the address cannot be bound (port 53 wants privileges). */
-export async function startDnsServer(address: string, records: readonly SrvRecord[]): Promise<DnsServer> {
+export async function startDnsServer(address: string, records: readonly DnsRecord[], port = 53): Promise<DnsServer> {
   const socket = createSocket("udp4");
   await new Promise<void>((resolve, reject) => {
     socket.once("error", reject);
-    socket.bind(53, address, resolve);
+    socket.bind(port, address, resolve);
   });
   socket.on("message", (question, from) => socket.send(answer(question, records), from.port, from.address));
-  return { close: () => new Promise((resolve) => socket.close(() => resolve())) };
+  return { port: socket.address().port, close: () => new Promise((resolve) => socket.close(() => resolve())) };
 }
 
 /**
- * Header (id, flags, four counts), the question as it came, then answers: name, type, class, time to live, length, priority, weight, port, target
+ * Header (id, flags, four counts), the question as it came, then answers: name, type, class, time to live, length, and an address or priority, weight, port, target
  * (RFC 1035 section 4.1, RFC 2782).
  */
-function answer(question: Uint8Array, records: readonly SrvRecord[]): Uint8Array {
+function answer(question: Uint8Array, records: readonly DnsRecord[]): Uint8Array {
   const labels: string[] = [];
   let at = HEADER_BYTES;
   for (let length = question[at]!; length > 0; length = question[at]!) {
@@ -40,11 +50,22 @@ function answer(question: Uint8Array, records: readonly SrvRecord[]): Uint8Array
   const name = labels.join(".").toLowerCase();
   const type = (question[at + 1]! << 8) | question[at + 2]!;
   const questionEnd = at + 5;
-  const found = type === SRV ? records.filter((record) => record.name === name) : [];
-  const answers = found.map(({ target, port }) => {
-    const data = Buffer.concat([uint16(10), uint16(10), uint16(port), encodedName(target)]);
+  const found = records.filter((record) => record.name === name && type === ("address" in record ? A : SRV));
+  const answers = found.map((record) => {
+    const data =
+      "address" in record
+        ? Buffer.from(record.address.split(".").map(Number))
+        : Buffer.concat([uint16(10), uint16(10), uint16(record.port), encodedName(record.target)]);
     const pointerToQuestion = uint16(0xc000 | HEADER_BYTES);
-    return Buffer.concat([pointerToQuestion, uint16(SRV), uint16(1), uint16(0), uint16(60), uint16(data.length), data]);
+    return Buffer.concat([
+      pointerToQuestion,
+      uint16(type),
+      uint16(1),
+      uint16(0),
+      uint16(60),
+      uint16(data.length),
+      data,
+    ]);
   });
   // Response, recursion asked for and available.
   const flags = uint16(0x8180 | (found.length === 0 ? NAME_ERROR : 0));

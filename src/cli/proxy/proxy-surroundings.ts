@@ -1,8 +1,8 @@
 /** What the sub-commands `gateway` and `grpc-proxy` take from the process; tests give their own. */
-import { lookup, resolveSrv } from "node:dns/promises";
-import { isIP } from "node:net";
+import { resolveSrv } from "node:dns/promises";
 import type { Clock } from "../../io/clock.ts";
 import type { Random } from "../../io/random.ts";
+import { hostAddresses } from "../../net/transport/socket/host-lookup.ts";
 import type { ResolveSrv } from "../../proxy/srv-clients.ts";
 import type { LogLevel } from "../../server/config.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
@@ -24,10 +24,8 @@ export interface ProxySurroundings {
 /** The resolver of the machine. */
 export const MACHINE_NAMES: Pick<ProxySurroundings, "lookupHost" | "resolveSrv"> = {
   lookupHost: async (host) => {
-    if (isIP(host) !== 0) return [host];
     if (host === "") throw new Error("no such host");
-    const found = await lookup(host.replace(/\.$/, ""), { all: true });
-    return found.map(({ address }) => address);
+    return hostAddresses(host.replace(/\.$/, ""));
   },
   resolveSrv,
 };

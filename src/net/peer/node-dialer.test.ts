@@ -6,8 +6,10 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { describe, it } from "node:test";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { CA_CERTIFICATE, SERVER_CERTIFICATE, SERVER_KEY } from "../../../test/support/test-certificates.ts";
+import { settlement } from "../../base/settlement.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
+import { MACHINE_SOURCES } from "../transport/socket/host-lookup.ts";
 import type { DialError, Dialed } from "./dialer.ts";
 import { NodeDialer } from "./node-dialer.ts";
 import { PeerCounters } from "./peer-metrics.ts";
@@ -57,6 +59,36 @@ describe("a peer over TLS on a machine with too much to do", () => {
       await assert.rejects(dialed.response, { name: "DialError", message: "net/http: TLS handshake timeout" });
     }));
 });
+
+for (const isStream of [false, true])
+  it(`a slow name server has ten seconds, beside the time for ${isStream ? "a stream's" : "a request's"} connection`, async (t) => {
+    const server = createHttpServer((_, response) => response.end());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const clock = new HandClock();
+    const dialer = new NodeDialer({ clock, dialTimeoutMs: DIAL_TIMEOUT_MS });
+    t.after(() => {
+      dialer.close();
+      server.close();
+    });
+    const dial = async (host: string, lookupMs: number): Promise<number> => {
+      const hosts = settlement<string>();
+      const file = t.mock.method(MACHINE_SOURCES, "file", () => hosts.promise);
+      const url = `http://${host}:${(server.address() as AddressInfo).port}/raft`;
+      const dialed = dialer.dial({ method: "GET", url, headers: {}, body: undefined, isStream });
+      await new Promise(setImmediate);
+      clock.advance(lookupMs);
+      hosts.resolve(`127.0.0.1 ${host}`);
+      file.mock.restore();
+      const { status } = await dialed.response;
+      dialed.abort("done");
+      return status;
+    };
+    assert.equal(await dial("slow.test", 9999), 200);
+    await assert.rejects(dial("silent.test", 10_000), {
+      name: "DialError",
+      message: "lookup silent.test: i/o timeout",
+    });
+  });
 
 describe("a peer over TLS where one side refuses the other's certificate", () => {
   const peer = { cert: SERVER_CERTIFICATE, key: SERVER_KEY };

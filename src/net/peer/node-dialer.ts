@@ -10,15 +10,17 @@ import {
   type RequestOptions,
 } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest, type RequestOptions as TlsRequestOptions } from "node:https";
-import type { Socket } from "node:net";
+import type { LookupFunction, Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import { reasonOf } from "../../base/failure-reason.ts";
 import { ipv4Localhost, tlsServerName } from "../../base/go-address.ts";
 import { isSecure, parseGoUrl } from "../../base/go-url.ts";
 import type { Clock } from "../../io/clock.ts";
 import { headerOf } from "../transport/http/http-exchange.ts";
+import { withHostLookup } from "../transport/socket/host-lookup.ts";
 import { InputBuffer } from "../transport/socket/socket-input.ts";
 import { CLOSED_AFTER_HANDSHAKE, tlsErrorText } from "../transport/socket/tls-error-text.ts";
+import { limitConnecting } from "./connect-limits.ts";
 import {
   DialError,
   type Dialed,
@@ -32,7 +34,7 @@ import { StreamExchange } from "./stream-exchange.ts";
 
 export interface NodeDialerOptions {
   readonly clock: Clock;
-  /** Time for a connection, milliseconds. Its TLS handshake has ten seconds of its own. */
+  /** Time for a connection, milliseconds. The lookup of its host and its TLS handshake have ten seconds each of their own. */
   readonly dialTimeoutMs: number;
   /**
    * Key, certificate, CAs and checks for https URLs, asked for before each request: return the same object until something changed.
@@ -43,8 +45,6 @@ export interface NodeDialerOptions {
   readonly localAddress?: string | undefined;
 }
 
-/** As in Go: on a machine with too much to do a handshake takes seconds, and one that is given up was work for nothing on both sides. */
-const TLS_HANDSHAKE_TIMEOUT_MS = 10_000;
 /** A peer may take minutes before it answers a request with a body in pieces: the system then asks whether the connection still lives, as Go has it do. */
 const LONG_REQUEST_KEEPALIVE_MS = 15_000;
 
@@ -68,7 +68,11 @@ export class NodeDialer implements PeerDialer {
       const stream = this.#dialStream(request);
       if (stream !== undefined) return stream;
     }
-    return new NodeExchange(request, (onResponse) => this.#open(request, onResponse), this.#options);
+    return new NodeExchange(
+      request,
+      (onResponse) => withHostLookup((lookup) => this.#open(request, lookup, onResponse)),
+      this.#options,
+    );
   }
 
   close(): void {
@@ -92,7 +96,7 @@ export class NodeDialer implements PeerDialer {
     return new StreamExchange(target, { ...this.#options, input: this.#input });
   }
 
-  #open(request: DialRequest, onResponse: (response: IncomingMessage) => void): ClientRequest {
+  #open(request: DialRequest, lookup: LookupFunction, onResponse: (response: IncomingMessage) => void): ClientRequest {
     const parsed = parseGoUrl(request.url);
     if (!parsed.ok) throw new DialError(parsed.reason);
     const { scheme, host, hostname, port, path } = parsed.url;
@@ -106,7 +110,7 @@ export class NodeDialer implements PeerDialer {
       headers: { Host: host, ...headers, ...known },
       ...(scheme === "unix" || scheme === "unixs"
         ? { socketPath: host }
-        : { host: ipv4Localhost(hostname), port: port === "" ? (secure ? 443 : 80) : port }),
+        : { host: ipv4Localhost(hostname), port: port === "" ? (secure ? 443 : 80) : port, lookup }),
       ...(localAddress === undefined ? {} : { localAddress }),
     };
     // A body in pieces has a connection of its own: as its first request the receiver takes it past node:http.
@@ -168,7 +172,9 @@ class NodeExchange implements Dialed {
       this.#request = opened;
       opened.on("error", fail);
       opened.on("close", () => fail(new DialError("the connection ended without a response")));
-      opened.on("socket", (socket: Socket) => limitConnecting(socket, options, (reason) => this.abort(reason)));
+      opened.on("socket", (socket: Socket) =>
+        limitConnecting(socket, opened.host, options, (reason) => this.abort(reason)),
+      );
       const { body } = request;
       if (body === undefined) opened.end();
       else if (body instanceof Uint8Array) opened.end(body);
@@ -200,24 +206,6 @@ function failure(cause: unknown, request: ClientRequest | undefined): DialError 
 
 function ignore(): void {
   // The promise that was handed out tells its holder.
-}
-
-function limitConnecting(
-  socket: Socket,
-  { clock, dialTimeoutMs }: NodeDialerOptions,
-  onTimeout: (reason: string) => void,
-): void {
-  // A socket from the pool is connected.
-  if (!socket.connecting) return;
-  let timer = clock.setTimer(dialTimeoutMs, () => onTimeout("dial timeout"));
-  const stop = (): void => timer.cancel();
-  socket.once("connect", () => {
-    stop();
-    if ("encrypted" in socket)
-      timer = clock.setTimer(TLS_HANDSHAKE_TIMEOUT_MS, () => onTimeout("net/http: TLS handshake timeout"));
-  });
-  socket.once("secureConnect", stop);
-  socket.once("close", stop);
 }
 
 /** Each piece is with the system when the next one is asked for: its memory may be used again. */

@@ -6,7 +6,9 @@ import { connect, type Socket } from "node:net";
 import { settlement } from "../../base/settlement.ts";
 import { type ResponseHead, ResponseReader } from "../../codec/http1/response-reader.ts";
 import type { Clock } from "../../io/clock.ts";
+import { withHostLookup } from "../transport/socket/host-lookup.ts";
 import type { InputBuffer } from "../transport/socket/socket-input.ts";
+import { limitConnecting } from "./connect-limits.ts";
 import { DialError, type Dialed, type DialResponse } from "./dialer.ts";
 import { gatheredBody } from "./gathered-body.ts";
 
@@ -59,11 +61,12 @@ export class StreamExchange implements Dialed, DialResponse {
       },
     });
     const { host, port, localAddress, head } = target;
-    const socket = connect({ host, port, noDelay: true, ...(localAddress === undefined ? {} : { localAddress }) });
+    const socket = withHostLookup((lookup) =>
+      connect({ host, port, lookup, noDelay: true, ...(localAddress === undefined ? {} : { localAddress }) }),
+    );
     this.#socket = socket;
-    const timer = clock.setTimer(dialTimeoutMs, () => this.abort("dial timeout"));
+    limitConnecting(socket, host, { clock, dialTimeoutMs }, (reason) => this.abort(reason));
     socket.on("connect", () => {
-      timer.cancel();
       input.attach(socket, (chunk) => this.#receive(chunk));
       socket.write(head, "latin1");
     });
@@ -71,7 +74,6 @@ export class StreamExchange implements Dialed, DialResponse {
       this.#failure = error;
     });
     socket.on("close", () => {
-      timer.cancel();
       if (this.#head === undefined) reject(this.#error("the connection ended without a response"));
       else this.#onEnd?.(this.#outcome());
     });

@@ -13,6 +13,7 @@ import { goDurationTextMs } from "../../base/go-duration.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { bindHost, LISTEN_BACKLOG } from "../../net/transport/socket/bind-host.ts";
+import { withHostLookup } from "../../net/transport/socket/host-lookup.ts";
 import { dialErrorText } from "../dial-error-text.ts";
 import type { EndpointPicker, Remote } from "./endpoint-picker.ts";
 
@@ -155,7 +156,7 @@ export class TcpGateway {
   > {
     return new Promise((resolve) => {
       const { target, port } = remote.record;
-      const socket = connect({ host: dialHost(target), port, ...SOCKET_OPTIONS });
+      const socket = withHostLookup((lookup) => connect({ host: dialHost(target), port, lookup, ...SOCKET_OPTIONS }));
       const timer = this.#clock.setTimer(DIAL_TIMEOUT_MS, () => socket.destroy(new Error("i/o timeout")));
       // Stays when it is connected: the next failure may come before anybody else listens.
       socket.on("error", (error) => {

@@ -1,6 +1,7 @@
 /** What DNS discovery asks of the resolver of the machine; tests give their own. */
-import { lookup, resolveSrv } from "node:dns/promises";
+import { resolveSrv } from "node:dns/promises";
 import { isIPv6, SocketAddress } from "node:net";
+import { hostAddresses } from "../../net/transport/socket/host-lookup.ts";
 
 export interface SrvTarget {
   /** Without the dot at its end. */
@@ -28,10 +29,9 @@ export const MACHINE_RESOLVER: NameResolver = {
       .map((record) => ({ host: record.name.replace(/\.$/, ""), port: record.port }));
   },
   address: async (host) => {
-    const found = await asked(host, lookup(host, { all: true }));
-    const chosen = found.find((each) => each.family === 4) ?? found[0];
-    if (chosen === undefined) throw new NameError(`lookup ${host}: no such host`);
-    const { address } = chosen;
+    const found = await asked(host, hostAddresses(host));
+    const address = found.find((each) => !isIPv6(each)) ?? found[0];
+    if (address === undefined) throw new NameError(`lookup ${host}: no such host`);
     return isIPv6(address) ? new SocketAddress({ address, family: "ipv6" }).address : address;
   },
 };
@@ -42,6 +42,7 @@ async function asked<T>(name: string, answer: Promise<T>): Promise<T> {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === undefined) throw error;
+    if (code === "ETIMEOUT") throw new NameError(`lookup ${name}: i/o timeout`, { cause: error });
     const why = code === "ENOTFOUND" || code === "ENODATA" ? "no such host" : code;
     throw new NameError(`lookup ${name}: ${why}`, { cause: error });
   }

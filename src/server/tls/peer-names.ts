@@ -3,9 +3,10 @@
  * Names are matched as Go does: subject alternative names only, never the common name; IP addresses against IP entries only.
  */
 import type { X509Certificate } from "node:crypto";
-import { lookup, reverse } from "node:dns/promises";
+import { reverse } from "node:dns/promises";
 import { isIP } from "node:net";
 import { reasonOf } from "../../base/failure-reason.ts";
+import { hostAddresses } from "../../net/transport/socket/host-lookup.ts";
 import { commonName } from "../../net/transport/socket/socket-info.ts";
 
 export interface AlternativeNames {
@@ -23,7 +24,7 @@ export interface Dns {
 
 export const SYSTEM_DNS: Dns = {
   reverse: (address) => reverse(address),
-  addresses: async (name) => (await lookup(name, { all: true })).map((found) => found.address),
+  addresses: hostAddresses,
 };
 
 export function alternativeNames(certificate: X509Certificate): AlternativeNames {

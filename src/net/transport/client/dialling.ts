@@ -1,6 +1,6 @@
 /** A connection that is being made: from the socket over the TLS handshake to the server's first SETTINGS, which show that it speaks HTTP/2. */
 
-import { connect as connectTcp, type Socket } from "node:net";
+import { connect as connectTcp, type LookupFunction, type Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import { tlsServerName } from "../../../base/go-address.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
@@ -10,6 +10,7 @@ import { TurnBudget } from "../../../io/turn-budget.ts";
 import { Deadlines } from "../grpc/deadlines.ts";
 import { FlushQueue } from "../http2/flush-queue.ts";
 import type { KeepaliveOptions } from "../http2/keepalive.ts";
+import { withHostLookup } from "../socket/host-lookup.ts";
 import { DEFAULT_LIMITS, type TransportLimits } from "../socket/limits.ts";
 import { InputBuffer } from "../socket/socket-input.ts";
 import { OutputBufferPool } from "../socket/socket-output.ts";
@@ -64,7 +65,7 @@ export class Dialling {
       this.#connect();
       return;
     }
-    const tunnel = connectTcp(proxy.port, proxy.host);
+    const tunnel = withHostLookup((lookup) => connectTcp({ port: proxy.port, host: proxy.host, lookup }));
     this.#socket = tunnel;
     tunnel.once("error", (error) => this.#failOf(error));
     tunnel.once("connect", () =>
@@ -79,7 +80,7 @@ export class Dialling {
   #connect(tunnel?: Socket): void {
     let socket: Socket;
     try {
-      socket = openSocket(this.#options, tunnel);
+      socket = withHostLookup((lookup) => openSocket(this.#options, lookup, tunnel));
     } catch (error) {
       // Certificates that are none, for example.
       this.#failOf(error as Error);
@@ -175,8 +176,9 @@ export class Dialling {
 }
 
 /** Throws what Node finds wrong with the options. */
-function openSocket({ address, tls }: DialOptions, tunnel?: Socket): Socket {
-  const target = "socketPath" in address ? { path: address.socketPath } : { host: address.host, port: address.port };
+function openSocket({ address, tls }: DialOptions, lookup: LookupFunction, tunnel?: Socket): Socket {
+  const target =
+    "socketPath" in address ? { path: address.socketPath } : { host: address.host, port: address.port, lookup };
   if (tls === undefined) return tunnel ?? connectTcp(target);
   const transport = tunnel === undefined ? target : { ...target, socket: tunnel };
   // Loaded where it is needed: it costs a program that makes one plain call a tenth of its time.

@@ -1,6 +1,5 @@
 /** The client against the servers of @grpc/grpc-js (the independent implementation) and against our own. */
 import assert from "node:assert/strict";
-import dns from "node:dns";
 import { readFileSync } from "node:fs";
 import { constants, createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
@@ -14,6 +13,7 @@ import { until } from "../../../../test/support/until.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { PreparedBlock } from "../../../codec/http2/hpack-encoder.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
+import { MACHINE_SOURCES } from "../socket/host-lookup.ts";
 import { type ChannelOptions, GrpcChannel } from "./grpc-channel.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "./grpc-client-call.ts";
 import { GrpcError } from "./grpc-error.ts";
@@ -500,10 +500,7 @@ test("dialling nobody, and somebody who does not speak HTTP/2, fails as Unavaila
 });
 
 test("of a name with several addresses the first says why none was reached", async (t) => {
-  const addresses = ["127.0.0.2", "127.0.0.3"].map((address) => ({ address, family: 4 }));
-  t.mock.method(dns, "lookup", (_host: string, _options: object, done: (error: null, found: unknown) => void) =>
-    done(null, addresses),
-  );
+  t.mock.method(MACHINE_SOURCES, "file", async () => "127.0.0.2 two.example\n127.0.0.3 two.example");
   const dialling = GrpcChannel.dial({ clock: new NodeClock(), address: { host: "two.example", port: 1 } });
   await assert.rejects(dialling, { details: "connection error: connect ECONNREFUSED 127.0.0.2:1" });
 });

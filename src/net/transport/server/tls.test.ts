@@ -1,6 +1,5 @@
 /** TLS listeners: ALPN, client certificates, certificates that change while serving, handshakes that do not finish. */
 import assert from "node:assert/strict";
-import dns from "node:dns";
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
@@ -32,6 +31,7 @@ import { settingsFrame } from "../../../codec/http2/settings.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { GrpcChannel } from "../client/grpc-channel.ts";
 import type { ServerCall } from "../grpc/server-call.ts";
+import { MACHINE_SOURCES } from "../socket/host-lookup.ts";
 import type { ListenerTls } from "../socket/tls-context.ts";
 
 const FIRST = { cert: SERVER_CERTIFICATE, key: SERVER_KEY, ca: CA_CERTIFICATE };
@@ -119,9 +119,7 @@ test("a client names the server as RFC 6066 has it: not by an address, and witho
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const { port } = server.address() as AddressInfo;
-  t.mock.method(dns, "lookup", (_host: string, _options: object, done: (error: null, found: unknown) => void) =>
-    done(null, [{ address: "127.0.0.1", family: 4 }]),
-  );
+  t.mock.method(MACHINE_SOURCES, "file", async () => "127.0.0.1 etcd.example");
   for (const host of ["127.0.0.1", "etcd.example", "etcd.example."]) {
     const tls = { rejectUnauthorized: false };
     await assert.rejects(GrpcChannel.dial({ clock: new NodeClock(), address: { host, port }, tls }));

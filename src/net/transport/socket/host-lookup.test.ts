@@ -1,0 +1,101 @@
+import assert from "node:assert/strict";
+import { createSocket } from "node:dgram";
+import dns from "node:dns/promises";
+import { once } from "node:events";
+import { connect } from "node:net";
+import { type TestContext, test } from "node:test";
+import { startDnsServer } from "../../../../test/support/dns-server.ts";
+import { HostLookup, MACHINE_SOURCES, type NameSources, withHostLookup } from "./host-lookup.ts";
+
+const FILES: Readonly<Record<string, string>> = {
+  "/etc/hosts": "10.0.0.1 listed both\nfd00::1 both",
+  "/etc/resolv.conf": "search first second",
+};
+const OF_THE_SYSTEM = [{ address: "10.9.9.9", family: 4 }];
+
+/** `answers`: the addresses of full names, or the code with which a question fails. */
+function sources(answers: Readonly<Record<string, string | readonly string[]>>, files = FILES): NameSources {
+  const resolve = (isWanted: (address: string) => boolean) => async (name: string) => {
+    const answer = answers[name] ?? "ENOTFOUND";
+    if (typeof answer === "string") throw Object.assign(new Error(answer), { code: answer });
+    return answer.filter(isWanted);
+  };
+  const resolver = {
+    resolve4: resolve((address) => address.includes(".")),
+    resolve6: resolve((address) => address.includes(":")),
+    cancel: () => undefined,
+  };
+  return {
+    file: async (path) => files[path],
+    resolver: () => resolver as ReturnType<NameSources["resolver"]>,
+    system: async () => OF_THE_SYSTEM,
+  };
+}
+
+test("the hosts file comes before DNS, whose first answer along the search list counts", async () => {
+  const known = sources({
+    "listed.first": ["10.0.0.7"],
+    "a.first": "ETIMEOUT",
+    "a.second": ["fd00::2"],
+    a: ["10.0.0.3"],
+  });
+  assert.deepEqual(await new HostLookup(known).find("listed"), [{ address: "10.0.0.1", family: 4 }]);
+  assert.deepEqual(await new HostLookup(known).find("a"), [{ address: "fd00::2", family: 6 }]);
+  assert.deepEqual(await new HostLookup(known).find("10.0.0.8"), [{ address: "10.0.0.8", family: 4 }]);
+});
+
+test("the system is asked for what DNS denies, for the order of two families, and where it goes by other rules", async () => {
+  const answers = { "dual.first": ["10.0.0.2", "fd00::2"], "refused.first": "ECONNREFUSED", a: ["10.0.0.3"] };
+  for (const host of ["unknown", "refused", "both", "dual"])
+    assert.equal(await new HostLookup(sources(answers)).find(host), OF_THE_SYSTEM, host);
+  for (const files of [{}, { ...FILES, "/etc/nsswitch.conf": "hosts: dns files" }])
+    assert.equal(await new HostLookup(sources(answers, files)).find("a"), OF_THE_SYSTEM);
+});
+
+test("a name that DNS is silent about is kept from the system, which would wait for it on a thread", async () => {
+  await assert.rejects(new HostLookup(sources({ "a.first": "ETIMEOUT" })).find("a"), {
+    code: "ETIMEOUT",
+    message: "lookup a: i/o timeout",
+  });
+});
+
+test("the system is asked once for a name while it has not answered, and again afterwards", async (t) => {
+  const lookup = t.mock.method(dns, "lookup", async () => OF_THE_SYSTEM);
+  await Promise.all(["a", "a", "b", "a"].map((host) => MACHINE_SOURCES.system(host, {})));
+  await MACHINE_SOURCES.system("a", {});
+  assert.deepEqual(
+    lookup.mock.calls.map((call) => call.arguments[0]),
+    ["a", "b", "a"],
+  );
+});
+
+/** The machine's resolver with other name servers: first one that never answers. */
+async function behindSilentServer(t: TestContext, ...others: string[]) {
+  const silent = createSocket("udp4").bind(0, "127.0.0.1");
+  await once(silent, "listening");
+  t.after(() => silent.close());
+  const resolver = MACHINE_SOURCES.resolver({ timeout: 1000, tries: 2 }) as dns.Resolver;
+  resolver.setServers([`127.0.0.1:${silent.address().port}`, ...others]);
+  t.mock.method(MACHINE_SOURCES, "resolver", () => resolver);
+  t.mock.method(MACHINE_SOURCES, "file", async (path: string) => FILES[path]);
+  return { silent, resolver };
+}
+
+test("a name is found by the second name server while the first is down", async (t) => {
+  const second = await startDnsServer("127.0.0.1", [{ name: "a.second", address: "10.0.0.4" }], 0);
+  t.after(() => second.close());
+  await behindSilentServer(t, `127.0.0.1:${second.port}`);
+  assert.deepEqual(await new HostLookup().find("a"), [{ address: "10.0.0.4", family: 4 }]);
+});
+
+test("a socket that is given up takes its questions with it", async (t) => {
+  const { silent, resolver } = await behindSilentServer(t);
+  const find = t.mock.method(HostLookup.prototype, "find");
+  const questions = t.mock.method(resolver, "resolve4");
+  const socket = withHostLookup((lookup) => connect({ host: "a", port: 1, lookup }));
+  await once(silent, "message");
+  socket.destroy();
+  await assert.rejects(find.mock.calls[0]!.result!, { code: "ECANCELLED" });
+  await assert.rejects(questions.mock.calls[0]!.result!, { code: "ECANCELLED" });
+  assert.equal(questions.mock.callCount(), 1);
+});

@@ -1,0 +1,123 @@
+/**
+ * The addresses of a host, found so that a name without an answer holds up no other (ADR 0046).
+ *
+ * Node asks getaddrinfo(3) on its thread pool: two at a time, in a queue, and nothing calls one off, not even the end of the process. So the hosts file
+ * is read and DNS is asked from the event loop, as etcd's Go does. The system decides what those two leave open.
+ */
+import type { LookupAddress, LookupOptions, ResolverOptions } from "node:dns";
+import type { Resolver } from "node:dns/promises";
+import type { EventEmitter } from "node:events";
+import { isIP, type LookupFunction } from "node:net";
+import { asksFilesThenDns, listedAddresses, resolverPatience, searchedNames } from "./name-files.ts";
+
+/** Where names come from; tests give their own. */
+export interface NameSources {
+  /** The text of /etc/hosts, /etc/resolv.conf or /etc/nsswitch.conf; undefined where the system does not go by it. */
+  file(path: string): Promise<string | undefined>;
+  resolver(options: ResolverOptions): Pick<Resolver, "resolve4" | "resolve6" | "cancel">;
+  /** getaddrinfo(3). */
+  system(host: string, options: LookupOptions): Promise<LookupAddress[]>;
+}
+
+/** What the system is being asked. Of the whole process, as its threads are: a name takes one of them, however often it is dialled. */
+const systemLookups = new Map<string, Promise<LookupAddress[]>>();
+
+/** The modules are loaded where they are needed: most programs dial addresses. */
+export const MACHINE_SOURCES: NameSources = {
+  file: async (path) => {
+    if (process.platform !== "linux") return undefined;
+    return process
+      .getBuiltinModule("node:fs/promises")
+      .readFile(path, "latin1")
+      .catch(() => undefined);
+  },
+  resolver: (options) => new (process.getBuiltinModule("node:dns/promises").Resolver)(options),
+  system: (host, { family = 0, hints = 0 }) => {
+    const key = `${family} ${hints} ${host}`;
+    const found =
+      systemLookups.get(key) ??
+      process
+        .getBuiltinModule("node:dns/promises")
+        .lookup(host, { family, hints, all: true })
+        .finally(() => systemLookups.delete(key));
+    systemLookups.set(key, found);
+    return found;
+  },
+};
+
+/** One search for the addresses of a host. */
+export class HostLookup {
+  readonly #sources: NameSources;
+  #resolver: Pick<Resolver, "cancel"> | undefined;
+  #isCancelled: boolean;
+
+  constructor(sources: NameSources = MACHINE_SOURCES) {
+    this.#sources = sources;
+    this.#resolver = undefined;
+    this.#isCancelled = false;
+  }
+
+  /** At least one address. Rejects as `dns.lookup` does; with the code ETIMEOUT when no name server answers, and ECANCELLED. */
+  async find(host: string, options: LookupOptions = {}): Promise<LookupAddress[]> {
+    const addresses = isIP(host) === 0 ? await this.#known(host) : [host];
+    const found = addresses.map((address) => ({ address, family: isIP(address) }));
+    // It has other sources than these two, and knows whether IPv4 or IPv6 comes first here.
+    if (new Set(found.map(({ family }) => family)).size !== 1) return this.#sources.system(host, options);
+    return found;
+  }
+
+  /** Closes the sockets on which answers are awaited. */
+  cancel(): void {
+    this.#isCancelled = true;
+    this.#resolver?.cancel();
+  }
+
+  async #known(host: string): Promise<string[]> {
+    const paths = ["/etc/hosts", "/etc/resolv.conf", "/etc/nsswitch.conf"];
+    const [hosts = "", resolvConf, nsswitchConf = ""] = await Promise.all(
+      paths.map((path) => this.#sources.file(path)),
+    );
+    if (host === "" || !asksFilesThenDns(nsswitchConf)) return [];
+    const listed = listedAddresses(hosts, host);
+    if (listed.length > 0 || resolvConf === undefined) return listed;
+    const resolver = this.#sources.resolver(resolverPatience(resolvConf));
+    let hasTimedOut = false;
+    this.#resolver = resolver;
+    for (const name of searchedNames(resolvConf, host)) {
+      if (this.#isCancelled) break;
+      const answers = await Promise.allSettled([resolver.resolve4(name), resolver.resolve6(name)]);
+      const found = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : []));
+      if (found.length > 0) return found;
+      hasTimedOut ||= answers.some(isTimeout);
+    }
+    if (this.#isCancelled) throw lookupError(host, "ECANCELLED", "operation was canceled");
+    if (hasTimedOut) throw lookupError(host, "ETIMEOUT", "i/o timeout");
+    return [];
+  }
+}
+
+function isTimeout(answer: PromiseSettledResult<unknown>): boolean {
+  return answer.status === "rejected" && (answer.reason as NodeJS.ErrnoException).code === "ETIMEOUT";
+}
+
+/** In Go's words. Those who dial tell by `syscall` that no connection came about. */
+function lookupError(host: string, code: string, reason: string): NodeJS.ErrnoException {
+  return Object.assign(new Error(`lookup ${host}: ${reason}`), { code, syscall: "getaddrinfo" });
+}
+
+/** A socket or an HTTP request that `open` makes with the option `lookup`. The search for its host ends when it closes. */
+export function withHostLookup<T extends EventEmitter>(open: (lookup: LookupFunction) => T): T {
+  const search = new HostLookup();
+  const opened = open((host, options, done) => {
+    search.find(host, options).then(
+      (found) => (options.all === true ? done(null, found) : done(null, found[0]!.address, found[0]!.family)),
+      (error: NodeJS.ErrnoException) => done(error, []),
+    );
+  });
+  return opened.once("close", () => search.cancel());
+}
+
+/** As {@link HostLookup.find}, without their families. */
+export async function hostAddresses(host: string): Promise<string[]> {
+  return (await new HostLookup().find(host)).map(({ address }) => address);
+}
