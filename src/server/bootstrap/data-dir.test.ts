@@ -20,9 +20,10 @@ test("the folders of a new member outlast a power loss, those that --wal-dir is 
 
 test("so do those that a killed first start has made, where the folder of the log was there before", async () => {
   const dirs = dataDir("/disks/one/etcd", "/disks/two");
-  for (let operation = 1; operation <= 30; operation++) {
+  for (let seed = 0; seed < 800; seed++) {
+    const operation = 1 + (seed % 40);
     const clock = new SimulatedClock();
-    let disk = new SimulatedDisk({ clock, random: new SeededRandom(operation) });
+    let disk = new SimulatedDisk({ clock, random: new SeededRandom(seed) });
     await clock.runUntil(
       disk.makeDirectory(dirs.wal).then(() => Promise.all(["/", "/disks"].map((path) => disk.syncDirectory(path)))),
     );
@@ -32,6 +33,6 @@ test("so do those that a killed first start has made, where the folder of the lo
     disk = disk.crash({ powerLoss: false });
     await clock.runUntil(prepareDataDir(disk, dirs, SILENT_LOGGER));
     const found = await clock.runUntil(disk.crash().stat(dirs.snap));
-    assert.equal(found?.isDirectory, true, `killed at operation ${operation}`);
+    assert.equal(found?.isDirectory, true, `killed at operation ${operation}, seed ${seed}`);
   }
 });

@@ -74,13 +74,15 @@ export async function removeUnfinished(fileSystem: FileSystem, dirs: DataDir): P
     if (name.startsWith("tmp") || name.endsWith(".snap.tmp")) await fileSystem.remove(`${dirs.snap}/${name}`);
 }
 
-/** Makes a folder whose name, and those of the parents that were missing, outlast a power failure. `always`: also when it is there already. */
+/**
+ * Makes a folder whose name, and those of the parents that were missing, outlast a power failure. One at a time: a kill leaves only the deepest
+ * one in doubt. `always`: that one is synced too, though it is there already.
+ */
 export async function makeDurableDirectory(fileSystem: FileSystem, path: string, always = false): Promise<void> {
-  const made: string[] = always ? [path] : [];
-  let at = always ? parentOf(path) : path;
-  for (; (await fileSystem.stat(at)) === undefined && parentOf(at) !== at; at = parentOf(at)) made.push(at);
+  const isMissing = (await fileSystem.stat(path)) === undefined;
+  if (isMissing && parentOf(path) !== path) await makeDurableDirectory(fileSystem, parentOf(path), always);
   await fileSystem.makeDirectory(path);
-  for (const each of made.reverse()) await fileSystem.syncDirectory(parentOf(each));
+  if (isMissing || always) await fileSystem.syncDirectory(parentOf(path));
 }
 
 /** A full disk is no reason not to start, though on XFS it has no room for an empty file. */
