@@ -20,7 +20,7 @@ export interface FileSystem {
   stat(path: string): Promise<FileStat | undefined>;
   /** Creates the folder and its parents with mode 0700. */
   makeDirectory(path: string): Promise<void>;
-  /** Atomic replace within one folder. Durable after syncDirectory. */
+  /** Atomic replace within one file system. Durable after syncDirectory, of both folders if they are two. */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file; succeeds when it is not there. */
   remove(path: string): Promise<void>;

@@ -10,12 +10,11 @@
 import { goQuote } from "../../base/go-quote.ts";
 import { parentOf } from "../../base/parent-path.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
+import { LOCK_FILE_PREFIX } from "../../io/node/file-lock.ts";
 import { makeDurableDirectory, RESTORE_MARK } from "../../server/bootstrap/data-dir.ts";
 import { joinPath, ToolError } from "./tool-environment.ts";
 
 const DATABASE = "restore.db";
-/** What stands for a lock where there is no `flock` (`io/node/file-lock.ts`). */
-const LOCK_PREFIX = ".lock-";
 
 /** Throws ToolError unless the directory is absent, empty, or holds nothing but what an unfinished restore has staged. */
 export async function requireVacant(fileSystem: FileSystem, dataDir: string): Promise<void> {
@@ -24,7 +23,7 @@ export async function requireVacant(fileSystem: FileSystem, dataDir: string): Pr
   if (found.isDirectory) {
     const names = await fileSystem.list(dataDir);
     const isStaged = (name: string): boolean =>
-      name === RESTORE_MARK || name === DATABASE || name.startsWith(LOCK_PREFIX);
+      name === RESTORE_MARK || name === DATABASE || name.startsWith(LOCK_FILE_PREFIX);
     if (names.length === 0 || (names.includes(RESTORE_MARK) && names.every(isStaged))) return;
   }
   throw new ToolError(`data-dir ${goQuote(dataDir)} not empty or could not be read`);

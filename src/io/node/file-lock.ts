@@ -38,6 +38,9 @@ export interface LockFile {
   readonly socketName: string;
 }
 
+/** How the names of lock files begin, and those of their sockets. */
+export const LOCK_FILE_PREFIX = ".lock-";
+
 /** A shell's status when there is no such program. */
 const NOT_FOUND = 127;
 /** Longer paths of sockets are cut off or refused. */
@@ -100,7 +103,7 @@ async function lockFilePath(target: Pick<LockTarget, "fd" | "path" | "inode">): 
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error; // no /proc on this system
   }
-  return join(dirname(path), `.lock-${target.inode}`);
+  return join(dirname(path), `${LOCK_FILE_PREFIX}${target.inode}`);
 }
 
 /** `1: FLOCK  ADVISORY  WRITE 1234 fe:00:5678 0 EOF`: kind, mode, access, process, device:inode in hexadecimal and decimal, range. */

@@ -15,6 +15,7 @@ import type { Logger } from "../../io/logger.ts";
 import { walExists } from "../../storage/wal/wal-reader.ts";
 import { BootstrapError } from "./bootstrap-error.ts";
 
+/** The file that a restore keeps in the data directory until it has succeeded (`cli/etcdutl/restore-staging.ts`). */
 export const RESTORE_MARK = "restore.unfinished";
 
 export interface DataDir {

@@ -36,14 +36,18 @@ export const MACHINE_RESOLVER: NameResolver = {
   },
 };
 
+const REASONS: Readonly<Record<string, string>> = {
+  ENOTFOUND: "no such host",
+  ENODATA: "no such host",
+  ETIMEOUT: "i/o timeout",
+};
+
 async function asked<T>(name: string, answer: Promise<T>): Promise<T> {
   try {
     return await answer;
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === undefined) throw error;
-    if (code === "ETIMEOUT") throw new NameError(`lookup ${name}: i/o timeout`, { cause: error });
-    const why = code === "ENOTFOUND" || code === "ENODATA" ? "no such host" : code;
-    throw new NameError(`lookup ${name}: ${why}`, { cause: error });
+    throw new NameError(`lookup ${name}: ${REASONS[code] ?? code}`, { cause: error });
   }
 }
