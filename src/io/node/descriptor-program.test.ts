@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { mkdtempSync, rmdirSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import type { Worker } from "node:worker_threads";
 import { ProgramThread, runOnDescriptor } from "./descriptor-program.ts";
@@ -55,4 +58,14 @@ test("an idle thread ends, but not under a program that comes just then", async 
   assert.equal(workers.length, 1);
   workers[0]!.ref();
   await once(workers[0]!, "exit");
+});
+
+// A service that was started in the folder of a release, which a later deployment has removed.
+test("a program runs though no thread can start, as in a working directory that is gone", async (t) => {
+  const before = process.cwd();
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-gone-"));
+  process.chdir(folder);
+  t.after(() => process.chdir(before));
+  rmdirSync(folder);
+  assert.deepEqual(await new ProgramThread().run("sh", ["-c", "exit 5"], 2), { kind: "exit", status: 5 });
 });

@@ -57,8 +57,8 @@ interface WorkerAnswer {
 
 interface StartedWorker {
   readonly worker: Worker;
-  /** For the ends of its programs, in their order. */
-  readonly waiting: ((end: ProgramEnd) => void)[];
+  /** For the ends of its programs, in their order; undefined when the thread ended first. */
+  readonly waiting: ((end: ProgramEnd | undefined) => void)[];
 }
 
 /** Large values fill a segment of the log each second, and each needs a child. */
@@ -77,22 +77,23 @@ export class ProgramThread {
     this.#running = undefined;
   }
 
-  /** As {@link runOnDescriptor}. */
-  run(program: string, args: readonly string[], fd: number): Promise<ProgramEnd> {
-    return new Promise<ProgramEnd>((resolve) => {
+  /** As {@link runOnDescriptor}. The loop starts the program if the thread fails, as it does in a working directory that was removed. */
+  async run(program: string, args: readonly string[], fd: number): Promise<ProgramEnd> {
+    const end = await new Promise<ProgramEnd | undefined>((resolve) => {
       const { worker, waiting } = (this.#running ??= this.#start());
       waiting.push(resolve);
       worker.ref();
       worker.postMessage({ program, args, fd });
-    }).catch(endOfError);
+    }).catch(() => undefined);
+    return end ?? runOnDescriptor(program, args, fd);
   }
 
   #start(): StartedWorker {
     const worker = new Worker(WORKER_TEXT, { eval: true, workerData: this.#idleMs, execArgv: [] });
     const waiting: StartedWorker["waiting"] = [];
-    const forget = (cause: unknown): void => {
+    const forget = (): void => {
       if (this.#running?.worker === worker) this.#running = undefined;
-      for (const resolve of waiting.splice(0)) resolve({ kind: "failed", cause });
+      for (const resolve of waiting.splice(0)) resolve(undefined);
     };
     worker.on("message", (answer: WorkerAnswer | "idle") => {
       if (answer !== "idle") {
@@ -100,7 +101,7 @@ export class ProgramThread {
         if (waiting.length === 0) worker.unref();
       } else if (waiting.length === 0) {
         // Decided here: the worker cannot know whether a program is on its way to it.
-        forget(undefined);
+        forget();
         void worker.terminate();
       }
     });
