@@ -81,7 +81,8 @@ async function isAskedTwice(cluster: SimulatedCluster): Promise<boolean> {
   cluster.crash(voter!, true);
   cluster.start(voter!);
   await reach(cluster, "the voter is back", () => voter!.alive);
-  old.running!.member.node.campaign();
+  // Unless it has just stood by itself: a second campaign would take it into the next term.
+  if (termOf(old) < termOf(elected()!)) old.running!.member.node.campaign();
   await cluster.run(1000);
   return true;
 }
