@@ -68,6 +68,8 @@ export interface File {
   writevDurableSync(parts: readonly Uint8Array[], position: number): boolean;
   datasync(): Promise<void>;
   size(): Promise<number>;
+  /** Whether {@link path} still names this file, and not another one or none. */
+  isAtPath(): Promise<boolean>;
   /** Sets the length; growing gives zeros (sparse). */
   truncate(size: number): Promise<void>;
   /** Reserves real blocks so that writes below `size` cannot run out of space; length becomes at least `size`. */

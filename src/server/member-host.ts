@@ -1,4 +1,5 @@
 /** The member as its own parts see it: who it is, what it holds, and the ways to raft and to the others. {@link Member} puts them together. */
+import type { EtcdError } from "../base/etcd-error.ts";
 import type { TransientSet } from "../base/transient-set.ts";
 import type { ResponseHeaderEncoder } from "../core/kv/response-header.ts";
 import type { RawNode } from "../core/raft/raw-node.ts";
@@ -46,6 +47,8 @@ export interface MemberHost {
   readonly node: RawNode;
   readonly isStopping: boolean;
   readonly outOfSpace: boolean;
+  /** Why it takes no writes, while its files are not in their place. */
+  readonly misplacement: EtcdError | undefined;
   linearizableRead(): Promise<void>;
   transferLeader(target: bigint): void;
   reportUnreachable(id: bigint): void;

@@ -8,6 +8,7 @@ import type { MemberEnvironment } from "./member-environment.ts";
 import type { MemberHost } from "./member-host.ts";
 import type { OpenDatabase } from "./member-state.ts";
 import { NO_PEER_REQUESTS, NO_PEERS, type PeerRequests, type PeerTransport } from "./peer-transport.ts";
+import type { DataDirWatch } from "./upkeep/data-dir-watch.ts";
 
 /** How a member reaches the others. */
 export interface MemberNetwork {
@@ -33,6 +34,7 @@ export interface MemberParts extends MemberEnvironment {
   readonly tracer: Tracer | undefined;
   readonly raft: BootstrappedRaft;
   readonly database: OpenDatabase;
+  readonly dataDirWatch: DataDirWatch;
   readonly tokens: TokenKeeper;
   readonly network: MemberNetwork;
   /** The member cannot go on: a disk failed, or its cluster has removed it ({@link MemberRemovedError}). */

@@ -5,6 +5,7 @@
  * What decides or remembers is in those parts; here is who they are, in which order they begin and end, and where raft's output goes.
  */
 import { idHex } from "../base/bytes.ts";
+import type { EtcdError } from "../base/etcd-error.ts";
 import { minorVersionText } from "../base/semver.ts";
 import { type Settlement, settlement } from "../base/settlement.ts";
 import { TransientSet } from "../base/transient-set.ts";
@@ -154,7 +155,7 @@ export class Member implements MemberHost {
       reopen: (snapshot) => this.#reopen(snapshot),
     });
 
-    this.#upkeep = new Upkeep(this, versions);
+    this.#upkeep = new Upkeep(this, versions, () => parts.dataDirWatch.look(raft.wal));
     this.peers = network.connect(this);
     connectMembers(this);
   }
@@ -215,6 +216,10 @@ export class Member implements MemberHost {
   /** True when the WAL has no room for its next segment or the database for its next commit: writes are refused, reads go on. */
   get outOfSpace(): boolean {
     return this.raft.log.outOfSpace || this.#state.backend.outOfSpace;
+  }
+
+  get misplacement(): EtcdError | undefined {
+    return this.#parts.dataDirWatch.refusal;
   }
 
   linearizableRead(): Promise<void> {

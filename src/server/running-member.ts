@@ -18,6 +18,7 @@ import { type MemberNetwork, NO_NETWORK } from "./member-parts.ts";
 import { MemberMetrics } from "./monitoring/member-metrics.ts";
 import { readingTurns } from "./reading-turns.ts";
 import { type MemberServices, memberServices } from "./services/member-services.ts";
+import { DataDirWatch } from "./upkeep/data-dir-watch.ts";
 
 export interface RunningMember extends MemberServices {
   readonly member: Member;
@@ -44,10 +45,13 @@ export async function runMember(
   let member: Member | undefined;
   const clock = readingTurns(machine.clock, (error) => member?.state.backend.fail(error));
   const outside = { ...machine, clock };
+  const dirs = dataDir(config.dataDir, config.walDir);
+  const dataDirWatch = new DataDirWatch(outside, dirs.db);
   const environment: MemberEnvironment = {
     ...outside,
+    fileSystem: dataDirWatch.fileSystem,
     config,
-    dirs: dataDir(config.dataDir, config.walDir),
+    dirs,
     metrics: new MemberMetrics(),
     onFatal: (error) => member?.fail(error),
   };
@@ -65,6 +69,7 @@ export async function runMember(
       ...environment,
       database,
       raft,
+      dataDirWatch,
       tokens: tokenKeeper(tokens, passwords),
       network,
       tracer,

@@ -17,6 +17,7 @@ export interface FileDisk {
   readonly operations: DiskOperations;
   readonly random: SeededRandom;
   freeBytes(): number;
+  isAt(path: string, node: FileNode): boolean;
   closed(file: SimulatedFile): void;
 }
 
@@ -122,6 +123,13 @@ export class SimulatedFile implements File {
 
   size(): Promise<number> {
     return this.#disk.operations.run("stat", this.path, () => () => this.#node.content.size);
+  }
+
+  isAtPath(): Promise<boolean> {
+    return this.#disk.operations.run("stat", this.path, () => {
+      this.#check("stat", false);
+      return () => this.#disk.isAt(this.path, this.#node);
+    });
   }
 
   truncate(size: number): Promise<void> {

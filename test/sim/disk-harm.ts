@@ -44,6 +44,13 @@ export class DiskHarm {
     later(6000, () => this.makeRoom(node));
   }
 
+  moveAway(node: SimulatedNode): void {
+    const { cluster, later } = this.#tools;
+    cluster.blameDisk(node);
+    node.disk.isMovedAway = true;
+    later(8000, () => this.makeRoom(node));
+  }
+
   makeRoom(node: SimulatedNode): void {
     node.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
     node.disk.clearFaults();

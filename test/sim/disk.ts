@@ -42,6 +42,8 @@ interface NameChange {
 }
 
 export class SimulatedDisk implements FileSystem {
+  /** Somebody has moved everything elsewhere: open files work, and no path names anything. It is back after a crash. */
+  isMovedAway: boolean;
   readonly #options: SimulatedDiskOptions;
   readonly #random: SeededRandom;
   #root: FolderNode;
@@ -56,6 +58,7 @@ export class SimulatedDisk implements FileSystem {
     this.#random = options.random;
     this.#root = new FolderNode();
     this.#changes = [];
+    this.isMovedAway = false;
     this.#capacityBytes = options.capacityBytes ?? Number.MAX_SAFE_INTEGER;
     this.#openFiles = new Map();
     this.#operations = new DiskOperations(options.clock, options.random, options.latencyMs ?? 1);
@@ -63,6 +66,7 @@ export class SimulatedDisk implements FileSystem {
       operations: this.#operations,
       random: options.random,
       freeBytes: () => this.freeBytes(),
+      isAt: (path, node) => this.#node(path) === node,
       closed: (file) => this.#openFiles.delete(file),
     };
   }
@@ -102,6 +106,7 @@ export class SimulatedDisk implements FileSystem {
 
   clearFaults(): void {
     this.#operations.clearFaults();
+    this.isMovedAway = false;
   }
 
   /** Inverts one bit of a file at rest. */
@@ -267,7 +272,7 @@ export class SimulatedDisk implements FileSystem {
   }
 
   #node(path: string): Node | undefined {
-    let node: Node | undefined = this.#root;
+    let node: Node | undefined = this.isMovedAway ? undefined : this.#root;
     for (const name of parts(path)) {
       if (node?.kind !== "folder") return undefined;
       node = node.entries.get(name);

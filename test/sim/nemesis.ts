@@ -165,6 +165,10 @@ export class Nemesis {
       case "diskStall":
         this.#disks.stall(node);
         return;
+      case "moveAway":
+        this.#disks.moveAway(node);
+        this.#askLater(node);
+        return;
       case "stop":
         this.#processes.stop(node);
         return;

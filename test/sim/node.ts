@@ -204,6 +204,8 @@ export class SimulatedNode {
     const process = this.#next ?? this.process;
     this.#next = undefined;
     this.process = process;
+    // Else it would begin a cluster of its own.
+    this.disk.isMovedAway = false;
     this.lives++;
     this.startedMs = this.#world.now();
     this.end = undefined;

@@ -79,6 +79,10 @@ export class MemoryDisk implements FileSystem {
     return this.#recording;
   }
 
+  isAt(path: string, inode: Inode): boolean {
+    return this.#files.get(path) === inode;
+  }
+
   roomFor(inode: Inode, size: number): boolean {
     let used = 0;
     for (const other of this.#files.values()) if (other !== inode) used += other.size;
@@ -227,6 +231,10 @@ class MemoryFile implements File {
 
   async size(): Promise<number> {
     return this.#inode.size;
+  }
+
+  async isAtPath(): Promise<boolean> {
+    return this.#disk.isAt(this.path, this.#inode);
   }
 
   async truncate(size: number): Promise<void> {

@@ -25,3 +25,8 @@ export function fileErrorText(error: unknown): string {
 export function fileError(operation: string, path: string, cause: NodeJS.ErrnoException): FileError {
   return new FileError(operation, path, codeOf(cause) || "UNKNOWN", cause);
 }
+
+/** A path names nothing. */
+export function isAbsent({ code }: NodeJS.ErrnoException): boolean {
+  return code === "ENOENT" || code === "ENOTDIR";
+}

@@ -7,7 +7,7 @@ import { SILENT_LOGGER } from "../logger.ts";
 import { AlignedMemory } from "./aligned-memory.ts";
 import { ProgramThread } from "./descriptor-program.ts";
 import { type FileEnvironment, NodeFile } from "./file.ts";
-import { fileError } from "./file-error.ts";
+import { fileError, isAbsent } from "./file-error.ts";
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
@@ -64,7 +64,7 @@ export class NodeFileSystem implements FileSystem {
             isDirectory: stat.isDirectory(),
             permissions: stat.mode & 0o777,
           });
-        else if (error.code === "ENOENT" || error.code === "ENOTDIR") resolve(undefined);
+        else if (isAbsent(error)) resolve(undefined);
         else reject(fileError("stat", path, error));
       });
     });

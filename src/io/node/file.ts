@@ -12,7 +12,7 @@ import type { Logger } from "../logger.ts";
 import type { AlignedMemory } from "./aligned-memory.ts";
 import { type ProgramThread, runOnDescriptor } from "./descriptor-program.ts";
 import { DurableWrites } from "./durable-writes.ts";
-import { fileError } from "./file-error.ts";
+import { fileError, isAbsent } from "./file-error.ts";
 import { type HeldLock, type LockTarget, releaseLock, takeLock } from "./file-lock.ts";
 import { freeBytes, mayFit } from "./free-space.ts";
 import { writeAll } from "./write-all.ts";
@@ -135,6 +135,22 @@ export class NodeFile implements File {
 
   size(): Promise<number> {
     return this.#stat().then((stat) => stat.size);
+  }
+
+  async isAtPath(): Promise<boolean> {
+    // Inode numbers of some file systems need all 64 bits.
+    const own = await new Promise<fs.BigIntStats>((resolve, reject) => {
+      fs.fstat(this.#fd, { bigint: true }, (error, stat) =>
+        error ? reject(fileError("stat", this.path, error)) : resolve(stat),
+      );
+    });
+    return new Promise((resolve, reject) => {
+      fs.stat(this.path, { bigint: true }, (error, named) => {
+        if (!error) resolve(named.dev === own.dev && named.ino === own.ino);
+        else if (isAbsent(error)) resolve(false);
+        else reject(fileError("stat", this.path, error));
+      });
+    });
   }
 
   #stat(): Promise<fs.Stats> {

@@ -97,6 +97,7 @@ export class MemberRaft {
       requestBytesMax: config.maxRequestBytes,
       priorityRequests: config.features.PriorityRequest,
       applyLag: () => this.log.committedIndex - appliedIndex(),
+      refusal: () => member.misplacement,
     });
     this.#soleVoter = new SoleVoter({ memberId, driver, logger });
     this.#electionTicks = electionTicksOf(member, driver);

@@ -21,6 +21,7 @@ test("a request whose caller gave up before there was a leader ends then, and co
     requestBytesMax: 1000,
     priorityRequests: false,
     applyLag: () => 0,
+    refusal: () => undefined,
   });
   const ends: (string | undefined)[] = [];
   const caller = {
@@ -48,6 +49,7 @@ test("what is too large is refused, and what comes while too much waits to be ap
     requestBytesMax: 1000,
     priorityRequests: true,
     applyLag: () => lag,
+    refusal: () => undefined,
   });
   const outcome = (field: RequestField, bytes: number): string | undefined => {
     let kind: string | undefined = "proposed";

@@ -26,6 +26,8 @@ export class Proposer {
   readonly #priorityRequests: boolean;
   /** How many committed entries are not applied yet. */
   readonly #applyLag: () => number;
+  /** Why the member takes no writes at all for now. */
+  readonly #refusal: () => EtcdError | undefined;
   /** Requests that were not committed, as far as this member knows. */
   failed: number;
 
@@ -37,6 +39,7 @@ export class Proposer {
     requestBytesMax: number;
     priorityRequests: boolean;
     applyLag: () => number;
+    refusal: () => EtcdError | undefined;
   }) {
     this.#driver = options.driver;
     this.#pending = options.pending;
@@ -45,6 +48,7 @@ export class Proposer {
     this.#requestBytesMax = options.requestBytesMax;
     this.#priorityRequests = options.priorityRequests;
     this.#applyLag = options.applyLag;
+    this.#refusal = options.refusal;
     this.failed = 0;
   }
 
@@ -58,12 +62,9 @@ export class Proposer {
    * it is: one that came in pieces stays as it is. `waiting` is settled once, maybe in this turn with a refusal.
    */
   propose(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined, waiting: PendingRequest): void {
-    const lag = this.#applyLag();
-    if (
-      lag > APPLY_LAG_MAX &&
-      !(this.#priorityRequests && field === RequestField.LeaseRevoke && lag <= PRIORITY_APPLY_LAG_MAX)
-    ) {
-      waiting.settle(undefined, etcdError("RequestTooManyRequests"));
+    const refusal = this.#refusal() ?? this.#lagRefusal(field);
+    if (refusal !== undefined) {
+      waiting.settle(undefined, refusal);
       return;
     }
     const suffix = this.#ids.next();
@@ -75,6 +76,12 @@ export class Proposer {
     this.#pending.add(suffix, this.#clock.now(), waiting, field);
     waiting.span?.event("Send raft proposal");
     this.#driver.propose(data, suffix);
+  }
+
+  #lagRefusal(field: RequestField): EtcdError | undefined {
+    const lagMax =
+      this.#priorityRequests && field === RequestField.LeaseRevoke ? PRIORITY_APPLY_LAG_MAX : APPLY_LAG_MAX;
+    return this.#applyLag() > lagMax ? etcdError("RequestTooManyRequests") : undefined;
   }
 
   /** As {@link propose}, for callers off the hot path. Rejects with EtcdError. */
@@ -98,6 +105,8 @@ export class Proposer {
 
   /** Proposes a change of the membership; resolves once raft knows that it is applied. Rejects with EtcdError. */
   changeMembership(change: Omit<ConfChange, "id">, call?: AskingCall): Promise<void> {
+    const refusal = this.#refusal();
+    if (refusal !== undefined) return Promise.reject(refusal);
     return new Promise((resolve, reject) => {
       const suffix = this.#ids.next();
       this.#pending.add(suffix, this.#clock.now(), {

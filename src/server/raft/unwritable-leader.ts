@@ -35,14 +35,15 @@ export class UnwritableLeader {
     this.#tellStall(writeStallMs);
     const { heartbeatIntervalMs, electionTicks } = member.config;
     const isStalled = writeStallMs >= electionTicks * heartbeatIntervalMs;
-    if (!isStalled && !member.outOfSpace) {
+    const refusesWrites = member.outOfSpace || member.misplacement !== undefined;
+    if (!isStalled && !refusesWrites) {
       this.#tried.clear();
       this.#written.clear();
       return;
     }
     // Raft gives a transfer up after an election timeout; until then another one would only begin it anew.
     if (!member.isLeader || member.node.basicStatus().leadTransferee !== NONE) return;
-    const transferee = longestConnected(member, member.outOfSpace ? this.#tried : this.#leftOut());
+    const transferee = longestConnected(member, refusesWrites ? this.#tried : this.#leftOut());
     if (transferee === NONE) return;
     this.#tried.add(transferee);
     member.logger.warn("the leader's disk takes no writes; handing the leadership over", {

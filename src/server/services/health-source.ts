@@ -40,8 +40,9 @@ export function probeRead(member: Member, serializable: boolean): Promise<string
       metrics.requestSeconds.observe("Range", error === undefined, (clock.now() - startMs) / 1000);
       resolve(error?.message);
     };
-    if (serializable) {
-      serve(undefined);
+    // A member without its files is not ready. But it is alive: a restart would end the last chance of a backup.
+    if (serializable || member.misplacement !== undefined) {
+      serve(serializable ? undefined : member.misplacement);
       return;
     }
     const timer = clock.setTimer(requestTimeoutMs(member.config), () =>

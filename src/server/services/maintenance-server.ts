@@ -60,6 +60,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     const { cluster, backend } = member.state;
     const { downgradeInfo } = cluster;
     const errors = toldAlarms(member, AlarmType.NONE).map((alarm) => alarmText(alarm.memberID, alarm.alarm));
+    if (member.misplacement !== undefined) errors.unshift(member.misplacement.message);
     if (member.leader === NONE) errors.unshift("etcdserver: no leader");
     return {
       version: SERVER_VERSION_TEXT,

@@ -100,7 +100,7 @@ test("a follower that was given a snapshot has the entries behind it for a while
   assert.ok(storage.firstIndex() > 700, `${storage.firstIndex()}`);
 });
 
-test("a member whose folder was removed ends when it saves a snapshot; on a full disk it goes on", async () => {
+test("a member goes on when a snapshot finds no room, or no folder", async () => {
   const failures: unknown[] = [];
   let error = new FileError("open", "snap", "ENOSPC");
   const storage = new MemoryStorage();
@@ -124,10 +124,9 @@ test("a member whose folder was removed ends when it saves a snapshot; on a full
     return keeper.idle;
   };
   await save(1);
-  assert.deepEqual(failures, []);
   error = new FileError("open", "snap", "ENOENT");
   await save(2);
-  assert.deepEqual(failures, [error]);
+  assert.deepEqual(failures, []);
 });
 
 test("a snapshot is saved when the database has all that it stands for, whichever of its meta pages is read", async () => {

@@ -13,7 +13,6 @@ import { encodeV2Membership } from "../../core/membership/v2-snapshot.ts";
 import type { MemoryStorage } from "../../core/raft/memory-storage.ts";
 import { RaftError } from "../../core/raft/raft-error.ts";
 import { type Entry, type Message, NO_LIMIT, type Snapshot, snapshotIndex } from "../../core/raft/types.ts";
-import { FileError } from "../../io/file-system.ts";
 import { SNAPSHOT_PIECE_BYTES } from "../../storage/bolt/snapshot.ts";
 import { loadConsistentIndex } from "../apply/consistent-index.ts";
 import type { MemberHost } from "../member-host.ts";
@@ -138,10 +137,8 @@ export class SnapshotKeeper {
       logger.info("saved snapshot to disk", { "snapshot-index": snapshot.metadata?.index });
     } catch (error) {
       if (this.#member.isStopping) return;
-      // Out of space: nothing was let go, and the next one comes. Failed writes of the log end the member through its own saves.
+      // No room, or no folder: nothing was let go, and the next one comes. Failed writes of the log end the member through its own saves.
       logger.warn("failed to save snapshot", { error: String(error) });
-      // The folder is gone: the log and the database have no names any more either, and no start will find what is written to them.
-      if (error instanceof FileError && error.code === "ENOENT") this.#member.fail(error);
     }
   }
 

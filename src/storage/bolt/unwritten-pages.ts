@@ -100,6 +100,10 @@ class OverlaidFile implements File {
     return this.#size;
   }
 
+  isAtPath(): Promise<boolean> {
+    return this.#below.isAtPath();
+  }
+
   async truncate(size: number): Promise<void> {
     this.#size = size;
   }

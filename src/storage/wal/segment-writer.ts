@@ -8,6 +8,7 @@
  * A write is widened to whole blocks, so that it can go past the system's cache (`last-block.ts`, ADR 0044).
  */
 import { goDurationTextMs } from "../../base/go-duration.ts";
+import { type Settlement, settlement } from "../../base/settlement.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { SECTOR_BYTES } from "../../codec/wal/record.ts";
 import type { EncodedBatch } from "../../codec/wal/record-encoder.ts";
@@ -65,6 +66,8 @@ export class SegmentWriter {
   #bytesWritten: number;
   readonly #brief: BriefWrites;
   readonly #room: RoomWait;
+  /** While writes are held. */
+  #release: Settlement<void> | undefined;
 
   /** `isNew`: there is nothing but zeros behind the tail's records. */
   constructor(options: WalOptions, segments: Segment[], tail: { readonly offset: number; readonly isNew: boolean }) {
@@ -78,6 +81,7 @@ export class SegmentWriter {
     this.#bytesWritten = 0;
     this.#brief = new BriefWrites(options.clock);
     this.#room = new RoomWait(options.clock, options.log, "WAL records");
+    this.#release = undefined;
     if (options.failsWhenFull === true) this.#room.end();
   }
 
@@ -101,6 +105,7 @@ export class SegmentWriter {
    * every second. What such a write has left of its records is written over; nobody was told that they are durable. A failed fsync is final all the same.
    */
   write(chunk: Chunk): Promise<void> {
+    if (this.#release !== undefined) return this.#release.promise.then(() => this.write(chunk));
     return this.#room.write(
       () => this.#writeChunk(chunk),
       ({ operation }) => !REPEATABLE_OPERATIONS.includes(operation),
@@ -115,7 +120,7 @@ export class SegmentWriter {
     const { segment, offset, batch } = chunk;
     const end = offset + batch.length;
     if (segment !== this.tail || this.#needsZeros(end) || this.#options.noSync === true) return false;
-    if (!this.#brief.expectsBrief()) return false;
+    if (this.#release !== undefined || !this.#brief.expectsBrief()) return false;
     const { parts, position } = this.#inBlocks(chunk, blockEnd(end, segment));
     const began = this.#options.clock.now();
     try {
@@ -229,9 +234,20 @@ export class SegmentWriter {
     return purged;
   }
 
-  /** Writes wait no longer for room. True when one did: it fails. */
+  /** See `Wal.hold`. */
+  hold(isHeld: boolean): void {
+    if (isHeld && !this.#room.isEnded) this.#release ??= settlement();
+    else {
+      this.#release?.resolve();
+      this.#release = undefined;
+    }
+  }
+
+  /** Writes wait no longer, for room or because they are held. True when one may fail for that. */
   end(): boolean {
-    return this.#room.end();
+    const wasHeld = this.#release !== undefined;
+    this.hold(false);
+    return this.#room.end() || wasHeld;
   }
 
   async close(): Promise<void> {

@@ -19,6 +19,7 @@ import { segmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { encodeSnapshot, type WalSnapshot } from "../../codec/wal/record-data.ts";
 import { RecordEncoder } from "../../codec/wal/record-encoder.ts";
+import type { File } from "../../io/file-system.ts";
 import type { Entry, HardState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
 import type { ReadTail } from "./newest-snapshot.ts";
@@ -102,6 +103,16 @@ export class Wal {
   /** A write has met a full disk, and is tried again. */
   get waitsForRoom(): boolean {
     return this.#writer.waitsForRoom;
+  }
+
+  /** The last segment that has its name. */
+  get tailFile(): File {
+    return this.#writer.tail.file;
+  }
+
+  /** While held, no write begins, as on a disk that stands still. {@link close} ends that. */
+  hold(isHeld: boolean): void {
+    this.#writer.hold(isHeld);
   }
 
   /** Index of the entry (or of the snapshot ahead of it) that was saved last. */

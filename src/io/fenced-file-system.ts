@@ -1,0 +1,45 @@
+/** A file system that can be closed to its user: for a member whose paths have come to name somebody else's files. Open files are not concerned. */
+import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "./file-system.ts";
+
+export class FencedFileSystem implements FileSystem {
+  /** While set, every path is as if its folder had been removed. */
+  isFenced: boolean;
+  readonly #inner: FileSystem;
+
+  constructor(inner: FileSystem) {
+    this.isFenced = false;
+    this.#inner = inner;
+  }
+
+  open(path: string, mode: OpenMode): Promise<File> {
+    return this.isFenced ? notFound("open", path) : this.#inner.open(path, mode);
+  }
+
+  list(path: string): Promise<string[]> {
+    return this.isFenced ? notFound("list", path) : this.#inner.list(path);
+  }
+
+  stat(path: string): Promise<FileStat | undefined> {
+    return this.isFenced ? Promise.resolve(undefined) : this.#inner.stat(path);
+  }
+
+  makeDirectory(path: string): Promise<void> {
+    return this.isFenced ? notFound("mkdir", path) : this.#inner.makeDirectory(path);
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return this.isFenced ? notFound("rename", from) : this.#inner.rename(from, to);
+  }
+
+  remove(path: string): Promise<void> {
+    return this.isFenced ? Promise.resolve() : this.#inner.remove(path);
+  }
+
+  syncDirectory(path: string): Promise<void> {
+    return this.isFenced ? notFound("syncDirectory", path) : this.#inner.syncDirectory(path);
+  }
+}
+
+function notFound(operation: string, path: string): Promise<never> {
+  return Promise.reject(new FileError(operation, path, "ENOENT"));
+}

@@ -1,0 +1,45 @@
+/** Members of a cluster whose data directories are moved away while they run (ADR 0047). With real files: `test/removed-data-dir.test.ts`. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { DATA_DIR_LOOK_MS } from "../../src/server/upkeep/data-dir-watch.ts";
+import type { SimulatedCluster } from "./cluster.ts";
+import type { SimulatedNode } from "./node.ts";
+import { clusterOf, put, requestPut, settled } from "./serving-cluster.ts";
+
+async function moveAway(cluster: SimulatedCluster, node: SimulatedNode): Promise<void> {
+  node.disk.isMovedAway = true;
+  await cluster.run(2 * DATA_DIR_LOOK_MS);
+}
+
+test("a leader without its files hands over, and catches up when they are back", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  await moveAway(cluster, leader);
+  assert.ok(await cluster.runUntil(() => cluster.leader !== undefined && cluster.leader !== leader, 3000));
+  await assert.rejects(requestPut(leader, "refused"), /was removed, moved or replaced/);
+  await put(cluster, cluster.leader!, "meanwhile", "1");
+  leader.disk.isMovedAway = false;
+  await settled(cluster);
+  await put(cluster, leader, "after", "2");
+});
+
+test("a follower without its files does not count for a majority", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  const [misplaced, down] = cluster.nodes.filter((node) => node !== leader);
+  await moveAway(cluster, misplaced!);
+  cluster.crash(down!, false);
+  let isAcknowledged = false;
+  const written = requestPut(leader, "key").then(() => void (isAcknowledged = true));
+  await cluster.run(3000);
+  assert.equal(isAcknowledged, false);
+  misplaced!.disk.isMovedAway = false;
+  await cluster.await(written, 3000, "the put");
+});
+
+test("a member stops though a write waits for its files", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  const follower = cluster.nodes.find((node) => node !== leader)!;
+  await moveAway(cluster, follower);
+  await put(cluster, leader, "key", "1");
+  await cluster.await(follower.stopInProcess(), 3000, "the stop");
+  assert.deepEqual(follower.disk.openPaths("all"), []);
+});
