@@ -234,10 +234,9 @@ export class SimulatedDisk implements FileSystem {
 
   remove(path: string): Promise<void> {
     return this.#operations.run("remove", path, () => {
-      const { folder, name } = this.#place("remove", path);
-      const node = folder.entries.get(name);
+      const node = this.#node(path);
       if (node?.kind === "folder") throw new FileError("remove", path, "EISDIR");
-      if (node !== undefined) this.#change([{ folder, name, node: undefined }]);
+      if (node !== undefined) this.#change([{ ...this.#place("remove", path), node: undefined }]);
       return () => undefined;
     });
   }

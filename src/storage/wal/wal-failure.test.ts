@@ -99,6 +99,14 @@ describe("Wal", () => {
       assert.deepEqual(s.disk.openPaths("all"), []);
     });
 
+  simulated("gives its segments back though the next one cannot be removed", async (s) => {
+    const wal = await Wal.create(optionsOf(s), METADATA);
+    await sleep(s.clock, 100);
+    s.disk.inject({ operations: ["remove"], code: "EROFS" });
+    await assert.rejects(wal.close(), { name: "FileError", operation: "remove" });
+    assert.deepEqual(s.disk.openPaths("all"), []);
+  });
+
   simulated("says every minute that no next segment can be prepared, and goes on in the present one", async (s) => {
     const lines: string[] = [];
     const log = { ...SILENT_LOGGER, error: (message: string) => void lines.push(message) };
