@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { test } from "node:test";
 import { freePort } from "../../test/support/free-port.ts";
+import { until } from "../../test/support/until.ts";
 import { EtcdClient } from "../client/index.ts";
 import { FileError } from "../io/file-system.ts";
 import { type Logger, SILENT_LOGGER } from "../io/logger.ts";
@@ -148,4 +149,20 @@ test("a temporary folder goes with its member, also when that does not end well"
   assert.ok(existsSync(etcd.dataDir));
   await assert.rejects(etcd.close(), /no space left/);
   assert.ok(!existsSync(etcd.dataDir));
+});
+
+test("a member with relative directories goes on when its program changes the working directory", async (t) => {
+  const before = process.cwd();
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-embedded-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  process.chdir(folder);
+  const etcd = await startEtcd({ dataDir: "data", config: { walDir: "wal" } }).finally(() => process.chdir(before));
+  const client = new EtcdClient({ endpoints: [etcd.clientUrl] });
+  try {
+    await client.maintenance.defragment();
+    await until(() => existsSync(join(folder, "wal/0.tmp")));
+  } finally {
+    await client.close();
+    await etcd.close();
+  }
 });

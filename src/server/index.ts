@@ -13,7 +13,7 @@
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { joinHostPort } from "../base/go-address.ts";
 import { type GoUrl, hostUrl } from "../base/go-url.ts";
 import { type Logger, SILENT_LOGGER } from "../io/logger.ts";
@@ -92,7 +92,9 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
     ...(isTemporary ? TEMPORARY : {}),
     ...given,
     name,
-    dataDir,
+    // The program may change its working directory.
+    dataDir: resolve(dataDir),
+    walDir: given.walDir ? resolve(given.walDir) : "",
   };
   const logger = options.logger ?? SILENT_LOGGER;
   const removeIfTemporary = async (): Promise<void> => {
