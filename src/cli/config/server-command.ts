@@ -6,10 +6,9 @@
  *   if (command.kind === "exit") process.exit(command.status);
  */
 
-import { ERRNO_TEXTS } from "../../base/errno-text.ts";
 import { goQuote } from "../../base/go-quote.ts";
 import { hostUrl } from "../../base/go-url.ts";
-import { codeOf } from "../../io/node/file-error.ts";
+import { codeOf, readErrorText } from "../../io/node/file-error.ts";
 import type { LoggingConfig, ServerConfig } from "../../server/config.ts";
 import { FlagSet } from "../flags/flag-set.ts";
 import { flagsHelp, type ProgramVersions, USAGE, versionLines } from "../flags/help.ts";
@@ -149,10 +148,8 @@ function fromFile(outside: Outside, path: string): ServerCommand {
   try {
     bytes = outside.readFile(path);
   } catch (error) {
-    const code = codeOf(error);
-    if (code === "") throw error;
-    const operation = code === "EISDIR" ? "read" : "open";
-    return refuse(outside, undefined, `${operation} ${path}: ${ERRNO_TEXTS[code] ?? code}`);
+    if (codeOf(error) === "") throw error;
+    return refuse(outside, undefined, readErrorText(path, error));
   }
   const source = yamlText(bytes);
   const read: FileResult = source.ok ? draftFromFile(source.text) : { kind: "refused", reason: source.reason };

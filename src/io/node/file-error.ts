@@ -30,3 +30,8 @@ export function fileError(operation: string, path: string, cause: NodeJS.ErrnoEx
 export function isAbsent({ code }: NodeJS.ErrnoException): boolean {
   return code === "ENOENT" || code === "ENOTDIR";
 }
+
+/** Why a whole file could not be read, as Go's os.ReadFile says it: `open ca.pem: permission denied`. */
+export function readErrorText(path: string, error: unknown): string {
+  return `${codeOf(error) === "EISDIR" ? "read" : "open"} ${path}: ${fileErrorText(error)}`;
+}

@@ -3,7 +3,7 @@
  * microseconds beside a handshake's millisecond; no watcher that could miss a rename or a mounted secret's swapped link.
  */
 import { readFileSync, statSync } from "node:fs";
-import { ERRNO_TEXTS } from "../../base/errno-text.ts";
+import { readErrorText } from "../../io/node/file-error.ts";
 
 export class FollowedFiles {
   readonly #paths: readonly string[];
@@ -43,7 +43,6 @@ export function readTlsFile(path: string): Buffer {
   try {
     return readFileSync(path);
   } catch (cause) {
-    const { code = String(cause), syscall = "open" } = cause as NodeJS.ErrnoException;
-    throw new TlsFileError(`${syscall} ${path}: ${ERRNO_TEXTS[code] ?? code}`, { cause });
+    throw new TlsFileError(readErrorText(path, cause), { cause });
   }
 }
