@@ -8,6 +8,7 @@ import { readFileSync } from "node:fs";
 import { connect } from "node:tls";
 import { joinHostPort, splitHostPort } from "../base/go-address.ts";
 import type { Logger } from "../io/logger.ts";
+import { lookupFaultText, withHostLookup } from "../net/transport/socket/host-lookup.ts";
 import { systemAuthorities } from "../server/tls/system-authorities.ts";
 import type { SrvRecord } from "./gateway/endpoint-picker.ts";
 
@@ -74,18 +75,9 @@ function resolverText(): string {
   return ` on ${hasPort ? server : joinHostPort(server, 53)}`;
 }
 
-const REASONS: Readonly<Record<string, string>> = {
-  ENOTFOUND: "no such host",
-  ENODATA: "no such host",
-  ESERVFAIL: "server misbehaving",
-  EREFUSED: "server misbehaving",
-  ETIMEOUT: "i/o timeout",
-  ECONNREFUSED: "connection refused",
-};
-
 function reasonText(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
-  return REASONS[code ?? ""] ?? message;
+  return code === undefined ? message : lookupFaultText(code);
 }
 
 /** The members of a domain that may be used, with etcd's log lines; none for an empty domain. Rejects as {@link srvClients}. */
@@ -131,14 +123,15 @@ function insecurity(endpoint: string, { domain, trustedCaFile }: DiscoveryOption
     return Promise.resolve(`${quoted} failed to dial (${(error as Error).message})`);
   }
   return new Promise((done) => {
-    const socket = connect({
+    const options = {
       host: parts.host.replace(/\.$/, ""),
       port: Number(parts.port),
       servername: domain,
       timeout: VALIDATION_TIMEOUT_MS,
       ca,
       allowPartialTrustChain: true,
-    });
+    };
+    const socket = withHostLookup((lookup) => connect({ ...options, lookup }));
     const finish = (problem: string | undefined): void => {
       socket.destroy();
       done(problem === undefined ? undefined : `${quoted} failed to dial (${problem})`);

@@ -21,6 +21,7 @@ import type { Logger } from "../../io/logger.ts";
 import { httpError } from "../../net/transport/http/http-answer.ts";
 import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
+import { withHostLookup } from "../../net/transport/socket/host-lookup.ts";
 import { grpcFamilies } from "../../server/monitoring/network-families.ts";
 import { processFamilies } from "../../server/monitoring/process-metrics.ts";
 import { NodeProfiler } from "../../server/monitoring/profiler.ts";
@@ -100,14 +101,15 @@ function passMetrics(exchange: HttpExchange, { metricsEndpoint, tls }: ProxyHttp
   const get = url.startsWith("https:") ? getHttps : getHttp;
   try {
     const servername = tlsServerName(new URL(url).hostname);
-    const request = get(url, { servername, ...tls, agent: false }, (response) => {
+    const request = withHostLookup((lookup) => get(url, { servername, ...tls, agent: false, lookup }));
+    request.on("error", fail).on("response", (response) => {
       const chunks: Buffer[] = [];
       response.on("data", (chunk: Buffer) => chunks.push(chunk));
       response.on("error", fail);
       response.on("end", () =>
         exchange.respond(200, { "content-type": "text/plain; version=0.0.4" }, Buffer.concat(chunks)),
       );
-    }).on("error", fail);
+    });
     // A member that never answers would be asked by more and more requests.
     setCallbacks(exchange, { onCancel: () => request.destroy() });
   } catch {

@@ -1,7 +1,8 @@
 /** What DNS discovery asks of the resolver of the machine; tests give their own. */
 import { resolveSrv } from "node:dns/promises";
-import { isIPv6, SocketAddress } from "node:net";
-import { hostAddresses } from "../../net/transport/socket/host-lookup.ts";
+import { isIPv6 } from "node:net";
+import { shortestSpelling } from "../../net/transport/socket/bind-host.ts";
+import { hostAddresses, lookupFaultText } from "../../net/transport/socket/host-lookup.ts";
 
 export interface SrvTarget {
   /** Without the dot at its end. */
@@ -32,14 +33,8 @@ export const MACHINE_RESOLVER: NameResolver = {
     const found = await asked(host, hostAddresses(host));
     const address = found.find((each) => !isIPv6(each)) ?? found[0];
     if (address === undefined) throw new NameError(`lookup ${host}: no such host`);
-    return isIPv6(address) ? new SocketAddress({ address, family: "ipv6" }).address : address;
+    return shortestSpelling(address);
   },
-};
-
-const REASONS: Readonly<Record<string, string>> = {
-  ENOTFOUND: "no such host",
-  ENODATA: "no such host",
-  ETIMEOUT: "i/o timeout",
 };
 
 async function asked<T>(name: string, answer: Promise<T>): Promise<T> {
@@ -48,6 +43,6 @@ async function asked<T>(name: string, answer: Promise<T>): Promise<T> {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === undefined) throw error;
-    throw new NameError(`lookup ${name}: ${REASONS[code] ?? code}`, { cause: error });
+    throw new NameError(`lookup ${name}: ${lookupFaultText(code)}`, { cause: error });
   }
 }

@@ -3,10 +3,9 @@
  * Names are matched as Go does: subject alternative names only, never the common name; IP addresses against IP entries only.
  */
 import type { X509Certificate } from "node:crypto";
-import { reverse } from "node:dns/promises";
 import { isIP } from "node:net";
 import { reasonOf } from "../../base/failure-reason.ts";
-import { hostAddresses } from "../../net/transport/socket/host-lookup.ts";
+import { hostAddresses, hostNames } from "../../net/transport/socket/host-lookup.ts";
 import { commonName } from "../../net/transport/socket/socket-info.ts";
 
 export interface AlternativeNames {
@@ -23,7 +22,7 @@ export interface Dns {
 }
 
 export const SYSTEM_DNS: Dns = {
-  reverse: (address) => reverse(address),
+  reverse: hostNames,
   addresses: hostAddresses,
 };
 

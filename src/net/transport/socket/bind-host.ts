@@ -1,4 +1,5 @@
 /** Addresses of sockets where Go and Node differ. */
+import { isIPv6, SocketAddress } from "node:net";
 import { reasonOf } from "../../../base/failure-reason.ts";
 import { ipv4Localhost } from "../../../base/go-address.ts";
 
@@ -16,6 +17,11 @@ export const LISTEN_BACKLOG = 65535;
 /** An address without the form that IPv4 takes on an IPv6 socket. */
 export function withoutMapping(address: string): string {
   return address.replace(/^::ffff:(?=\d+\.)/i, "");
+}
+
+/** An IPv6 address as sockets tell it (RFC 5952), without a zone; anything else as it is. */
+export function shortestSpelling(address: string): string {
+  return isIPv6(address) ? new SocketAddress({ address, family: "ipv6" }).address : address;
 }
 
 const REASONS: Readonly<Record<string, string>> = {

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { type TestContext, test } from "node:test";
 import { startDnsServer } from "../../../../test/support/dns-server.ts";
-import { HostLookup, MACHINE_SOURCES, type NameSources, withHostLookup } from "./host-lookup.ts";
+import { HostLookup, hostNames, MACHINE_SOURCES, type NameSources, withHostLookup } from "./host-lookup.ts";
 
 const FILES: Readonly<Record<string, string>> = {
   "/etc/hosts": "10.0.0.1 listed both\nfd00::1 both",
@@ -23,6 +23,7 @@ function sources(answers: Readonly<Record<string, string | readonly string[]>>, 
   const resolver = {
     resolve4: resolve((address) => address.includes(".")),
     resolve6: resolve((address) => address.includes(":")),
+    reverse: resolve(() => true),
     cancel: () => undefined,
   };
   return {
@@ -31,6 +32,16 @@ function sources(answers: Readonly<Record<string, string | readonly string[]>>, 
     system: async () => OF_THE_SYSTEM,
   };
 }
+
+// A peer with a certificate for *.etcd.test is known by the first one.
+test("an address has all its names of the hosts file, however it is spelled there, or else those of DNS", async () => {
+  const files = { "/etc/hosts": "10.0.0.1 a.etcd.test a\n\nFD00:0::1 b.etcd.test # b\n10.0.0.1 c" };
+  const known = sources({ "10.0.0.1": ["other"], "10.0.0.2": ["d.etcd.test"] }, files);
+  assert.deepEqual(await hostNames("10.0.0.1", known), ["a.etcd.test", "a", "c"]);
+  assert.deepEqual(await hostNames("fd00::1", known), ["b.etcd.test"]);
+  assert.deepEqual(await hostNames("10.0.0.2", known), ["d.etcd.test"]);
+  await assert.rejects(hostNames("10.0.0.3", known), { code: "ENOTFOUND" });
+});
 
 test("the hosts file comes before DNS, whose first answer along the search list counts", async () => {
   const known = sources({

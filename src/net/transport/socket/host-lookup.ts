@@ -8,13 +8,13 @@ import type { LookupAddress, LookupOptions, ResolverOptions } from "node:dns";
 import type { Resolver } from "node:dns/promises";
 import type { EventEmitter } from "node:events";
 import { isIP, type LookupFunction } from "node:net";
-import { asksFilesThenDns, listedAddresses, resolverPatience, searchedNames } from "./name-files.ts";
+import { asksFilesThenDns, listedAddresses, listedNames, resolverPatience, searchedNames } from "./name-files.ts";
 
 /** Where names come from; tests give their own. */
 export interface NameSources {
   /** The text of /etc/hosts, /etc/resolv.conf or /etc/nsswitch.conf; undefined where the system does not go by it. */
   file(path: string): Promise<string | undefined>;
-  resolver(options: ResolverOptions): Pick<Resolver, "resolve4" | "resolve6" | "cancel">;
+  resolver(options: ResolverOptions): Pick<Resolver, "resolve4" | "resolve6" | "reverse" | "cancel">;
   /** getaddrinfo(3). */
   system(host: string, options: LookupOptions): Promise<LookupAddress[]>;
 }
@@ -73,10 +73,7 @@ export class HostLookup {
   }
 
   async #known(host: string): Promise<string[]> {
-    const paths = ["/etc/hosts", "/etc/resolv.conf", "/etc/nsswitch.conf"];
-    const [hosts = "", resolvConf, nsswitchConf = ""] = await Promise.all(
-      paths.map((path) => this.#sources.file(path)),
-    );
+    const [hosts = "", resolvConf, nsswitchConf = ""] = await nameFiles(this.#sources);
     if (host === "" || !asksFilesThenDns(nsswitchConf)) return [];
     const listed = listedAddresses(hosts, host);
     if (listed.length > 0 || resolvConf === undefined) return listed;
@@ -90,19 +87,38 @@ export class HostLookup {
       if (found.length > 0) return found;
       hasTimedOut ||= answers.some(isTimeout);
     }
-    if (this.#isCancelled) throw lookupError(host, "ECANCELLED", "operation was canceled");
-    if (hasTimedOut) throw lookupError(host, "ETIMEOUT", "i/o timeout");
+    if (this.#isCancelled) throw lookupError(host, "ECANCELLED");
+    if (hasTimedOut) throw lookupError(host, "ETIMEOUT");
     return [];
   }
+}
+
+function nameFiles(sources: NameSources): Promise<(string | undefined)[]> {
+  return Promise.all(["/etc/hosts", "/etc/resolv.conf", "/etc/nsswitch.conf"].map((path) => sources.file(path)));
 }
 
 function isTimeout(answer: PromiseSettledResult<unknown>): boolean {
   return answer.status === "rejected" && (answer.reason as NodeJS.ErrnoException).code === "ETIMEOUT";
 }
 
-/** In Go's words. Those who dial tell by `syscall` that no connection came about. */
-function lookupError(host: string, code: string, reason: string): NodeJS.ErrnoException {
-  return Object.assign(new Error(`lookup ${host}: ${reason}`), { code, syscall: "getaddrinfo" });
+const REASONS: Readonly<Record<string, string>> = {
+  ENOTFOUND: "no such host",
+  ENODATA: "no such host",
+  ESERVFAIL: "server misbehaving",
+  EREFUSED: "server misbehaving",
+  ETIMEOUT: "i/o timeout",
+  ECONNREFUSED: "connection refused",
+  ECANCELLED: "operation was canceled",
+};
+
+/** Why a lookup failed with that code of Node's, in Go's words. */
+export function lookupFaultText(code: string): string {
+  return REASONS[code] ?? code;
+}
+
+/** Those who dial tell by `syscall` that no connection came about. */
+function lookupError(host: string, code: string): NodeJS.ErrnoException {
+  return Object.assign(new Error(`lookup ${host}: ${lookupFaultText(code)}`), { code, syscall: "getaddrinfo" });
 }
 
 /** A socket or an HTTP request that `open` makes with the option `lookup`. The search for its host ends when it closes. */
@@ -120,4 +136,11 @@ export function withHostLookup<T extends EventEmitter>(open: (lookup: LookupFunc
 /** As {@link HostLookup.find}, without their families. */
 export async function hostAddresses(host: string): Promise<string[]> {
   return (await new HostLookup().find(host)).map(({ address }) => address);
+}
+
+/** The names of an address; rejects when there are none. Node's own answer from the hosts file lacks the first name, which is the full one. */
+export async function hostNames(address: string, sources: NameSources = MACHINE_SOURCES): Promise<string[]> {
+  const [hosts = "", resolvConf = ""] = await nameFiles(sources);
+  const listed = listedNames(hosts, address);
+  return listed.length > 0 ? listed : sources.resolver(resolverPatience(resolvConf)).reverse(address);
 }

@@ -1,5 +1,6 @@
 /** What /etc/hosts, /etc/resolv.conf and /etc/nsswitch.conf say about a name (hosts(5), resolv.conf(5), nsswitch.conf(5)). */
 import { isIP } from "node:net";
+import { shortestSpelling } from "./bind-host.ts";
 
 /** The words of each line, without comments. */
 function linesOf(text: string): string[][] {
@@ -17,6 +18,12 @@ export function listedAddresses(hosts: string, name: string): string[] {
   if (!text.includes(wanted)) return [];
   const found = linesOf(text).filter(([, ...names]) => names.some((listed) => withoutRoot(listed) === wanted));
   return [...new Set(found.map(([address]) => address!).filter((address) => isIP(address) !== 0))];
+}
+
+/** The names that a hosts file has for an address, in its order. */
+export function listedNames(hosts: string, address: string): string[] {
+  const wanted = shortestSpelling(address);
+  return linesOf(hosts).flatMap(([listed, ...names]) => (shortestSpelling(listed!) === wanted ? names : []));
 }
 
 function optionOf(resolvConf: string, name: string): number | undefined {
