@@ -219,7 +219,7 @@ test("over TLS both sides show their certificates, and a client without one is r
   const ca = authority.cert;
   const { cert, key } = authority.issue();
   // For the name, not for the address behind it, and for the address of a tunnel's far end.
-  const server = authority.issue({ hosts: ["localhost", "10.1.2.3"] });
+  const server = authority.issue({ hosts: ["localhost", "10.1.2.3", "*.etcd"] });
   await writeFile(at("ca.pem"), ca);
   await writeFile(at("server.pem"), server.cert);
   await writeFile(at("server.key"), server.key);
@@ -237,6 +237,8 @@ test("over TLS both sides show their certificates, and a client without one is r
   const client = new EtcdClient({ endpoints, tls });
   const byAddress = new EtcdClient({ endpoints, tls: { ...tls, servername: "10.1.2.3" } });
   const otherAddress = new EtcdClient({ endpoints, tls: { ...tls, servername: "10.0.0.1" }, attemptsMax: 2 });
+  const byWildcard = new EtcdClient({ endpoints, tls: { ...tls, servername: "etcd-0.etcd" }, attemptsMax: 2 });
+  const otherName = new EtcdClient({ endpoints, tls: { ...tls, servername: "etcd-0.other" }, attemptsMax: 2 });
   const anonymous = new EtcdClient({ endpoints, tls: { ca }, attemptsMax: 2 });
   const distrustful = new EtcdClient({ endpoints, tls: { cert, key }, attemptsMax: 2 });
   const plain = new EtcdClient({ endpoints: `http://127.0.0.1:${etcd.port}`, attemptsMax: 2 });
@@ -244,11 +246,13 @@ test("over TLS both sides show their certificates, and a client without one is r
     await client.put("k", "v");
     assert.equal((await client.get("k"))?.value, "v");
     assert.equal((await byAddress.get("k"))?.value, "v");
-    for (const refused of [anonymous, distrustful, plain, otherAddress])
+    assert.equal((await byWildcard.get("k"))?.value, "v");
+    for (const refused of [anonymous, distrustful, plain, otherAddress, otherName])
       await assert.rejects(refused.put("k", "w"), (error: unknown) => error instanceof EtcdError && error.code === 14);
     assert.equal((await client.get("k"))?.value, "v");
   } finally {
-    for (const one of [client, byAddress, otherAddress, anonymous, distrustful, plain]) await one.close();
+    for (const one of [client, byAddress, otherAddress, byWildcard, otherName, anonymous, distrustful, plain])
+      await one.close();
     await etcd.close();
     await rm(folder, { recursive: true, force: true });
   }

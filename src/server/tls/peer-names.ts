@@ -1,17 +1,9 @@
-/**
- * Which names a certificate must carry (etcd client/pkg/transport: AllowedCNs, AllowedHostnames, checkCertSAN).
- * Names are matched as Go does: subject alternative names only, never the common name; IP addresses against IP entries only.
- */
+/** Which names a certificate must carry (etcd client/pkg/transport: AllowedCNs, AllowedHostnames, checkCertSAN). */
 import type { X509Certificate } from "node:crypto";
-import { isIP } from "node:net";
 import { reasonOf } from "../../base/failure-reason.ts";
+import { alternativeNames, hostMismatch, matchesHost } from "../../net/transport/socket/certificate-names.ts";
 import { hostAddresses, hostNames } from "../../net/transport/socket/host-lookup.ts";
 import { commonName } from "../../net/transport/socket/socket-info.ts";
-
-export interface AlternativeNames {
-  readonly dnsNames: readonly string[];
-  readonly ipAddresses: readonly string[];
-}
 
 /** What is asked of DNS; tests answer themselves. */
 export interface Dns {
@@ -26,40 +18,6 @@ export const SYSTEM_DNS: Dns = {
   addresses: hostAddresses,
 };
 
-export function alternativeNames(certificate: X509Certificate): AlternativeNames {
-  const dnsNames: string[] = [];
-  const ipAddresses: string[] = [];
-  for (const [, kind, quoted] of (certificate.subjectAltName ?? "").matchAll(
-    /(?:^|, )([A-Za-z ]+):("(?:[^"\\]|\\.)*"|[^,]*)/g,
-  )) {
-    // Node puts values with unusual characters into JSON quotes.
-    const value = quoted!.startsWith('"') ? String(JSON.parse(quoted!)) : quoted!;
-    if (kind === "DNS") dnsNames.push(value);
-    else if (kind === "IP Address") ipAddresses.push(value);
-  }
-  return { dnsNames, ipAddresses };
-}
-
-/** Whether the certificate stands for a host name or IP address. */
-export function matchesHost(certificate: X509Certificate, host: string): boolean {
-  const bare = host.startsWith("[") && host.endsWith("]") ? host.slice(1, -1) : host;
-  if (isIP(bare) !== 0) return certificate.checkIP(bare) !== undefined;
-  return certificate.checkHost(bare.replace(/\.$/, ""), { subject: "never", partialWildcards: false }) !== undefined;
-}
-
-/** Go's text when a certificate does not stand for a host. */
-export function hostMismatch(certificate: X509Certificate, host: string): string {
-  const { dnsNames, ipAddresses } = alternativeNames(certificate);
-  if (isIP(host) !== 0) {
-    return ipAddresses.length === 0
-      ? `x509: cannot validate certificate for ${host} because it doesn't contain any IP SANs`
-      : `x509: certificate is valid for ${ipAddresses.join(", ")}, not ${host}`;
-  }
-  return dnsNames.length === 0
-    ? `x509: certificate is not valid for any names, but wanted to match ${host}`
-    : `x509: certificate is valid for ${dnsNames.join(", ")}, not ${host}`;
-}
-
 /** The refusal of a verified certificate that carries none of the allowed names; undefined when allowed, or when all are. */
 export function refuseNames(
   certificate: X509Certificate,
@@ -69,7 +27,7 @@ export function refuseNames(
   // At most one of the two is set: `requireConsistent` in server-tls.ts refuses both.
   const isAllowed =
     allowedHostnames.length > 0
-      ? allowedHostnames.some((host) => matchesHost(certificate, host))
+      ? allowedHostnames.some((host) => matchesHost(alternativeNames(certificate.subjectAltName), host))
       : allowedCNs.length === 0 || allowedCNs.includes(commonName(certificate));
   return isAllowed ? undefined : "client certificate authentication failed";
 }
@@ -83,11 +41,12 @@ export async function refuseAddress(
   remoteHost: string,
   dns: Dns,
 ): Promise<string | undefined> {
-  const { dnsNames, ipAddresses } = alternativeNames(certificate);
+  const listed = alternativeNames(certificate.subjectAltName);
+  const { dnsNames, ipAddresses } = listed;
   if (dnsNames.length === 0 && ipAddresses.length === 0) return undefined;
   if (ipAddresses.length > 0) {
-    if (matchesHost(certificate, remoteHost)) return undefined;
-    if (dnsNames.length === 0) return hostMismatch(certificate, remoteHost);
+    if (matchesHost(listed, remoteHost)) return undefined;
+    if (dnsNames.length === 0) return hostMismatch(listed, remoteHost);
   }
   const reason = await refuseByDns(remoteHost, dnsNames, dns);
   if (reason === undefined) return undefined;

@@ -23,7 +23,7 @@ import type { ServerConfig, TlsConfig } from "../config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../default-config.ts";
 import { listenAll } from "../listeners.ts";
 import { newEcKey } from "./ec-key.ts";
-import { alternativeNames, matchesHost, refuseAddress, refuseNames } from "./peer-names.ts";
+import { refuseAddress, refuseNames } from "./peer-names.ts";
 import { prepareTls, type ServerTls } from "./server-tls.ts";
 import { tlsSettings } from "./tls-settings.ts";
 
@@ -297,14 +297,12 @@ test("an address is looked up among the names of a certificate, backwards and fo
   );
 });
 
-test("names of a certificate are read whatever characters they hold", () => {
+test("odd characters do not make a certificate pass for another name", () => {
   const odd = new X509Certificate(authority.issue({ hosts: ["a.example", "10.1.2.3", 'x", DNS:evil'] }).cert);
-  assert.deepEqual(alternativeNames(odd), { dnsNames: ["a.example", 'x", DNS:evil'], ipAddresses: ["10.1.2.3"] });
   assert.equal(
     refuseNames(odd, { allowedCNs: [], allowedHostnames: ["evil"] }),
     "client certificate authentication failed",
   );
-  assert.ok(matchesHost(odd, "a.example."), "a name from the root of DNS is the same name");
   const tricky = new X509Certificate(authority.issue({ commonName: "root\nCN=other, O=x" }).cert);
   assert.equal(commonName(tricky), "root\nCN=other, O=x");
 });

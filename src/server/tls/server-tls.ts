@@ -10,9 +10,10 @@ import { X509Certificate } from "node:crypto";
 import { type ConnectionOptions, checkServerIdentity } from "node:tls";
 import { goQuote } from "../../base/go-quote.ts";
 import { isSecure } from "../../base/go-url.ts";
+import { alternativeNames, hostMismatch, matchesHost } from "../../net/transport/socket/certificate-names.ts";
 import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import type { ServerConfig } from "../config.ts";
-import { hostMismatch, matchesHost, refuseAddress, refuseNames, SYSTEM_DNS } from "./peer-names.ts";
+import { refuseAddress, refuseNames, SYSTEM_DNS } from "./peer-names.ts";
 import { asksForCertificates, chainOf, dialMaterial, RevokedCertificates, serverMaterial } from "./tls-material.ts";
 import {
   describeTls,
@@ -134,7 +135,8 @@ export function dialTls(settings: TlsSettings, outside: TlsOutside): () => Conne
       if (presented.raw === undefined) return checkServerIdentity(host, presented);
       const certificate = new X509Certificate(presented.raw);
       const name = serverName === "" ? host : serverName;
-      if (!matchesHost(certificate, name)) return new Error(hostMismatch(certificate, name));
+      const listed = alternativeNames(certificate.subjectAltName);
+      if (!matchesHost(listed, name)) return new Error(hostMismatch(listed, name));
       // DIVERGES from etcd, which asks the list only about those who connect: a revoked member is not dialed either (ADR 0020).
       const refusal = refuseNames(certificate, files) ?? revoked.refuse([certificate]);
       return refusal === undefined ? undefined : new Error(refusal);

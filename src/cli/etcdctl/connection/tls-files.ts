@@ -1,11 +1,10 @@
 /**
  * TLS from the flags --cert, --key, --cacert. Source of behaviour: client/v3/config.go (newTLSConfig), client/pkg/transport (TLSInfo).
  */
-import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { ConnectionOptions, PeerCertificate } from "node:tls";
 import { fileErrorText } from "../../../io/node/file-error.ts";
-import { hostMismatch, matchesHost } from "../../../server/tls/peer-names.ts";
+import { alternativeNames, hostMismatch, matchesHost } from "../../../net/transport/socket/certificate-names.ts";
 import { plainPem } from "../../../server/tls/pem-blocks.ts";
 import { systemAuthorities } from "../../../server/tls/system-authorities.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
@@ -39,9 +38,9 @@ export function tlsFromFlags(flags: SecureFlags): ConnectionOptions {
 }
 
 /** Node takes the common name where a certificate has no alternative names; Go does not, since anybody may have got it signed. */
-function refuseName(host: string, { raw }: PeerCertificate): Error | undefined {
-  const certificate = new X509Certificate(raw);
-  return matchesHost(certificate, host) ? undefined : new Error(hostMismatch(certificate, host));
+function refuseName(host: string, { subjectaltname }: PeerCertificate): Error | undefined {
+  const listed = alternativeNames(subjectaltname);
+  return matchesHost(listed, host) ? undefined : new Error(hostMismatch(listed, host));
 }
 
 function keyPair(certFile: string, keyFile: string): { cert: string; key: string } {

@@ -10,6 +10,7 @@ import { TurnBudget } from "../../../io/turn-budget.ts";
 import { Deadlines } from "../grpc/deadlines.ts";
 import { FlushQueue } from "../http2/flush-queue.ts";
 import type { KeepaliveOptions } from "../http2/keepalive.ts";
+import { alternativeNames, matchesHost } from "../socket/certificate-names.ts";
 import { withHostLookup } from "../socket/host-lookup.ts";
 import { DEFAULT_LIMITS, type TransportLimits } from "../socket/limits.ts";
 import { InputBuffer } from "../socket/socket-input.ts";
@@ -186,8 +187,13 @@ function openSocket({ address, tls }: DialOptions, lookup: LookupFunction, tunne
   const secure = { ...transport, ALPNProtocols: ["h2"], ...tls };
   const name = tls.servername ?? ("host" in address ? address.host : "localhost");
   const servername = tlsServerName(name);
-  if (servername !== "" || name === "") return connect({ ...secure, servername });
+  // What Go's clients accept, and what Node's do.
+  const either: typeof checkServerIdentity = (host, certificate) =>
+    matchesHost(alternativeNames(certificate.subjectaltname), host)
+      ? undefined
+      : checkServerIdentity(host, certificate);
+  const check = tls.checkServerIdentity ?? either;
+  if (servername !== "" || name === "") return connect({ ...secure, servername, checkServerIdentity: check });
   // An address is not sent: RFC 6066 forbids it, and Node from version 26 on refuses to. The certificate is checked for it all the same.
-  const check = tls.checkServerIdentity ?? checkServerIdentity;
   return connect({ ...secure, servername, checkServerIdentity: (_host, certificate) => check(name, certificate) });
 }
