@@ -11,13 +11,13 @@ import {
 } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest, type RequestOptions as TlsRequestOptions } from "node:https";
 import type { LookupFunction, Socket } from "node:net";
-import type { ConnectionOptions } from "node:tls";
 import { reasonOf } from "../../base/failure-reason.ts";
 import { ipv4Localhost, tlsServerName } from "../../base/go-address.ts";
 import { isSecure, parseGoUrl } from "../../base/go-url.ts";
 import type { Clock } from "../../io/clock.ts";
 import { headerOf } from "../transport/http/http-exchange.ts";
 import { withHostLookup } from "../transport/socket/host-lookup.ts";
+import { askIfRequestRefused, type DialTls } from "../transport/socket/second-opinion.ts";
 import { InputBuffer } from "../transport/socket/socket-input.ts";
 import { CLOSED_AFTER_HANDSHAKE, tlsErrorText } from "../transport/socket/tls-error-text.ts";
 import { limitConnecting } from "./connect-limits.ts";
@@ -40,7 +40,7 @@ export interface NodeDialerOptions {
    * Key, certificate, CAs and checks for https URLs, asked for before each request: return the same object until something changed.
    * Absent: the system's CAs, no certificate. What it throws fails the request.
    */
-  readonly tls?: (() => ConnectionOptions) | undefined;
+  readonly tls?: (() => DialTls) | undefined;
   /** The local address to connect from (feature SetMemberLocalAddr). */
   readonly localAddress?: string | undefined;
 }
@@ -53,7 +53,7 @@ export class NodeDialer implements PeerDialer {
   readonly #plain: HttpAgent;
   readonly #input: InputBuffer;
   #secure: HttpsAgent | undefined;
-  #material: ConnectionOptions | undefined;
+  #material: DialTls | undefined;
 
   constructor(options: NodeDialerOptions) {
     this.#options = options;
@@ -123,16 +123,17 @@ export class NodeDialer implements PeerDialer {
       ...options,
       agent: isOwn ? false : tls.agent,
     };
-    return httpsRequest(secureOptions, onResponse);
+    return askIfRequestRefused(httpsRequest(secureOptions, onResponse), tls.material.secondOpinion);
   }
 
   /** Connections made with earlier material are closed once they are idle. */
-  #secureAgent(): { agent: HttpsAgent; material: ConnectionOptions } {
+  #secureAgent(): { agent: HttpsAgent; material: DialTls } {
     const material = this.#options.tls?.() ?? this.#material ?? {};
     if (this.#secure === undefined || material !== this.#material) {
       const before = this.#secure;
       this.#material = material;
-      this.#secure = new HttpsAgent({ keepAlive: true, timeout: IDLE_CONNECTION_MS });
+      // As in etcd no session is resumed. It would show no certificates to a second opinion.
+      this.#secure = new HttpsAgent({ keepAlive: true, timeout: IDLE_CONNECTION_MS, maxCachedSessions: 0 });
       if (before !== undefined)
         for (const sockets of Object.values(before.freeSockets)) for (const s of sockets ?? []) s.destroy();
     }

@@ -5,7 +5,6 @@
 
 import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
-import type { ConnectionOptions } from "node:tls";
 import { HealthPages } from "../../api/http/health.ts";
 import { MetricFamilies } from "../../api/http/metric-families.ts";
 import { installMetrics, newScrapeCounters } from "../../api/http/metrics.ts";
@@ -22,6 +21,7 @@ import { httpError } from "../../net/transport/http/http-answer.ts";
 import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
 import { withHostLookup } from "../../net/transport/socket/host-lookup.ts";
+import { askIfRequestRefused, type DialTls } from "../../net/transport/socket/second-opinion.ts";
 import { grpcFamilies } from "../../server/monitoring/network-families.ts";
 import { processFamilies } from "../../server/monitoring/process-metrics.ts";
 import { NodeProfiler } from "../../server/monitoring/profiler.ts";
@@ -35,7 +35,7 @@ export interface ProxyHttpOptions {
   /** The member whose metrics are shown: `host:port` or a URL. */
   readonly metricsEndpoint: string;
   /** For https. */
-  readonly tls: ConnectionOptions | undefined;
+  readonly tls: DialTls | undefined;
   /** A client of the cluster. */
   readonly cluster: EtcdClient;
   /** A client of the address that this proxy advertises; undefined: none. */
@@ -102,6 +102,7 @@ function passMetrics(exchange: HttpExchange, { metricsEndpoint, tls }: ProxyHttp
   try {
     const servername = tlsServerName(new URL(url).hostname);
     const request = withHostLookup((lookup) => get(url, { servername, ...tls, agent: false, lookup }));
+    askIfRequestRefused(request, tls?.secondOpinion);
     request.on("error", fail).on("response", (response) => {
       const chunks: Buffer[] = [];
       response.on("data", (chunk: Buffer) => chunks.push(chunk));

@@ -3,7 +3,6 @@
  * that takes one; after a failure the next is tried.
  */
 import { readFile } from "node:fs/promises";
-import type { ConnectionOptions } from "node:tls";
 import { prefixRangeEnd, utf8, utf8Text } from "../../base/bytes.ts";
 import { splitHostPort } from "../../base/go-address.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
@@ -11,6 +10,7 @@ import type { Clock } from "../../io/clock.ts";
 import { type ChannelOptions, GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
 import { clientIntervalMs } from "../../net/transport/http2/keepalive.ts";
+import type { DialTls } from "../../net/transport/socket/second-opinion.ts";
 import {
   AuthenticateRequest,
   AuthenticateResponse,
@@ -25,6 +25,8 @@ import {
 } from "../../proto/generated/rpc.ts";
 import { BootstrapError } from "../bootstrap/bootstrap-error.ts";
 import type { DiscoveryConfig } from "../config.ts";
+import { goTrust } from "../tls/go-trust.ts";
+import { pemCertificates } from "../tls/pem-blocks.ts";
 import { systemAuthorities } from "../tls/system-authorities.ts";
 
 export interface RegistryEntry {
@@ -146,7 +148,7 @@ export class DiscoveryService {
   async #dial(endpoint: string): Promise<GrpcChannel> {
     const { dialTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs, user, password } = this.#config;
     const { address, scheme } = parseEndpoint(endpoint);
-    const given = await tlsOptions(this.#config);
+    const given = await tlsOptions(this.#config, this.#clock);
     const isTls = scheme === "https" || scheme === "unixs" || (scheme === "" && given !== undefined);
     const channel = await GrpcChannel.dial({
       clock: this.#clock,
@@ -190,7 +192,7 @@ function parseEndpoint(text: string): { readonly address: ChannelOptions["addres
 }
 
 /** Undefined when nothing asks for TLS. Rejects when a file cannot be read, or a certificate has no key. */
-async function tlsOptions(config: DiscoveryConfig): Promise<ConnectionOptions | undefined> {
+async function tlsOptions(config: DiscoveryConfig, clock: Clock): Promise<DialTls | undefined> {
   const { cert, key, cacert, insecureTransport, insecureSkipTlsVerify } = config;
   if (cert === "" && key === "" && cacert === "" && insecureTransport && !insecureSkipTlsVerify) return undefined;
   // Nothing could be shown to a service that wants a certificate: it would be asked again and again.
@@ -198,10 +200,12 @@ async function tlsOptions(config: DiscoveryConfig): Promise<ConnectionOptions | 
     throw new BootstrapError(
       `failed to join discovery cluster (KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}])`,
     );
+  const ca = cacert === "" ? undefined : await readFile(cacert, "latin1");
   return {
     ...(cert === "" ? {} : { cert: await readFile(cert) }),
     ...(key === "" ? {} : { key: await readFile(key) }),
-    ca: cacert === "" ? systemAuthorities() : await readFile(cacert),
+    ca: ca ?? systemAuthorities(),
+    secondOpinion: ca === undefined ? undefined : goTrust(pemCertificates(ca), "server", clock),
     allowPartialTrustChain: true,
     rejectUnauthorized: !insecureSkipTlsVerify,
   };

@@ -1,5 +1,5 @@
 /**
- * The little of ASN.1's DER (X.690) that certificates made by ourselves and revocation lists need.
+ * The little of ASN.1's DER (X.690) that certificates and revocation lists need.
  *
  * ```
  * element = tag (1 byte: class, constructed bit, number < 31) | length | contents

@@ -7,10 +7,11 @@
  *   new NodeDialer({ tls: tls.dialPeers, ... });
  */
 import { X509Certificate } from "node:crypto";
-import { type ConnectionOptions, checkServerIdentity } from "node:tls";
+import { checkServerIdentity } from "node:tls";
 import { goQuote } from "../../base/go-quote.ts";
 import { isSecure } from "../../base/go-url.ts";
 import { alternativeNames, hostMismatch, matchesHost } from "../../net/transport/socket/certificate-names.ts";
+import type { DialTls } from "../../net/transport/socket/second-opinion.ts";
 import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import type { ServerConfig } from "../config.ts";
 import { refuseAddress, refuseNames, SYSTEM_DNS } from "./peer-names.ts";
@@ -32,7 +33,7 @@ export interface ServerTls {
   /** The client listeners' certificate; callers must connect from where their certificate says. */
   readonly metrics: ListenerTls | undefined;
   /** Asked before each connection: the same object until a file changed. */
-  readonly dialPeers: () => ConnectionOptions;
+  readonly dialPeers: () => DialTls;
 }
 
 /** Reads and checks everything, and says aloud what goes unprotected. Throws TlsSettingsError or TlsFileError. */
@@ -121,16 +122,18 @@ export function listenerTls(
 }
 
 /** How to dial with these settings, asked before each connection: the same object until a file changed. Throws TlsSettingsError or TlsFileError. */
-export function dialTls(settings: TlsSettings, outside: TlsOutside): () => ConnectionOptions {
+export function dialTls(settings: TlsSettings, outside: TlsOutside): () => DialTls {
   if (!hasNoCertificate(settings)) requireConsistent(settings);
   const { files, isSelfSigned, serverName } = settings;
   // Without files there is nothing to check now, and the list of well-known authorities takes tens of milliseconds to read.
   const hasFiles = files.certFile !== "" || files.clientCertFile !== "" || files.trustedCaFile !== "";
   let material = hasFiles ? dialMaterial(settings, outside) : undefined;
   const revoked = new RevokedCertificates(files.crlFile, outside.logger);
-  const checks: ConnectionOptions = {
+  const checks: DialTls = {
     rejectUnauthorized: !isSelfSigned,
     ...(serverName === "" ? {} : { servername: serverName }),
+    // Of the CAs as they are then: the proxies keep these checks.
+    secondOpinion: (chain) => material?.current().secondOpinion?.(chain) === true,
     checkServerIdentity(host, presented) {
       if (presented.raw === undefined) return checkServerIdentity(host, presented);
       const certificate = new X509Certificate(presented.raw);
@@ -143,13 +146,13 @@ export function dialTls(settings: TlsSettings, outside: TlsOutside): () => Conne
     },
   };
   let seen: object | undefined;
-  let options: ConnectionOptions = checks;
+  let options: DialTls = checks;
   return () => {
     material ??= dialMaterial(settings, outside);
     const now = material.current();
     if (now !== seen) {
       seen = now;
-      options = { secureContext: now, ...checks };
+      options = { secureContext: now.secureContext, ...checks };
     }
     return options;
   };

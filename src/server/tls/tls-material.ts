@@ -6,7 +6,10 @@ import { constants, createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { reasonOf } from "../../base/failure-reason.ts";
 import type { Logger } from "../../io/logger.ts";
+import type { WithSecondOpinion } from "../../net/transport/socket/second-opinion.ts";
+import type { TlsMaterial } from "../../net/transport/socket/tls-context.ts";
 import { FollowedFiles, readTlsFile, TlsFileError } from "./followed-files.ts";
+import { goTrust, type Purpose } from "./go-trust.ts";
 import { missingBlock, pemCertificates, plainPem } from "./pem-blocks.ts";
 import { revokedSerials, serialKey } from "./revocation-list.ts";
 import { systemAuthorities } from "./system-authorities.ts";
@@ -50,12 +53,12 @@ export class FollowedValue<T> {
 }
 
 /** Certificate, key and CAs of a listener. Throws TlsFileError when they cannot be used. */
-export function serverMaterial(settings: TlsSettings, outside: TlsOutside): FollowedValue<SecureContextOptions> {
+export function serverMaterial(settings: TlsSettings, outside: TlsOutside): FollowedValue<TlsMaterial> {
   const { files } = settings;
-  const load = (): SecureContextOptions =>
+  const load = (): TlsMaterial =>
     usable({
       ...keyPair(files.certFile, files.keyFile, outside),
-      ...(asksForCertificates(settings) ? authorities(files.trustedCaFile) : {}),
+      ...(asksForCertificates(settings) ? authorities(files.trustedCaFile, "client", outside) : {}),
       ...versionsOf(settings),
       // A resumed session would not be asked for its certificate again: not after its CA was removed or it was revoked.
       ...(asksForCertificates(settings) ? { secureOptions: constants.SSL_OP_NO_TICKET } : {}),
@@ -64,21 +67,29 @@ export function serverMaterial(settings: TlsSettings, outside: TlsOutside): Foll
   return new FollowedValue(paths, load, `the TLS certificate for ${settings.kind} connections`, outside.logger);
 }
 
+interface DialMaterial extends WithSecondOpinion {
+  readonly secureContext: SecureContext;
+}
+
 /**
  * Certificate, key and CAs of the connections that this member dials, parsed once for all of them (parsing an RSA key takes about as long as a
  * handshake); the CRL makes new connections when it changes.
  */
-export function dialMaterial(settings: TlsSettings, outside: TlsOutside): FollowedValue<SecureContext> {
+export function dialMaterial(settings: TlsSettings, outside: TlsOutside): FollowedValue<DialMaterial> {
   const { files } = settings;
   const hasOwn = files.clientCertFile !== "";
   const certFile = hasOwn ? files.clientCertFile : files.certFile;
   const keyFile = hasOwn ? files.clientKeyFile : files.keyFile;
-  const load = (): SecureContext =>
-    contextOf({
+  const load = (): DialMaterial => {
+    const options: TlsMaterial = {
       ...(certFile === "" ? {} : keyPair(certFile, keyFile, outside)),
-      ...(settings.isSelfSigned && files.trustedCaFile === "" ? {} : authorities(files.trustedCaFile)),
+      ...(settings.isSelfSigned && files.trustedCaFile === ""
+        ? {}
+        : authorities(files.trustedCaFile, "server", outside)),
       ...versionsOf(settings),
-    });
+    };
+    return { secureContext: contextOf(options), secondOpinion: options.secondOpinion };
+  };
   const paths = [certFile, keyFile, files.trustedCaFile, files.crlFile];
   return new FollowedValue(paths, load, `the TLS certificate for connecting to ${settings.kind}s`, outside.logger);
 }
@@ -139,17 +150,17 @@ function parsed<T>(path: string, parse: () => T): T {
   }
 }
 
-function authorities(path: string): SecureContextOptions {
+function authorities(path: string, purpose: Purpose, { clock }: TlsOutside): TlsMaterial {
   if (path === "") return { ca: systemAuthorities(), allowPartialTrustChain: true };
   const certificates = pemCertificates(readPem(path));
   // Node would take its own list of authorities in place of none.
   if (certificates.length === 0) throw new TlsFileError(`${path} holds no PEM certificate`);
   for (const certificate of certificates) parsed(path, () => new X509Certificate(certificate));
   // Go trusts whatever is in the file, roots or not.
-  return { ca: certificates, allowPartialTrustChain: true };
+  return { ca: certificates, allowPartialTrustChain: true, secondOpinion: goTrust(certificates, purpose, clock) };
 }
 
-function usable(options: SecureContextOptions): SecureContextOptions {
+function usable(options: TlsMaterial): TlsMaterial {
   contextOf(options);
   return options;
 }

@@ -2,10 +2,12 @@
  * TLS from the flags --cert, --key, --cacert. Source of behaviour: client/v3/config.go (newTLSConfig), client/pkg/transport (TLSInfo).
  */
 import { readFileSync } from "node:fs";
-import type { ConnectionOptions, PeerCertificate } from "node:tls";
-import { fileErrorText } from "../../../io/node/file-error.ts";
+import type { PeerCertificate } from "node:tls";
+import { readErrorText } from "../../../io/node/file-error.ts";
 import { alternativeNames, hostMismatch, matchesHost } from "../../../net/transport/socket/certificate-names.ts";
-import { plainPem } from "../../../server/tls/pem-blocks.ts";
+import type { DialTls } from "../../../net/transport/socket/second-opinion.ts";
+import { goTrust } from "../../../server/tls/go-trust.ts";
+import { pemCertificates, plainPem } from "../../../server/tls/pem-blocks.ts";
 import { systemAuthorities } from "../../../server/tls/system-authorities.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
 import { keyPairRefusal } from "./key-pair-check.ts";
@@ -20,21 +22,25 @@ export interface SecureFlags {
 }
 
 /** Throws {@link CommandExit} when files are missing or do not fit. */
-export function tlsFromFlags(flags: SecureFlags): ConnectionOptions {
+export function tlsFromFlags(flags: SecureFlags): DialTls {
   const { cert, key, cacert, serverName } = flags;
   if ((cert === "") !== (key === ""))
     throw refusal(`KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`);
-  const options: ConnectionOptions = {
+  const options: DialTls = {
     minVersion: "TLSv1.2",
     rejectUnauthorized: !flags.insecureSkipVerify,
     checkServerIdentity: refuseName,
-    ca: cacert === "" ? systemAuthorities() : read(cacert),
+    ...(cacert === "" ? { ca: systemAuthorities() } : authorities(read(cacert))),
     // Go trusts whatever is in the file, roots or not.
     allowPartialTrustChain: true,
     ...(cert === "" ? {} : keyPair(cert, key)),
     ...(serverName === "" ? {} : { servername: serverName }),
   };
   return options;
+}
+
+function authorities(pem: string): DialTls {
+  return { ca: pem, secondOpinion: goTrust(pemCertificates(pem), "server", { wallNow: Date.now }) };
 }
 
 /** Node takes the common name where a certificate has no alternative names; Go does not, since anybody may have got it signed. */
@@ -54,9 +60,7 @@ function read(path: string): string {
   try {
     return plainPem(readFileSync(path, "utf8"));
   } catch (error) {
-    // A folder can be opened, but not read.
-    const { syscall = "open" } = error as NodeJS.ErrnoException;
-    throw refusal(`${syscall} ${path}: ${fileErrorText(error)}`);
+    throw refusal(readErrorText(path, error));
   }
 }
 

@@ -1,7 +1,6 @@
 /** A connection that is being made: from the socket over the TLS handshake to the server's first SETTINGS, which show that it speaks HTTP/2. */
 
 import { connect as connectTcp, type LookupFunction, type Socket } from "node:net";
-import type { ConnectionOptions } from "node:tls";
 import { tlsServerName } from "../../../base/go-address.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { type Settlement, settlement } from "../../../base/settlement.ts";
@@ -13,6 +12,7 @@ import type { KeepaliveOptions } from "../http2/keepalive.ts";
 import { alternativeNames, matchesHost } from "../socket/certificate-names.ts";
 import { withHostLookup } from "../socket/host-lookup.ts";
 import { DEFAULT_LIMITS, type TransportLimits } from "../socket/limits.ts";
+import { askIfRefused, type DialTls } from "../socket/second-opinion.ts";
 import { InputBuffer } from "../socket/socket-input.ts";
 import { OutputBufferPool } from "../socket/socket-output.ts";
 import { tlsErrorText } from "../socket/tls-error-text.ts";
@@ -26,7 +26,7 @@ export interface DialOptions {
   /** On the way to a host, not to a Unix socket. */
   readonly proxy?: HttpProxy | undefined;
   /** TLS when set; "h2" is negotiated, and `servername` is the host unless it says another. */
-  readonly tls?: ConnectionOptions | undefined;
+  readonly tls?: DialTls | undefined;
   /** For the connection, the TLS handshake and the server's first SETTINGS. */
   readonly dialTimeoutMs?: number | undefined;
   /** Pings are off by default; `permitWithoutStream` sends them without calls too. */
@@ -88,6 +88,7 @@ export class Dialling {
       return;
     }
     this.#socket = socket;
+    askIfRefused(socket, this.#options.tls?.secondOpinion);
     let isConnected = false;
     socket.on("error", (error) => {
       // Behind the handshake the connection says what was lost.

@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import { createServer, type SecureContextOptions, type TLSSocket, type Server as TlsServer } from "node:tls";
 import type { Logger } from "../../../io/logger.ts";
 import { withoutMapping } from "../socket/bind-host.ts";
+import { askIfServerRefuses } from "../socket/second-opinion.ts";
 import { remoteAddressOf } from "../socket/socket-info.ts";
 import { type ListenerTls, TlsContext } from "../socket/tls-context.ts";
 import { CLOSED_AFTER_HANDSHAKE, CLOSED_DURING_HANDSHAKE, tlsErrorText } from "../socket/tls-error-text.ts";
@@ -40,6 +41,8 @@ export class TlsListener {
       ...socketOptions,
     });
     trustGivenAuthorities(this.server, this.#context.material);
+    if (this.#context.material.secondOpinion !== undefined)
+      askIfServerRefuses(this.server, (chain) => this.#context.material.secondOpinion?.(chain) === true);
     this.server.prependListener("connection", (socket: Socket) => this.#onConnection(socket));
     this.server.on("tlsClientError", (error, socket) => this.#reject(socket, this.#reasonOf(error, socket)));
     this.server.on("secureConnection", (socket) => this.#onSecured(socket));

@@ -1,13 +1,16 @@
 /** The TLS side of a listener: what is presented, what is asked of clients, and how the files behind it are followed without a restart. */
 import { constants, type X509Certificate } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";
+import type { WithSecondOpinion } from "./second-opinion.ts";
+
+export type TlsMaterial = SecureContextOptions & WithSecondOpinion;
 
 export interface ListenerTls {
   /**
    * The key, certificate, CAs, versions and ciphers to use now. Asked before each handshake: return the same object until something changed
    * (Go reads the certificate files at each handshake). Throws when they cannot be read: the last ones stay in use.
    */
-  readonly material: () => SecureContextOptions;
+  readonly material: () => TlsMaterial;
   /** Ask clients for a certificate. */
   readonly requestCert?: boolean | undefined;
   /** Refuse clients without one that the CAs vouch for. */
@@ -30,14 +33,14 @@ export interface ListenerTls {
  * As Go's servers, unlike Node's: a certificate is looked at once, when the handshake is over. In another handshake of TLS 1.2 a client could show
  * one that is revoked or has no allowed name, and would be whom it names.
  */
-function withoutRenegotiation(material: SecureContextOptions): SecureContextOptions {
+function withoutRenegotiation(material: TlsMaterial): TlsMaterial {
   return { ...material, secureOptions: (material.secureOptions ?? 0) | constants.SSL_OP_NO_RENEGOTIATION };
 }
 
 export class TlsContext {
   readonly #tls: ListenerTls;
-  #given: SecureContextOptions;
-  material: SecureContextOptions;
+  #given: TlsMaterial;
+  material: TlsMaterial;
 
   constructor(tls: ListenerTls) {
     this.#tls = tls;

@@ -1,7 +1,7 @@
 /** `etcdctl check datascale`: how much memory do so many keys cost the server? Source of behaviour: etcdctl/ctlv3/command/check.go. */
 import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
-import type { ConnectionOptions } from "node:tls";
+import { askIfRequestRefused, type DialTls } from "../../../../net/transport/socket/second-opinion.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";
@@ -65,7 +65,7 @@ export async function runCheckDatascale(invocation: Invocation): Promise<void> {
   }
 }
 
-async function memoryBytes(endpoint: string, tls: ConnectionOptions | undefined, when: string): Promise<number> {
+async function memoryBytes(endpoint: string, tls: DialTls | undefined, when: string): Promise<number> {
   const url = /^https?:\/\//.test(endpoint) ? endpoint : `http://${endpoint}`;
   let bytes = 0;
   try {
@@ -81,7 +81,7 @@ async function memoryBytes(endpoint: string, tls: ConnectionOptions | undefined,
   throw new CommandExit(ExitCode.Error, undefined);
 }
 
-function fetchText(url: string, tls: ConnectionOptions | undefined): Promise<string> {
+function fetchText(url: string, tls: DialTls | undefined): Promise<string> {
   return new Promise((resolve, reject) => {
     const onResponse = (response: import("node:http").IncomingMessage): void => {
       const chunks: Uint8Array[] = [];
@@ -90,17 +90,7 @@ function fetchText(url: string, tls: ConnectionOptions | undefined): Promise<str
       response.once("error", reject);
     };
     const request = url.startsWith("https:")
-      ? getHttps(
-          url,
-          {
-            ca: tls?.ca,
-            allowPartialTrustChain: tls?.allowPartialTrustChain,
-            cert: tls?.cert,
-            key: tls?.key,
-            rejectUnauthorized: tls?.rejectUnauthorized,
-          },
-          onResponse,
-        )
+      ? askIfRequestRefused(getHttps(url, { ...tls, agent: false }, onResponse), tls?.secondOpinion)
       : getHttp(url, onResponse);
     request.once("error", reject);
   });

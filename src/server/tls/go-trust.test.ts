@@ -1,0 +1,198 @@
+/** Certificates that OpenSSL refuses, between a listener and those who dial it. Random chains are compared with Go in `test/real/go-trust.test.ts`. */
+import assert from "node:assert/strict";
+import { createPrivateKey, generateKeyPairSync } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import {
+  authorityKeyId,
+  basicConstraints,
+  extendedKeyUsage,
+  FOR_LOCALHOST,
+  keyUsage,
+  OddCertificate,
+  type OddOptions,
+  ONLY_ELSEWHERE,
+  subjectKeyId,
+  UNKNOWN_CRITICAL,
+} from "../../../test/support/odd-certificates.ts";
+import { hostUrl } from "../../base/go-url.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import { NodeRandom } from "../../io/node/random.ts";
+import { NodeDialer } from "../../net/peer/node-dialer.ts";
+import { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
+import { Transport } from "../../net/transport/server/transport.ts";
+import { DEFAULT_SERVER_CONFIG } from "../default-config.ts";
+import { listenAll } from "../listeners.ts";
+import { goTrust } from "./go-trust.ts";
+import { prepareTls, type ServerTls } from "./server-tls.ts";
+
+const clock = new NodeClock();
+const outside = { clock, random: new NodeRandom(), logger: SILENT_LOGGER };
+const url = hostUrl("https", "127.0.0.1:0");
+
+function authority(name: string, { extensions, ...rest }: OddOptions = {}): OddCertificate {
+  return new OddCertificate(name, { extensions: [basicConstraints(true), ...(extensions ?? [])], ...rest });
+}
+
+function leaf(issuer: OddOptions["issuer"], { extensions, ...rest }: OddOptions = {}): OddCertificate {
+  return new OddCertificate("member", { issuer, extensions: [FOR_LOCALHOST, ...(extensions ?? [])], ...rest });
+}
+
+interface Party {
+  readonly trusts: readonly OddCertificate[];
+  readonly shows: readonly OddCertificate[];
+}
+
+const pemOf = (certificates: readonly OddCertificate[]): string => certificates.map(({ cert }) => cert).join("");
+
+function tlsOf(t: TestContext, { trusts, shows }: Party): ServerTls & { readonly trustedCaFile: string } {
+  const folder = mkdtempSync(join(tmpdir(), "go-trust-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const [certFile, keyFile, trustedCaFile] = [pemOf(shows), shows[0]!.key, pemOf(trusts)].map((text, at) => {
+    writeFileSync(join(folder, `${at}.pem`), text);
+    return join(folder, `${at}.pem`);
+  }) as [string, string, string];
+  const peerTls = {
+    ...DEFAULT_SERVER_CONFIG.peerTls,
+    certFile,
+    keyFile,
+    trustedCaFile,
+    skipClientSanVerification: true,
+  };
+  return { ...prepareTls({ ...DEFAULT_SERVER_CONFIG, listenPeerUrls: [url], peerTls }, outside), trustedCaFile };
+}
+
+async function serve(t: TestContext, tls: ServerTls): Promise<number> {
+  const transport = new Transport({ ...outside, http: (exchange) => exchange.respond(200, {}, "") });
+  t.after(() => {
+    transport.destroy();
+    return transport.close(100);
+  });
+  return (await listenAll(transport, [url], tls.peer, { reusePort: false }))[0]!.port;
+}
+
+/** Whether a connection comes about: as between peers, and as of a gRPC client. */
+async function connects(port: number, { dialPeers }: ServerTls, host = "localhost"): Promise<boolean[]> {
+  const dialer = new NodeDialer({ clock, dialTimeoutMs: 20_000, tls: dialPeers });
+  const { response } = dialer.dial({ url: `https://${host}:${port}/`, method: "GET", headers: {}, body: undefined });
+  const channel = GrpcChannel.dial({ clock, address: { host, port }, tls: dialPeers() });
+  const ends = await Promise.allSettled([response, channel.then((dialled) => dialled.close())]);
+  dialer.close();
+  return ends.map(({ status }) => status === "fulfilled");
+}
+
+const root = authority("root");
+/** OpenSSL wants a client's key to be one for signatures. */
+const FROM_KUBERNETES_MANUAL = [keyUsage("keyEncipherment", "dataEncipherment"), extendedKeyUsage("server", "client")];
+/** Refused by OpenSSL for servers too. */
+const ODD = [keyUsage("dataEncipherment")];
+const namesake = authority("member");
+const nextRoot = authority("root");
+const middle = authority("middle", { issuer: root });
+const withKeyId = authority("root", { extensions: [subjectKeyId(1)] });
+const version1 = new OddCertificate("root", { extensions: null });
+const selfSigned = leaf(undefined, { extensions: ODD });
+
+const TRUSTED: Readonly<Record<string, Party>> = {
+  "the key usage of Kubernetes' manual": {
+    trusts: [root],
+    shows: [leaf(root, { extensions: FROM_KUBERNETES_MANUAL })],
+  },
+  "any purpose": { trusts: [root], shows: [leaf(root, { extensions: [extendedKeyUsage("any")] })] },
+  "the same name as its authority": { trusts: [namesake], shows: [leaf(namesake)] },
+  "the second of two authorities of one name": { trusts: [root, nextRoot], shows: [leaf(nextRoot)] },
+  "an authority that was renewed with another key ID": {
+    trusts: [withKeyId],
+    shows: [leaf(withKeyId, { extensions: [authorityKeyId(2)] })],
+  },
+  "an authority between": { trusts: [root], shows: [leaf(middle, { extensions: ODD }), middle] },
+  "an authority of version 1": { trusts: [version1], shows: [leaf(version1, { extensions: ODD })] },
+  "its own signature, if that is trusted": { trusts: [selfSigned], shows: [selfSigned] },
+};
+
+for (const [what, party] of Object.entries(TRUSTED))
+  test(`both sides trust a certificate with ${what}`, async (t) => {
+    const tls = tlsOf(t, party);
+    assert.deepEqual(await connects(await serve(t, tls), tls), [true, true]);
+  });
+
+test("a certificate that Go trusts must still have the dialled name", async (t) => {
+  const tls = tlsOf(t, { trusts: [namesake], shows: [leaf(namesake)] });
+  assert.deepEqual(await connects(await serve(t, tls), tls, "127.0.0.1"), [false, false]);
+});
+
+test("neither side takes a certificate of another authority, or of one that was removed from its file", async (t) => {
+  const trusted = tlsOf(t, { trusts: [root, nextRoot], shows: [leaf(root, { extensions: ODD })] });
+  const other = tlsOf(t, { trusts: [root], shows: [leaf(nextRoot, { extensions: ODD }), nextRoot] });
+  const [trustedPort, otherPort] = [await serve(t, trusted), await serve(t, other)];
+  const bothWays = async () => [...(await connects(trustedPort, other)), ...(await connects(otherPort, trusted))];
+  assert.deepEqual(await bothWays(), [true, true, true, true]);
+  // As the proxies do.
+  const { secondOpinion } = trusted.dialPeers();
+  writeFileSync(trusted.trustedCaFile, root.cert);
+  assert.deepEqual(await bothWays(), [false, false, false, false]);
+  assert.equal(secondOpinion!([leaf(nextRoot).raw]), false);
+});
+
+/** A leaf below an authority with these options, which stands below the root. */
+function below(options: OddOptions, above = root): OddCertificate[] {
+  const between = new OddCertificate("between", { issuer: above, ...options });
+  return [leaf(between), between];
+}
+
+const CA = basicConstraints(true);
+const bounded = new OddCertificate("bounded", { issuer: root, extensions: [basicConstraints(true, 0)] });
+const weakKey = createPrivateKey(
+  generateKeyPairSync("rsa", {
+    modulusLength: 1024,
+    privateKeyEncoding: { type: "pkcs8", format: "pem" },
+    publicKeyEncoding: { type: "spki", format: "pem" },
+  }).privateKey,
+);
+
+const REFUSED: Readonly<Record<string, readonly OddCertificate[]>> = {
+  "no certificate": [],
+  "its own signature": [selfSigned],
+  "a forged issuer, which comes along": [leaf(nextRoot), nextRoot],
+  "the authority's key under another name": [leaf({ name: "other", privateKey: root.privateKey })],
+  "the authority's name and key again": [new OddCertificate("root", { issuer: root, privateKey: root.privateKey })],
+  "a missing link": [leaf(middle)],
+  expired: [leaf(root, { days: [-9, -1] })],
+  "not yet valid": [leaf(root, { days: [1, 9] })],
+  "SHA-1": [leaf(root, { digest: "sha1" })],
+  "a weak key": [leaf(root, { privateKey: weakKey })],
+  "another purpose": [leaf(root, { extensions: [extendedKeyUsage("server", "mail")] })],
+  "no purpose at all": [leaf(root, { extensions: [extendedKeyUsage()] })],
+  "an unknown critical extension": [leaf(root, { extensions: [UNKNOWN_CRITICAL] })],
+  "an extension twice": [leaf(root, { extensions: [FOR_LOCALHOST] })],
+  "an issuer that is no authority": below({ extensions: [basicConstraints(false)] }),
+  "an issuer without constraints": below({ extensions: [keyUsage("keyCertSign")] }),
+  "an issuer of version 1": below({ extensions: null }),
+  "an issuer that may not sign": below({ extensions: [CA, keyUsage("digitalSignature")] }),
+  "an issuer that has expired": below({ extensions: [CA], days: [-9, -1] }),
+  "an issuer for another purpose": below({ extensions: [CA, extendedKeyUsage("server")] }),
+  "an issuer for other names": below({ extensions: [CA, ONLY_ELSEWHERE] }),
+  "too long a path": [...below({ extensions: [CA] }, bounded), bounded],
+};
+
+test("no second opinion is in favour of what Go refuses, or of what is not understood", () => {
+  const opinion = goTrust([root.cert], "client", clock);
+  const isTrusted = (chain: readonly OddCertificate[]): boolean => opinion(chain.map(({ raw }) => raw));
+  assert.ok(isTrusted(below({ extensions: [CA] })) && isTrusted([leaf(bounded), bounded]));
+  assert.deepEqual(
+    Object.keys(REFUSED).filter((what) => isTrusted(REFUSED[what]!)),
+    [],
+  );
+});
+
+test("a certificate with any bit changed is refused, and nothing is thrown", () => {
+  const opinion = goTrust([root.cert], "client", clock);
+  const { raw } = leaf(root, { extensions: FROM_KUBERNETES_MANUAL });
+  const changed = Array.from({ length: raw.length * 8 }, (_, bit) =>
+    raw.with(bit >> 3, raw[bit >> 3]! ^ (1 << (bit & 7))),
+  );
+  assert.deepEqual([opinion([raw]), changed.findIndex((bytes) => opinion([bytes]))], [true, -1]);
+});

@@ -1,0 +1,3 @@
+module etcd-ts.test/trust
+
+go 1.26

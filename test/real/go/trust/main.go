@@ -1,0 +1,48 @@
+// Says for each line of JSON on its input whether crypto/x509 trusts a client's chain, as crypto/tls would ask it.
+package main
+
+import (
+	"crypto/x509"
+	"encoding/json"
+	"fmt"
+	"os"
+)
+
+// Certificates in DER.
+type question struct {
+	Roots [][]byte
+	Chain [][]byte
+}
+
+func isTrusted(asked question) bool {
+	options := x509.VerifyOptions{
+		Roots:         x509.NewCertPool(),
+		Intermediates: x509.NewCertPool(),
+		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}
+	for _, raw := range asked.Roots {
+		if root, err := x509.ParseCertificate(raw); err == nil {
+			options.Roots.AddCert(root)
+		}
+	}
+	for _, raw := range asked.Chain[1:] {
+		if between, err := x509.ParseCertificate(raw); err == nil {
+			options.Intermediates.AddCert(between)
+		}
+	}
+	leaf, err := x509.ParseCertificate(asked.Chain[0])
+	if err == nil {
+		_, err = leaf.Verify(options)
+	}
+	return err == nil
+}
+
+func main() {
+	for input := json.NewDecoder(os.Stdin); input.More(); {
+		var asked question
+		if err := input.Decode(&asked); err != nil {
+			panic(err)
+		}
+		fmt.Println(isTrusted(asked))
+	}
+}
