@@ -101,9 +101,13 @@ export class MemberChanges {
     for (const { id, peerURLs } of service?.members() ?? []) service!.updateMember(id, peerURLs).catch(ignore);
   }
 
-  /** It was added through a member that was lost before it could say so, and never started. Nor was one that it is to replace. */
-  isAwaited(node: SimulatedNode): boolean {
-    return node.lives === 0 && this.#memberOf(node)?.clientURLs.length === 0;
+  /** Those that were added through a member that was lost before it could say so, and never started. Nor was one that they are to replace. */
+  startAwaited(): void {
+    const { cluster } = this.#tools;
+    for (const node of cluster.nodes)
+      if (node.lives === 0 && this.#memberOf(node)?.clientURLs.length === 0) cluster.start(node);
+    // Who knows of them may still be starting.
+    if (cluster.alive.length === 0) cluster.world.setTimer(1000, () => this.startAwaited());
   }
 
   /** What any of those that run knows of it. */

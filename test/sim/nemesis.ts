@@ -303,7 +303,8 @@ export class Nemesis {
       this.#disks.makeRoom(node);
       if (node.process.stopped) node.process.continue();
       if (node.process.alive && node.end !== undefined) this.#cluster.crash(node, this.#random.chance(0.5));
-      if (!node.process.alive || this.#members.isAwaited(node)) this.#cluster.start(node);
+      if (!node.process.alive) this.#cluster.start(node);
     }
+    this.#members.startAwaited();
   }
 }
