@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defaultHost } from "./default-host.ts";
+import { readDefaultHost } from "./machine-host.ts";
 
 const ROUTES4 = `Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT
 eth1\t000AA8C0\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0
@@ -32,4 +33,11 @@ test("without a route or an address there is no host", () => {
     ok: false,
     reason: "could not find default host",
   });
+});
+
+test("a machine that does not tell its interfaces has no host", () => {
+  const forbidden = (): never => {
+    throw new Error("no netlink");
+  };
+  assert.deepEqual(readDefaultHost(forbidden), { ok: false, reason: "no netlink" });
 });
