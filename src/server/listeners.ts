@@ -11,7 +11,13 @@ import { type GoUrl, isSecure } from "../base/go-url.ts";
 import type { Logger } from "../io/logger.ts";
 import type { ListenAddress } from "../net/transport/server/incoming-sockets.ts";
 import type { Transport } from "../net/transport/server/transport.ts";
-import { bindHost, listenErrorText, listenFaultText, withoutMapping } from "../net/transport/socket/bind-host.ts";
+import {
+  bindHost,
+  LISTENING,
+  listenErrorText,
+  listenFaultText,
+  withoutMapping,
+} from "../net/transport/socket/bind-host.ts";
 import type { ListenerTls } from "../net/transport/socket/tls-context.ts";
 
 /** Descriptors that clients do not get: for the log, the database, snapshots and peers (etcd: reservedInternalFDNum). */
@@ -124,7 +130,7 @@ export async function probeListeners(groups: readonly (readonly GoUrl[])[]): Pro
         if ("socketPath" in address || address.port === 0) continue;
         const server = createServer();
         try {
-          server.listen({ port: address.port, host: bindHost(address.host) });
+          server.listen({ port: address.port, host: bindHost(address.host), ...LISTENING });
           await once(server, "listening");
         } catch (error) {
           throw new ListenError(urlErrorText(url, error), { cause: error });

@@ -11,7 +11,7 @@ import { goQuote } from "../../base/go-quote.ts";
 import { isSecure, parseGoUrl } from "../../base/go-url.ts";
 import { clientIntervalMs } from "../../net/transport/http2/keepalive.ts";
 import type { ListenAddress } from "../../net/transport/server/incoming-sockets.ts";
-import { bindHost, listenErrorText } from "../../net/transport/socket/bind-host.ts";
+import { bindHost, LISTENING, listenErrorText } from "../../net/transport/socket/bind-host.ts";
 import { listenTarget } from "../../proxy/gateway/tcp-gateway.ts";
 import { GrpcProxy, type GrpcProxyOptions } from "../../proxy/grpc/grpc-proxy.ts";
 import { discoveredClients } from "../../proxy/srv-clients.ts";
@@ -195,7 +195,7 @@ async function probe(address: string): Promise<ListenAddress> {
   if (listen.port === 0) return listen;
   const server = createServer();
   try {
-    server.listen({ port: listen.port, host: bindHost(listen.host) });
+    server.listen({ port: listen.port, host: bindHost(listen.host), ...LISTENING });
     await once(server, "listening");
   } catch (error) {
     throw refusal(`${listenErrorText(address, error)}\n`);

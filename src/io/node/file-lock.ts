@@ -167,7 +167,8 @@ function listenAt(path: string): Promise<Server | undefined> {
   return new Promise((resolve) => {
     const server = createServer((socket) => socket.destroy()).unref();
     server.on("error", () => resolve(undefined));
-    server.listen(path, () => resolve(server));
+    // In a worker of node:cluster it would else be the primary that answers.
+    server.listen({ path, exclusive: true }, () => resolve(server));
   });
 }
 

@@ -12,7 +12,7 @@ import { ipv4Localhost, splitHostPort } from "../../base/go-address.ts";
 import { goDurationTextMs } from "../../base/go-duration.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
-import { bindHost, LISTEN_BACKLOG } from "../../net/transport/socket/bind-host.ts";
+import { bindHost, LISTENING } from "../../net/transport/socket/bind-host.ts";
 import { withHostLookup } from "../../net/transport/socket/host-lookup.ts";
 import { dialErrorText } from "../dial-error-text.ts";
 import type { EndpointPicker, Remote } from "./endpoint-picker.ts";
@@ -54,7 +54,7 @@ export class TcpGateway {
 
   /** Resolves to the port once connections are taken. Rejects with the system's error. */
   async listen(host: string, port: number): Promise<number> {
-    this.#server.listen({ host: bindHost(host), port, backlog: LISTEN_BACKLOG });
+    this.#server.listen({ host: bindHost(host), port, ...LISTENING });
     await once(this.#server, "listening");
     const bound = this.#server.address();
     return typeof bound === "object" && bound !== null ? bound.port : port;

@@ -4,7 +4,7 @@ import { rmSync } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
 import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
-import { bindHost, LISTEN_BACKLOG } from "../socket/bind-host.ts";
+import { bindHost, LISTENING } from "../socket/bind-host.ts";
 import type { TransportLimits } from "../socket/limits.ts";
 import type { ListenerTls } from "../socket/tls-context.ts";
 import { ConnectionLimit } from "./connection-limit.ts";
@@ -91,12 +91,12 @@ export class IncomingSockets {
     if ("socketPath" in address) {
       // A socket left by a process that was killed would refuse the bind; etcd removes it too.
       rmSync(address.socketPath, { force: true });
-      server.listen({ path: address.socketPath, backlog: LISTEN_BACKLOG });
+      server.listen({ path: address.socketPath, ...LISTENING });
     } else {
       server.listen({
         port: address.port,
         host: bindHost(address.host),
-        backlog: LISTEN_BACKLOG,
+        ...LISTENING,
         // Known to Node since 22.12; earlier ones ignore it.
         ...(options.reusePort ? { reusePort: true } : {}),
       });

@@ -1,5 +1,5 @@
 /** Addresses of sockets where Go and Node differ. */
-import { isIPv6, SocketAddress } from "node:net";
+import { isIPv6, type ListenOptions, SocketAddress } from "node:net";
 import { reasonOf } from "../../../base/failure-reason.ts";
 import { ipv4Localhost } from "../../../base/go-address.ts";
 
@@ -12,7 +12,10 @@ export function bindHost(host: string): string | undefined {
  * Connections that wait to be accepted: the system lowers it to what it allows (Linux: net.core.somaxconn), which is what Go asks for. Node's
  * default of 511 makes some clients wait a second or more when thousands come back at once.
  */
-export const LISTEN_BACKLOG = 65535;
+const LISTEN_BACKLOG = 65535;
+
+/** For every listener. Without `exclusive`, workers of node:cluster share one socket: two members would take turns at the clients of one port. */
+export const LISTENING: ListenOptions = { backlog: LISTEN_BACKLOG, exclusive: true };
 
 /** An address without the form that IPv4 takes on an IPv6 socket. */
 export function withoutMapping(address: string): string {
