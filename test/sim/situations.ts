@@ -77,12 +77,13 @@ async function isAskedTwice(cluster: SimulatedCluster): Promise<boolean> {
   const elected = (): SimulatedNode | undefined => others.find(({ running }) => running!.member.isLeader);
   const isWon = await cluster.runUntil(() => elected() !== undefined && !old.running!.member.isLeader, STEP_MS);
   if (!isWon || termOf(elected()!) !== termOf(old) + 1) return false;
+  const term = termOf(elected()!);
   part(cluster, [old, voter!], [elected()!]);
   cluster.crash(voter!, true);
   cluster.start(voter!);
   await reach(cluster, "the voter is back", () => voter!.alive);
   // Unless it has just stood by itself: a second campaign would take it into the next term.
-  if (termOf(old) < termOf(elected()!)) old.running!.member.node.campaign();
+  if (termOf(old) < term) old.running!.member.node.campaign();
   await cluster.run(1000);
   return true;
 }
