@@ -114,6 +114,14 @@ test("a copy that finds no room for its name is given up, and the database goes 
   await backend.close();
 });
 
+test("a copy that is said not to exist may have taken the name all the same", async () => {
+  const disk = new MemoryDisk();
+  const backend = await BoltBackend.open(options(disk));
+  disk.failAt("rename", 1, "ENOENT");
+  await assert.rejects(backend.defragment(), BackendFatalError);
+  await backend.close();
+});
+
 test("who waits for a commit while a defragmentation fails to put its copy in place is told", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));

@@ -10,7 +10,6 @@ import { assert } from "../../base/assert.ts";
 import { parentOf } from "../../base/parent-path.ts";
 import { type Backend, BUCKET_KEY_BYTES_MAX, Bucket, type SortedEntries } from "../../core/mvcc/backend.ts";
 import type { Clock } from "../../io/clock.ts";
-import { isOutOfSpace } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import { type HashIgnore, hashOf } from "./backend-hash.ts";
 import { type BackendOptions, CACHE_BYTES_MAX } from "./backend-options.ts";
@@ -308,7 +307,7 @@ export class BoltBackend implements Backend {
       try {
         await defragmentation.publish();
       } catch (error) {
-        if (isOutOfSpace(error) && error.operation === "rename") throw error;
+        if (await defragmentation.isUnpublished(error)) throw error;
         // Either file may have the name now, and writes to the wrong one would be lost.
         throw this.#writes.fail(error);
       }

@@ -8,7 +8,7 @@
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { parentOf } from "../../base/parent-path.ts";
 import type { Clock } from "../../io/clock.ts";
-import type { File, FileSystem } from "../../io/file-system.ts";
+import { type File, FileError, type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
 import { Slices } from "../../io/slices.ts";
 import { BoltFile } from "./bolt-file.ts";
 import type { TransactionState } from "./bucket-state.ts";
@@ -155,6 +155,18 @@ export class Defragmentation {
     await fileSystem.rename(this.#temporaryPath, path);
     this.#target!.file.path = path;
     if (this.#options.sync) await fileSystem.syncDirectory(parentOf(path));
+  }
+
+  /** Whether it is certain that {@link publish} changed nothing when it failed so: there was no room for the name, or the folder is gone. */
+  async isUnpublished(error: unknown): Promise<boolean> {
+    if (!(error instanceof FileError) || error.operation !== "rename") return false;
+    if (error.code !== "ENOENT") return isOutOfSpace(error);
+    // NFS also says ENOENT for a rename that it was asked for twice, and did.
+    const { fileSystem, path } = this.#options;
+    return fileSystem.stat(path).then(
+      (found) => found === undefined,
+      () => false,
+    );
   }
 
   /** Removes the new file after a failure. */
