@@ -23,10 +23,8 @@ export class Pauses {
     });
   }
 
-  /** Ends all that are under way. True when there were any. */
-  end(): boolean {
-    const any = this.#ends.size > 0;
+  /** Ends all that are under way. */
+  end(): void {
     for (const end of this.#ends) end();
-    return any;
   }
 }

@@ -292,6 +292,8 @@ export class Member implements MemberHost {
     this.raft.stop();
     this.#loop.stop();
     this.raft.refuseRequests();
+    // What is waited for below may itself wait for the log.
+    this.#parts.raft.wal.endWaits();
     // It opens a database, connects to the members in it, and authentication may be on there.
     await this.#installer.idle;
     // Their sweep of old tokens would keep the process alive.

@@ -60,9 +60,9 @@ export class RoomWait {
     }
   }
 
-  /** Nobody waits any longer. True when somebody did. */
-  end(): boolean {
+  /** Nobody waits any longer. */
+  end(): void {
     this.#isEnded = true;
-    return this.#pauses.end();
+    this.#pauses.end();
   }
 }

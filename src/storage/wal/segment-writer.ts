@@ -68,6 +68,7 @@ export class SegmentWriter {
   readonly #room: RoomWait;
   /** While writes are held. */
   #release: Settlement<void> | undefined;
+  #gaveUp: boolean;
 
   /** `isNew`: there is nothing but zeros behind the tail's records. */
   constructor(options: WalOptions, segments: Segment[], tail: { readonly offset: number; readonly isNew: boolean }) {
@@ -82,6 +83,7 @@ export class SegmentWriter {
     this.#brief = new BriefWrites(options.clock);
     this.#room = new RoomWait(options.clock, options.log, "WAL records");
     this.#release = undefined;
+    this.#gaveUp = false;
     if (options.failsWhenFull === true) this.#room.end();
   }
 
@@ -243,11 +245,12 @@ export class SegmentWriter {
     }
   }
 
-  /** Writes wait no longer, for room or because they are held. True when one may fail for that. */
+  /** See `Wal.endWaits`. */
   end(): boolean {
-    const wasHeld = this.#release !== undefined;
+    this.#gaveUp ||= this.#release !== undefined || this.#room.isWaiting;
     this.hold(false);
-    return this.#room.end() || wasHeld;
+    this.#room.end();
+    return this.#gaveUp;
   }
 
   async close(): Promise<void> {

@@ -110,7 +110,7 @@ export class Wal {
     return this.#writer.tail.file;
   }
 
-  /** While held, no write begins, as on a disk that stands still. {@link close} ends that. */
+  /** While held, no write begins, as on a disk that stands still. {@link endWaits} and {@link close} end that. */
   hold(isHeld: boolean): void {
     this.#writer.hold(isHeld);
   }
@@ -193,13 +193,17 @@ export class Wal {
     return this.#writer.purge(maxFiles);
   }
 
+  /** No write waits any more, for room or because it is held. True when one did: it may fail, and its caller is told so. */
+  endWaits(): boolean {
+    return this.#writer.end();
+  }
+
   /** Writes out what is left, and gives the files back. Rejects with WalWriteError, unless that failure was reported before. */
   async close(): Promise<void> {
     if (this.#closed) return;
     const flushed = this.#failure === undefined ? this.sync() : DONE;
     this.#closed = true;
-    // Whoever waits for these records is told that they are not durable.
-    const givesUp = this.#writer.end();
+    const givesUp = this.endWaits();
     try {
       await (givesUp ? flushed.catch(() => undefined) : flushed);
     } finally {
