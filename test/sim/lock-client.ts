@@ -14,7 +14,7 @@ import type { SimulatedNode } from "./node.ts";
 import type { SeededRandom } from "./random.ts";
 import { SlowCall } from "./slow-call.ts";
 
-/** An answer may be under way when the lease of whom it is for ends; it cannot be taken back. */
+/** An answer may be under way when its member learns that the lease of whom it is for has ended; it cannot be taken back. */
 const ANSWER_MS = 500;
 
 interface Kind {
@@ -99,9 +99,8 @@ export class LockClients {
   async #hold(session: Session, kind: Kind): Promise<void> {
     const { world, findings, revisions } = this.#shared;
     const place = `${kind.name}/${session.lease.toString(16)}`;
-    const answer = await this.#call(kind.path, kind.request(utf8(kind.name), session.lease), () => {
-      const goneMs = revisions.goneSince(place);
-      if (goneMs !== undefined && world.now() < goneMs + ANSWER_MS) return;
+    const answer = await this.#call(kind.path, kind.request(utf8(kind.name), session.lease), (knownRevision) => {
+      if ((revisions.goneAt(place) ?? 0) > knownRevision) return;
       const other = this.#holders.get(kind);
       const lostMs = other === undefined ? 0 : other.renewedMs + other.ttlMs * (1 - DRIFT_MAX);
       findings.check(
@@ -139,14 +138,18 @@ export class LockClients {
     world.setTimer(session.ttlMs / 4, () => this.#renew(session));
   }
 
-  /** Resolves with the answer; with undefined when there is none: an error, a member that is gone, or no more patience. */
-  #call(path: string, request: Uint8Array, answered: () => void): Promise<Uint8Array | undefined> {
+  /**
+   * Resolves with the answer; with undefined when there is none: an error, a member that is gone, or no more patience. `answered` is given the
+   * revision that the member had {@link ANSWER_MS} before.
+   */
+  #call(path: string, request: Uint8Array, answered: (knownRevision: number) => void): Promise<Uint8Array | undefined> {
     const node = this.#member();
     if (node === undefined) return Promise.resolve(undefined);
     const { running, process, calls } = node;
     const { world } = this.#shared;
     const patienceMs = this.#random.chance(0.3) ? this.#random.integer(5000) : Number.POSITIVE_INFINITY;
     const endMs = world.now() + patienceMs;
+    const seen: { atMs: number; revision: number }[] = [];
     this.waiting++;
     return new Promise((resolve) => {
       let isOpen = true;
@@ -161,7 +164,8 @@ export class LockClients {
         clock: process,
         random: this.#random,
         settle: (error) => {
-          if (error === undefined && process.alive) answered();
+          const known = seen.findLast(({ atMs }) => atMs <= world.now() - ANSWER_MS);
+          if (error === undefined && process.alive) answered(known?.revision ?? 0);
           end(error === undefined && process.alive ? call.messages[0] : undefined);
         },
       });
@@ -172,6 +176,7 @@ export class LockClients {
       calls.add(hangUp);
       const watchOver = (): void => {
         if (!isOpen) return;
+        seen.push({ atMs: world.now(), revision: running!.member.state.store.revision });
         if (!process.alive || node.running !== running || node.end !== undefined) end(undefined);
         else if (world.now() >= endMs) hangUp();
         else world.setTimer(100, watchOver);

@@ -21,8 +21,6 @@ interface Revision {
   readonly hash: number;
   readonly by: string;
   readonly changes: readonly Change[];
-  /** Time of the world at which it was first applied. */
-  readonly atMs: number;
 }
 
 export class RevisionLog {
@@ -97,7 +95,7 @@ export class RevisionLog {
     this.newest = Math.max(this.newest, revision);
     const atMs = this.#now();
     const changes = events.map(({ key, isDelete, kv }) => ({ key, revision, isDelete, kv: kv.slice() }));
-    this.#revisions.set(revision, { hash, by: who, changes, atMs });
+    this.#revisions.set(revision, { hash, by: who, changes });
     this.#remember(changes);
     for (const change of changes) this.onChange?.(change, atMs);
   }
@@ -125,10 +123,10 @@ export class RevisionLog {
     return change === undefined || change.isDelete ? undefined : change.kv;
   }
 
-  /** Time of the world at which a key went; undefined when it is there, or never was. */
-  goneSince(key: string): number | undefined {
+  /** The revision at which a key went; undefined when it is there, or never was. */
+  goneAt(key: string): number | undefined {
     const change = this.changeOf(key, this.newest);
-    return change?.isDelete === true ? this.#revisions.get(change.revision)!.atMs : undefined;
+    return change?.isDelete === true ? change.revision : undefined;
   }
 
   /** All keys with a prefix that exist at a revision, in order. */
