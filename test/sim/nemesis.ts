@@ -289,6 +289,11 @@ export class Nemesis {
     });
   }
 
+  /** Does no more harm, and mends none. */
+  leave(): void {
+    this.#active = false;
+  }
+
   /** Ends all harm: heals, continues, restarts. Members that nobody knows are forgotten. */
   calm(): void {
     this.#active = false;

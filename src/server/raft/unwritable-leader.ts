@@ -2,9 +2,11 @@
  * A leader whose disk takes no writes hands its leadership over: it can neither make durable nor apply what it proposes, and its clients wait.
  * DIVERGES: etcd's leader stays, as heartbeats need no disk (ADR 0032).
  *
- * Each voter is asked once until the disk is well again, so that members on one full disk do not pass the leadership round. While a write stands still only
- * those are asked that have written more, and have done so since the last tick: members whose disks stand still together gain nothing by an election, which
- * has to be written too.
+ * The database may be on another disk than the log. It is given more time: a commit writes much more, and nobody waits for it at first.
+ *
+ * Each voter is asked once until the disk is well again, or others have led for a minute, so that members on one full disk do not pass the leadership round.
+ * While a write of the log stands still only those are asked that have written more, and have done so since the last tick: members whose disks stand still
+ * together gain nothing by an election, which has to be written too.
  *
  * A follower whose disk stands still has nothing to hand over, but says so as the leader does: its own requests fail for no other reason.
  */
@@ -15,55 +17,65 @@ import { requestTimeoutMs } from "../member-config.ts";
 import type { MemberHost } from "../member-host.ts";
 import { longestConnected } from "./leadership-transfer.ts";
 
+const FORGET_TRIED_MS = 60_000;
+
 export class UnwritableLeader {
   readonly #member: MemberHost;
   readonly #tried: Set<bigint>;
   /** While a write stands still: what each member had written at the last tick. */
   #written: Map<bigint, number>;
-  #isStallTold: boolean;
+  readonly #toldStalls: Set<string>;
+  /** Since it last led, as counted by ticks. */
+  #followedMs: number;
 
   constructor(member: MemberHost) {
     this.#member = member;
     this.#tried = new Set();
     this.#written = new Map();
-    this.#isStallTold = false;
+    this.#toldStalls = new Set();
+    this.#followedMs = 0;
   }
 
   /** To be called at every tick of raft. `writeStallMs`: for how long the disk has not ended a write. */
   tick(writeStallMs: number): void {
     const member = this.#member;
-    this.#tellStall(writeStallMs);
+    const commitStallMs = member.state.backend.stallMs();
+    this.#tellStall("log", writeStallMs);
+    this.#tellStall("database", commitStallMs);
     const { heartbeatIntervalMs, electionTicks } = member.config;
+    this.#followedMs = member.isLeader ? 0 : this.#followedMs + heartbeatIntervalMs;
     const isStalled = writeStallMs >= electionTicks * heartbeatIntervalMs;
     const refusesWrites = member.outOfSpace || member.misplacement !== undefined;
-    if (!isStalled && !refusesWrites) {
+    const isDatabaseStalled = commitStallMs >= requestTimeoutMs(member.config);
+    if (!(isStalled || isDatabaseStalled || refusesWrites) || this.#followedMs > FORGET_TRIED_MS) {
       this.#tried.clear();
       this.#written.clear();
       return;
     }
     // Raft gives a transfer up after an election timeout; until then another one would only begin it anew.
     if (!member.isLeader || member.node.basicStatus().leadTransferee !== NONE) return;
-    const transferee = longestConnected(member, refusesWrites ? this.#tried : this.#leftOut());
+    const transferee = longestConnected(member, isStalled && !refusesWrites ? this.#leftOut() : this.#tried);
     if (transferee === NONE) return;
     this.#tried.add(transferee);
     member.logger.warn("the leader's disk takes no writes; handing the leadership over", {
       "local-member-id": idHex(member.memberId),
       "transferee-member-id": idHex(transferee),
-      "write-stall": goDurationTextMs(Math.round(writeStallMs)),
+      "write-stall": goDurationTextMs(Math.round(Math.max(writeStallMs, commitStallMs))),
       "out-of-space": member.outOfSpace,
     });
     member.transferLeader(transferee);
   }
 
   /** Once, when requests begin to run out of time; how long the write took is logged at its end. */
-  #tellStall(writeStallMs: number): void {
+  #tellStall(what: "log" | "database", stallMs: number): void {
     const { config, logger } = this.#member;
-    const isLong = writeStallMs >= requestTimeoutMs(config);
-    if (isLong && !this.#isStallTold)
-      logger.warn("a write of the log has not ended: the disk stands still, and requests to this member fail", {
-        "write-stall": goDurationTextMs(Math.round(writeStallMs)),
+    if (stallMs < requestTimeoutMs(config)) this.#toldStalls.delete(what);
+    else if (!this.#toldStalls.has(what)) {
+      this.#toldStalls.add(what);
+      logger.warn(`a write of the ${what} has not ended: the disk stands still, and requests to this member may fail`, {
+        "write-stall": goDurationTextMs(Math.round(stallMs)),
       });
-    this.#isStallTold = isLong;
+    }
   }
 
   #leftOut(): ReadonlySet<bigint> {

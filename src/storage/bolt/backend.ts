@@ -114,6 +114,11 @@ export class BoltBackend implements Backend {
     return this.#writes.isBehind;
   }
 
+  /** See {@link BoltFile.stallMs}. */
+  stallMs(): number {
+    return this.#writes.file.stallMs();
+  }
+
   /** The last commit found no space; its writes are still buffered. */
   get outOfSpace(): boolean {
     return this.#writes.outOfSpace;

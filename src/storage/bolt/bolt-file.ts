@@ -65,6 +65,8 @@ export class BoltFile {
   /** No sync while a copy is made that nobody relies on yet. */
   sync: boolean;
   #committing: boolean;
+  /** When the commit under way last came a step further. */
+  #steppedMs: number;
   /** Both meta pages name the newest tree. */
   #isInBothMetaPages: boolean;
   /** What the older meta page names, here or on the disk, may be gone in part. */
@@ -93,6 +95,7 @@ export class BoltFile {
     this.#fileBytes = init.fileBytes;
     this.sync = init.sync;
     this.#committing = false;
+    this.#steppedMs = 0;
     this.#isInBothMetaPages = false;
     this.#olderIsUnsure = true;
     this.damagedMeta = init.damagedMeta;
@@ -192,6 +195,7 @@ export class BoltFile {
     assert(!this.#committing, "one commit at a time");
     this.#committing = true;
     const startMs = this.#clock.now();
+    this.#steppedMs = startMs;
     let buildMs = 0;
     try {
       if (this.#olderIsUnsure && changes.size > 0) await this.#publishToOtherMetaPage();
@@ -216,6 +220,11 @@ export class BoltFile {
       this.pager.cache.trim();
     }
     return { buildMs, writeMs: this.#clock.now() - startMs - buildMs };
+  }
+
+  /** For how long the commit under way has waited for one step of the disk, milliseconds. 0 without a commit. */
+  stallMs(): number {
+    return this.#committing ? this.#clock.now() - this.#steppedMs : 0;
   }
 
   async #publish(transaction: WriteTransaction, next: TransactionState): Promise<void> {
@@ -245,6 +254,7 @@ export class BoltFile {
    * again. So the write and the sync are two steps, and the write is a sector. Nobody reads the rest of the page.
    */
   async #writeMeta(meta: TransactionState["meta"]): Promise<void> {
+    this.#steppedMs = this.#clock.now();
     const sector = new Uint8Array(META_WRITE_BYTES);
     encodeMeta(meta, sector);
     await this.file.writev([sector], (meta.txid % 2) * this.pager.pageSize);
@@ -273,6 +283,7 @@ export class BoltFile {
     let writing: Promise<void> | undefined;
     try {
       for (;;) {
+        this.#steppedMs = this.#clock.now();
         transaction.slices.restart();
         const step = steps.next();
         if (step.done === true) {
