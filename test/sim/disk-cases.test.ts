@@ -34,6 +34,16 @@ test("a leader whose disk stands still hands over, and those who can write go on
   }
 });
 
+test("a leader whose disk stands still hands over also when nobody writes any more", async () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const { cluster, leader } = await clusterOf(3, seed);
+    leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 20_000 });
+    cluster.blameDisk(leader);
+    await put(cluster, cluster.nodes.find((node) => node !== leader)!, "last", "1");
+    assert.ok(await cluster.runUntil(() => cluster.leader !== leader && cluster.leader !== undefined, 3000));
+  }
+});
+
 test("a member whose disk stands still says so while it does: in its log, and to who asks for its health", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const follower = cluster.nodes.find((node) => node !== leader)!;

@@ -5,13 +5,14 @@
  * The database may be on another disk than the log. It is given more time: a commit writes much more, and nobody waits for it at first.
  *
  * Each voter is asked once until the disk is well again, or others have led for a minute, so that members on one full disk do not pass the leadership round.
- * While a write of the log stands still only those are asked that have written more, and have done so since the last tick: members whose disks stand still
- * together gain nothing by an election, which has to be written too.
+ * While a write of the log stands still only those are asked that have written more, either all that they were sent or something since the last
+ * tick: members whose disks stand still together gain nothing by an election, which has to be written too.
  *
  * A follower whose disk stands still has nothing to hand over, but says so as the leader does: its own requests fail for no other reason.
  */
 import { idHex } from "../../base/bytes.ts";
 import { goDurationTextMs } from "../../base/go-duration.ts";
+import { ProgressState } from "../../core/raft/tracker/progress.ts";
 import { NONE } from "../../core/raft/types.ts";
 import { requestTimeoutMs } from "../member-config.ts";
 import type { MemberHost } from "../member-host.ts";
@@ -84,8 +85,14 @@ export class UnwritableLeader {
     this.#written = new Map();
     node.withProgress(({ id, match }) => this.#written.set(id, match));
     const own = this.#written.get(memberId) ?? 0;
+    const { commit } = node.basicStatus().hardState;
     const leftOut = new Set(this.#tried);
-    for (const [id, match] of this.#written) if (match <= own || match <= (before.get(id) ?? match)) leftOut.add(id);
+    node.withProgress(({ id, match, next, state }) => {
+      // If that is not committed, others stand still as well.
+      const hasWrittenAll = state === ProgressState.StateReplicate && match === next - 1 && match === commit;
+      const isWriting = match > (before.get(id) ?? match);
+      if (match <= own || !(hasWrittenAll || isWriting)) leftOut.add(id);
+    });
     return leftOut;
   }
 }
