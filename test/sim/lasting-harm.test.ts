@@ -8,6 +8,7 @@ import { Crowd } from "./crowd.ts";
 import type { Fault } from "./faults.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { SimulatedNode } from "./node.ts";
+import { SeededRandom } from "./random.ts";
 import { mixedMembers, supervise, variantOf } from "./scenario.ts";
 import { requestPut } from "./serving-cluster.ts";
 import { Violation } from "./violation.ts";
@@ -69,30 +70,48 @@ async function serve(cluster: SimulatedCluster, nodes: readonly SimulatedNode[])
   return answers === nodes.length;
 }
 
-for (const [what, harm] of Object.entries(HARMS)) {
-  test(`two members serve while the third ${what}`, async (t) => {
-    t.diagnostic(`seeds ${FIRST}..${FIRST + SEEDS - 1}`);
-    for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
-      // Without the pre-vote a member that hears nobody deposes every leader, as in etcd.
-      const config = { ...variantOf(seed), preVote: true, quotaBackendBytes: -1 };
-      const cluster = new SimulatedCluster({ seed, members: 3, config });
-      await supervise(cluster, async () => {
-        const { random } = cluster;
-        const nemesis = await harmed(cluster, ["lag", "crash", "partition", "maintain", "compact", "transfer"]);
-        nemesis.calm();
-        await cluster.runUntil(() => cluster.alive.length === 3, 10_000);
-        await cluster.run(random.integer(1000));
-        const victim = (random.chance(0.8) ? cluster.leader : undefined) ?? cluster.nodes[random.integer(3)]!;
-        cluster.blameDisk(victim);
-        harm(cluster, victim);
-        const others = cluster.nodes.filter((node) => node !== victim);
-        await cluster.run(15_000);
-        for (let round = 0; round < 3; round++) if (await serve(cluster, others)) return;
-        throw new Violation(`the others do not serve while ${victim.name} ${what}`);
-      });
+/** Each of these is done to another member, mostly to the one that leads then. The others, one more than those, must serve. */
+function checkMajorityServes(seed: number, harms: readonly string[]): Promise<void> {
+  // Without the pre-vote a member that hears nobody deposes every leader, as in etcd.
+  const config = { ...variantOf(seed), preVote: true, quotaBackendBytes: -1 };
+  const cluster = new SimulatedCluster({ seed, members: 2 * harms.length + 1, config });
+  return supervise(cluster, async () => {
+    const { random, nodes } = cluster;
+    const nemesis = await harmed(cluster, ["lag", "crash", "partition", "maintain", "compact", "transfer"]);
+    nemesis.calm();
+    await cluster.runUntil(() => cluster.alive.length === nodes.length, 10_000);
+    let others = nodes;
+    const done: string[] = [];
+    for (const what of harms) {
+      await cluster.run(random.integer(done.length === 0 ? 1000 : 10_000));
+      const leader = others.find((node) => node === cluster.leader);
+      const victim = (random.chance(0.8) ? leader : undefined) ?? others[random.integer(others.length)]!;
+      cluster.blameDisk(victim);
+      HARMS[what]!(cluster, victim);
+      others = others.filter((node) => node !== victim);
+      done.push(`${victim.name} ${what}`);
     }
+    await cluster.run(15_000);
+    for (let round = 0; round < 3; round++) if (await serve(cluster, others)) return;
+    throw new Violation(`the others do not serve while ${done.join(" and ")}`);
   });
 }
+
+for (const what of Object.keys(HARMS)) {
+  test(`two members serve while the third ${what}`, async (t) => {
+    t.diagnostic(`seeds ${FIRST}..${FIRST + SEEDS - 1}`);
+    for (let seed = FIRST; seed < FIRST + SEEDS; seed++) await checkMajorityServes(seed, [what]);
+  });
+}
+
+test("three members serve while two others are harmed", async (t) => {
+  t.diagnostic(`seeds ${FIRST}..${FIRST + SEEDS - 1}`);
+  const all = Object.keys(HARMS);
+  for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
+    const random = new SeededRandom(seed);
+    await checkMajorityServes(seed, [all[random.integer(all.length)]!, all[random.integer(all.length)]!]);
+  }
+});
 
 test("members stop while their disks stay full or away, and their peers out of reach", async (t) => {
   const lasting: Fault[] = ["diskFull", "diskFullFor", "moveAway", "diskError", "partition"];
