@@ -2,6 +2,7 @@
  * In other runs every fault ends within seconds, so what waits for its end goes unnoticed. Here nobody comes to mend it.
  * SIM_SEED sets the first seed, SIM_SEEDS how many.
  */
+import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimulatedCluster } from "./cluster.ts";
 import { Crowd } from "./crowd.ts";
@@ -129,7 +130,10 @@ test("members stop while their disks stay full or away, and their peers out of r
       await cluster.run(random.integer(3000));
       // Also those that have failed.
       const nodes = cluster.nodes.filter(({ alive, running, end }) => alive || (running && end));
-      await cluster.await(Promise.all(nodes.map((node) => cluster.stop(node))), 60_000, "the stop");
+      const stopping = new Set(nodes.map(({ process }) => process));
+      for (const node of nodes) void cluster.stop(node).then(() => stopping.delete(node.process));
+      // The process of a removed member may be killed meanwhile.
+      assert.ok(await cluster.runUntil(() => [...stopping].every(({ alive }) => !alive), 60_000));
       await cluster.run(1000);
     });
   }
