@@ -18,6 +18,7 @@ import { requestTimeoutMs } from "../member-config.ts";
 import type { MemberHost } from "../member-host.ts";
 import { longestConnected } from "./leadership-transfer.ts";
 
+/** After so long as a follower, a member that is elected again asks all voters anew. */
 const FORGET_TRIED_MS = 60_000;
 
 export class UnwritableLeader {
@@ -37,7 +38,7 @@ export class UnwritableLeader {
     this.#followedMs = 0;
   }
 
-  /** To be called at every tick of raft. `writeStallMs`: for how long the disk has not ended a write. */
+  /** To be called at every tick of raft. `writeStallMs`: for how long the disk has not ended a write of the log. */
   tick(writeStallMs: number): void {
     const member = this.#member;
     const commitStallMs = member.state.backend.stallMs();
@@ -45,17 +46,17 @@ export class UnwritableLeader {
     this.#tellStall("database", commitStallMs);
     const { heartbeatIntervalMs, electionTicks } = member.config;
     this.#followedMs = member.isLeader ? 0 : this.#followedMs + heartbeatIntervalMs;
-    const isStalled = writeStallMs >= electionTicks * heartbeatIntervalMs;
+    const isLogStalled = writeStallMs >= electionTicks * heartbeatIntervalMs;
     const refusesWrites = member.outOfSpace || member.misplacement !== undefined;
     const isDatabaseStalled = commitStallMs >= requestTimeoutMs(member.config);
-    if (!(isStalled || isDatabaseStalled || refusesWrites) || this.#followedMs > FORGET_TRIED_MS) {
+    if (!(isLogStalled || isDatabaseStalled || refusesWrites) || this.#followedMs > FORGET_TRIED_MS) {
       this.#tried.clear();
       this.#written.clear();
       return;
     }
     // Raft gives a transfer up after an election timeout; until then another one would only begin it anew.
     if (!member.isLeader || member.node.basicStatus().leadTransferee !== NONE) return;
-    const transferee = longestConnected(member, isStalled && !refusesWrites ? this.#leftOut() : this.#tried);
+    const transferee = longestConnected(member, isLogStalled && !refusesWrites ? this.#leftOut() : this.#tried);
     if (transferee === NONE) return;
     this.#tried.add(transferee);
     member.logger.warn("the leader's disk takes no writes; handing the leadership over", {

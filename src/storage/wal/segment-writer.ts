@@ -68,6 +68,7 @@ export class SegmentWriter {
   readonly #room: RoomWait;
   /** While writes are held. */
   #release: Settlement<void> | undefined;
+  /** {@link endWaits} has ended a wait. Kept for the close, which may come while that write is still under way. */
   #gaveUp: boolean;
 
   /** `isNew`: there is nothing but zeros behind the tail's records. */
@@ -246,7 +247,7 @@ export class SegmentWriter {
   }
 
   /** See `Wal.endWaits`. */
-  end(): boolean {
+  endWaits(): boolean {
     this.#gaveUp ||= this.#release !== undefined || this.#room.isWaiting;
     this.hold(false);
     this.#room.end();

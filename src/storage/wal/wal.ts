@@ -195,7 +195,7 @@ export class Wal {
 
   /** No write waits any more, for room or because it is held. True when one did: it may fail, and its caller is told so. */
   endWaits(): boolean {
-    return this.#writer.end();
+    return this.#writer.endWaits();
   }
 
   /** Writes out what is left, and gives the files back. Rejects with WalWriteError, unless that failure was reported before. */
