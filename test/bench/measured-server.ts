@@ -18,11 +18,7 @@ export const REAL_ETCD: string = join(
 export const work: string = mkdtempSync(join(tmpdir(), "bench-"));
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/**
- * Loaded into our server before it starts: on SIGUSR2 it writes the loop's delays since the last signal, and starts over. `cpu`: what the
- * loop's thread itself computed between two ticks of a millisecond, from the kernel's account. A delay beyond that is waiting: for a processor that
- * others have, or for a helper of the garbage collector that waits for one.
- */
+/** Loaded into our server before it starts: on SIGUSR2 it writes the {@link LoopDelays} since the last signal, and starts over. */
 export const probe: string = join(work, "probe.mjs");
 writeFileSync(
   probe,
@@ -32,24 +28,34 @@ const delay = monitorEventLoopDelay({ resolution: 1 });
 delay.enable();
 const account = openSync("/proc/thread-self/schedstat", "r");
 const line = Buffer.alloc(64);
-const ranMs = () => {
+const readAccount = () => line.toString("latin1", 0, readSync(account, line, 0, 64, 0)).split(" ");
+const times = () => {
   // Brings the account up to date. Else it moves with the kernel's tick, by 4 ms at a time.
   process.cpuUsage();
-  return Number.parseInt(line.toString("latin1", 0, readSync(account, line, 0, 64, 0))) / 1e6;
+  for (;;) {
+    const [ranNs, queuedNs] = readAccount();
+    const nowMs = performance.now();
+    // A wait for a core between the two would be missing in one turn, and subtracted from the next.
+    if (readAccount()[1] === queuedNs) return { cpu: ranNs / 1e6, held: nowMs - queuedNs / 1e6 };
+  }
 };
-let turns = [];
-let last = ranMs();
+const cpu = [];
+const held = [];
+let last = times();
 setInterval(() => {
-  const now = ranMs();
-  turns.push(now - last);
+  const now = times();
+  cpu.push(now.cpu - last.cpu);
+  held.push(now.held - last.held);
   last = now;
 }, 1).unref();
+const takeTail = (turns) => {
+  const sorted = turns.splice(0).sort((a, b) => a - b);
+  return { p999: sorted[Math.floor(sorted.length * 0.999)] ?? 0, max: sorted.at(-1) ?? 0 };
+};
 process.on("SIGUSR2", () => {
-  turns.sort((a, b) => a - b);
-  const cpu = { p999: turns[Math.floor(turns.length * 0.999)] ?? 0, max: turns.at(-1) ?? 0 };
-  writeFileSync(${JSON.stringify(join(work, "delays.json"))}, JSON.stringify({ p999: delay.percentile(99.9) / 1e6, max: delay.max / 1e6, cpu }));
-  turns = [];
-  last = ranMs();
+  const delays = { delay: { p999: delay.percentile(99.9) / 1e6, max: delay.max / 1e6 }, held: takeTail(held), cpu: takeTail(cpu) };
+  writeFileSync(${JSON.stringify(join(work, "delays.json"))}, JSON.stringify(delays));
+  last = times();
   delay.reset();
 });
 `,
@@ -129,10 +135,19 @@ export async function fill(
   await Promise.all(Array.from({ length: 16 }, worker));
 }
 
-export interface LoopDelays {
+/** Milliseconds. */
+interface Tail {
   readonly p999: number;
   readonly max: number;
-  readonly cpu: { readonly p999: number; readonly max: number };
+}
+
+export interface LoopDelays {
+  /** From one tick of a timer of a millisecond to the next. */
+  readonly delay: Tail;
+  /** That without the time in which the loop's thread was ready and had no core. Waits for the disk, for locks and for the garbage collector's helpers count. */
+  readonly held: Tail;
+  /** What the thread computed between two ticks. */
+  readonly cpu: Tail;
 }
 
 export async function loopDelays(server: Server): Promise<LoopDelays> {

@@ -7,8 +7,8 @@
  * With --scattered the keys are not written in their order, and all end alike. With --etcdctl the lists and the snapshot are fetched by the
  * official etcdctl, not by this process, whose garbage collector has four threads that compete with the server for the cores.
  * Needs dist/ (npm run build) and, for the second column, a real etcd (default: the reference folder). Prints one row per phase: the writer's p50,
- * p99 and maximum of both servers in milliseconds, and for ours the p99.9 and maximum of the loop's delay, and of what the loop's thread
- * computed at a time. The second pair leaves out the waits for a core. "stolen" is the share of the cores' time that the host of a
+ * p99 and maximum of both servers in milliseconds, and for ours the p99.9 and maximum of the loop's delay, of how long it was held, and of what
+ * it computed (`LoopDelays`). "stolen" is the share of the cores' time that the host of a
  * virtual machine gave to others during the phase: with more than a few percent the row says little. Linux.
  */
 import { fork, spawn } from "node:child_process";
@@ -20,10 +20,12 @@ import {
   CompactionRequest,
   DeleteRangeRequest,
   HashKVRequest,
+  PutRequest,
   PutResponse,
   RangeRequest,
   TxnRequest,
 } from "../../src/proto/generated/rpc.ts";
+import { SEGMENT_BYTES } from "../../src/storage/wal/wal-options.ts";
 import { fill, loopDelays, probe, REAL_ETCD, type Server, sleep, start, work } from "./measured-server.ts";
 import { scattered } from "./scattered.ts";
 
@@ -103,6 +105,7 @@ const phases: readonly (readonly [string, (server: Server) => Promise<unknown>])
     "defragment",
     (s) => s.channel.unary("/etcdserverpb.Maintenance/Defragment", new Uint8Array(0), { timeoutMs: 300_000 }),
   ],
+  ["fill four segments of the log", fillLog],
   [
     "delete all in one request",
     (s) =>
@@ -163,6 +166,12 @@ async function compact(server: Server): Promise<void> {
   });
 }
 
+async function fillLog(server: Server): Promise<void> {
+  const put = PutRequest.encode({ key: text.encode("filler"), value: new Uint8Array(32_000) });
+  for (let bytes = 0; bytes < 4 * SEGMENT_BYTES; bytes += put.length)
+    await server.channel.unary("/etcdserverpb.KV/Put", put, { timeoutMs: 60_000 });
+}
+
 const servers: Server[] = [];
 try {
   servers.push(await start("ours", [process.execPath, "--import", probe, "dist/cli/etcd.js"], 23690));
@@ -177,7 +186,7 @@ try {
   }
   await sleep(2000);
   console.log(
-    `${"phase".padEnd(40)} ${"server".padEnd(6)} ${"took s".padStart(8)} ${"writer p50".padStart(11)} ${"p99".padStart(9)} ${"max".padStart(9)}   loop p99.9 / max (ms), computing p99.9 / max`,
+    `${"phase".padEnd(40)} ${"server".padEnd(6)} ${"took s".padStart(8)} ${"writer p50".padStart(11)} ${"p99".padStart(9)} ${"max".padStart(9)}   loop p99.9 / max (ms): delay, held, computing`,
   );
   for (const [name, phase] of phases) {
     for (const server of servers) {
@@ -197,7 +206,9 @@ try {
       const loopText =
         loop === undefined
           ? ""
-          : `${loop.p999.toFixed(1)} / ${loop.max.toFixed(1)}, cpu ${loop.cpu.p999.toFixed(1)} / ${loop.cpu.max.toFixed(1)}`;
+          : [loop.delay, loop.held, loop.cpu]
+              .map(({ p999, max }) => `${p999.toFixed(1)} / ${max.toFixed(1)}`)
+              .join(", ");
       console.log(
         `${name.padEnd(40)} ${server.name.padEnd(6)} ${(took / 1000).toFixed(2).padStart(8)} ${at(latencies, 0.5).toFixed(2).padStart(11)} ${at(latencies, 0.99).toFixed(2).padStart(9)} ${at(latencies, 1).toFixed(2).padStart(9)}   ${loopText} stolen ${stolen().toFixed(0)} % ${failures > 0 ? `${failures} puts failed` : ""}`,
       );
