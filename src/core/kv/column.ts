@@ -6,7 +6,6 @@ import type { SpareMemory } from "../../base/spare-memory.ts";
 
 const CHUNK_BITS = 13;
 const CHUNK_LENGTH = 1 << CHUNK_BITS;
-const CHUNK_MASK = CHUNK_LENGTH - 1;
 
 /** Of a chunk of numbers. */
 const CHUNK_BYTES = 8 * CHUNK_LENGTH;
@@ -57,7 +56,12 @@ export class Column {
   }
 }
 
-/** Values of any other type. */
+/** V8 never moves an array of more than 128 KiB. Shorter ones are copied by two scavenges: up to 8 ms each for a million keys (test/bench/stalls.ts). */
+const LIST_CHUNK_BITS = 15;
+const LIST_CHUNK_LENGTH = 1 << LIST_CHUNK_BITS;
+const LIST_CHUNK_MASK = LIST_CHUNK_LENGTH - 1;
+
+/** Values of any other type. The first chunk grows with its values, since most lists are short. */
 export class ChunkedList<T> {
   readonly #chunks: T[][];
   #length: number;
@@ -72,12 +76,14 @@ export class ChunkedList<T> {
   }
 
   push(value: T): void {
-    if ((this.#length++ & CHUNK_MASK) === 0) this.#chunks.push([]);
-    this.#chunks[this.#chunks.length - 1]!.push(value);
+    const at = this.#length++ & LIST_CHUNK_MASK;
+    // oxlint-disable-next-line unicorn/no-new-array -- Array.from would set each element.
+    if (at === 0) this.#chunks.push(this.#chunks.length === 0 ? [] : new Array<T>(LIST_CHUNK_LENGTH));
+    this.#chunks[this.#chunks.length - 1]![at] = value;
   }
 
   /** Undefined beyond the end. */
   get(i: number): T | undefined {
-    return this.#chunks[i >>> CHUNK_BITS]?.[i & CHUNK_MASK];
+    return this.#chunks[i >>> LIST_CHUNK_BITS]?.[i & LIST_CHUNK_MASK];
   }
 }
