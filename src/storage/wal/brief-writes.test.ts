@@ -92,6 +92,14 @@ describe("a log that may hold the loop", () => {
     await clock.runUntil(next);
   });
 
+  it("leaves a large entry to another thread", async () => {
+    const { clock, wal, last } = await quickLog(6);
+    assert.equal(wal.append(undefined, [entry(last + 1, 1, 4096)], true), undefined);
+    const save = wal.append(undefined, [entry(last + 2, 1, 16_384)], true);
+    assert.ok(save !== undefined);
+    await clock.runUntil(save);
+  });
+
   it("loses nothing where one segment ends and the next begins, though a commit index waited there for company", async () => {
     const { clock, disk, wal, last } = await quickLog(5);
     await clock.runUntil(wal.save({ term: 1, vote: 1n, commit: 0 }, []));

@@ -4,6 +4,8 @@
  */
 import type { Clock } from "../../io/clock.ts";
 
+/** Larger entries in sequence give each commit of the database megabytes to sync, and a write of the log that meets it waits for them all. */
+export const BRIEF_BYTES_MAX = 8192;
 /** Longest average write that the loop waits for. */
 const BRIEF_MS = 1;
 /** A client that takes longer for its next write has time for the threads. */

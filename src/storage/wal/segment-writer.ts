@@ -13,7 +13,7 @@ import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { SECTOR_BYTES } from "../../codec/wal/record.ts";
 import type { EncodedBatch } from "../../codec/wal/record-encoder.ts";
 import { BLOCK_BYTES, type File, isOutOfSpace } from "../../io/file-system.ts";
-import { BriefWrites } from "./brief-writes.ts";
+import { BRIEF_BYTES_MAX, BriefWrites } from "./brief-writes.ts";
 import { LastBlock } from "./last-block.ts";
 import { RoomWait } from "./room-wait.ts";
 import type { WalOptions } from "./wal-options.ts";
@@ -123,7 +123,7 @@ export class SegmentWriter {
     const { segment, offset, batch } = chunk;
     const end = offset + batch.length;
     if (segment !== this.tail || this.#needsZeros(end) || this.#options.noSync === true) return false;
-    if (this.#release !== undefined || !this.#brief.expectsBrief()) return false;
+    if (this.#release !== undefined || batch.length > BRIEF_BYTES_MAX || !this.#brief.expectsBrief()) return false;
     const { parts, position } = this.#inBlocks(chunk, blockEnd(end, segment));
     const began = this.#options.clock.now();
     try {
