@@ -27,4 +27,11 @@ export class ByteSlab {
     this.#used += bytes;
     return view;
   }
+
+  /** A copy that the caller owns. */
+  copy(bytes: Uint8Array): Uint8Array {
+    const copy = this.take(bytes.length);
+    copy.set(bytes);
+    return copy;
+  }
 }

@@ -72,6 +72,8 @@ const valueBytes = new TextEncoder().encode(value);
 const keyOf = (n: number): string => `bench/${n % 1000}`;
 const keyBytes = (n: number): Uint8Array => new TextEncoder().encode(keyOf(n));
 for (let n = 0; n < 1000; n++) await ours.put(keyOf(n), value);
+for (let n = 0; n < 100; n++) await ours.put(`list/${n}`, "v".repeat(10_000));
+const list = { key: new TextEncoder().encode("list/"), rangeEnd: new TextEncoder().encode("list0") };
 
 type Call = (n: number) => Promise<unknown>;
 const cases: { name: string; calls: Readonly<Record<string, Call>> }[] = [
@@ -89,6 +91,13 @@ const cases: { name: string; calls: Readonly<Record<string, Call>> }[] = [
       ours: (n) => ours.put(keyOf(n), value),
       "grpc-js": (n) => theirs.put({ key: keyBytes(n), value: valueBytes }),
       ...(etcd3 === undefined ? {} : { etcd3: (n: number) => etcd3.put(keyOf(n)).value(value) }),
+    },
+  },
+  {
+    name: "list of 1 MB",
+    calls: {
+      ours: () => ours.range({ prefix: "list/" }),
+      "grpc-js": () => theirs.range(list),
     },
   },
 ];

@@ -56,6 +56,7 @@ const GROWTH = 8;
 /** Cuts the DATA bytes of one stream into messages. A message that straddles frames is gathered in a buffer that grows with what has really arrived. */
 export class MessageReader {
   readonly #messageBytesMax: number;
+  readonly #growth: number;
   /** Bytes of the prefix that are here (0..5) and their values. */
   #prefixHave: number;
   #format: number;
@@ -64,8 +65,10 @@ export class MessageReader {
   #have: number;
   #stopped: boolean;
 
-  constructor(messageBytesMax: number) {
+  /** `growth`: how many times the bytes that have arrived may be allocated for a message that is announced to be so long. */
+  constructor(messageBytesMax: number, { growth = GROWTH }: { readonly growth?: number } = {}) {
     this.#messageBytesMax = messageBytesMax;
+    this.#growth = growth;
     this.#prefixHave = 0;
     this.#format = 0;
     this.#messageBytes = 0;
@@ -144,7 +147,7 @@ export class MessageReader {
   #gather(bytes: Uint8Array, at: number, count: number): void {
     let buffer = this.#buffer;
     if (buffer === undefined || buffer.length < this.#have + count) {
-      const wanted = Math.max(INITIAL_BUFFER_BYTES, GROWTH * (this.#have + count));
+      const wanted = Math.max(INITIAL_BUFFER_BYTES, this.#growth * (this.#have + count));
       const larger = allocateWithHeadroom(Math.min(this.#messageBytes, wanted));
       if (buffer !== undefined) larger.set(buffer.subarray(0, this.#have), 0);
       this.#buffer = buffer = larger;

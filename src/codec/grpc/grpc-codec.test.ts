@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { fuzzRounds } from "../../../test/support/fuzz-rounds.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
@@ -87,14 +87,38 @@ test("a message larger than the limit is refused by its prefix, and the rest ign
   assert.deepEqual(sink.taken, []);
 });
 
-test("a prefix that promises much reserves no more memory than what has come", () => {
+test("a prefix that promises much reserves little memory", (t) => {
+  const sizes = allocatedSizes(t);
   const reader = new MessageReader(0x7fffffff);
   const prefix = new Uint8Array(6);
   writeEnvelope(prefix, 0, 0x7fffffff);
   reader.push(prefix, 0, 6, new Messages());
   assert.equal(reader.bufferedBytes, 1);
   assert.ok(reader.incomplete);
+  assert.ok(sizes.length === 1 && sizes[0]! < 20_000, `allocated ${sizes.join()}`);
 });
+
+test("a message is moved less often where memory may grow faster", (t) => {
+  const bytes = envelope(new Uint8Array(2_000_000));
+  const sizes = allocatedSizes(t);
+  const sink = { takeMessage: () => true, refuseOversizedMessage() {} };
+  const allocations = [8, 256].map((growth) => {
+    const reader = new MessageReader(1 << 21, { growth });
+    for (let at = 0; at < bytes.length; at += 16_384) reader.push(bytes, at, Math.min(bytes.length, at + 16_384), sink);
+    return sizes.splice(0).length;
+  });
+  assert.deepEqual(allocations, [3, 1]);
+});
+
+/** Of the unfilled buffers that are made from now on, until the test ends. */
+function allocatedSizes(t: TestContext): number[] {
+  const sizes: number[] = [];
+  t.mock.method(Buffer, "allocUnsafeSlow", (size: number) => {
+    sizes.push(size);
+    return Buffer.alloc(size);
+  });
+  return sizes;
+}
 
 test("grpc-timeout is read in all units and refused in grpc-go's words", () => {
   const ms = (value: string): unknown => {

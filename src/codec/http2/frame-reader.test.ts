@@ -71,6 +71,16 @@ test("frames come out the same however the bytes are cut into chunks", () => {
   );
 });
 
+test("frames that straddle chunks take the same memory, one after the other", () => {
+  const bytes = Buffer.concat([50, 20, 50, 0, 31].map((size) => frame(FrameType.Data, 0, 1, new Uint8Array(size))));
+  const memories: ArrayBufferLike[] = [];
+  const onFrame: FrameSink["onFrame"] = (_type, _flags, _streamId, { buffer }) => memories.push(buffer) > 0;
+  const reader = new FrameReader({ onFrame, onOversizedFrame() {} }, 16384);
+  for (let at = 0; at < bytes.length; at += 7) reader.push(bytes.subarray(at, at + 7));
+  assert.equal(memories.length, 5);
+  assert.equal(new Set(memories).size, 1);
+});
+
 test("an oversized frame is refused by its header alone, whole or in pieces", () => {
   const header = frame(FrameType.Data, 0, 1, new Uint8Array(16385)).subarray(0, 9);
   for (const size of [1, 4, 9]) {

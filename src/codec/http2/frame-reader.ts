@@ -1,6 +1,6 @@
 /**
  * Cuts a byte stream into frames. Payloads that lie whole in one chunk are handed over as ranges of that chunk; only a frame
- * that straddles chunks is copied together, into fresh memory. So a view of a payload stays valid as long as its chunk does.
+ * that straddles chunks is copied together, into memory that the next such frame takes too. So a sink copies what it keeps of a payload.
  */
 import { FRAME_HEADER_BYTES, readU32 } from "./frame.ts";
 
@@ -65,7 +65,7 @@ export class FrameReader {
     const have = end - at;
     let need = FRAME_HEADER_BYTES;
     if (have >= FRAME_HEADER_BYTES) need += (chunk[at]! << 16) | (chunk[at + 1]! << 8) | chunk[at + 2]!;
-    this.#partial = new Uint8Array(need);
+    if (this.#partial.length < need) this.#partial = new Uint8Array(need);
     this.#partial.set(chunk.subarray(at, end), 0);
     this.#have = have;
     this.#need = need;
@@ -84,16 +84,18 @@ export class FrameReader {
         this.#refuse(partial, 0, payloadBytes);
         return at + take;
       }
-      const larger = new Uint8Array(FRAME_HEADER_BYTES + payloadBytes);
-      larger.set(partial, 0);
-      this.#partial = larger;
-      this.#need = larger.length;
+      this.#need += payloadBytes;
+      if (partial.length < this.#need) {
+        this.#partial = new Uint8Array(this.#need);
+        this.#partial.set(partial.subarray(0, FRAME_HEADER_BYTES), 0);
+      }
       return at + take;
     }
+    const frameEnd = this.#need;
     this.#have = 0;
     this.#need = FRAME_HEADER_BYTES;
     const streamId = readU32(partial, 5) & 0x7fffffff;
-    if (!this.#sink.onFrame(partial[3]!, partial[4]!, streamId, partial, FRAME_HEADER_BYTES, partial.length)) {
+    if (!this.#sink.onFrame(partial[3]!, partial[4]!, streamId, partial, FRAME_HEADER_BYTES, frameEnd)) {
       this.#stopped = true;
     }
     return at + take;

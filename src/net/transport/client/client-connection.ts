@@ -1,5 +1,6 @@
 /** The client's end of an HTTP/2 connection that carries gRPC calls. */
 
+import { ByteSlab } from "../../../base/byte-slab.ts";
 import { utf8Text } from "../../../base/bytes.ts";
 import { ERRNO_TEXTS } from "../../../base/errno-text.ts";
 import { Interned } from "../../../base/interned.ts";
@@ -40,6 +41,8 @@ const PING: Uint8Array = new Uint8Array(8);
 
 export class ClientConnection extends Http2Connection implements KeepaliveTarget {
   readonly deadlines: Deadlines;
+  /** For copies of the messages that came in one frame. */
+  readonly messageMemory: ByteSlab;
   /** Why the connection ended; undefined while it lives. */
   failure: string | undefined;
   /** No new calls: the server said goodbye, numbers are used up or the owner closes. */
@@ -67,6 +70,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   ) {
     super(options);
     this.deadlines = deadlines;
+    this.messageMemory = new ByteSlab();
     this.failure = undefined;
     this.draining = false;
     this.#heads = new HeadCache(new Interned(), (fields) => new ResponseHead(fields));
@@ -88,7 +92,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
       ]),
     );
     this.output.append(windowUpdateFrame(0, limits.connectionWindowBytes - DEFAULT_WINDOW_BYTES));
-    this.attach(options.input, "kept");
+    this.attach(options.input);
     this.queueFlush();
   }
 

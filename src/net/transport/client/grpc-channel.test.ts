@@ -186,6 +186,17 @@ for (const [name, start] of [
       }
     });
 
+    test("messages stay as they are while later ones arrive, whether they came in one frame or in several", async () => {
+      for (const size of [700, 12_000, 40_000]) {
+        const collector = new Collector();
+        channel.open("/test.Echo/ServerStream", collector).sendLast(Buffer.from(`200 ${size}`));
+        await collector.ended;
+        assert.equal(collector.messages.length, 200);
+        for (const [i, message] of collector.messages.entries())
+          assert.ok(Buffer.alloc(size, i).equals(message), `message ${i} of ${size} bytes`);
+      }
+    });
+
     test("statuses arrive with code and text", async () => {
       for (const [code, message] of [
         [3, "etcdserver: key is not provided"],

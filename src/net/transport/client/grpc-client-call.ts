@@ -3,7 +3,7 @@
  * Statuses that arise here rather than at the server are worded as grpc-go words them.
  */
 import { GrpcCode } from "../../../base/grpc-code.ts";
-import { ENVELOPE_BYTES, MessageReader, type MessageSink } from "../../../codec/grpc/envelope.ts";
+import { ENVELOPE_BYTES, isGathered, MessageReader, type MessageSink } from "../../../codec/grpc/envelope.ts";
 import { codeOfHttpStatus, codeOfReset } from "../../../codec/grpc/status.ts";
 import { Http2ErrorCode } from "../../../codec/http2/frame.ts";
 import type { PreparedBlock } from "../../../codec/http2/hpack-encoder.ts";
@@ -26,7 +26,7 @@ export interface CallStatus {
 export interface CallListener {
   /** Names and values in turn of the reply's headers, before the first message. */
   onHeaders?(fields: readonly string[]): void;
-  /** One message: stays as it is while referenced, but holds the chunk it came in. */
+  /** One message: stays as it is while referenced, but a small one holds up to 64 KiB of others. */
   onMessage(message: Uint8Array): void;
   /** After `send` has returned false: more can be sent. */
   onDrain?(): void;
@@ -225,7 +225,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     ) {
       this.takeMessage(0, bytes.subarray(start + ENVELOPE_BYTES, end));
     } else {
-      const gathering = reader ?? new MessageReader(this.http2.limits.messageBytesMax);
+      const gathering = reader ?? new MessageReader(this.http2.limits.messageBytesMax, REPLY_GROWTH);
       this.#reader = gathering;
       gathering.push(bytes, start, end, this);
       // The next frame is likely to hold a whole message again.
@@ -239,7 +239,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
       this.#refuse(GrpcCode.Internal, "grpc: compressed flag set with identity or empty encoding");
       return false;
     }
-    this.#listener.onMessage(message);
+    this.#listener.onMessage(isGathered(message) ? message : this.#client.messageMemory.copy(message));
     return !this.#finished;
   }
 
@@ -289,6 +289,8 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
   }
 }
 
+/** A reply was asked for, so its size is believed sooner than a request's: after one full frame for 4 MiB, and one move is enough for 1 GiB. */
+const REPLY_GROWTH = { growth: 256 };
 const NO_FIELDS: readonly string[] = [];
 const DEADLINE_EXCEEDED = "context deadline exceeded";
 const WITHOUT_TRAILERS = "server closed the stream without sending trailers";

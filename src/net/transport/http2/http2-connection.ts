@@ -45,15 +45,11 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   /** The last stream that the peer opened and we took up, for GOAWAY. */
   protected abstract get lastPeerStreamId(): number;
 
-  /**
-   * Attaches to the socket's events. Its errors show up in `onLost`. "lent": what streams are given is theirs until they return; "kept": for as long as
-   * they refer to it.
-   */
-  protected attach(input: InputBuffer, views: "kept" | "lent"): void {
+  /** Attaches to the socket's events. Its errors show up in `onLost`. */
+  protected attach(input: InputBuffer): void {
     let failure: Error | undefined;
     const socket = this.socket;
-    if (views === "lent") input.lend(socket, (length, buffer) => this.#receiveInTurn(buffer, length));
-    else input.attach(socket, (chunk) => this.#receiveInTurn(chunk, chunk.length));
+    input.lend(socket, (length, buffer) => this.#receiveInTurn(buffer, length));
     socket.on("drain", () => {
       this.output.unblock();
       if (this.readPaused) {

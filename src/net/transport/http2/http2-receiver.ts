@@ -82,7 +82,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     };
   }
 
-  /** The first `length` bytes of a buffer came from the socket. Streams get views of it: how long they last is said at `attach` of http2-connection.ts. */
+  /** The first `length` bytes of a buffer came from the socket. Streams get views of it, which last until they return. */
   receive(buffer: Uint8Array, length: number): void {
     this.receivedBytes += length;
     this.sawBytes = true;

@@ -110,7 +110,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.#gatheredBytes = 0;
     this.#roundTrips = undefined;
     this.output.append(context.preface);
-    this.attach(options.input, "lent");
+    this.attach(options.input);
     this.queueFlush();
   }
 
