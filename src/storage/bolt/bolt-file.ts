@@ -20,6 +20,7 @@ import { type File, isOutOfSpace } from "../../io/file-system.ts";
 import { type EntryVisitor, type FoundMeta, readMeta, walkFile } from "./bolt-open.ts";
 import { type TransactionState, writeEmptyBuckets } from "./bucket-state.ts";
 import { ColdPageReader } from "./cold-pages.ts";
+import { EarlySync } from "./early-sync.ts";
 import { BackendOutOfSpaceError } from "./errors.ts";
 import type { FreePages } from "./free-pages.ts";
 import { type BucketChanges, nextTransaction } from "./next-transaction.ts";
@@ -43,8 +44,8 @@ export interface BoltFileOptions {
   readonly unsafeNoFsync?: boolean;
 }
 
-/** A commit writes while it builds when this much waits. */
-const FLUSH_BYTES = 2 << 20;
+/** A commit writes and syncs while it builds when this much waits. */
+const FLUSH_BYTES = 1 << 20;
 const GROW_BYTES_MIN = 65536;
 const GROW_BYTES_MAX = 16 << 20;
 /** A sector: every disk and file system writes it whole or not at all. */
@@ -280,6 +281,7 @@ export class BoltFile {
 
   async #build(transaction: WriteTransaction, changes: BucketChanges): Promise<TransactionState | undefined> {
     const steps = nextTransaction(transaction, this.#state, changes);
+    const earlySync = new EarlySync(this.file);
     let writing: Promise<void> | undefined;
     try {
       for (;;) {
@@ -296,6 +298,7 @@ export class BoltFile {
         await writing;
         await this.#grow(this.#free.pageCount);
         writing = transaction.writer.flush();
+        if (this.sync) writing = writing.then(() => earlySync.begin());
         // Awaited before the next flush or at the end.
         writing.catch(() => undefined);
       }
@@ -305,6 +308,9 @@ export class BoltFile {
       throw written.status === "rejected" ? written.reason : error;
     } finally {
       this.#cold.end();
+      // Its failure is final, and so goes before a want of space.
+      await earlySync.ended();
+      this.#steppedMs = this.#clock.now();
     }
   }
 
