@@ -10,6 +10,7 @@
  */
 import { unfilledBuffer } from "../../base/platform.ts";
 import type { Clock } from "../../io/clock.ts";
+import { CacheBypass } from "./cache-bypass.ts";
 import { CachedPage, type PageOwner } from "./cached-page.ts";
 import { FrameMemory } from "./frame-memory.ts";
 import { ProbationQueue } from "./probation-queue.ts";
@@ -38,6 +39,8 @@ function capacityFor(length: number, pageSize: number): number {
 export class PageCache {
   readonly pageSize: number;
   readonly clock: Clock;
+  /** A page counts as read again soon if no more than so many bytes of others came in between. */
+  readonly probationBytes: number;
   readonly #frameCount: number;
   readonly #runBytesMax: number;
   readonly #frames: FrameMemory;
@@ -58,6 +61,7 @@ export class PageCache {
   readonly #pool: Map<number, ArrayBuffer[]>;
   #poolBytes: number;
   readonly #probation: ProbationQueue;
+  #bypass: CacheBypass | undefined;
 
   constructor(options: PageCacheOptions) {
     this.pageSize = options.pageSize;
@@ -79,10 +83,17 @@ export class PageCache {
     this.#retired = [];
     this.#pool = new Map();
     this.#poolBytes = 0;
-    this.#probation = new ProbationQueue(options.cacheBytes * PROBATION_SHARE, (page) => {
+    this.probationBytes = options.cacheBytes * PROBATION_SHARE;
+    this.#probation = new ProbationQueue(this.probationBytes, (page) => {
       page.owner.dropSlot(page.id, page.slot);
       this.retire(page);
     });
+  }
+
+  /** Made when first needed: most caches never fill. */
+  get bypass(): CacheBypass {
+    this.#bypass ??= new CacheBypass(this.clock);
+    return this.#bypass;
   }
 
   /** Memory that pages occupy, in bytes. */

@@ -15,6 +15,7 @@ import { Slices } from "../../io/slices.ts";
 import type { CachedPage, PageOwner } from "./cached-page.ts";
 import { BoltDamagedError } from "./errors.ts";
 import type { PageCache } from "./page-cache.ts";
+import { PageTable } from "./page-table.ts";
 
 /** What one synchronous read takes (64-kB reads cost a cold get 24 us, 16 kB 11 us). */
 const SYNC_READ_BYTES = 16384;
@@ -29,8 +30,7 @@ export class Pager implements PageOwner {
   readonly file: File;
   /** For pages that walks read past the cache. A compaction begins a walk each second. */
   readonly windowMemory: SpareMemory;
-  /** Slot of each cached page plus 1; 0 = not cached. */
-  #slotOf: Int32Array;
+  readonly #table: PageTable;
   /** Page numbers are below this; grows with commits. */
   #bounds: NodeBounds;
   readonly #scratchBytes: Uint8Array;
@@ -39,8 +39,6 @@ export class Pager implements PageOwner {
   readonly #scratchPage: Uint8Array;
   /** The page behind the last synchronous read. */
   #nextId: number;
-  /** Bytes of the page that was read last, with its overflow pages: the next one is likely to be alike. */
-  #lastLength: number;
   /** Pages read from the file; for tests and benchmarks. */
   pagesRead: number;
   /** Milliseconds that synchronous reads took. While the cache fills, most of that is the first touch of its memory. */
@@ -51,13 +49,13 @@ export class Pager implements PageOwner {
     this.cache = cache;
     this.file = file;
     this.windowMemory = new SpareMemory(readMemory);
-    this.#slotOf = new Int32Array(Math.max(1024, pageCount + (pageCount >> 1)));
+    this.#table = new PageTable();
+    this.#table.reserve(pageCount);
     this.#bounds = { pageCount, inline: false };
     this.#scratchBytes = new Uint8Array(Math.max(SYNC_READ_BYTES, this.pageSize));
     this.#scratchWords = new Uint32Array(this.#scratchBytes.buffer);
     this.#scratchPage = this.#scratchBytes.subarray(0, this.pageSize);
     this.#nextId = 0;
-    this.#lastLength = 0;
     this.pagesRead = 0;
     this.waitedMs = 0;
   }
@@ -68,24 +66,28 @@ export class Pager implements PageOwner {
 
   set pageCount(pageCount: number) {
     this.#bounds = { pageCount, inline: false };
-    if (pageCount > this.#slotOf.length) {
-      const larger = new Int32Array(pageCount + (pageCount >> 1));
-      larger.set(this.#slotOf);
-      this.#slotOf = larger;
-    }
+    this.#table.reserve(pageCount);
   }
 
   /** The page, read now when it is not cached. Throws {@link BoltDamagedError} or FileError. */
   page(id: number): CachedPage {
-    const slot = this.#slotOf[id]!;
-    const page = slot > 0 ? this.cache.page(slot - 1) : this.#readNow(id);
+    const page = this.cached(id) ?? this.#readNow(id);
     this.cache.touch(page);
     return page;
   }
 
-  /** As {@link page}, for look-ups of single keys: what they read into a full cache stays only if it is read again soon. */
-  lookUp(id: number): CachedPage {
-    if (this.#slotOf[id]! > 0) return this.page(id);
+  /**
+   * As {@link page}, for look-ups of single keys: a leaf stays in a full cache only if it is read again soon. A result that is no CachedPage is a leaf
+   * that the cache's bypass has lent.
+   */
+  lookUp(id: number): NodePage {
+    if (this.#table.slotOf(id) >= 0) return this.page(id);
+    const length = this.#table.spanOf(id) * this.pageSize;
+    if (!this.cache.hasRoomFor(length) && !this.#followsLastRead(id)) {
+      if (this.#table.pagesSinceBypass(id) * this.pageSize <= this.cache.probationBytes) return this.page(id);
+      const lent = this.cache.bypass.lend(id, length);
+      if (lent !== undefined && this.#readLeaf(lent)) return lent;
+    }
     const page = this.#readNow(id);
     this.cache.touch(page);
     if (page.isLeaf && !this.cache.hasRoomFor(page.length)) this.cache.putOnProbation(page);
@@ -94,8 +96,8 @@ export class Pager implements PageOwner {
 
   /** The page if it is cached, without counting as use. */
   cached(id: number): CachedPage | undefined {
-    const slot = this.#slotOf[id]!;
-    return slot > 0 ? this.cache.page(slot - 1) : undefined;
+    const slot = this.#table.slotOf(id);
+    return slot >= 0 ? this.cache.page(slot) : undefined;
   }
 
   /** As {@link page}, but does not save the page from eviction later: for walks over everything. */
@@ -110,22 +112,22 @@ export class Pager implements PageOwner {
     for (let i = id; i < id + pages; i++) this.forget(i);
     const page = this.cache.allocate(this, id, pages * this.pageSize);
     page.pins = 1;
-    this.#slotOf[id] = page.slot + 1;
+    this.#table.setSlot(id, page.slot);
+    this.#table.setSpan(id, pages);
     return page;
   }
 
   /** Takes a page that is free now out of the cache. */
   forget(id: number): void {
-    const slot = this.#slotOf[id]!;
-    if (slot === 0) return;
-    this.#slotOf[id] = 0;
-    const page = this.cache.page(slot - 1);
+    const page = this.cached(id);
+    if (page === undefined) return;
+    this.#table.setSlot(id, -1);
     this.cache.retire(page);
   }
 
   /** The cache evicted a page. */
   dropSlot(id: number, slot: number): void {
-    if (this.#slotOf[id] === slot + 1) this.#slotOf[id] = 0;
+    if (this.#table.slotOf(id) === slot) this.#table.setSlot(id, -1);
   }
 
   /** Takes all pages out of the cache, once the file is closed. In slices: a full cache takes 10 ms. */
@@ -143,13 +145,30 @@ export class Pager implements PageOwner {
 
   /** Copies a page that was read elsewhere into the cache. */
   keep(page: NodePage): void {
-    if (this.#slotOf[page.id] === 0) this.#install(page.bytes, page.at, page.id, page.length / this.pageSize - 1);
+    if (this.#table.slotOf(page.id) < 0) this.#install(page.bytes, page.at, page.id, page.length / this.pageSize - 1);
   }
 
   #readSync(into: Uint8Array, position: number): number {
     const got = this.file.readSync(into, position);
     this.#nextId = (position + into.length) / this.pageSize;
     return got;
+  }
+
+  #followsLastRead(id: number): boolean {
+    return id >= this.#nextId && (id - this.#nextId) * this.pageSize < SYNC_READ_BYTES;
+  }
+
+  /** False unless the file has a sound leaf of that length there. What else it has is for {@link page} to find out. */
+  #readLeaf(leaf: NodePage): boolean {
+    const { clock } = this.cache;
+    const pages = leaf.length / this.pageSize;
+    const startMs = clock.now();
+    const got = this.#readSync(leaf.bytes.subarray(0, leaf.length), leaf.id * this.pageSize);
+    this.waitedMs += clock.now() - startMs;
+    this.pagesRead += pages;
+    this.#table.noteBypass(leaf.id);
+    if (got < leaf.length || overflowOf(leaf.words, 0) !== pages - 1) return false;
+    return checkNodePage(leaf, this.#bounds) === undefined && leaf.isLeaf;
   }
 
   #readNow(id: number): CachedPage {
@@ -163,8 +182,9 @@ export class Pager implements PageOwner {
   #readIntoCache(id: number): CachedPage {
     const pageSize = this.pageSize;
     // In a full cache the neighbours of a page anywhere in the file only push out others that are as likely to be read (ADR 0042).
-    const goesOn = id >= this.#nextId && (id - this.#nextId) * pageSize < SYNC_READ_BYTES;
-    const scratch = goesOn || this.cache.hasRoomFor(this.#lastLength) ? this.#scratchBytes : this.#scratchPage;
+    const wantsNeighbours =
+      this.#followsLastRead(id) || (this.#table.spanOf(id) === 1 && this.cache.hasRoomFor(pageSize));
+    const scratch = wantsNeighbours ? this.#scratchBytes : this.#scratchPage;
     const perRead = scratch.length / pageSize;
     const first = id - (id % perRead);
     const got = this.#readSync(scratch, first * pageSize);
@@ -189,18 +209,17 @@ export class Pager implements PageOwner {
       }
       this.#admit(page);
     }
-    this.#lastLength = page.length;
     // The neighbours came along: keep those that are pages in their own right.
     page.pins++;
     for (let other = first; other < first + perRead && other < this.pageCount; other++) {
       const otherAt = (other - first) * pageSize;
-      if (other < 2 || other === id || otherAt + pageSize > got || this.#slotOf[other] !== 0) continue;
+      if (other < 2 || other === id || otherAt + pageSize > got || this.#table.slotOf(other) >= 0) continue;
       const head = otherAt >>> 2;
       if (this.#scratchWords[head + LOW_WORD] !== other || this.#scratchWords[head + 3] !== 0) continue;
       const neighbour = this.cache.tryAllocate(this, other);
       if (neighbour === undefined) break;
       neighbour.bytes.set(this.#scratchBytes.subarray(otherAt, otherAt + pageSize), neighbour.at);
-      if (checkNodePage(neighbour, this.#bounds) === undefined) this.#slotOf[other] = neighbour.slot + 1;
+      if (checkNodePage(neighbour, this.#bounds) === undefined) this.#table.setSlot(other, neighbour.slot);
       else this.cache.drop(neighbour);
     }
     page.pins--;
@@ -212,13 +231,14 @@ export class Pager implements PageOwner {
     return this.#bounds;
   }
 
-  /** Overflow pages as the header says, checked against the file. */
+  /** Overflow pages as the header says, checked against the file. They are noted for the next read of the page. */
   overflowOf(words: Uint32Array, at: number, id: number): number {
     const overflow = overflowOf(words, at);
     if (overflow >= this.pageCount || id + overflow >= this.pageCount)
       throw this.damaged(id, `${overflow} overflow pages go beyond the page count ${this.pageCount}`);
     if ((overflow + 1) * this.pageSize > RUN_BYTES_MAX)
       throw this.damaged(id, `${overflow} overflow pages are more than any value takes`);
+    this.#table.setSpan(id, overflow + 1);
     return overflow;
   }
 
@@ -236,7 +256,7 @@ export class Pager implements PageOwner {
       this.cache.drop(page);
       throw this.damaged(page.id, reason);
     }
-    this.#slotOf[page.id] = page.slot + 1;
+    this.#table.setSlot(page.id, page.slot);
     this.pagesRead += page.length / this.pageSize;
   }
 }

@@ -5,7 +5,7 @@
  */
 import { lastAtOrBelow, shareOfChild } from "../../codec/bolt/interpolation.ts";
 import type { NodePage } from "../../codec/bolt/node-page.ts";
-import type { CachedPage } from "./cached-page.ts";
+import { CachedPage } from "./cached-page.ts";
 import type { Pager } from "./pager.ts";
 import { DEPTH_MAX, type TreeRoot } from "./tree-read.ts";
 
@@ -82,7 +82,9 @@ export class TreeLookup {
       // Nothing bounds the root, and the processor has it cached.
       leafIndex = depth === 0 ? page.childIndex(key) : Math.max(0, lastAtOrBelow(page, key, share));
       share = shareOfChild(page, leafIndex, key);
-      page = pager.lookUp(page.child(leafIndex));
+      const child = pager.lookUp(page.child(leafIndex));
+      if (!(child instanceof CachedPage)) return this.#copyFrom(child, key, share);
+      page = child;
     }
     const index = indexOf(page, key, share);
     if (index < 0) return undefined;
@@ -96,6 +98,12 @@ export class TreeLookup {
     this.#leafIndex = leafIndex;
     this.#next = index + 1;
     return page.value(index);
+  }
+
+  /** From a leaf that is only lent, and so no place to go on from. */
+  #copyFrom(leaf: NodePage, key: Uint8Array, share: number): Uint8Array | undefined {
+    const index = indexOf(leaf, key, share);
+    return index < 0 ? undefined : this.#pager.cache.bypass.keep(leaf.value(index));
   }
 }
 
