@@ -135,6 +135,28 @@ export async function fill(
   await Promise.all(Array.from({ length: 16 }, worker));
 }
 
+export function readStream(server: Server, method: string, request: Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const call = server.channel.open(
+      method,
+      {
+        onMessage: () => undefined,
+        onEnd: (status) =>
+          status.code === 0 ? resolve() : reject(new Error(`${method} ended with code ${status.code}`)),
+      },
+      { timeoutMs: 300_000 },
+    );
+    call.sendLast(request);
+  });
+}
+
+export function cpuSeconds({ child }: Server): number {
+  const fields = readFileSync(`/proc/${child.pid}/stat`, "utf8").split(") ")[1]!.split(" ");
+  return (Number(fields[11]) + Number(fields[12])) / 100;
+}
+
+export const median = (all: readonly number[]): string => all.toSorted((a, b) => a - b)[all.length >> 1]!.toFixed(2);
+
 /** Milliseconds. */
 interface Tail {
   readonly p999: number;

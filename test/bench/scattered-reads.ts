@@ -7,11 +7,11 @@
  * With an empty --etcd, ours alone.
  * Values have a half to one and a half times the given bytes. Prints medians of seconds and of the server's CPU seconds. Needs dist/ (npm run build). Linux.
  */
-import { readFileSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { keyAfter, utf8 } from "../../src/base/bytes.ts";
 import { RangeRequest, RangeResponse } from "../../src/proto/generated/rpc.ts";
-import { fill, loopDelays, probe, REAL_ETCD, type Server, start, work } from "./measured-server.ts";
+import { cpuSeconds, fill, loopDelays, median, probe, REAL_ETCD, type Server, start, work } from "./measured-server.ts";
 import { scattered } from "./scattered.ts";
 
 const { values: options } = parseArgs({
@@ -55,13 +55,6 @@ async function getMany(server: Server): Promise<void> {
   };
   await Promise.all(Array.from({ length: GETTERS }, getter));
 }
-
-function cpuSeconds({ child }: Server): number {
-  const fields = readFileSync(`/proc/${child.pid}/stat`, "utf8").split(") ")[1]!.split(" ");
-  return (Number(fields[11]) + Number(fields[12])) / 100;
-}
-
-const median = (all: readonly number[]): string => all.toSorted((a, b) => a - b)[all.length >> 1]!.toFixed(2);
 
 const READS: Readonly<Record<string, (server: Server) => Promise<unknown>>> = {
   "one list of all": (server) => range(server, ALL),

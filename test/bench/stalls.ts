@@ -26,7 +26,7 @@ import {
   TxnRequest,
 } from "../../src/proto/generated/rpc.ts";
 import { SEGMENT_BYTES } from "../../src/storage/wal/wal-options.ts";
-import { fill, loopDelays, probe, REAL_ETCD, type Server, sleep, start, work } from "./measured-server.ts";
+import { fill, loopDelays, probe, REAL_ETCD, readStream, type Server, sleep, start, work } from "./measured-server.ts";
 import { scattered } from "./scattered.ts";
 
 const { values: options } = parseArgs({
@@ -133,21 +133,6 @@ function list(server: Server, keysOnly: boolean): Promise<unknown> {
 function snapshot(server: Server): Promise<void> {
   if (options.etcdctl) return etcdctl(server, ["snapshot", "save", join(work, "snapshot.db")]);
   return readStream(server, "/etcdserverpb.Maintenance/Snapshot", new Uint8Array(0));
-}
-
-function readStream(server: Server, method: string, request: Uint8Array): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const call = server.channel.open(
-      method,
-      {
-        onMessage: () => undefined,
-        onEnd: (status) =>
-          status.code === 0 ? resolve() : reject(new Error(`${method} ended with code ${status.code}`)),
-      },
-      { timeoutMs: 300_000 },
-    );
-    call.sendLast(request);
-  });
 }
 
 async function compact(server: Server): Promise<void> {
