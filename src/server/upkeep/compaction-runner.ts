@@ -110,7 +110,7 @@ export class CompactionRunner {
   }
 
   /**
-   * All entries are read, those that stay too, for the hash. So they come past the cache, and are read ahead off the main thread: hundreds of megabytes
+   * All entries are read, those that stay too, for the hash. So they come past the cache, and are read ahead in slices: hundreds of megabytes
    * in this way take neither what others read nor the loop.
    */
   async #deleteEntries(job: CompactionJob, backend: CompactedBackend): Promise<void> {

@@ -17,7 +17,7 @@ import { encodeMeta } from "../../codec/bolt/meta.ts";
 import { NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
 import type { Clock } from "../../io/clock.ts";
 import { type File, isOutOfSpace } from "../../io/file-system.ts";
-import { type EntryVisitor, type FoundMeta, readMeta, walkFile } from "./bolt-open.ts";
+import { type EntryVisitor, type FoundMeta, readMeta, walkColdFile } from "./bolt-open.ts";
 import { type TransactionState, writeEmptyBuckets } from "./bucket-state.ts";
 import { ColdPageReader } from "./cold-pages.ts";
 import { EarlySync } from "./early-sync.ts";
@@ -131,7 +131,7 @@ export class BoltFile {
     assert(cache.pageSize === meta.pageSize, "files that share a cache have one page size");
     cache.expect(meta.pageCount);
     const pager = new Pager(file, cache, meta.pageCount);
-    const { free, buckets } = await walkFile(pager, options.clock, meta, visit);
+    const { free, buckets } = await walkColdFile(pager, options.clock, meta, visit);
     return new BoltFile({
       file,
       pager,

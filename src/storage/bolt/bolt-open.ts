@@ -8,6 +8,7 @@ import type { Clock } from "../../io/clock.ts";
 import type { File } from "../../io/file-system.ts";
 import type { BucketState } from "./bucket-state.ts";
 import { BoltDamagedError, BoltUnsupportedError } from "./errors.ts";
+import { FilePrefetch } from "./file-prefetch.ts";
 import { FreePages } from "./free-pages.ts";
 import type { Pager } from "./pager.ts";
 import { TreeWalk, type WalkVisitor } from "./tree-walk.ts";
@@ -59,6 +60,23 @@ async function readMetaAt(file: File, offset: number): Promise<ReturnType<typeof
   const bytes = new Uint8Array(META_BYTES);
   const got = await file.read(bytes, offset);
   return decodeMeta(bytes.subarray(0, got));
+}
+
+/** As {@link walkFile}, for a file that the system may not have cached. */
+export async function walkColdFile(
+  pager: Pager,
+  clock: Clock,
+  meta: Meta,
+  visit: EntryVisitor | undefined,
+): ReturnType<typeof walkFile> {
+  const prefetch = new FilePrefetch(pager.file, meta.pageCount * meta.pageSize);
+  pager.scatteredReads.onSlow = () => prefetch.begin();
+  try {
+    return await walkFile(pager, clock, meta, visit);
+  } finally {
+    pager.scatteredReads.onSlow = undefined;
+    await prefetch.stop();
+  }
 }
 
 /** Visits every page that the transaction reaches: what is not reached is free. */

@@ -1,5 +1,5 @@
 /**
- * Pages that a commit needs and the cache does not have: read off the main thread in large pieces, into memory that is used again. Only pages that the commit
+ * Pages that a commit needs and the cache does not have: read as by a walk, into memory that is used again. Only pages that the commit
  * changes enter the cache, but not a leaf that loses all its entries, as many do after a compaction.
  */
 import type { NodePage } from "../../codec/bolt/node-page.ts";

@@ -32,9 +32,9 @@ export class PageTable {
   }
 
   /** The page, which is not cached, was read past the cache. These notes take the place of S3-FIFO's ghost queue. */
-  noteBypass(id: number): void {
+  noteBypass(id: number, pages: number): void {
     this.#slots[id] = ~this.#time;
-    this.#time = (this.#time + this.spanOf(id)) & TIME_MASK;
+    this.#time = (this.#time + pages) & TIME_MASK;
   }
 
   /** Pages that were read past the cache from this one on; infinitely many if it was not, or has been cached since. */
@@ -43,9 +43,9 @@ export class PageTable {
     return noted < 0 ? (this.#time - ~noted) & TIME_MASK : Number.POSITIVE_INFINITY;
   }
 
-  /** How many pages to read for a node, its overflow pages included; 1 when that is not known. A hint: the node's header decides. */
-  spanOf(id: number): number {
-    return this.#spans[id] || 1;
+  /** How many pages to read for a node, its overflow pages included; undefined when it was never seen, or is very long. A hint: the node's header decides. */
+  spanOf(id: number): number | undefined {
+    return this.#spans[id] || undefined;
   }
 
   setSpan(id: number, pages: number): void {

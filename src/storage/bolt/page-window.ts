@@ -1,5 +1,5 @@
 /**
- * Pages that a walk sees once: read off the main thread in large pieces, into memory that the next ones use again. They do not enter the cache: that
+ * Pages that a walk sees once: read in pieces as large as their places allow, into memory that the next ones use again. They do not enter the cache: that
  * would cost a copy and an object each, and push out what others read again.
  *
  *     await window.load([17, 18, 19, 40]);      4: one read of 17..19, one of 40; cached pages are not read
@@ -7,6 +7,7 @@
  */
 import { wordsOf } from "../../codec/bolt/layout.ts";
 import { checkNodePage, NodePage } from "../../codec/bolt/node-page.ts";
+import type { File } from "../../io/file-system.ts";
 import { readMemory } from "../../io/read-memory.ts";
 import type { Pager } from "./pager.ts";
 
@@ -19,6 +20,10 @@ const MEMORY_BYTES_MIN = 524288;
 const GUESSED_BYTES_MAX = 16 << 20;
 /** With so many bytes of runs that were longer than expected, a load takes no further one: behind small values, its 128 pages may be hundreds of megabytes. */
 const LONG_BYTES = 2 << 20;
+/** A load with more reads than this is scattered. Fewer are left to the thread pool, beside which the loop can work. */
+const POOLED_READS_MAX = 2;
+
+type Source = Pick<File, "read">;
 
 interface Group {
   readonly ids: number[];
@@ -39,7 +44,7 @@ export class PageWindow {
   readonly #unread: Map<number, number>;
   /** Memory of such runs that is free: fresh one for each makes V8 collect the whole heap again and again. */
   readonly #spare: Uint8Array[];
-  /** Overflow pages of the run that was met last: the next ones are likely as long. */
+  /** Overflow pages of the run that was met last: those of unknown length are likely as long. */
   #overflow: number;
   #loading: Promise<unknown>;
 
@@ -85,18 +90,24 @@ export class PageWindow {
       this.#bytes = this.#pager.windowMemory.take(Math.max(at + length, 2 * this.#bytes.length, MEMORY_BYTES_MIN));
       this.#words = wordsOf(this.#bytes);
     }
+    const source = this.#sourceFor(groups.length);
     // One at a time: each more at once takes a processor from the loop, and a thread from the writes of the log.
-    for (const group of groups) await this.#read(group);
+    for (const group of groups) await this.#read(source, group);
     return this.#unread.size === 0 ? ids.length : this.#loadLong(ids);
   }
 
+  #sourceFor(reads: number): Source {
+    return reads > POOLED_READS_MAX ? this.#pager.scatteredReads : this.#pager.file;
+  }
+
   async #loadLong(ids: readonly number[]): Promise<number> {
+    const source = this.#sourceFor(this.#unread.size);
     let bytes = 0;
     for (const [i, id] of ids.entries()) {
       const overflow = this.#unread.get(id);
       if (overflow === undefined) continue;
       if (bytes >= LONG_BYTES) return i;
-      const page = await this.#readLong(id, overflow);
+      const page = await this.#readLong(source, id, overflow);
       this.#long.set(id, page);
       bytes += page.length;
     }
@@ -116,31 +127,35 @@ export class PageWindow {
     const { pageSize, pageCount } = this.#pager;
     const missing = ids.filter((id) => this.#pager.cached(id) === undefined).sort((a, b) => a - b);
     // A run that fills a read is read by itself, once its length is known.
-    const overflowMax = Math.min(READ_BYTES, GUESSED_BYTES_MAX / missing.length) / pageSize - 1;
-    const overflow = this.#overflow < overflowMax ? this.#overflow : 0;
+    const spanMax = Math.min(READ_BYTES, GUESSED_BYTES_MAX / missing.length) / pageSize;
+    const endOf = (id: number): number => {
+      const span = this.#pager.spanOf(id) ?? this.#overflow + 1;
+      return Math.min(id + (span < spanMax ? span : 1), pageCount);
+    };
     const groups: Group[] = [];
     let at = 0;
     for (let i = 0; i < missing.length; ) {
       const first = missing[i]!;
       const members = [first];
-      let last = first;
-      for (i++; i < missing.length; last = missing[i++]!) {
+      let end = endOf(first);
+      for (i++; i < missing.length; i++) {
         const id = missing[i]!;
-        if ((id - last - overflow) * pageSize > BRIDGED_BYTES || (id - first + 1 + overflow) * pageSize > READ_BYTES)
-          break;
+        const nextEnd = endOf(id);
+        if ((id - end) * pageSize >= BRIDGED_BYTES || (nextEnd - first) * pageSize > READ_BYTES) break;
         members.push(id);
+        end = nextEnd;
       }
-      const length = Math.min(last + 1 + overflow, pageCount) - first;
+      const length = end - first;
       groups.push({ ids: members, at, length: length * pageSize });
       at += length * pageSize;
     }
     return groups;
   }
 
-  async #read({ ids, at, length }: Group): Promise<void> {
-    const { pageSize, file } = this.#pager;
+  async #read(source: Source, { ids, at, length }: Group): Promise<void> {
+    const { pageSize } = this.#pager;
     const first = ids[0]!;
-    const got = await file.read(this.#bytes.subarray(at, at + length), first * pageSize);
+    const got = await source.read(this.#bytes.subarray(at, at + length), first * pageSize);
     for (const id of ids) {
       const offset = (id - first) * pageSize;
       if (offset + pageSize > got) throw this.#pager.damaged(id, `the file ends at ${first * pageSize + got}`);
@@ -150,12 +165,12 @@ export class PageWindow {
     }
   }
 
-  async #readLong(id: number, overflow: number): Promise<NodePage> {
-    const { pageSize, file } = this.#pager;
+  async #readLong(source: Source, id: number, overflow: number): Promise<NodePage> {
+    const { pageSize } = this.#pager;
     const length = (overflow + 1) * pageSize;
     let bytes = this.#spare.pop();
     if (bytes === undefined || bytes.length < length) bytes = readMemory(length);
-    const got = await file.read(bytes.subarray(0, length), id * pageSize);
+    const got = await source.read(bytes.subarray(0, length), id * pageSize);
     if (got < length) throw this.#pager.damaged(id, `the file ends at ${id * pageSize + got}`);
     return this.#checked(new NodePage(id, bytes, wordsOf(bytes), 0, length));
   }

@@ -3,7 +3,7 @@
  *
  * A page that entered the cache has passed `checkNodePage`, so that later reads stay inside of it whatever the file holds.
  * Cold single pages are read synchronously, with their neighbours of the same 16 kB where those are likely to be of use; whoever walks many
- * pages has them read off the main thread before (`page-window.ts`).
+ * pages has them read before (`page-window.ts`).
  */
 
 import { SpareMemory } from "../../base/spare-memory.ts";
@@ -16,6 +16,7 @@ import type { CachedPage, PageOwner } from "./cached-page.ts";
 import { BoltDamagedError } from "./errors.ts";
 import type { PageCache } from "./page-cache.ts";
 import { PageTable } from "./page-table.ts";
+import { ScatteredReads } from "./scattered-reads.ts";
 
 /** What one synchronous read takes (64-kB reads cost a cold get 24 us, 16 kB 11 us). */
 const SYNC_READ_BYTES = 16384;
@@ -30,6 +31,7 @@ export class Pager implements PageOwner {
   readonly file: File;
   /** For pages that walks read past the cache. A compaction begins a walk each second. */
   readonly windowMemory: SpareMemory;
+  readonly scatteredReads: ScatteredReads;
   readonly #table: PageTable;
   /** Page numbers are below this; grows with commits. */
   #bounds: NodeBounds;
@@ -49,6 +51,7 @@ export class Pager implements PageOwner {
     this.cache = cache;
     this.file = file;
     this.windowMemory = new SpareMemory(readMemory);
+    this.scatteredReads = new ScatteredReads(file, cache.clock);
     this.#table = new PageTable();
     this.#table.reserve(pageCount);
     this.#bounds = { pageCount, inline: false };
@@ -82,7 +85,7 @@ export class Pager implements PageOwner {
    */
   lookUp(id: number): NodePage {
     if (this.#table.slotOf(id) >= 0) return this.page(id);
-    const length = this.#table.spanOf(id) * this.pageSize;
+    const length = (this.spanOf(id) ?? 1) * this.pageSize;
     if (!this.cache.hasRoomFor(length) && !this.#followsLastRead(id)) {
       if (this.#table.pagesSinceBypass(id) * this.pageSize <= this.cache.probationBytes) return this.page(id);
       const lent = this.cache.bypass.lend(id, length);
@@ -166,7 +169,7 @@ export class Pager implements PageOwner {
     const got = this.#readSync(leaf.bytes.subarray(0, leaf.length), leaf.id * this.pageSize);
     this.waitedMs += clock.now() - startMs;
     this.pagesRead += pages;
-    this.#table.noteBypass(leaf.id);
+    this.#table.noteBypass(leaf.id, pages);
     if (got < leaf.length || overflowOf(leaf.words, 0) !== pages - 1) return false;
     return checkNodePage(leaf, this.#bounds) === undefined && leaf.isLeaf;
   }
@@ -183,7 +186,7 @@ export class Pager implements PageOwner {
     const pageSize = this.pageSize;
     // In a full cache the neighbours of a page anywhere in the file only push out others that are as likely to be read (ADR 0042).
     const wantsNeighbours =
-      this.#followsLastRead(id) || (this.#table.spanOf(id) === 1 && this.cache.hasRoomFor(pageSize));
+      this.#followsLastRead(id) || ((this.spanOf(id) ?? 1) === 1 && this.cache.hasRoomFor(pageSize));
     const scratch = wantsNeighbours ? this.#scratchBytes : this.#scratchPage;
     const perRead = scratch.length / pageSize;
     const first = id - (id % perRead);
@@ -224,6 +227,11 @@ export class Pager implements PageOwner {
     }
     page.pins--;
     return page;
+  }
+
+  /** See {@link PageTable.spanOf}. */
+  spanOf(id: number): number | undefined {
+    return this.#table.spanOf(id);
   }
 
   /** What a sound page of the file keeps to. */

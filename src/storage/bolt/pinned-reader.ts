@@ -60,7 +60,7 @@ export class BoltPinnedReader implements PinnedReader {
   }
 
   /**
-   * As {@link scan} for ranges of any size: reads ahead off the main thread, holds the loop for one slice at a time. Views are
+   * As {@link scan} for ranges of any size: reads ahead, holds the loop for one slice at a time. Views are
    * good until the visitor returns. The reader must not be released before it resolves. `pause` is asked after some entries each: a promise is waited for.
    */
   async scanSlices(

@@ -12,7 +12,7 @@
  *   [ a.. ]        [ m | x ]            ->  nothing to the left or right of it: [x] is the root
  *
  * Generators, so that the driver can stop between nodes: `undefined` asks for a pause when the slice is used up, pages that are not in memory are to be read
- * off the main thread first.
+ * first (`cold-pages.ts`).
  */
 import { ELEMENT_BYTES, KEYS_PER_PAGE_MIN } from "../../codec/bolt/layout.ts";
 import type { NodePage } from "../../codec/bolt/node-page.ts";

@@ -1,5 +1,5 @@
 /**
- * Walks a tree's leaves in key order without holding the loop: reads ahead off the main thread in large pieces and yields when a slice
+ * Walks a tree's leaves in key order without holding the loop: reads ahead (`page-window.ts`) and yields when a slice
  * is used up. For boot, hashes, big lists, defragmentation, checks. The tree must not change meanwhile: the caller has it pinned.
  */
 
