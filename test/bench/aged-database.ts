@@ -2,10 +2,11 @@
  * Maintenance of a database that has lived for a while: keys were overwritten and compacted, so leaves that follow each other in the tree lie anywhere in the
  * file. Ours beside real etcd in one run.
  *
- *   node --import tsx test/bench/aged-database.ts [--keys 100000] [--value 5000] [--rounds 3] [--readers 0] [--ours dist/cli/etcd.js] [--etcd PATH]
+ *   node --import tsx test/bench/aged-database.ts [--keys 100000] [--value 5000] [--rounds 3] [--readers 0] [--loop] [--ours dist/cli/etcd.js] [--etcd PATH]
  *
  * With an empty --etcd, ours alone. Values have a half to one and a half times the given bytes. Prints medians of seconds and of the server's CPU seconds.
  * With --readers, so many clients of etcd's `benchmark` get one key as fast as they can during each step, and the CPU includes their requests.
+ * With --loop, it also prints how long each step holds our event loop. The probe for that costs CPU.
  * Needs dist/ (npm run build). Linux.
  */
 import { type ChildProcess, spawn } from "node:child_process";
@@ -16,7 +17,19 @@ import { parseArgs } from "node:util";
 import { EMPTY_BYTES, utf8 } from "../../src/base/bytes.ts";
 import { CompactionRequest, StatusResponse } from "../../src/proto/generated/rpc.ts";
 import { Prng } from "../support/prng.ts";
-import { cpuSeconds, fill, median, REAL_ETCD, readStream, type Server, sleep, start, work } from "./measured-server.ts";
+import {
+  cpuSeconds,
+  fill,
+  loopDelays,
+  median,
+  probe,
+  REAL_ETCD,
+  readStream,
+  type Server,
+  sleep,
+  start,
+  work,
+} from "./measured-server.ts";
 import { scattered } from "./scattered.ts";
 
 const { values: options } = parseArgs({
@@ -25,6 +38,7 @@ const { values: options } = parseArgs({
     value: { type: "string", default: "5000" },
     rounds: { type: "string", default: "3" },
     readers: { type: "string", default: "0" },
+    loop: { type: "boolean", default: false },
     ours: { type: "string", default: "dist/cli/etcd.js" },
     etcd: { type: "string", default: REAL_ETCD },
   },
@@ -99,17 +113,24 @@ async function startReaders({ port }: Server): Promise<ChildProcess | undefined>
 async function measure(subject: Subject, name: string, step: (subject: Subject) => Promise<unknown>): Promise<void> {
   const { server, results } = subject;
   const readers = step === restart ? undefined : await startReaders(server);
+  const isProbed = subject.command.includes(probe) && step !== restart;
+  if (isProbed) await loopDelays(server);
   const [beganMs, cpuBefore] = [performance.now(), cpuSeconds(server)];
   await step(subject).finally(() => readers?.kill("SIGKILL"));
   const result = results.get(name) ?? { seconds: [], cpu: [] };
   result.seconds.push((performance.now() - beganMs) / 1000);
   result.cpu.push(cpuSeconds(subject.server) - (subject.server === server ? cpuBefore : 0));
   results.set(name, result);
+  if (!isProbed) return;
+  const { p999, max } = (await loopDelays(server)).held;
+  console.log(`${name.padEnd(22)}loop held ${p999.toFixed(1)} ms at p99.9, ${max.toFixed(1)} ms at most`);
 }
 
 try {
   console.log(`seed ${SEED}`);
-  const subjects = [await aged("ours", [process.execPath, options.ours], 23690)];
+  const subjects = [
+    await aged("ours", [process.execPath, ...(options.loop ? ["--import", probe] : []), options.ours], 23690),
+  ];
   if (options.etcd !== "") subjects.push(await aged("etcd", [options.etcd], 23790));
   for (let round = 0; round < Number(options.rounds); round++)
     for (const [name, step] of Object.entries(STEPS))
