@@ -11,7 +11,7 @@ interface Outcome {
   longestTurnMs: number;
 }
 
-/** `count` reads, shared by `walks`. The n-th takes `msOf(n)` if the loop makes it. */
+/** `count` reads, shared by `walks`. The n-th takes `msOf(n)` if the loop makes it. In the pool, each takes a turn and a millisecond. */
 async function readMany(count: number, msOf: (n: number) => number, { walks = 1, into = PAGE } = {}): Promise<Outcome> {
   const { clock, pass, nextTurn } = steppedClock();
   const outcome = { onLoop: 0, longestTurnMs: 0 };
@@ -20,7 +20,9 @@ async function readMany(count: number, msOf: (n: number) => number, { walks = 1,
     pass(msOf(n));
     return n;
   };
-  const reads = new ScatteredReads({ readSync, read: (_, n) => Promise.resolve(n) }, clock);
+  const pooled: (() => void)[] = [];
+  const read = (_: Uint8Array, n: number): Promise<number> => new Promise((resolve) => pooled.push(() => resolve(n)));
+  const reads = new ScatteredReads({ readSync, read }, clock);
   const answers: number[] = [];
   let next = 0;
   const walk = async (): Promise<void> => {
@@ -28,7 +30,9 @@ async function readMany(count: number, msOf: (n: number) => number, { walks = 1,
   };
   for (let i = 0; i < walks; i++) clock.nextTurn(() => void walk());
   while (answers.length < count) {
+    pass(pooled.length);
     const beganMs = clock.now();
+    for (const answer of pooled.splice(0)) answer();
     nextTurn();
     await setImmediate();
     outcome.longestTurnMs = Math.max(outcome.longestTurnMs, clock.now() - beganMs);
@@ -51,8 +55,14 @@ test("a long read is left to the pool", async () => {
 
 test("the loop tries few reads of a slow disk, and one in a turn", async () => {
   const { onLoop, longestTurnMs } = await readMany(10_000, () => 5, { walks: 20 });
-  assert.ok(onLoop < 30, `${onLoop} reads`);
+  assert.ok(onLoop < 10, `${onLoop} reads`);
   assert.equal(longestTurnMs, 5);
+});
+
+test("a throttled disk, which is fairly quick between its pauses, seldom holds the loop", async () => {
+  let reads = 0;
+  const { onLoop } = await readMany(30_000, () => (++reads % 300 === 0 ? 50 : 0.1));
+  assert.ok(onLoop < 600, `${Math.floor(onLoop / 300)} pauses`);
 });
 
 test("many quick reads earn no right to many slow ones", async () => {
@@ -61,6 +71,6 @@ test("many quick reads earn no right to many slow ones", async () => {
 });
 
 test("reads come back to the loop when they are quick again, and stay there when it loses its core now and then", async () => {
-  assert.ok((await readMany(10_000, (n) => (n < 1000 ? 5 : 0.01))).onLoop > 8000);
+  assert.ok((await readMany(20_000, (n) => (n < 1000 ? 5 : 0.01))).onLoop > 9000);
   assert.equal((await readMany(10_000, (n) => (n % 500 === 0 ? 8 : 0.01))).onLoop, 10_000);
 });

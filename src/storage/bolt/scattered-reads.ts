@@ -11,10 +11,11 @@ import { Slices } from "../../io/slices.ts";
 const SHORT_BYTES_MAX = 131072;
 /** What a read on the loop earns: about what handing it over would have cost. */
 const HANDOVER_MS = 0.05;
-/** What one in the pool earns. Of reads that take the disk a millisecond, the loop then tries one in a hundred. */
-const RETRY_MS = 0.01;
 /** A quick read looks slow when the thread loses its core for some milliseconds. */
 const CREDIT_MS_MAX = 20;
+/** When the credit is used up, all reads go to the pool for so long. Then the loop tries again, with little credit. */
+const BACKOFF_MS = 10_000;
+const RETRY_CREDIT_MS = 0.5;
 
 export class ScatteredReads {
   /** Called whenever reads turn out to wait for the disk. */
@@ -25,6 +26,7 @@ export class ScatteredReads {
   readonly #slices: Slices;
   #nextSlice: Promise<void> | undefined;
   #creditMs: number;
+  #retryAtMs: number;
 
   constructor(file: Pick<File, "read" | "readSync">, clock: Clock) {
     this.onSlow = undefined;
@@ -33,21 +35,28 @@ export class ScatteredReads {
     this.#slices = new Slices(clock);
     this.#nextSlice = undefined;
     this.#creditMs = CREDIT_MS_MAX;
+    this.#retryAtMs = Number.NEGATIVE_INFINITY;
   }
 
   /** As `File.read`, but may resolve in this turn. */
   async read(into: Uint8Array, position: number): Promise<number> {
-    if (into.length > SHORT_BYTES_MAX) return this.#file.read(into, position);
-    while (this.#creditMs > 0 && this.#slices.isOver) await this.#pause();
-    if (this.#creditMs <= 0) {
-      this.#creditMs += RETRY_MS;
-      return this.#file.read(into, position);
+    while (into.length <= SHORT_BYTES_MAX && this.#clock.now() >= this.#retryAtMs) {
+      if (!this.#slices.isOver) return this.#readOnLoop(into, position);
+      await this.#pause();
     }
+    return this.#file.read(into, position);
+  }
+
+  #readOnLoop(into: Uint8Array, position: number): number {
     const startMs = this.#clock.now();
     const got = this.#file.readSync(into, position);
-    const tookMs = this.#clock.now() - startMs;
-    this.#creditMs = Math.min(CREDIT_MS_MAX, this.#creditMs + HANDOVER_MS - tookMs);
-    if (this.#creditMs <= 0) this.onSlow?.();
+    const endMs = this.#clock.now();
+    this.#creditMs = Math.min(CREDIT_MS_MAX, this.#creditMs + HANDOVER_MS - (endMs - startMs));
+    if (this.#creditMs <= 0) {
+      this.#creditMs = RETRY_CREDIT_MS;
+      this.#retryAtMs = endMs + BACKOFF_MS;
+      this.onSlow?.();
+    }
     return got;
   }
 
