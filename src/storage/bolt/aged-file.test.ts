@@ -31,13 +31,24 @@ async function agedFile(): Promise<File> {
   return file;
 }
 
+interface Reads {
+  onLoop(): number;
+  pooled(): number;
+  /** Where those of the loop began. */
+  positions(): number[];
+}
+
 /** Stops the clock, but for the reads of the loop: each takes `readMs`. */
-function countReads(t: TestContext, file: File, readMs: number): { onLoop(): number; pooled(): number } {
+function countReads(t: TestContext, file: File, readMs: number): Reads {
   const onLoop = t.mock.method(file, "readSync").mock;
   const pooled = t.mock.method(file, "read").mock;
   const beganMs = clock.now();
   t.mock.method(clock, "now", () => beganMs + onLoop.callCount() * readMs);
-  return { onLoop: () => onLoop.callCount(), pooled: () => pooled.callCount() };
+  return {
+    onLoop: () => onLoop.callCount(),
+    pooled: () => pooled.callCount(),
+    positions: () => onLoop.calls.map((call) => call.arguments[1]),
+  };
 }
 
 test("a walk reads each leaf once, and hardly any in the thread pool", async (t) => {
@@ -52,7 +63,9 @@ test("a walk reads each leaf once, and hardly any in the thread pool", async (t)
   };
   await walkEntries(pager, clock, state.buckets.get("b")!, visit, {}, () => void leaves++);
   assert.equal(entries, KEYS);
-  assert.ok(reads.onLoop() - atStart <= leaves, `${reads.onLoop() - atStart} reads for ${leaves} leaves`);
+  const positions = reads.positions().slice(atStart);
+  assert.ok(positions.length <= leaves, `${positions.length} reads for ${leaves} leaves`);
+  assert.equal(new Set(positions).size, positions.length);
   assert.ok(reads.pooled() < leaves / 10, `${reads.pooled()} in the pool`);
 });
 
