@@ -74,3 +74,12 @@ test("reads come back to the loop when they are quick again, and stay there when
   assert.ok((await readMany(20_000, (n) => (n < 1000 ? 5 : 0.01))).onLoop > 9000);
   assert.equal((await readMany(10_000, (n) => (n % 500 === 0 ? 8 : 0.01))).onLoop, 10_000);
 });
+
+test("one long pause among quick reads is not taken for a slow disk, but a second one is", async () => {
+  assert.equal((await readMany(5000, (n) => (n === 999 ? 80 : 0.01))).onLoop, 5000);
+  assert.equal((await readMany(5000, (n) => (n % 1000 === 999 ? 80 : 0.01))).onLoop, 2000);
+});
+
+test("a disk that has proved slow gets one try every ten seconds", async () => {
+  assert.equal((await readMany(35_000, () => 80)).onLoop, 2 + 3);
+});

@@ -16,6 +16,9 @@ const CREDIT_MS_MAX = 20;
 /** When the credit is used up, all reads go to the pool for so long. Then the loop tries again, with little credit. */
 const BACKOFF_MS = 10_000;
 const RETRY_CREDIT_MS = 0.5;
+/** One long read in this time costs no credit: the whole process or its machine may have been paused. */
+const OUTLIER_PERIOD_MS = 10_000;
+const OUTLIER_MS_MIN = CREDIT_MS_MAX / 2;
 
 export class ScatteredReads {
   /** Called whenever reads turn out to wait for the disk. */
@@ -27,6 +30,7 @@ export class ScatteredReads {
   #nextSlice: Promise<void> | undefined;
   #creditMs: number;
   #retryAtMs: number;
+  #outlierAtMs: number;
 
   constructor(file: Pick<File, "read" | "readSync">, clock: Clock) {
     this.onSlow = undefined;
@@ -36,6 +40,7 @@ export class ScatteredReads {
     this.#nextSlice = undefined;
     this.#creditMs = CREDIT_MS_MAX;
     this.#retryAtMs = Number.NEGATIVE_INFINITY;
+    this.#outlierAtMs = Number.NEGATIVE_INFINITY;
   }
 
   /** As `File.read`, but may resolve in this turn. */
@@ -50,14 +55,23 @@ export class ScatteredReads {
   #readOnLoop(into: Uint8Array, position: number): number {
     const startMs = this.#clock.now();
     const got = this.#file.readSync(into, position);
-    const endMs = this.#clock.now();
-    this.#creditMs = Math.min(CREDIT_MS_MAX, this.#creditMs + HANDOVER_MS - (endMs - startMs));
+    this.#charge(startMs, this.#clock.now());
+    return got;
+  }
+
+  #charge(startMs: number, endMs: number): void {
+    const tookMs = endMs - startMs;
+    const wereQuick = this.#creditMs >= OUTLIER_MS_MIN && startMs - this.#outlierAtMs >= OUTLIER_PERIOD_MS;
+    if (tookMs >= OUTLIER_MS_MIN && wereQuick) {
+      this.#outlierAtMs = endMs;
+      return;
+    }
+    this.#creditMs = Math.min(CREDIT_MS_MAX, this.#creditMs + HANDOVER_MS - tookMs);
     if (this.#creditMs <= 0) {
       this.#creditMs = RETRY_CREDIT_MS;
       this.#retryAtMs = endMs + BACKOFF_MS;
       this.onSlow?.();
     }
-    return got;
   }
 
   #pause(): Promise<void> {
