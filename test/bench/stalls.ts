@@ -9,7 +9,8 @@
  * Needs dist/ (npm run build) and, for the second column, a real etcd (default: the reference folder). Prints one row per phase: the writer's p50,
  * p99 and maximum of both servers in milliseconds, and for ours the p99.9 and maximum of the loop's delay, of how long it was held, and of what
  * it computed (`LoopDelays`). "stolen" is the share of the cores' time that the host of a
- * virtual machine gave to others during the phase: with more than a few percent the row says little. Linux.
+ * virtual machine gave to others during the phase: with more than a few percent the row says little. "sync" is the longest sync of an unrelated file on
+ * the same disk, in milliseconds: a put may wait for two such syncs. Linux.
  */
 import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -54,6 +55,8 @@ function keyOf(i: number): Uint8Array {
 interface Written {
   readonly latencies: number[];
   readonly failures: number;
+  /** The longest sync of the writer's own file. */
+  readonly syncMs: number;
 }
 
 /**
@@ -63,7 +66,7 @@ interface Written {
 async function writeDuring(server: Server, until: () => Promise<unknown>): Promise<Written> {
   const writer = fork(
     new URL("./steady-writer.ts", import.meta.url),
-    [String(server.port), String(rate), String(value.length)],
+    [String(server.port), String(rate), String(value.length), join(work, "synced")],
     {
       execArgv: ["--import", "tsx"],
     },
@@ -177,7 +180,7 @@ try {
     for (const server of servers) {
       let took = 0;
       const stolen = stolenFromNow();
-      const { latencies, failures } = await writeDuring(server, async () => {
+      const { latencies, failures, syncMs } = await writeDuring(server, async () => {
         if (server.name === "ours") await loopDelays(server);
         const began = performance.now();
         await phase(server).catch((error: unknown) => {
@@ -195,7 +198,7 @@ try {
               .map(({ p999, max }) => `${p999.toFixed(1)} / ${max.toFixed(1)}`)
               .join(", ");
       console.log(
-        `${name.padEnd(40)} ${server.name.padEnd(6)} ${(took / 1000).toFixed(2).padStart(8)} ${at(latencies, 0.5).toFixed(2).padStart(11)} ${at(latencies, 0.99).toFixed(2).padStart(9)} ${at(latencies, 1).toFixed(2).padStart(9)}   ${loopText} stolen ${stolen().toFixed(0)} % ${failures > 0 ? `${failures} puts failed` : ""}`,
+        `${name.padEnd(40)} ${server.name.padEnd(6)} ${(took / 1000).toFixed(2).padStart(8)} ${at(latencies, 0.5).toFixed(2).padStart(11)} ${at(latencies, 0.99).toFixed(2).padStart(9)} ${at(latencies, 1).toFixed(2).padStart(9)}   ${loopText} stolen ${stolen().toFixed(0)} % sync ${syncMs.toFixed(0)} ${failures > 0 ? `${failures} puts failed` : ""}`,
       );
     }
   }

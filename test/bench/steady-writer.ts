@@ -1,10 +1,15 @@
 /**
- * The writer of the stalls benchmark, a process of its own (port, puts per second, bytes per value): puts at a steady rate until it is told to stop, then sends the latencies in
+ * The writer of the stalls benchmark, a process of its own (port, puts per second, bytes per value, a file): puts at a steady rate until it is told to stop, then sends the latencies in
  * milliseconds, sorted. A put that fails (etcd times some out while it defragments) counts with the time until it failed.
+ * Meanwhile it syncs a block of the file now and then, to tell a stalled disk from a stalled server.
  */
+import { open } from "node:fs/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
 import { PutRequest } from "../../src/proto/generated/rpc.ts";
+
+const SYNC_PAUSE_MS = 50;
 
 const [port = 0, rate = 0, valueBytes = 0] = process.argv.slice(2).map(Number);
 const value = new Uint8Array(valueBytes).fill(121);
@@ -17,12 +22,29 @@ process.on("message", () => {
   over = true;
 });
 process.on("disconnect", () => process.exit());
+
+async function longestSyncMs(path: string): Promise<number> {
+  const file = await open(path, "w");
+  const block = new Uint8Array(4096);
+  let longestMs = 0;
+  while (!over) {
+    const startMs = performance.now();
+    await file.write(block, 0, block.length, 0);
+    await file.datasync();
+    longestMs = Math.max(longestMs, performance.now() - startMs);
+    await sleep(SYNC_PAUSE_MS);
+  }
+  await file.close();
+  return longestMs;
+}
+
+const syncing = longestSyncMs(process.argv[5]!);
 const channel = await GrpcChannel.dial({ clock: new NodeClock(), address: { host: "127.0.0.1", port } });
 process.send!("ready");
 const begin = performance.now();
 for (let i = 0; !over; i++) {
   const wait = begin + (i * 1000) / rate - performance.now();
-  if (wait > 0) await new Promise((resolve) => setTimeout(resolve, wait));
+  if (wait > 0) await sleep(wait);
   const started = performance.now();
   pending.push(
     channel
@@ -37,4 +59,4 @@ for (let i = 0; !over; i++) {
 }
 await Promise.all(pending);
 channel.close();
-process.send!({ latencies: latencies.sort((a, b) => a - b), failures });
+process.send!({ latencies: latencies.sort((a, b) => a - b), failures, syncMs: await syncing });
