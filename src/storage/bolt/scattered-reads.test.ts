@@ -75,9 +75,15 @@ test("reads come back to the loop when they are quick again, and stay there when
   assert.equal((await readMany(10_000, (n) => (n % 500 === 0 ? 8 : 0.01))).onLoop, 10_000);
 });
 
-test("one long pause among quick reads is not taken for a slow disk, but a second one is", async () => {
-  assert.equal((await readMany(5000, (n) => (n === 999 ? 80 : 0.01))).onLoop, 5000);
-  assert.equal((await readMany(5000, (n) => (n % 1000 === 999 ? 80 : 0.01))).onLoop, 2000);
+test("the pauses of a CPU quota are not taken for a slow disk, even when two come close together", async () => {
+  const { onLoop } = await readMany(20_000, (n) => (n % 4000 === 3000 || n % 4000 === 3200 ? 80 : 0.01));
+  assert.equal(onLoop, 20_000);
+});
+
+test("more frequent or longer waits are the disk's", async () => {
+  assert.equal((await readMany(5000, (n) => (n % 300 === 299 ? 80 : 0.01))).onLoop, 600);
+  assert.equal((await readMany(5000, (n) => (n === 2999 ? 500 : 0.01))).onLoop, 3000);
+  assert.equal((await readMany(20_100, (n) => (n < 20_000 ? 0.01 : 80))).onLoop, 20_004);
 });
 
 test("a disk that has proved slow gets one try every ten seconds", async () => {

@@ -16,9 +16,11 @@ const CREDIT_MS_MAX = 20;
 /** When the credit is used up, all reads go to the pool for so long. Then the loop tries again, with little credit. */
 const BACKOFF_MS = 10_000;
 const RETRY_CREDIT_MS = 0.5;
-/** One long read in this time costs no credit: the whole process or its machine may have been paused. */
-const OUTLIER_PERIOD_MS = 10_000;
-const OUTLIER_MS_MIN = CREDIT_MS_MAX / 2;
+/** A CPU quota stops the whole process for the rest of its period of 100 ms, or of two. Reads of such a length cost no credit while they are rare. */
+const OUTLIER_MS_MIN = 10;
+const OUTLIER_MS_MAX = 200;
+const OUTLIERS_PER_READ = 1 / 1000;
+const OUTLIERS_MAX = 3;
 
 export class ScatteredReads {
   /** Called whenever reads turn out to wait for the disk. */
@@ -30,7 +32,7 @@ export class ScatteredReads {
   #nextSlice: Promise<void> | undefined;
   #creditMs: number;
   #retryAtMs: number;
-  #outlierAtMs: number;
+  #outliersLeft: number;
 
   constructor(file: Pick<File, "read" | "readSync">, clock: Clock) {
     this.onSlow = undefined;
@@ -40,7 +42,7 @@ export class ScatteredReads {
     this.#nextSlice = undefined;
     this.#creditMs = CREDIT_MS_MAX;
     this.#retryAtMs = Number.NEGATIVE_INFINITY;
-    this.#outlierAtMs = Number.NEGATIVE_INFINITY;
+    this.#outliersLeft = 1;
   }
 
   /** As `File.read`, but may resolve in this turn. */
@@ -61,9 +63,9 @@ export class ScatteredReads {
 
   #charge(startMs: number, endMs: number): void {
     const tookMs = endMs - startMs;
-    const wereQuick = this.#creditMs >= OUTLIER_MS_MIN && startMs - this.#outlierAtMs >= OUTLIER_PERIOD_MS;
-    if (tookMs >= OUTLIER_MS_MIN && wereQuick) {
-      this.#outlierAtMs = endMs;
+    this.#outliersLeft = Math.min(OUTLIERS_MAX, this.#outliersLeft + OUTLIERS_PER_READ);
+    if (tookMs >= OUTLIER_MS_MIN && tookMs <= OUTLIER_MS_MAX && this.#outliersLeft >= 1) {
+      this.#outliersLeft--;
       return;
     }
     this.#creditMs = Math.min(CREDIT_MS_MAX, this.#creditMs + HANDOVER_MS - tookMs);
