@@ -2,10 +2,11 @@
  * Maintenance of a database that has lived for a while: keys were overwritten and compacted, so leaves that follow each other in the tree lie anywhere in the
  * file. Ours beside real etcd in one run.
  *
- *   node --import tsx test/bench/aged-database.ts [--keys 100000] [--value 5000] [--rounds 3] [--readers 0] [--loop] [--ours dist/cli/etcd.js] [--etcd PATH]
+ *   node --import tsx test/bench/aged-database.ts [--keys 100000] [--value 5000] [--rounds 3] [--readers 0] [--cpus 0.25] [--loop] [--ours dist/cli/etcd.js] [--etcd PATH]
  *
  * With an empty --etcd, ours alone. Values have a half to one and a half times the given bytes. Prints medians of seconds and of the server's CPU seconds.
  * With --readers, so many clients of etcd's `benchmark` get one key as fast as they can during each step, and the CPU includes their requests.
+ * With --cpus, each server has that quota; this needs root, and control groups of version 1.
  * With --loop, it also prints how long each step holds our event loop. The probe for that costs CPU.
  * Needs dist/ (npm run build). Linux.
  */
@@ -16,6 +17,7 @@ import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { EMPTY_BYTES, utf8 } from "../../src/base/bytes.ts";
 import { CompactionRequest, StatusResponse } from "../../src/proto/generated/rpc.ts";
+import { type ControlGroup, cpuGroup } from "../support/control-group.ts";
 import { Prng } from "../support/prng.ts";
 import {
   cpuSeconds,
@@ -38,6 +40,7 @@ const { values: options } = parseArgs({
     value: { type: "string", default: "5000" },
     rounds: { type: "string", default: "3" },
     readers: { type: "string", default: "0" },
+    cpus: { type: "string" },
     loop: { type: "boolean", default: false },
     ours: { type: "string", default: "dist/cli/etcd.js" },
     etcd: { type: "string", default: REAL_ETCD },
@@ -52,6 +55,7 @@ const SEED = 1;
 interface Subject {
   server: Server;
   readonly command: readonly string[];
+  readonly quota: ControlGroup | undefined;
   readonly random: Prng;
   readonly results: Map<string, { readonly seconds: number[]; readonly cpu: number[] }>;
 }
@@ -77,10 +81,14 @@ async function compact(subject: Subject): Promise<void> {
   await call(subject, "KV/Compact", CompactionRequest.encode({ revision, physical: true }));
 }
 
-async function restart(subject: Subject): Promise<void> {
-  const { name, child, port } = subject.server;
+async function kill({ child }: Server): Promise<void> {
   child.kill("SIGKILL");
   await once(child, "exit");
+}
+
+async function restart(subject: Subject): Promise<void> {
+  const { name, port } = subject.server;
+  await kill(subject.server);
   subject.server = await start(name, subject.command, port);
 }
 
@@ -92,8 +100,11 @@ const STEPS: Readonly<Record<string, (subject: Subject) => Promise<unknown>>> = 
   "kill -9 and start": restart,
 };
 
-async function aged(name: string, command: readonly string[], port: number): Promise<Subject> {
-  const subject = { server: await start(name, command, port), command, random: new Prng(SEED), results: new Map() };
+async function aged(name: string, program: readonly string[], port: number): Promise<Subject> {
+  const quota = options.cpus === undefined ? undefined : cpuGroup(Number(options.cpus));
+  const command = [...(quota?.command ?? []), ...program];
+  const server = await start(name, command, port);
+  const subject = { server, command, quota, random: new Prng(SEED), results: new Map() };
   await fill(subject.server, keys, putOf);
   for (let round = 0; round < AGEING_ROUNDS; round++) {
     await overwrite(subject);
@@ -143,7 +154,10 @@ try {
     });
     console.log(name.padEnd(22) + columns.join(""));
   }
-  for (const { server } of subjects) server.child.kill("SIGKILL");
+  for (const { server, quota } of subjects) {
+    await kill(server);
+    quota?.remove();
+  }
 } finally {
   rmSync(work, { recursive: true, force: true, maxRetries: 3 });
 }

@@ -1,9 +1,10 @@
 /**
  * Members in containers with little memory, ours beside real etcd: which step takes how much, and at which one the kernel kills a member.
  *
- *   node --import tsx test/bench/containers.ts [--megabytes 256] [--members 1] [--kinds ours,real] [--keys 100000]
+ *   node --import tsx test/bench/containers.ts [--megabytes 256] [--cpus 0.25] [--members 1] [--kinds ours,real] [--keys 100000]
  *
- * Prints the most memory of any member in each step, in MiB, without the pages of files. A member that was killed is started again.
+ * Prints the most memory of any member in each step, in MiB, without the pages of files, then the step's seconds and Raft's term after it.
+ * A member that was killed is started again. Without --cpus, only memory is limited.
  * Needs dist/ (npm run build), the reference programs, root, and control groups of version 1.
  */
 import { spawn } from "node:child_process";
@@ -17,6 +18,7 @@ import { type ReferenceProgram, reference } from "../real/reference.ts";
 const { values: options } = parseArgs({
   options: {
     megabytes: { type: "string", default: "256" },
+    cpus: { type: "string" },
     members: { type: "string", default: "1" },
     kinds: { type: "string", default: "ours,real" },
     keys: { type: "string", default: "100000" },
@@ -72,6 +74,7 @@ async function restartAll(cluster: ProcessCluster): Promise<void> {
 }
 
 const keys = Number(options.keys);
+const cpus = options.cpus === undefined ? undefined : Number(options.cpus);
 const STEPS: Record<string, Step> = {
   "new keys, values of 256 bytes": puts(100, keys, 256, keys),
   "40,000 puts of 4 KiB": puts(100, 40_000, 4096, 20_000),
@@ -90,15 +93,18 @@ async function measure(cluster: ProcessCluster, network: ContainerNetwork, step:
   const look = setInterval(() => {
     peakBytes = Math.max(peakBytes, ...network.groups.map((group) => group.anonymousBytes()));
   }, 10);
+  const beganMs = performance.now();
   const hasFailed = await step(cluster).then(
     () => false,
     () => true,
   );
+  const seconds = (performance.now() - beganMs) / 1000;
   // The end of a process is told a little after its clients have noticed.
   await pause(500);
   clearInterval(look);
   if (killed(cluster).length > 0) return "killed";
-  return `${Math.round(peakBytes / 2 ** 20)}${hasFailed ? ", failed" : ""}`;
+  const outcome = hasFailed ? "failed" : `term ${(await cluster.members[0]!.admin.status(10_000)).raftTerm}`;
+  return `${Math.round(peakBytes / 2 ** 20)}, ${seconds.toFixed(1)} s, ${outcome}`;
 }
 
 async function comesBack(cluster: ProcessCluster): Promise<boolean> {
@@ -111,7 +117,7 @@ async function comesBack(cluster: ProcessCluster): Promise<boolean> {
 
 const table: Record<string, Record<string, string>> = {};
 for (const kind of options.kinds.split(",") as Kind[]) {
-  const network = new ContainerNetwork(Number(options.megabytes));
+  const network = new ContainerNetwork(Number(options.megabytes), cpus);
   const kinds = Array.from({ length: Number(options.members) }, () => kind);
   const cluster = await ProcessCluster.start(kinds, { network, flags: ["--log-level=error"] });
   try {

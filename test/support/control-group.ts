@@ -1,0 +1,50 @@
+/** Limits as a container has them: control groups (version 1) below those of this process. */
+import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { reasonOf } from "../../src/base/failure-reason.ts";
+
+const CPU_PERIOD_US = 100_000;
+
+export interface ControlGroup {
+  readonly path: string;
+  /** What a command is put behind to run in the group, as the same process. */
+  readonly command: readonly string[];
+  /** Its processes must have ended. */
+  remove(): void;
+}
+
+export interface MemoryGroup extends ControlGroup {
+  /** Memory of the group that the kernel cannot take back, in bytes: all but the pages of files. */
+  anonymousBytes(): number;
+}
+
+function controlGroup(controller: "cpu" | "memory", settings: Record<string, number>): ControlGroup {
+  const line = new RegExp(`^\\d+:${controller}(?:,\\w+)*:(.*)$`, "m");
+  const own = line.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1];
+  if (own === undefined) throw new Error(`there is no ${controller} controller of version 1`);
+  const path = `/sys/fs/cgroup/${controller}${own}/etcd-ts-${crypto.randomUUID()}`;
+  mkdirSync(path);
+  for (const [name, value] of Object.entries(settings)) writeFileSync(`${path}/${controller}.${name}`, String(value));
+  return {
+    path,
+    command: ["sh", "-c", 'echo $$ > "$0" && exec "$@"', `${path}/cgroup.procs`],
+    remove: () => rmdirSync(path),
+  };
+}
+
+/** A new group in which the kernel kills what needs more memory, or why there is none. */
+export function memoryGroup(megabytes: number): MemoryGroup | string {
+  try {
+    const group = controlGroup("memory", { limit_in_bytes: megabytes * 2 ** 20, swappiness: 0 });
+    return {
+      ...group,
+      anonymousBytes: () => Number(/^rss (\d+)$/m.exec(readFileSync(`${group.path}/memory.stat`, "utf8"))?.[1]),
+    };
+  } catch (error) {
+    return `no control group can be made here: ${reasonOf(error)}`;
+  }
+}
+
+/** A new group with the time of so many cores: 0.25 is a pod's `limits.cpu: 250m`. Throws if none can be made. */
+export function cpuGroup(cpus: number): ControlGroup {
+  return controlGroup("cpu", { cfs_period_us: CPU_PERIOD_US, cfs_quota_us: Math.round(cpus * CPU_PERIOD_US) });
+}
