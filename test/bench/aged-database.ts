@@ -19,19 +19,8 @@ import { EMPTY_BYTES, utf8 } from "../../src/base/bytes.ts";
 import { CompactionRequest, StatusResponse } from "../../src/proto/generated/rpc.ts";
 import { type ControlGroup, cpuGroup } from "../support/control-group.ts";
 import { Prng } from "../support/prng.ts";
-import {
-  cpuSeconds,
-  fill,
-  loopDelays,
-  median,
-  probe,
-  REAL_ETCD,
-  readStream,
-  type Server,
-  sleep,
-  start,
-  work,
-} from "./measured-server.ts";
+import { cpuSeconds, median } from "./figures.ts";
+import { fill, loopDelays, probe, REAL_ETCD, readStream, type Server, sleep, start, work } from "./measured-server.ts";
 import { scattered } from "./scattered.ts";
 
 const { values: options } = parseArgs({

@@ -103,7 +103,7 @@ async function measure(cluster: ProcessCluster, network: ContainerNetwork, step:
   await pause(500);
   clearInterval(look);
   if (killed(cluster).length > 0) return "killed";
-  const outcome = hasFailed ? "failed" : `term ${(await cluster.members[0]!.admin.status(10_000)).raftTerm}`;
+  const outcome = hasFailed ? "failed" : `term ${(await cluster.status(cluster.members[0]!, 10_000))?.raftTerm}`;
   return `${Math.round(peakBytes / 2 ** 20)}, ${seconds.toFixed(1)} s, ${outcome}`;
 }
 

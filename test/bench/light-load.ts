@@ -7,7 +7,7 @@
  * A rate is updates per second. An update is a linearizable get and a transaction that compares the revision and puts 2 kB, as from kube-apiserver. They
  * go to the members in turn, and each member has a watcher. CPU, writes and memory are sums over the members. Needs dist/ and the reference programs. Linux.
  */
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { utf8 } from "../../src/base/bytes.ts";
@@ -15,6 +15,7 @@ import { NodeClock } from "../../src/io/node/clock.ts";
 import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
 import { CompareTarget, RangeRequest, RangeResponse, TxnRequest, WatchRequest } from "../../src/proto/generated/rpc.ts";
 import { type Kind, ProcessCluster, type ProcessMember } from "../real/process-cluster.ts";
+import { cpuSeconds, quantile } from "./figures.ts";
 
 const { values: options } = parseArgs({
   options: {
@@ -65,10 +66,10 @@ async function update(channel: GrpcChannel, key: Uint8Array): Promise<number> {
 function usage({ members }: ProcessCluster): { cpuMs: number; writtenBytes: number; residentKiB: number } {
   const sum = { cpuMs: 0, writtenBytes: 0, residentKiB: 0 };
   for (const member of members) {
-    const folder = `/proc/${member.process!.pid}`;
+    const child = member.process!;
     const read = (file: string, field: RegExp): number =>
-      Number(field.exec(readFileSync(`${folder}/${file}`, "utf8"))![1]);
-    for (const thread of readdirSync(`${folder}/task`)) sum.cpuMs += read(`task/${thread}/schedstat`, /^(\d+)/) / 1e6;
+      Number(field.exec(readFileSync(`/proc/${child.pid}/${file}`, "utf8"))![1]);
+    sum.cpuMs += 1000 * cpuSeconds({ child });
     sum.writtenBytes += read("io", /^write_bytes: (\d+)/m);
     sum.residentKiB += read("status", /^VmRSS:\s+(\d+)/m);
   }
@@ -88,14 +89,13 @@ async function measure({ name, cluster, channels }: Subject, rate: number, phase
   }
   await end;
   const latencies = (await Promise.all(updates)).sort((a, b) => a - b);
-  const quantile = (q: number): number => Number(latencies[Math.floor(q * latencies.length)]?.toFixed(2));
   const after = usage(cluster);
   return {
     rate,
     name,
     millicores: Math.round((after.cpuMs - before.cpuMs) / seconds),
-    "p50 ms": quantile(0.5),
-    "p99 ms": quantile(0.99),
+    "p50 ms": Number(quantile(latencies, 0.5).toFixed(2)),
+    "p99 ms": Number(quantile(latencies, 0.99).toFixed(2)),
     "written kB/s": Math.round((after.writtenBytes - before.writtenBytes) / seconds / 1000),
     MiB: Math.round(after.residentKiB / 1024),
   };

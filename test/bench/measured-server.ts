@@ -150,13 +150,6 @@ export function readStream(server: Server, method: string, request: Uint8Array):
   });
 }
 
-export function cpuSeconds({ child }: Server): number {
-  const fields = readFileSync(`/proc/${child.pid}/stat`, "utf8").split(") ")[1]!.split(" ");
-  return (Number(fields[11]) + Number(fields[12])) / 100;
-}
-
-export const median = (all: readonly number[]): string => all.toSorted((a, b) => a - b)[all.length >> 1]!.toFixed(2);
-
 /** Milliseconds. */
 interface Tail {
   readonly p999: number;

@@ -27,6 +27,7 @@ import {
   TxnRequest,
 } from "../../src/proto/generated/rpc.ts";
 import { SEGMENT_BYTES } from "../../src/storage/wal/wal-options.ts";
+import { quantile } from "./figures.ts";
 import { fill, loopDelays, probe, REAL_ETCD, readStream, type Server, sleep, start, work } from "./measured-server.ts";
 import { scattered } from "./scattered.ts";
 
@@ -79,9 +80,6 @@ async function writeDuring(server: Server, until: () => Promise<unknown>): Promi
   writer.kill();
   return written;
 }
-
-const at = (sorted: readonly number[], q: number): number =>
-  sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * q))] ?? Number.NaN;
 
 /** Tells the percentage of the cores' time that was stolen since this call. */
 function stolenFromNow(): () => number {
@@ -198,7 +196,7 @@ try {
               .map(({ p999, max }) => `${p999.toFixed(1)} / ${max.toFixed(1)}`)
               .join(", ");
       console.log(
-        `${name.padEnd(40)} ${server.name.padEnd(6)} ${(took / 1000).toFixed(2).padStart(8)} ${at(latencies, 0.5).toFixed(2).padStart(11)} ${at(latencies, 0.99).toFixed(2).padStart(9)} ${at(latencies, 1).toFixed(2).padStart(9)}   ${loopText} stolen ${stolen().toFixed(0)} % sync ${syncMs.toFixed(0)} ${failures > 0 ? `${failures} puts failed` : ""}`,
+        `${name.padEnd(40)} ${server.name.padEnd(6)} ${(took / 1000).toFixed(2).padStart(8)} ${quantile(latencies, 0.5).toFixed(2).padStart(11)} ${quantile(latencies, 0.99).toFixed(2).padStart(9)} ${quantile(latencies, 1).toFixed(2).padStart(9)}   ${loopText} stolen ${stolen().toFixed(0)} % sync ${syncMs.toFixed(0)} ${failures > 0 ? `${failures} puts failed` : ""}`,
       );
     }
   }
