@@ -126,6 +126,36 @@ test("a compaction changes its reader now and then, and still sees each entry on
   await backend.close();
 });
 
+test("batches that delete little keep their pauses, and share their commits", async (t) => {
+  const backend = await BoltBackend.open(options(new MemoryDisk()));
+  const store = new Store({ backend, leases: new NoLeases(), crc32c });
+  for (let i = 0; i < 3000; i++) {
+    const key = i % 10 === 0 ? "overwritten" : `k${i}`;
+    store.beginWrite();
+    store.put(key, utf8(key), new Uint8Array(1000), 0n);
+    store.endWrite();
+  }
+  const job = store.scheduleCompaction(store.revision);
+  backend.endBatch();
+  const commits = t.mock.method(backend, "commit").mock;
+  const clock = new HandClock();
+  const config = { compactionBatchLimit: 100, compactionSleepIntervalMs: 10 };
+  const runner = new CompactionRunner({ clock, logger: SILENT_LOGGER, config, makeRoom: async () => false });
+  const done = runner.run(job, backend);
+  let pauses = 0;
+  while (!job.isDone) {
+    pauses += clock.timers;
+    if (clock.timers > 0) clock.advance(10);
+    clock.settle();
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  await done;
+  assert.equal(job.deletedEntries, 299);
+  assert.ok(pauses >= 28, `${pauses} pauses`);
+  assert.equal(commits.callCount(), 3, "at the beginning, and after each 100 deletions");
+  await backend.close();
+});
+
 test("a turn compacts the index for a millisecond or two, also when forgetting a key is slow", async (t) => {
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   const store = new Store({ backend, leases: new NoLeases(), crc32c });

@@ -1,6 +1,9 @@
 /**
  * Runs the steps of compactions one after another beside everything else: a batch, a commit, a pause (etcd
  * server/storage/mvcc/kvstore_compaction.go).
+ *
+ * DIVERGES: etcd commits after each batch, with two syncs, though most entries of a Kubernetes cluster stay. Here deletions go with the backend's regular
+ * commits until they would fill a batch.
  */
 
 import { EMPTY_BYTES } from "../../base/bytes.ts";
@@ -121,6 +124,7 @@ export class CompactionRunner {
       const reader = backend.pinCommitted();
       const endMs = this.#clock.now() + READER_MS_MAX;
       let isOld = false;
+      let committedDeletions = job.deletedEntries;
       const from: Uint8Array = next;
       next = undefined;
       const visit = (key: Uint8Array, value: Uint8Array): boolean => {
@@ -133,7 +137,10 @@ export class CompactionRunner {
         if (job.batchEntries < this.#batchLimit) return undefined;
         this.#deleteBatch(job, false);
         isOld = this.#clock.now() + this.#sleepMs >= endMs;
-        return isOld ? undefined : this.#commit(backend).then(() => this.#pause(backend, this.#sleepMs));
+        if (isOld) return undefined;
+        if (job.deletedEntries - committedDeletions < this.#batchLimit) return this.#pause(backend, this.#sleepMs);
+        committedDeletions = job.deletedEntries;
+        return this.#commit(backend).then(() => this.#pause(backend, this.#sleepMs));
       };
       try {
         await reader.scanSlices(Bucket.Key, from, job.end, visit, pause);
