@@ -1,18 +1,18 @@
 /**
  * A gRPC call without a connection: feeds a method of the server with messages and hands what it answers to a receiver, in the same turn.
- * Metadata is looked up in the headers of the HTTP request by the rules of grpc-gateway (runtime/context.go).
  */
-import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
+import { concatBytes, totalLength } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { unfilledBuffer } from "../../base/platform.ts";
 import { forEachMessage } from "../../codec/grpc/envelope.ts";
-import { TIMEOUT_UNIT_MS } from "../../codec/grpc/timeout.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import { endCallSpan, type Tracer } from "../../net/tracing/tracer.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
 import type { ConnectionInfo } from "../../net/transport/socket/connection-info.ts";
+import { ArrivingMessage } from "./arriving-message.ts";
+import { gatewayMetadata } from "./gateway-metadata.ts";
 
 export interface GatewayFailure {
   readonly code: GrpcCode;
@@ -23,6 +23,8 @@ export interface GatewayFailure {
 export interface GatewayReceiver {
   /** One message. Returns bytes that the receiver keeps until its client takes them; it calls {@link GatewayCall.taken} with them later. */
   message(bytes: Uint8Array): number;
+  /** In place of `message`: the answer of a unary call, made as fast as it is read. It is broken off if the call ends before. */
+  longAnswer(message: ArrivingMessage): void;
   /** The call is over; undefined means OK. Called once. */
   end(failure: GatewayFailure | undefined): void;
 }
@@ -48,9 +50,10 @@ export class GatewayCall implements ServerCall {
   readonly #clock: Clock;
   readonly #startedMs: number;
   #timer: Timer | undefined;
-  /** A message that comes in pieces. */
-  #message: Uint8Array;
-  #messageAt: number;
+  /** Of a message that comes in pieces. A short one is gathered, so that a failure can still take its place. */
+  #missingBytes: number;
+  readonly #gathered: Uint8Array[];
+  #long: ArrivingMessage | undefined;
   #wantsDrain: boolean;
   #finished: boolean;
   #isUnary: boolean;
@@ -61,7 +64,7 @@ export class GatewayCall implements ServerCall {
     method: string;
     connection: ConnectionInfo;
     header: (name: string) => string | undefined;
-    receiver: GatewayReceiver;
+    receiverOf: (call: GatewayCall) => GatewayReceiver;
     metrics: TransportMetrics;
     clock: Clock;
     timeoutMs: number | undefined;
@@ -81,13 +84,14 @@ export class GatewayCall implements ServerCall {
     this.bufferedBytes = 0;
     this.headers = [];
     this.#header = options.header;
-    this.#receiver = options.receiver;
+    this.#receiver = options.receiverOf(this);
     this.#metrics = options.metrics;
     this.#clock = clock;
     this.#startedMs = clock.now();
     this.#timer = undefined;
-    this.#message = EMPTY_BYTES;
-    this.#messageAt = 0;
+    this.#missingBytes = 0;
+    this.#gathered = [];
+    this.#long = undefined;
     this.#wantsDrain = false;
     this.#finished = false;
     this.#isUnary = false;
@@ -169,8 +173,9 @@ export class GatewayCall implements ServerCall {
     this.#finished = true;
     if (this.span !== undefined) endCallSpan(this.span, code, message);
     this.#timer?.cancel();
+    this.#long?.breakOff(message);
     const stats = this.#metrics.method(this.method);
-    if (code !== GrpcCode.OK && this.#isUnary) stats.messagesSent++;
+    if (code !== GrpcCode.OK && this.#isUnary && this.#long === undefined) stats.messagesSent++;
     stats.handledByCode[code]!++;
     if (this.#metrics.measuresHandling) stats.observeHandling((this.#clock.now() - this.#startedMs) / 1000);
   }
@@ -182,7 +187,12 @@ export class GatewayCall implements ServerCall {
     const message = parts.length === 1 ? parts[0]! : concatBytes(parts);
     this.#metrics.method(this.method).messagesSent++;
     this.#metrics.grpcSentBytes += message.length;
-    this.bufferedBytes += this.#receiver.message(message);
+    return this.#buffer(this.#receiver.message(message));
+  }
+
+  /** False when the method is to wait for onDrain. */
+  #buffer(bytes: number): boolean {
+    this.bufferedBytes += bytes;
     if (this.bufferedBytes < HIGH_WATER_BYTES) return true;
     this.#wantsDrain = true;
     return false;
@@ -201,21 +211,26 @@ export class GatewayCall implements ServerCall {
   }
 
   beginMessage(messageBytes: number): boolean {
-    this.#message = new Uint8Array(messageBytes);
-    this.#messageAt = 0;
-    return messageBytes > 0 || this.send(this.#message);
+    this.#missingBytes = messageBytes;
+    if (this.#isUnary && !this.#finished && messageBytes > HIGH_WATER_BYTES) {
+      this.#metrics.method(this.method).messagesSent++;
+      this.#long = new ArrivingMessage(messageBytes, (bytes) => this.taken(bytes));
+      this.#receiver.longAnswer(this.#long);
+    }
+    return messageBytes > 0 || this.send();
   }
 
-  /** Each piece is copied as it comes: a hundred megabytes at the end would hold the loop. */
   continueMessage(...parts: Uint8Array[]): boolean {
-    const message = this.#message;
-    for (const part of parts) {
-      message.set(part, this.#messageAt);
-      this.#messageAt += part.length;
+    if (this.#finished) return true;
+    const bytes = totalLength(parts);
+    this.#missingBytes -= bytes;
+    if (this.#long === undefined) {
+      this.#gathered.push(...parts);
+      return this.#missingBytes > 0 || this.send(concatBytes(this.#gathered.splice(0)));
     }
-    if (this.#messageAt < message.length) return true;
-    this.#message = EMPTY_BYTES;
-    return this.send(message);
+    this.#metrics.grpcSentBytes += bytes;
+    for (const part of parts) this.#long.add(part);
+    return this.#buffer(bytes);
   }
 
   /** What the receiver keeps is not known: fresh memory. */
@@ -256,36 +271,4 @@ export class GatewayCall implements ServerCall {
     this.#onResume = undefined;
     resume?.();
   }
-}
-
-/** Headers that pass with the prefix `grpcgateway-`. */
-const PERMANENT_HEADERS: ReadonlySet<string> = new Set(
-  (
-    "accept accept-charset accept-language accept-ranges authorization cache-control content-type cookie date expect from host " +
-    "if-match if-modified-since if-none-match if-schedule-tag-match if-unmodified-since max-forwards origin pragma referer " +
-    "user-agent via warning"
-  ).split(" "),
-);
-
-/** The value of a metadata key: `authorization`, `grpcgateway-<header>` for IANA's permanent headers, else header `grpc-metadata-<key>`. */
-function gatewayMetadata(header: (name: string) => string | undefined, key: string): string | undefined {
-  let value: string | undefined;
-  if (key === "authorization") value = header("authorization");
-  else if (key.startsWith("grpcgateway-")) {
-    const name = key.slice("grpcgateway-".length);
-    if (PERMANENT_HEADERS.has(name)) value = header(name);
-  }
-  value ??= header(`grpc-metadata-${key}`);
-  return value !== undefined && isPrintable(value) ? value : undefined;
-}
-
-/** Metadata is printable ASCII; other values do not reach the method. */
-function isPrintable(value: string): boolean {
-  return /^[\x20-\x7e]*$/.test(value);
-}
-
-/** Milliseconds of a `Grpc-Timeout` header; undefined when it is malformed. */
-export function gatewayTimeoutMs(text: string): number | undefined {
-  const match = /^([+-]?\d+)([HMSmun])$/.exec(text);
-  return match === null ? undefined : Number(match[1]) * TIMEOUT_UNIT_MS[match[2]!]!;
 }

@@ -6,7 +6,6 @@
  * A unary request is the first JSON value of the body, or an empty message without one; the rest is read and dropped. A bidirectional
  * stream takes one message per value while the body lasts; what is no JSON ends the client's half without a word, as in etcd.
  */
-import { concatBytes } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -17,8 +16,9 @@ import { ClientGoneError, type HttpExchange, type HttpHandler } from "../../net/
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
 import type { MessageCodec, MethodInfo } from "../../proto/message-codec.ts";
 import { wireError } from "../grpc/call-gate.ts";
-import { GatewayCall, type GatewayFailure, type GatewayReceiver, gatewayTimeoutMs } from "./gateway-call.ts";
-import { failureJson, httpStatusOf, isSmall, jsonPieces, resultLinePieces, streamLine } from "./gateway-output.ts";
+import { GatewayAnswer, refuse } from "./gateway-answer.ts";
+import { GatewayCall, type GatewayFailure } from "./gateway-call.ts";
+import { gatewayTimeoutMs } from "./gateway-metadata.ts";
 import { GATEWAY_ROUTES } from "./gateway-routes.ts";
 import { type InputResult, JsonInput } from "./json-input.ts";
 
@@ -32,12 +32,6 @@ export interface GatewayOptions {
   readonly messageBytesMax: number;
 }
 
-const JSON_TYPE = "application/json";
-/** What the metadata of an answered call becomes. */
-const ANSWERED: Readonly<Record<string, string>> = {
-  "content-type": JSON_TYPE,
-  "grpc-metadata-content-type": "application/grpc",
-};
 /** For the body of a call that is no stream from the client: a slower client is cut off. */
 const BODY_TIMEOUT_MS = 300_000;
 /** JSON may be longer than the message: base64, escapes, white space. */
@@ -75,26 +69,13 @@ function methodOf(exchange: HttpExchange): string {
   return override !== "" && isForm && exchange.method === "POST" ? override.toUpperCase() : exchange.method;
 }
 
-function refuse(exchange: HttpExchange, failure: GatewayFailure): void {
-  const headers: Record<string, string> = { "content-type": JSON_TYPE };
-  if (failure.code === GrpcCode.Unauthenticated) headers["www-authenticate"] = failure.message;
-  exchange.respond(httpStatusOf(failure.code), headers, JSON.stringify(failureJson(failure)));
-}
-
-class GatewayRequest implements GatewayReceiver {
+class GatewayRequest {
   readonly #exchange: HttpExchange;
   readonly #route: MethodInfo;
   readonly #options: GatewayOptions;
   readonly #input: JsonInput;
   readonly #timeoutMs: number | undefined;
   #call: GatewayCall | undefined;
-  /** Streams: the head is out. */
-  #started: boolean;
-  /** The answer of a unary call. */
-  #answer: Uint8Array | undefined;
-  /** Streams: results that are still being written, with the one that is or was too large to be written at once before them. */
-  #unwritten: number;
-  #lastWritten: Promise<void>;
 
   constructor(exchange: HttpExchange, route: MethodInfo, options: GatewayOptions, timeoutMs: number | undefined) {
     this.#exchange = exchange;
@@ -108,10 +89,6 @@ class GatewayRequest implements GatewayReceiver {
       options.clock,
     );
     this.#call = undefined;
-    this.#started = false;
-    this.#answer = undefined;
-    this.#unwritten = 0;
-    this.#lastWritten = Promise.resolve();
   }
 
   async run(method: GrpcMethod): Promise<void> {
@@ -152,7 +129,7 @@ class GatewayRequest implements GatewayReceiver {
       method: this.#route.path,
       connection: exchange.connection,
       header: (name) => exchange.header(name),
-      receiver: this,
+      receiverOf: (made) => new GatewayAnswer(made, exchange, this.#route, this.#options),
       metrics,
       clock,
       timeoutMs: this.#timeoutMs,
@@ -213,101 +190,5 @@ class GatewayRequest implements GatewayReceiver {
     this.#options.logger.error("gateway request failed", { path: this.#exchange.path, error: failure.message });
     if (this.#call === undefined) refuse(this.#exchange, failure);
     else this.#call.fail(failure);
-  }
-
-  // ---- answers -------------------------------------------------------------------------------------------------------------
-
-  message(bytes: Uint8Array): number {
-    if (!this.#route.serverStreaming) {
-      this.#answer = bytes;
-      return 0;
-    }
-    const codec = this.#route.response as MessageCodec<object>;
-    this.#start();
-    if (this.#unwritten > 0 || !isSmall(bytes)) {
-      this.#unwritten++;
-      this.#lastWritten = this.#lastWritten.then(() => this.#writeLarge(codec, bytes));
-      return bytes.length;
-    }
-    const line = streamLine("result", codec.toJson(codec.decode(bytes)));
-    this.#write(line);
-    return line.length;
-  }
-
-  /** Made in slices, and sent whole: there are clients that take each chunk for one message (etcd3gw). */
-  async #writeLarge(codec: MessageCodec<object>, message: Uint8Array): Promise<void> {
-    try {
-      const pieces: Uint8Array[] = [];
-      for await (const piece of resultLinePieces(codec, message, this.#options.clock)) pieces.push(piece);
-      await this.#exchange.write(concatBytes(pieces));
-    } catch (error) {
-      this.#call!.cancel();
-      this.#lost(error);
-    }
-    this.#unwritten--;
-    this.#call!.taken(message.length);
-  }
-
-  end(failure: GatewayFailure | undefined): void {
-    if (!this.#route.serverStreaming) {
-      if (failure !== undefined) refuse(this.#exchange, failure);
-      else void this.#respond(this.#answer ?? new Uint8Array(0)).catch((error: unknown) => this.#lost(error));
-      return;
-    }
-    if (this.#unwritten > 0) {
-      void this.#lastWritten.then(() => this.end(failure));
-      return;
-    }
-    if (failure !== undefined) {
-      if (!this.#started) {
-        this.#started = true;
-        this.#exchange.start(httpStatusOf(failure.code), { "content-type": JSON_TYPE });
-      }
-      this.#write(streamLine("error", failureJson(failure)));
-    } else if (!this.#started) {
-      this.#started = true;
-      this.#exchange.start(200, {});
-    }
-    this.#exchange.end();
-  }
-
-  #start(): void {
-    if (this.#started) return;
-    this.#started = true;
-    this.#exchange.start(200, this.#answeredHeaders());
-  }
-
-  #answeredHeaders(): Readonly<Record<string, string>> {
-    const extra = this.#call!.headers;
-    if (extra.length === 0) return ANSWERED;
-    const headers: Record<string, string> = { ...ANSWERED };
-    for (const [name, value] of extra) headers[`grpc-metadata-${name}`] = value;
-    return headers;
-  }
-
-  #write(line: Uint8Array): void {
-    const call = this.#call!;
-    this.#exchange.write(line).then(
-      () => call.taken(line.length),
-      () => call.cancel(),
-    );
-  }
-
-  async #respond(message: Uint8Array): Promise<void> {
-    const codec = this.#route.response as MessageCodec<object>;
-    if (isSmall(message)) {
-      this.#exchange.respond(200, this.#answeredHeaders(), JSON.stringify(codec.toJson(codec.decode(message))));
-      return;
-    }
-    this.#exchange.start(200, this.#answeredHeaders());
-    for await (const piece of jsonPieces(codec, message, this.#options.clock)) await this.#exchange.write(piece);
-    this.#exchange.end();
-  }
-
-  /** A client that left in the middle of its answer needs no word. */
-  #lost(error: unknown): void {
-    if (error instanceof ClientGoneError) return;
-    this.#options.logger.error("gateway response failed", { path: this.#exchange.path, error: String(error) });
-    this.#exchange.abort();
   }
 }

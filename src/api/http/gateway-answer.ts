@@ -1,0 +1,160 @@
+/** Writes what a call through the JSON gateway answers into its HTTP response, as fast as the client reads. */
+import { concatBytes, EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
+import { GrpcCode } from "../../base/grpc-code.ts";
+import type { Clock } from "../../io/clock.ts";
+import type { Logger } from "../../io/logger.ts";
+import { ClientGoneError, type HttpExchange } from "../../net/transport/http/http-exchange.ts";
+import type { MessageCodec, MethodInfo } from "../../proto/message-codec.ts";
+import { ArrivingMessage } from "./arriving-message.ts";
+import type { GatewayCall, GatewayFailure, GatewayReceiver } from "./gateway-call.ts";
+import { failureJson, httpStatusOf, resultLinePieces, streamLine } from "./gateway-output.ts";
+import { isSmall, jsonPieces } from "./json-pieces.ts";
+
+const JSON_TYPE = "application/json";
+/** What the metadata of an answered call becomes. */
+const ANSWERED: Readonly<Record<string, string>> = {
+  "content-type": JSON_TYPE,
+  "grpc-metadata-content-type": "application/grpc",
+};
+
+/** The failure as a whole response. */
+export function refuse(exchange: HttpExchange, failure: GatewayFailure): void {
+  const headers: Record<string, string> = { "content-type": JSON_TYPE };
+  if (failure.code === GrpcCode.Unauthenticated) headers["www-authenticate"] = failure.message;
+  exchange.respond(httpStatusOf(failure.code), headers, JSON.stringify(failureJson(failure)));
+}
+
+export class GatewayAnswer implements GatewayReceiver {
+  readonly #call: GatewayCall;
+  readonly #exchange: HttpExchange;
+  readonly #route: MethodInfo;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  /** The head is out. */
+  #started: boolean;
+  /** The answer of a unary call. */
+  #answer: Uint8Array | undefined;
+  /** Streams: results that are still being written, with the one that is or was too large to be written at once before them. */
+  #unwritten: number;
+  #lastWritten: Promise<void>;
+
+  constructor(call: GatewayCall, exchange: HttpExchange, route: MethodInfo, options: { clock: Clock; logger: Logger }) {
+    this.#call = call;
+    this.#exchange = exchange;
+    this.#route = route;
+    this.#clock = options.clock;
+    this.#logger = options.logger;
+    this.#started = false;
+    this.#answer = undefined;
+    this.#unwritten = 0;
+    this.#lastWritten = Promise.resolve();
+  }
+
+  message(bytes: Uint8Array): number {
+    if (!this.#route.serverStreaming) {
+      this.#answer = bytes;
+      return 0;
+    }
+    const codec = this.#route.response as MessageCodec<object>;
+    this.#start();
+    if (this.#unwritten > 0 || !isSmall(bytes)) {
+      this.#unwritten++;
+      this.#lastWritten = this.#lastWritten.then(() => this.#writeLarge(codec, bytes));
+      return bytes.length;
+    }
+    const line = streamLine("result", codec.toJson(codec.decode(bytes)));
+    this.#write(line);
+    return line.length;
+  }
+
+  /** Made in slices, and sent whole: there are clients that take each chunk for one message (etcd3gw). */
+  async #writeLarge(codec: MessageCodec<object>, message: Uint8Array): Promise<void> {
+    try {
+      const pieces: Uint8Array[] = [];
+      for await (const piece of resultLinePieces(codec, message, this.#clock)) pieces.push(piece);
+      await this.#exchange.write(concatBytes(pieces));
+    } catch (error) {
+      this.#call.cancel();
+      this.#lost(error);
+    }
+    this.#unwritten--;
+    this.#call.taken(message.length);
+  }
+
+  /** DIVERGES: etcd has the whole answer before it sends the head. Here a call that fails later cuts its response short (ADR 0005). */
+  longAnswer(message: ArrivingMessage): void {
+    this.#respondInPieces(message).catch((error: unknown) => {
+      this.#call.cancel();
+      this.#lost(error);
+    });
+  }
+
+  end(failure: GatewayFailure | undefined): void {
+    if (!this.#route.serverStreaming) {
+      if (this.#started) return;
+      if (failure !== undefined) refuse(this.#exchange, failure);
+      else void this.#respond(this.#answer ?? EMPTY_BYTES).catch((error: unknown) => this.#lost(error));
+      return;
+    }
+    if (this.#unwritten > 0) {
+      void this.#lastWritten.then(() => this.end(failure));
+      return;
+    }
+    if (failure !== undefined) {
+      if (!this.#started) {
+        this.#started = true;
+        this.#exchange.start(httpStatusOf(failure.code), { "content-type": JSON_TYPE });
+      }
+      this.#write(streamLine("error", failureJson(failure)));
+    } else if (!this.#started) {
+      this.#started = true;
+      this.#exchange.start(200, {});
+    }
+    this.#exchange.end();
+  }
+
+  #start(): void {
+    if (this.#started) return;
+    this.#started = true;
+    this.#exchange.start(200, this.#answeredHeaders());
+  }
+
+  #answeredHeaders(): Readonly<Record<string, string>> {
+    const extra = this.#call.headers;
+    if (extra.length === 0) return ANSWERED;
+    const headers: Record<string, string> = { ...ANSWERED };
+    for (const [name, value] of extra) headers[`grpc-metadata-${name}`] = value;
+    return headers;
+  }
+
+  #write(line: Uint8Array): void {
+    const call = this.#call;
+    this.#exchange.write(line).then(
+      () => call.taken(line.length),
+      () => call.cancel(),
+    );
+  }
+
+  async #respond(message: Uint8Array): Promise<void> {
+    const codec = this.#route.response as MessageCodec<object>;
+    if (isSmall(message)) {
+      this.#exchange.respond(200, this.#answeredHeaders(), JSON.stringify(codec.toJson(codec.decode(message))));
+      return;
+    }
+    await this.#respondInPieces(ArrivingMessage.of(message));
+  }
+
+  async #respondInPieces(message: ArrivingMessage): Promise<void> {
+    const codec = this.#route.response as MessageCodec<object>;
+    this.#start();
+    for await (const text of jsonPieces(codec, message, this.#clock)) await this.#exchange.write(utf8(text));
+    this.#exchange.end();
+  }
+
+  /** A client that left in the middle of its answer needs no word. */
+  #lost(error: unknown): void {
+    if (error instanceof ClientGoneError || this.#exchange.cancelled) return;
+    this.#logger.error("gateway response failed", { path: this.#exchange.path, error: String(error) });
+    this.#exchange.abort();
+  }
+}

@@ -1,0 +1,85 @@
+/** Long lists through the JSON gateway are read from the database as fast as their client takes them (ADR 0005). */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type IncomingMessage, request } from "node:http";
+import { json } from "node:stream/consumers";
+import { after, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { EtcdClient } from "../src/client/index.ts";
+import { type Logger, SILENT_LOGGER } from "../src/io/logger.ts";
+import { startEtcd } from "../src/server/index.ts";
+import { http1, http2 } from "./support/http-client.ts";
+import { until } from "./support/until.ts";
+
+const KEYS = 60;
+const VALUE_BYTES = 1_000_000;
+const ALL = { key: btoa("k"), range_end: btoa("l") };
+
+const errors: string[] = [];
+const logger: Logger = {
+  ...SILENT_LOGGER,
+  error: (message, fields) => void errors.push(`${message}: ${JSON.stringify(fields)}`),
+  with: () => logger,
+};
+const etcd = await startEtcd({ logger });
+const client = new EtcdClient({ endpoints: [etcd.clientUrl] });
+after(async () => {
+  await client.close();
+  await etcd[Symbol.asyncDispose]();
+});
+for (let i = 0; i < KEYS; i++) await client.put(`k${100 + i}`, Buffer.alloc(VALUE_BYTES, i));
+
+async function metric(name: string): Promise<number> {
+  const { body } = await http1(`${etcd.clientUrl}/metrics`);
+  return Number(new RegExp(`^${name} (.*)$`, "m").exec(body)?.[1]);
+}
+
+const sentBytes = (): Promise<number> => metric("etcd_network_client_grpc_sent_bytes_total");
+const openReaders = (): Promise<number> => metric("etcd_mvcc_db_open_read_transactions");
+
+async function unreadList(headers: Record<string, string> = {}): Promise<IncomingMessage> {
+  const call = request(`${etcd.clientUrl}/v3/kv/range`, { method: "POST", headers, agent: false });
+  call.end(JSON.stringify(ALL));
+  return (await once(call, "response"))[0];
+}
+
+function assertWhole({ kvs, count }: any): void {
+  assert.deepEqual([kvs.length, count], [KEYS, String(KEYS)]);
+  for (let i = 0; i < KEYS; i++) assert.ok(kvs[i].value === Buffer.alloc(VALUE_BYTES, i).toString("base64"), `${i}`);
+}
+
+test("a list waits for its client, and still is that of its revision", async () => {
+  const before = await sentBytes();
+  const response = await unreadList();
+  await delay(500);
+  assert.ok((await sentBytes()) - before < (KEYS * VALUE_BYTES) / 2);
+  const last = `k${100 + KEYS - 1}`;
+  await client.put(last, "changed");
+  assertWhole(await json(response));
+  assert.ok((await sentBytes()) - before > KEYS * VALUE_BYTES);
+  await client.put(last, Buffer.alloc(VALUE_BYTES, KEYS - 1));
+});
+
+test("a list in a transaction comes whole over HTTP/2", async () => {
+  const body = JSON.stringify({ success: [{ request_range: ALL }, { request_range: { ...ALL, count_only: true } }] });
+  const { responses } = JSON.parse((await http2(`${etcd.clientUrl}/v3/kv/txn`, { body })).body);
+  assertWhole(responses[0].response_range);
+  assert.equal(responses[1].response_range.count, String(KEYS));
+});
+
+test("a client that leaves in the middle frees its reader, and is no error", async () => {
+  const idle = await openReaders();
+  const response = await unreadList();
+  assert.equal(await openReaders(), idle + 1);
+  response.destroy();
+  await until(async () => (await openReaders()) === idle, "the reader is freed", 10_000);
+  assert.deepEqual(errors, []);
+});
+
+test("a list that fails in the middle is cut short, and the log says why", async () => {
+  const idle = await openReaders();
+  const response = await unreadList({ "grpc-timeout": "2S" });
+  await until(async () => (await openReaders()) === idle, "the reader is freed", 10_000);
+  await assert.rejects(json(response), { code: "ECONNRESET" });
+  assert.match(errors.splice(0).join(), /gateway response failed: .*context deadline exceeded/);
+});
