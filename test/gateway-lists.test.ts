@@ -67,6 +67,12 @@ test("a list in a transaction comes whole over HTTP/2", async () => {
   assert.equal(responses[1].response_range.count, String(KEYS));
 });
 
+test("a list in a transaction that writes comes whole", async () => {
+  const txn = { success: [{ request_put: { key: btoa("other") } }, { request_range: ALL }] };
+  const { body } = await http1(`${etcd.clientUrl}/v3/kv/txn`, { body: JSON.stringify(txn) });
+  assertWhole(JSON.parse(body).responses[1].response_range);
+});
+
 test("a client that leaves in the middle frees its reader, and is no error", async () => {
   const idle = await openReaders();
   const response = await unreadList();

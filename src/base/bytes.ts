@@ -3,7 +3,7 @@
  * (a Node Buffer is one), so that the pure layers need no Buffer.
  */
 
-import { latin1Slice } from "./platform.ts";
+import { latin1Slice, nativeCompare } from "./platform.ts";
 
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
@@ -39,9 +39,13 @@ export function utf8TextStrict(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** From this length on, a call into Node is quicker than a loop over equal bytes. */
+const NATIVE_COMPARE_BYTES = 256;
+
 /** Lexicographic order of unsigned bytes, as Go's bytes.Compare: negative, 0 or positive. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const n = Math.min(a.length, b.length);
+  if (n >= NATIVE_COMPARE_BYTES && nativeCompare !== undefined) return nativeCompare(a, b);
   for (let i = 0; i < n; i++) {
     const d = a[i]! - b[i]!;
     if (d !== 0) return d;

@@ -3,9 +3,12 @@ const platform = globalThis as unknown as {
   readonly btoa: (text: string) => string;
   Buffer?: {
     allocUnsafeSlow(size: number): { readonly buffer: ArrayBuffer };
+    readonly compare: BytesOrder;
     readonly prototype: { readonly latin1Slice?: TextOfBytes; readonly base64Slice?: TextOfBytes };
   };
 };
+
+type BytesOrder = (a: Uint8Array, b: Uint8Array) => number;
 
 /** A text of the bytes of `this` from `start` to `end`. */
 type TextOfBytes = (this: Uint8Array, start: number, end: number) => string;
@@ -17,6 +20,9 @@ type TextOfBytes = (this: Uint8Array, start: number, end: number) => string;
 export function unfilledBuffer(size: number): ArrayBuffer {
   return platform.Buffer?.allocUnsafeSlow(size).buffer ?? new ArrayBuffer(size);
 }
+
+/** memcmp, and then the lengths. */
+export const nativeCompare: BytesOrder | undefined = platform.Buffer?.compare;
 
 /** With one character per byte. */
 export const latin1Slice: TextOfBytes | undefined = platform.Buffer?.prototype.latin1Slice;

@@ -15,8 +15,10 @@ export interface MemberConfig
   readonly autoCompaction: AutoCompactionPolicy | undefined;
 
   // What no flag sets.
-  /** Keys that one write looks at or deletes in one turn of the event loop, where it can take several. */
+  /** Keys that one write looks at or deletes in one step, where it can take several. One with a large value counts for more. */
   readonly keysPerTurn: number;
+  /** Such a write takes further steps in the same turn of the event loop for so long: other writes wait for it, and turns of a busy loop are long. */
+  readonly writeStepsMs: number;
   /** What may wait for a client that does not read its watches, bytes; beyond that they catch up later. */
   readonly watchQueuedBytes: number;
   /** How often what is left of a long lease is written down, with the feature LeaseCheckpoint. */
@@ -54,6 +56,7 @@ export function memberConfig(config: ServerConfig, memoryBytes: number): MemberC
     compactionSleepIntervalMs: config.compactionSleepIntervalMs || 10,
     watchProgressNotifyIntervalMs: progressIntervalMs(config.watchProgressNotifyIntervalMs),
     keysPerTurn: 500,
+    writeStepsMs: 2,
     watchQueuedBytes: 8 << 20,
     leaseCheckpointMs: 300_000,
     snapshotReleaseMs: 30_000,

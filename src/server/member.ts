@@ -135,6 +135,7 @@ export class Member implements MemberHost {
     const effects = new MemberEffects(this, { driver, log, snapshots, versions });
     const { index, term } = storage.snapshot().metadata!;
     const loop = new ApplyLoop({
+      writeStepsMs: this.config.writeStepsMs,
       clock,
       logger,
       effects,

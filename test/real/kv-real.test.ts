@@ -2,12 +2,14 @@
  * Random KV requests to a real etcd and to our store: equal response bytes, equal errors, equal hashes, over compactions. Needs the
  * program etcd (see reference.ts). Replay: SEED=<number>.
  */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 import { Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { EMPTY_BYTES, latin1, utf8 } from "../../src/base/bytes.ts";
 import { EtcdError } from "../../src/base/etcd-error.ts";
 import { applyDeleteRange } from "../../src/core/kv/delete-range.ts";
+import { inOnePiece } from "../../src/core/kv/encoded-pieces.ts";
 import { applyPut } from "../../src/core/kv/put.ts";
 import { encodeRangeResponse, executeRange } from "../../src/core/kv/range.ts";
 import { RangeStream } from "../../src/core/kv/range-stream.ts";
@@ -137,19 +139,21 @@ test("random requests get the same bytes from a real etcd and from our store", {
         const put = random.put();
         const execute = (): Uint8Array => {
           checkPutRequest(put);
-          return applyPut(store, put, header).response!;
+          return inOnePiece(applyPut(store, put, header).response!);
         };
         await compare("KV/Put", PutRequest.encode(put), execute, PutRequest.toJson(put));
       } else if (kind < 68) {
         const deletion = random.deletion();
-        const execute = (): Uint8Array => applyDeleteRange(store, deletion, header).response!;
+        const execute = (): Uint8Array => inOnePiece(applyDeleteRange(store, deletion, header).response!);
         await compare("KV/DeleteRange", DeleteRangeRequest.encode(deletion), execute, deletion);
       } else if (kind < 94) {
         const txn = random.txn(2);
         if (mayCrashEtcd(txn)) continue;
         const execute = (): Uint8Array => {
           checkTxnRequest(txn, 128);
-          return isTxnReadonly(txn) ? executeReadonlyTxn(store, txn, header) : applyTxn(store, txn, header).response!;
+          return isTxnReadonly(txn)
+            ? executeReadonlyTxn(store, txn, header)
+            : inOnePiece(applyTxn(store, txn, header).response!);
         };
         await compare("KV/Txn", TxnRequest.encode(txn), execute, TxnRequest.toJson(txn));
       } else if (kind < 96) {

@@ -353,3 +353,30 @@ situation("large events", ["--max-request-bytes=600000"], async (calls) => {
     watches.close();
   }
 });
+
+situation("writes that touch megabytes of values", [], async (calls) => {
+  const keys = Array.from({ length: 10 }, (_, i) => utf8(`k${i}`));
+  const range = { key: utf8("k"), rangeEnd: utf8("l") };
+  const put = { requestPut: { key: utf8("other") } };
+  const deletion = { ...range, prevKv: true };
+  const txn = (request: Parameters<typeof rpc.TxnRequest.encode>[0]) =>
+    calls.ask(KV.txn, rpc.TxnRequest.decode(rpc.TxnRequest.encode(request)));
+  const writes = [
+    () => txn({ success: [put, { requestRange: range }] }),
+    () => txn({ success: [put, ...keys.map((key) => ({ requestRange: { key } }))] }),
+    () => txn({ success: [{ requestTxn: { success: [{ requestDeleteRange: deletion }] } }, put] }),
+    () => calls.ask(KV.deleteRange, deletion),
+    () => calls.ask(Lease.leaseRevoke, { id: 5n }),
+  ];
+  await calls.ask(Lease.leaseGrant, { id: 5n, ttl: 600 });
+  const watches = new WatchPair(calls.twins);
+  watches.send(rpc.WatchRequest.create({ createRequest: rpc.WatchCreateRequest.create({ ...ALL, prevKv: true }) }));
+  calls.note("created", await watches.differences());
+  for (const write of writes) {
+    for (const [i, key] of keys.entries())
+      await calls.ask(KV.put, { key, value: new Uint8Array(200_000).fill(i), lease: 5n });
+    await write();
+    calls.note("watched", await watches.differences());
+  }
+  watches.close();
+});

@@ -2,8 +2,10 @@
  * A client of the simulated cluster: one call at a time over a few keys, on whichever member it likes, with a patience of its own. Every answer is
  * checked at once against the log of revisions and against real time: what begins after another call has ended sees its effect.
  */
+
 import { latin1, latin1Bytes, utf8, utf8Text } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
+import { inOnePiece } from "../../src/core/kv/encoded-pieces.ts";
 import { executeRange } from "../../src/core/kv/range.ts";
 import { KeyValue } from "../../src/proto/generated/kv.ts";
 import {
@@ -216,7 +218,7 @@ export class KvClient {
   ): void {
     this.#patience(node, call, (settle) => {
       running.member.proposer.propose(request.field, request.bytes, running.member.state.auth.rootInfo(), {
-        settle: (response, error) => settle(error === undefined ? () => answered(response!) : undefined),
+        settle: (response, error) => settle(error === undefined ? () => answered(inOnePiece(response!)) : undefined),
       });
     });
   }

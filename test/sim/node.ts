@@ -161,6 +161,8 @@ export class SimulatedNode {
         },
         MEMORY_BYTES,
       ),
+      // Steps take no time here, so all of a write would be in one turn.
+      writeStepsMs: 0,
       ...options.config,
     };
     this.#world = world;

@@ -124,6 +124,7 @@ export function variantOf(seed: number): Partial<MemberConfig> {
   // Elections take half a second to two.
   const heartbeatIntervalMs = [50, 50, 100][random.integer(3)]!;
   const electionTicks = [10, 10, 20][random.integer(3)]!;
+  const writeStepsMs = random.chance(0.2) ? 2 : 0;
   return {
     heartbeatIntervalMs,
     electionTicks,
@@ -138,6 +139,7 @@ export function variantOf(seed: number): Partial<MemberConfig> {
     snapshotCatchupEntries,
     features,
     keysPerTurn,
+    writeStepsMs,
     quotaBackendBytes,
     strictReconfigCheck,
   };

@@ -1,7 +1,9 @@
 /** What the KV service needs of the member behind it. */
+
 import type { EtcdError } from "../../base/etcd-error.ts";
 import type { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
+import type { EncodedResponse } from "../../core/kv/encoded-pieces.ts";
 import type { LargeAnswer } from "../../core/kv/large-answer.ts";
 import type { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import type { Store } from "../../core/mvcc/store.ts";
@@ -57,7 +59,7 @@ export interface TimedRead {
 
 /** A call that waits for its proposal to be applied. */
 export interface WaitingCall {
-  settle(response: Uint8Array | undefined, error: EtcdError | undefined): void;
+  settle(response: EncodedResponse | undefined, error: EtcdError | undefined): void;
   readonly abandoned: boolean;
   /** Where the call came from, for the log. */
   readonly remoteAddress?: string | undefined;

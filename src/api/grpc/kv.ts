@@ -4,9 +4,11 @@
  * The hot path: a put is checked on its bytes and proposed as they are; a range is answered with stored bytes (kv-reads.ts). One small
  * object per call waits for the outcome; nothing is awaited.
  */
+
 import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
+import { EncodedPieces, type EncodedResponse } from "../../core/kv/encoded-pieces.ts";
 import { checkDeleteRangeRequest, checkTxnRequest, putRequestFault } from "../../core/kv/request-validation.ts";
 import { isTxnReadonly } from "../../core/kv/txn.ts";
 import { hasTooManyOps } from "../../core/kv/txn-size.ts";
@@ -29,10 +31,18 @@ class ProposedCall implements WaitingCall {
     this.span = span;
   }
 
-  settle(response: Uint8Array | undefined, error: EtcdError | undefined): void {
+  settle(response: EncodedResponse | undefined, error: EtcdError | undefined): void {
     this.span?.end();
     if (error !== undefined) this.#call.fail(error);
+    else if (response instanceof EncodedPieces) this.#replyInPieces(response);
     else this.#call.reply(response!);
+  }
+
+  /** They may be more than a function takes as arguments. */
+  #replyInPieces({ length, pieces }: EncodedPieces): void {
+    this.#call.beginMessage(length);
+    for (const piece of pieces) this.#call.continueMessage(piece);
+    this.#call.end();
   }
 
   get abandoned(): boolean {

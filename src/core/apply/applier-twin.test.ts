@@ -1,4 +1,5 @@
 /** Members apply the same entries alike, however many turns they take, whether somebody waits, and wherever they are started anew. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compactionStep } from "../../../test/support/compaction-steps.ts";
@@ -31,6 +32,7 @@ import {
 } from "../../proto/generated/rpc.ts";
 import { AlarmStore } from "../alarm/alarm-store.ts";
 import { AuthStore } from "../auth/auth-store.ts";
+import { inOnePiece } from "../kv/encoded-pieces.ts";
 import { checkTxnRequest } from "../kv/request-validation.ts";
 import { ResponseHeaderEncoder } from "../kv/response-header.ts";
 import { Lessor } from "../lease/lessor.ts";
@@ -99,7 +101,7 @@ class Member {
       if (!result.goesOn) {
         const { error, revision, events, response } = result;
         const changes = events.map((e) => `${e.key} ${e.isDelete} ${e.modRevision}.${e.subRevision}`);
-        const answer = wanted && error === undefined ? latin1(response ?? EMPTY_BYTES) : undefined;
+        const answer = wanted && error === undefined ? latin1(inOnePiece(response ?? EMPTY_BYTES)) : undefined;
         return { outcome: [error?.kind ?? "ok", revision, ...changes].join(), answer };
       }
       if (!between()) return undefined;

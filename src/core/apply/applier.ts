@@ -6,6 +6,7 @@
  *
  * Everything a request writes lands in the backend's open batch; the caller adds the consistent index and ends the batch.
  */
+
 import { assert } from "../../base/assert.ts";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { EtcdError, etcdError, throwRefusal } from "../../base/etcd-error.ts";
@@ -42,6 +43,7 @@ import {
 } from "../auth/request-permission.ts";
 import type { Applied, WriteInSteps } from "../kv/applied.ts";
 import { applyDeleteRange, deletesMany, LongDeleteRange } from "../kv/delete-range.ts";
+import type { EncodedResponse } from "../kv/encoded-pieces.ts";
 import { applyPut } from "../kv/put.ts";
 import { encodeRangeResponse, executeRange } from "../kv/range.ts";
 import type { ResponseHeaderEncoder } from "../kv/response-header.ts";
@@ -59,12 +61,12 @@ import { type RaftRequestReader, RequestField } from "./raft-request.ts";
 /** What applying one request gave. */
 export interface ApplyResult {
   /**
-   * Not done yet: the same request is to be applied again in the next turn, before any other. Only `events` counts until then: changes to come, which the watch
+   * Not done yet: the same request is to be applied again, now or in a later turn, before any other. Only `events` counts until then: changes to come, which the watch
    * hub may encode already.
    */
   goesOn: boolean;
   /** The encoded response; undefined when nobody waits for it or it was refused. */
-  response: Uint8Array | undefined;
+  response: EncodedResponse | undefined;
   error: EtcdError | undefined;
   /** Changes for the watch hub, at {@link revision}. */
   events: readonly WatchEvent[];

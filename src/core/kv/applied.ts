@@ -1,11 +1,12 @@
 /** What the execution of a write gives its caller. */
 import type { EtcdError } from "../../base/etcd-error.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
+import type { EncodedResponse } from "./encoded-pieces.ts";
 import type { ResponseHeaderEncoder } from "./response-header.ts";
 
 export class Applied {
   /** The encoded response, undefined when nobody waits for one. */
-  readonly response: Uint8Array | undefined;
+  readonly response: EncodedResponse | undefined;
   /** Changes in order, for the watch hub. */
   readonly events: readonly WatchEvent[];
   /** Revision in the response header. */
@@ -13,7 +14,12 @@ export class Applied {
   /** Why there is no response although someone waits for it: the changes were made all the same. */
   readonly error: EtcdError | undefined;
 
-  constructor(response: Uint8Array | undefined, events: readonly WatchEvent[], revision: number, error?: EtcdError) {
+  constructor(
+    response: EncodedResponse | undefined,
+    events: readonly WatchEvent[],
+    revision: number,
+    error?: EtcdError,
+  ) {
     this.response = response;
     this.events = events;
     this.revision = revision;

@@ -8,6 +8,7 @@ import type { Store } from "../mvcc/store.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { Applied, type WriteInSteps } from "./applied.ts";
 import { EncodedKvs } from "./encoded-kvs.ts";
+import { EncodedPieces } from "./encoded-pieces.ts";
 import { RangeHits } from "./range-hits.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
 import { refuseResponse } from "./response-limit.ts";
@@ -40,10 +41,7 @@ export function applyDeleteRange(
   return answer(result, store.endWrite(), header);
 }
 
-/**
- * Deletes many keys in several turns. The previous values, if asked for, are encoded (as field 3 of the response) while the keys are deleted, and copied
- * into the response before the last turn.
- */
+/** Deletes many keys in several turns. The previous values, if asked for, are encoded (as field 3 of the response) while the keys are deleted. */
 export class LongDeleteRange implements WriteInSteps {
   readonly #store: Store;
   readonly #request: DeleteRangeRequest;
@@ -64,7 +62,7 @@ export class LongDeleteRange implements WriteInSteps {
     this.#store = store;
     this.#request = request;
     this.#prevKvs = request.prevKv && respond ? new EncodedKvs() : undefined;
-    const slices = this.#prevKvs?.before(store, doomed, changesBefore === undefined) ?? doomed;
+    const slices = this.#prevKvs?.before(store, doomed) ?? doomed;
     this.#deletion = new LongDeletion(store, slices, 0n, changesBefore);
   }
 
@@ -95,13 +93,13 @@ export class LongDeleteRange implements WriteInSteps {
   }
 }
 
-/** Whether the range has more keys than `keysPerTurn`, or they lie among too many deleted ones for one turn. */
+/** Whether the keys of the range weigh more than `keysPerTurn`, or they lie among too many deleted ones for one turn. */
 export function deletesMany(store: Store, request: DeleteRangeRequest, keysPerTurn: number): boolean {
   if (request.rangeEnd.length === 0) return false;
   const key = latin1(request.key);
   const end = latin1(request.rangeEnd);
   return (
-    store.index.countCollected(key, end, store.revision, keysPerTurn + 1, keysPerTurn * PASSED_PER_ENTRY) > keysPerTurn
+    store.index.weighCollected(key, end, store.revision, keysPerTurn + 1, keysPerTurn * PASSED_PER_ENTRY) > keysPerTurn
   );
 }
 
@@ -114,8 +112,12 @@ function answer(
   const size = header.size(result.revision) + bodySize(result);
   const refusal = refuseResponse(size);
   if (refusal !== undefined) return new Applied(undefined, events, result.revision, refusal);
-  const response = result.encoded?.response(size) ?? header.allocate(size);
-  header.put(response, putBody(result, response, size), result.revision);
+  const head = header.allocate(size - (result.encoded?.length ?? 0));
+  header.put(head, putBody(result, head, head.length), result.revision);
+  if (result.encoded === undefined) return new Applied(head, events, result.revision);
+  const response = new EncodedPieces();
+  response.add(head);
+  response.addAll(result.encoded);
   return new Applied(response, events, result.revision);
 }
 
@@ -139,12 +141,12 @@ export function executeDeleteRange(store: Store, request: DeleteRangeRequest, re
 function bodySize(result: DeleteRangeResult): number {
   let size = result.deleted === 0 ? 0 : 1 + sizeOfInt64(result.deleted);
   for (const prevKv of result.prevKvs) size += 1 + sizeOfDelimited(prevKv.length);
-  return size + (result.encoded?.bytes ?? 0);
+  return size + (result.encoded?.length ?? 0);
 }
 
+/** Without what is `encoded` already. */
 function putBody(result: DeleteRangeResult, into: Uint8Array, at: number): number {
-  const { prevKvs, encoded } = result;
-  if (encoded !== undefined) at = encoded.put(into, at);
+  const { prevKvs } = result;
   for (let i = prevKvs.length - 1; i >= 0; i--) {
     at = putBytes(into, at, prevKvs[i]!);
     into[--at] = 0x1a;

@@ -7,33 +7,26 @@ import type { Store } from "../mvcc/store.ts";
 import { EncodedPieces } from "./encoded-pieces.ts";
 
 const PREV_KVS_TAG = 0x1a;
-/** Read in one turn, about. */
-const SLICE_BYTES = 1024 * 1024;
 
 export class EncodedKvs extends EncodedPieces {
-  /**
-   * Encodes the values of the entries and passes these on, in smaller slices where values are large or the disk is slow. `isAlone`: the response holds
-   * nothing else, so it is put together at the end.
-   */
-  *before(store: Store, slices: Iterable<EntrySlice>, isAlone: boolean): Generator<EntrySlice, void, void> {
+  /** Encodes the values of the entries and passes these on, in smaller slices where the disk is slow. */
+  *before(store: Store, slices: Iterable<EntrySlice>): Generator<EntrySlice, void, void> {
     for (const slice of slices) {
       if (slice.length === 0) yield slice;
       for (let at = 0; at < slice.length; ) {
         const entries: KeyEntry[] = [];
         const kvs: Uint8Array[] = [];
         const { waitedMs } = store.backend;
-        for (let bytes = 0; at < slice.length && bytes < SLICE_BYTES; at++) {
+        for (; at < slice.length; at++) {
           if (store.backend.waitedMs - waitedMs > WAIT_MS_MAX) break;
           const entry = slice[at]!;
           entries.push(entry);
           kvs.push(store.storedAt(store.backend, entry.modMain, entry.modSub));
-          bytes += entry.newestBytes;
         }
         this.add(encoded(kvs));
         yield entries;
       }
     }
-    if (isAlone) for (const _ of this.gather()) yield [];
   }
 }
 

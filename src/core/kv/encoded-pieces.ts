@@ -1,62 +1,34 @@
-/** Part of a response, encoded over several turns of the event loop. The last turn copies it, or not even that when the response holds nothing else. */
-import { unfilledBuffer } from "../../base/platform.ts";
+/** A response, or a part of one, that was encoded over several turns of the event loop. Its pieces are sent as they are: joining them would hold the loop. */
+import { concatBytes } from "../../base/bytes.ts";
 import { refuseResponse } from "./response-limit.ts";
 
-/** Room before the pieces: more than a header and a number take. */
-const HEAD_BYTES = 64;
-/** Copied in one turn: fresh memory takes a megabyte in a millisecond. */
-const COPIED_BYTES = 4 << 20;
+/** If it is in pieces, the first has the header and all else that is no list. */
+export type EncodedResponse = Uint8Array | EncodedPieces;
 
 export class EncodedPieces {
-  bytes: number;
-  readonly #pieces: Uint8Array[];
-  /** Memory that ends with all pieces. */
-  #response: Uint8Array | undefined;
+  /** Bytes of all that was added. */
+  length: number;
+  /** None once they are longer than any message: then only the sum matters. */
+  readonly pieces: Uint8Array[];
 
   constructor() {
-    this.bytes = 0;
-    this.#pieces = [];
-    this.#response = undefined;
+    this.length = 0;
+    this.pieces = [];
   }
 
   /** Not to be changed afterwards. */
   add(piece: Uint8Array): void {
-    this.bytes += piece.length;
-    // Longer than any message: only the sum matters.
-    if (refuseResponse(this.bytes) === undefined) this.#pieces.push(piece);
-    else this.#pieces.length = 0;
+    this.length += piece.length;
+    if (refuseResponse(this.length) === undefined) this.pieces.push(piece);
+    else this.pieces.length = 0;
   }
 
-  /** Copies the pieces to the end of the response's memory, in slices: then the last turn copies nothing. */
-  *gather(): Generator<void, void, void> {
-    if (this.#pieces.length === 0) return;
-    const response = new Uint8Array(unfilledBuffer(HEAD_BYTES + this.bytes));
-    let at = HEAD_BYTES;
-    let copied = 0;
-    for (const piece of this.#pieces) {
-      response.set(piece, at);
-      at += piece.length;
-      copied += piece.length;
-      if (copied < COPIED_BYTES) continue;
-      copied = 0;
-      yield;
-    }
-    this.#pieces.length = 0;
-    this.#response = response;
+  addAll({ pieces }: EncodedPieces): void {
+    for (const piece of pieces) this.add(piece);
   }
+}
 
-  /** Memory for a response of so many bytes, if the pieces were gathered at its end. */
-  response(bytes: number): Uint8Array | undefined {
-    return this.#response?.subarray(this.#response.length - bytes);
-  }
-
-  /** Writes all so that they end before `at`; returns where they start. */
-  put(into: Uint8Array, at: number): number {
-    if (this.#response !== undefined) return at - this.bytes;
-    for (let i = this.#pieces.length - 1; i >= 0; i--) {
-      at -= this.#pieces[i]!.length;
-      into.set(this.#pieces[i]!, at);
-    }
-    return at;
-  }
+/** Copies a response that is in pieces. */
+export function inOnePiece(response: EncodedResponse): Uint8Array {
+  return response instanceof EncodedPieces ? concatBytes(response.pieces) : response;
 }

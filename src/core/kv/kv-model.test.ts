@@ -31,6 +31,7 @@ import type { WatchEvent } from "../mvcc/watch-event.ts";
 import type { EventSource } from "../watch/event-source.ts";
 import type { Applied, WriteInSteps } from "./applied.ts";
 import { applyDeleteRange, deletesMany, LongDeleteRange } from "./delete-range.ts";
+import { inOnePiece } from "./encoded-pieces.ts";
 import { applyPut } from "./put.ts";
 import { encodeRangeResponse, executeRange } from "./range.ts";
 import { planRange } from "./range-plan.ts";
@@ -112,7 +113,7 @@ class Run {
         () => model.put(request),
         () => applyPut(store, request, header),
         ([response, changes], applied) => {
-          assert.deepEqual(bytesOf(applied.response!), bytesOf(PutResponse.encode(response)));
+          assert.deepEqual(bytesOf(inOnePiece(applied.response!)), bytesOf(PutResponse.encode(response)));
           this.sameEvents(changes, applied.events);
         },
       );
@@ -123,7 +124,7 @@ class Run {
       const applied = deletesMany(store, request, keysPerTurn)
         ? this.inSteps(new LongDeleteRange(store, request, true, keysPerTurn), header)
         : applyDeleteRange(store, request, header);
-      assert.deepEqual(bytesOf(applied.response!), bytesOf(DeleteRangeResponse.encode(response)));
+      assert.deepEqual(bytesOf(inOnePiece(applied.response!)), bytesOf(DeleteRangeResponse.encode(response)));
       this.sameEvents(changes, applied.events);
     } else if (kind < 92) {
       this.transact(this.random.txn(2));
@@ -183,7 +184,7 @@ class Run {
           ? { response: executeReadonlyTxn(store, request, header), events: [] }
           : this.inSteps(new TxnInSteps(store, request, !silent, this.keysPerTurn()), silent ? undefined : header),
       ([response, changes], applied) => {
-        if (!silent) assert.deepEqual(bytesOf(applied.response!), bytesOf(TxnResponse.encode(response)));
+        if (!silent) assert.deepEqual(bytesOf(inOnePiece(applied.response!)), bytesOf(TxnResponse.encode(response)));
         this.sameEvents(changes, applied.events);
       },
     );

@@ -6,6 +6,7 @@ import { NoLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { concatBytes, EMPTY_BYTES, latin1, utf8 } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/etcd-error.ts";
+import { SlicedSort } from "../../base/sliced-sort.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
 import {
@@ -24,7 +25,7 @@ import {
 import type { Bucket } from "../mvcc/backend.ts";
 import { CompactionStep } from "../mvcc/compaction.ts";
 import { Store } from "../mvcc/store.ts";
-import { applyDeleteRange, LongDeleteRange } from "./delete-range.ts";
+import { LongDeleteRange } from "./delete-range.ts";
 import { encodeRangeResponse, executeRange } from "./range.ts";
 import { planRange } from "./range-plan.ts";
 import { adjustedChunkKeys, RangeStream } from "./range-stream.ts";
@@ -381,17 +382,20 @@ test("a long range in a transaction that writes waits for a slow disk no longer 
   assert.equal(store.backend.waitedMs, 1000);
 });
 
-test("a deletion that answers with 10 MB of old values copies them into its response before its last turn", () => {
-  const request = DeleteRangeRequest.create({ ...ALL, prevKv: true });
-  const [store, twin] = [0, 1].map(() => {
-    const filled = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
-    for (let i = 0; i < 1000; i++)
-      write(filled, (s) => void s.put(latin1(keyOf(i)), keyOf(i), new Uint8Array(10_000).fill(i), 0n));
-    return filled;
-  }) as [Store, Store];
-  const long = new LongDeleteRange(store, request, true, 100);
-  let copies = 0;
-  while (!long.step()) if (long.coming.length === 0) copies++;
-  assert.equal(copies, 2);
-  assert.deepEqual(long.finish(header).response, applyDeleteRange(twin, request, header).response);
+test("long values that differ at their end only are sorted, a few comparisons at a time", (t) => {
+  const wide = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
+  for (let i = 0; i < 100; i++) {
+    const value = new Uint8Array(200_000).fill(200 - i, -1);
+    write(wide, (s) => void s.put(latin1(keyOf(i)), keyOf(i), value, 0n));
+  }
+  const steps = t.mock.method(SlicedSort.prototype, "step").mock;
+  const order = { sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND };
+  const large = planRange(wide, RangeRequest.create({ ...ALL, ...order, keysOnly: true })).large!;
+  while (!large.prepare(wide.backend));
+  const { kvs } = RangeResponse.decode(large.nextPiece(wide.backend, header)!);
+  assert.deepEqual(
+    kvs.map(({ key }) => latin1(key)),
+    Array.from({ length: 100 }, (_, i) => latin1(keyOf(99 - i))),
+  );
+  assert.ok(steps.callCount() >= 4, `${steps.callCount()} steps`);
 });

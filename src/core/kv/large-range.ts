@@ -21,8 +21,9 @@ import { refuseResponse } from "./response-limit.ts";
 /** Of preparation. */
 const SLICE: RangeSlice = { keys: 100, bytes: 256 * 1024, entries: 500 };
 const MOVES_PER_STEP = 20_000;
-/** Values that are equal, or nearly, are compared to their end. */
+/** Values that are equal, or nearly, are compared to their end: fewer moves if one is long. */
 const MOVES_BY_VALUE = 2000;
+const COMPARED_BYTES_PER_STEP = 8 << 20;
 
 /** Bytes of one piece unless the caller says otherwise: about a millisecond of copying and look-ups. */
 export const PIECE_BYTES: number = 256 * 1024;
@@ -52,6 +53,7 @@ export class LargeRange implements LargeAnswer {
   #counting: CountCursor | undefined;
   #count: number;
   #sort: SlicedSort | undefined;
+  #movesPerStep: number;
   #order: Uint32Array | undefined;
   #position: number;
   /** KeyValues in the response. */
@@ -75,6 +77,7 @@ export class LargeRange implements LargeAnswer {
     this.#counting = request.countOnly ? new CountCursor(this.#next, this.#end, atRevision) : undefined;
     this.#count = 0;
     this.#sort = undefined;
+    this.#movesPerStep = request.sortTarget === SortTarget.VALUE ? MOVES_BY_VALUE : MOVES_PER_STEP;
     this.#order = undefined;
     this.#position = 0;
     this.#kvs = 0;
@@ -149,13 +152,13 @@ export class LargeRange implements LargeAnswer {
         return;
       }
       bytes += loaded;
+      this.#movesPerStep = Math.min(this.#movesPerStep, Math.ceil(COMPARED_BYTES_PER_STEP / loaded));
     }
   }
 
   #bringIntoOrder(): void {
     this.#sort ??= new SlicedSort(this.#hits.length, this.#hits.comparison());
-    const moves = this.#request.sortTarget === SortTarget.VALUE ? MOVES_BY_VALUE : MOVES_PER_STEP;
-    if (!this.#sort.step(moves)) return;
+    if (!this.#sort.step(this.#movesPerStep)) return;
     this.#order = this.#sort.order;
     this.#sort = undefined;
     this.#phase = "sizes";

@@ -130,6 +130,6 @@ function frameSize(size: number): number {
 }
 
 /** A single key as the range that holds no other. */
-function asRange(request: RangeRequest): RangeRequest {
+export function asRange(request: RangeRequest): RangeRequest {
   return request.rangeEnd.length > 0 ? request : { ...request, rangeEnd: keyAfter(request.key) };
 }

@@ -166,16 +166,16 @@ export function putRangeTail(into: Uint8Array, at: number, more: boolean, count:
 }
 
 function rangeBodySize(result: RangeResult): number {
-  if (result.encoded !== undefined) return result.encoded.bytes;
+  if (result.encoded !== undefined) return result.encoded.length;
   let size = rangeTailSize(result.more, result.count);
   const { kvs } = result;
   for (let i = 0; i < kvs.length; i++) size += 1 + sizeOfDelimited(kvs[i]!.length);
   return size;
 }
 
-/** Writes a RangeResponse without its header so that it ends before `at`; returns where it starts. */
+/** Writes a RangeResponse without its header, and without what is `encoded` already, so that it ends before `at`; returns where it starts. */
 function putRangeBody(result: RangeResult, into: Uint8Array, at: number): number {
-  if (result.encoded !== undefined) return result.encoded.put(into, at);
+  if (result.encoded !== undefined) return at;
   at = putRangeTail(into, at, result.more, result.count);
   const { kvs } = result;
   for (let i = kvs.length - 1; i >= 0; i--) {

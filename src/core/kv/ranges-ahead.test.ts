@@ -7,6 +7,7 @@ import { crc32c } from "../../codec/crc32c.ts";
 import { SortOrder, SortTarget, TxnRequest, TxnResponse } from "../../proto/generated/rpc.ts";
 import type { Bucket } from "../mvcc/backend.ts";
 import { Store } from "../mvcc/store.ts";
+import { inOnePiece } from "./encoded-pieces.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 import { applyTxn, TxnInSteps } from "./txn.ts";
 
@@ -75,8 +76,11 @@ for (const [name, success] of Object.entries(cases))
     while (!write.step()) turns++;
     assert.ok(turns > 10, `${turns} turns`);
     const made = write.finish(header());
-    assert.deepEqual(TxnResponse.decode(made.response!), TxnResponse.decode(expected.response!));
-    assert.deepEqual(made.response, expected.response);
+    assert.deepEqual(
+      TxnResponse.decode(inOnePiece(made.response!)),
+      TxnResponse.decode(inOnePiece(expected.response!)),
+    );
+    assert.deepEqual(inOnePiece(made.response!), expected.response);
     assert.deepEqual(made.events, expected.events);
   });
 
@@ -92,7 +96,7 @@ test("no turn of a transaction reads more keys than it may, and the store does n
   backend.reads = 0;
   const { response } = write.finish(header());
   assert.ok(backend.reads <= 1, `${backend.reads} reads in the last turn`);
-  assert.equal(TxnResponse.decode(response!).responses[4]!.responseRange!.kvs.length, 500);
+  assert.equal(TxnResponse.decode(inOnePiece(response!)).responses[4]!.responseRange!.kvs.length, 500);
   assert.equal(store.isHeldBelow(Number.POSITIVE_INFINITY), false);
 });
 
@@ -109,7 +113,7 @@ for (const [name, more] of Object.entries({ "a count": { countOnly: true }, "a s
     let turns = 1;
     while (!write.step()) turns++;
     assert.ok(turns > 3, `${turns} turns`);
-    assert.deepEqual(write.finish(header()).response, applyTxn(twin!, request, header()).response);
+    assert.deepEqual(inOnePiece(write.finish(header()).response!), applyTxn(twin!, request, header()).response);
   });
 
 for (const [name, op] of Object.entries({ range: range("a", "d"), deletion: deletion("a", "d") }))
@@ -125,5 +129,5 @@ for (const [name, op] of Object.entries({ range: range("a", "d"), deletion: dele
     let turns = 1;
     while (!write.step()) turns++;
     assert.ok(turns > 3, `${turns} turns`);
-    assert.deepEqual(write.finish(header()).response, applyTxn(twin!, request, header()).response);
+    assert.deepEqual(inOnePiece(write.finish(header()).response!), applyTxn(twin!, request, header()).response);
   });

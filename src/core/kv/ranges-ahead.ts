@@ -1,5 +1,5 @@
 /**
- * Ranges of a transaction with writes that are read before its last turn, because they have very many keys together. No other write is applied until then, so they
+ * Ranges of a transaction with writes that are read before its last turn, because they have very many keys together, or large values. No other write is applied until then, so they
  * see the state before the transaction: the same as in their place, unless an operation in front of them changes one of their keys. Such ranges are read in their place.
  */
 import { endOfRange, latin1 } from "../../base/bytes.ts";
@@ -10,6 +10,7 @@ import { EncodedPieces } from "./encoded-pieces.ts";
 import { KeyIntervals } from "./key-intervals.ts";
 import type { HeaderField } from "./large-answer.ts";
 import { LargeRange, PIECE_BYTES } from "./large-range.ts";
+import { asRange } from "./large-txn.ts";
 import { PiecePace } from "./piece-pace.ts";
 import { fetchLimit, RangeResult, type RangeSlice } from "./range.ts";
 
@@ -39,19 +40,21 @@ export class RangesAhead {
     this.#current = undefined;
   }
 
-  /** `ops`: all on the path of the transaction, without nested transactions. Undefined when their ranges have no more than `keysPerTurn` keys. */
+  /** `ops`: all on the path of the transaction, without nested transactions. Undefined when the keys of their ranges weigh no more than `keysPerTurn`. */
   static of(store: Store, ops: readonly RequestOp[], keysPerTurn: number): RangesAhead | undefined {
-    let keys = 0;
+    // One value cannot be read in steps. kube-apiserver asks so when an update has failed.
+    if (ops.length === 1 && ops[0]!.requestRange?.rangeEnd.length === 0) return undefined;
+    let weight = 0;
     for (const { requestRange } of ops)
-      if (requestRange !== undefined) keys += keysOf(store, requestRange, keysPerTurn);
-    if (keys <= keysPerTurn) return undefined;
+      if (requestRange !== undefined) weight += weightOf(store, requestRange, keysPerTurn);
+    if (weight <= keysPerTurn) return undefined;
     const requests: RangeRequest[] = [];
     const changed = new KeyIntervals();
     for (const { requestRange, requestPut, requestDeleteRange } of ops) {
       if (requestPut !== undefined) changed.add(latin1(requestPut.key));
       else if (requestDeleteRange !== undefined)
         changed.add(latin1(requestDeleteRange.key), endOfRange(requestDeleteRange.rangeEnd));
-      else if (requestRange !== undefined && requestRange.rangeEnd.length > 0) {
+      else if (requestRange !== undefined && !isLightKey(store, requestRange)) {
         const isOlder = requestRange.revision > 0;
         if (isOlder || !changed.overlaps(latin1(requestRange.key), endOfRange(requestRange.rangeEnd)))
           requests.push(requestRange);
@@ -82,7 +85,7 @@ export class RangesAhead {
     const request = this.#waiting[0];
     if (request === undefined) return undefined;
     this.#made.set(request, new EncodedPieces());
-    return new LargeRange(this.#store, request, this.#store.resolveRevision(request.revision), this.#slice);
+    return new LargeRange(this.#store, asRange(request), this.#store.resolveRevision(request.revision), this.#slice);
   }
 
   /** Within the open transaction; undefined when it is to be read at its place. */
@@ -94,13 +97,18 @@ export class RangesAhead {
   }
 }
 
-/** How many keys it reads or sorts; infinitely many when it takes more than a turn to find or to count them. */
-function keysOf(store: Store, request: RangeRequest, keysPerTurn: number): number {
-  if (request.rangeEnd.length === 0) return 0;
+/** A single key with a small value. */
+function isLightKey(store: Store, { key, rangeEnd }: RangeRequest): boolean {
+  return rangeEnd.length === 0 && (store.index.get(latin1(key))?.weight ?? 0) <= 1;
+}
+
+/** Of the keys that it reads or sorts; infinite when it takes more than a turn to find or to count them. */
+function weightOf(store: Store, request: RangeRequest, keysPerTurn: number): number {
+  if (isLightKey(store, request)) return 0;
   const atRevision = store.resolveRevision(request.revision);
   const key = latin1(request.key);
-  const end = latin1(request.rangeEnd);
+  const end = latin1(asRange(request).rangeEnd);
   const entriesMax = keysPerTurn * ENTRIES_PER_KEY;
   if (!store.index.countSome(new CountCursor(key, end, atRevision), entriesMax)) return Number.POSITIVE_INFINITY;
-  return request.countOnly ? 0 : store.index.countCollected(key, end, atRevision, fetchLimit(request), entriesMax);
+  return request.countOnly ? 0 : store.index.weighCollected(key, end, atRevision, fetchLimit(request), entriesMax);
 }

@@ -4,26 +4,26 @@
  * 1. The path: the compares of the transaction and of all nested ones on its path, all on the state before it.
  * 2. The check: bad revisions of ranges and missing leases or keys of puts fail here, before anything is written.
  * 3. The operations in order; ranges see the writes before them. All writes get one revision.
- * 4. The response. Headers of operations hold only a revision, those of nested transactions nothing.
+ * 4. The response (`txn-response.ts`).
  */
 import { assert } from "../../base/assert.ts";
 import type { DeleteRangeRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
-import { putUint32, sizeOfDelimited } from "../../proto/writer.ts";
 import type { Store } from "../mvcc/store.ts";
 import { NO_EVENTS, type WatchEvent } from "../mvcc/watch-event.ts";
 import { Applied, type WriteInSteps } from "./applied.ts";
 import { ConditionalTxn } from "./conditional-txn.ts";
-import { DeleteRangeResult, deleteRangeOpSize, executeDeleteRange, putDeleteRangeOp } from "./delete-range.ts";
+import { type DeleteRangeResult, executeDeleteRange } from "./delete-range.ts";
 import { DeletionsAhead } from "./deletions-ahead.ts";
 import type { LargeAnswer } from "./large-answer.ts";
 import { LargeTxn } from "./large-txn.ts";
-import { checkPutOp, executePutOp, PutOpResult, putOpSize, putPutOp } from "./put.ts";
-import { checkRangeOp, executeRange, putRangeOp, RangeResult, type RangeSlice, rangeOpSize } from "./range.ts";
+import { checkPutOp, executePutOp } from "./put.ts";
+import { checkRangeOp, executeRange, type RangeResult, type RangeSlice } from "./range.ts";
 import { planRange, SMALL } from "./range-plan.ts";
 import { RangesAhead } from "./ranges-ahead.ts";
-import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
+import type { ResponseHeaderEncoder } from "./response-header.ts";
 import { refuseResponse } from "./response-limit.ts";
 import { opsOf, pathOf, type TxnPath, TxnPathFinder } from "./txn-path.ts";
+import { encodeTxnResponse, type OpResult, TxnResult, txnResponsePieces } from "./txn-response.ts";
 
 /** A transaction of ranges alone: served without consensus. Nested transactions never count as such. */
 export function isTxnReadonly(request: TxnRequest): boolean {
@@ -112,7 +112,8 @@ export class TxnInSteps implements WriteInSteps {
     if (header === undefined) return new Applied(undefined, events, readRevision);
     const refusal = refuseResponse(header.size(readRevision) + result.bodySize);
     if (refusal !== undefined) return new Applied(undefined, events, readRevision, refusal);
-    return new Applied(encodeTxnResponse(result, header, readRevision), events, readRevision);
+    const encode = this.#ranges === undefined && this.#deletions === undefined ? encodeTxnResponse : txnResponsePieces;
+    return new Applied(encode(result, header, readRevision), events, readRevision);
   }
 }
 
@@ -191,24 +192,6 @@ function checkOps(store: Store, ops: readonly RequestOp[], path: TxnPath): void 
   }
 }
 
-/** Results of operations in order; undefined for an operation that names nothing or was passed over. */
-type OpResult = RangeResult | PutOpResult | DeleteRangeResult | TxnResult | undefined;
-
-class TxnResult {
-  readonly succeeded: boolean;
-  readonly ops: readonly OpResult[];
-  /** Bytes behind the header. */
-  readonly bodySize: number;
-
-  constructor(succeeded: boolean, ops: readonly OpResult[]) {
-    this.succeeded = succeeded;
-    this.ops = ops;
-    let size = succeeded ? 2 : 0;
-    for (const op of ops) size += 1 + sizeOfDelimited(responseOpSize(op));
-    this.bodySize = size;
-  }
-}
-
 function executeTxn(store: Store, request: TxnRequest, path: TxnPath, respond: boolean, steps?: TxnInSteps): TxnResult {
   const ops = opsOf(request, path);
   const results: OpResult[] = [];
@@ -230,61 +213,4 @@ function executeTxn(store: Store, request: TxnRequest, path: TxnPath, respond: b
     results.push(result);
   }
   return new TxnResult(path.succeeded, results);
-}
-
-/** Bytes of a ResponseOp. */
-function responseOpSize(op: OpResult): number {
-  return op === undefined ? 0 : 1 + sizeOfDelimited(responseSize(op));
-}
-
-function responseSize(op: NonNullable<OpResult>): number {
-  if (op instanceof RangeResult) return rangeOpSize(op);
-  if (op instanceof PutOpResult) return putOpSize(op);
-  if (op instanceof DeleteRangeResult) return deleteRangeOpSize(op);
-  return revisionHeaderSize(0) + op.bodySize;
-}
-
-/** Writes a ResponseOp so that it ends before `at`; returns where it starts. */
-function putResponseOp(op: OpResult, into: Uint8Array, at: number): number {
-  if (op === undefined) return at;
-  const end = at;
-  let tag: number;
-  if (op instanceof RangeResult) {
-    tag = 0x0a;
-    at = putRangeOp(op, into, at);
-  } else if (op instanceof PutOpResult) {
-    tag = 0x12;
-    at = putPutOp(op, into, at);
-  } else if (op instanceof DeleteRangeResult) {
-    tag = 0x1a;
-    at = putDeleteRangeOp(op, into, at);
-  } else {
-    tag = 0x22;
-    at = putRevisionHeader(into, putTxnBody(op, into, at), 0);
-  }
-  at = putUint32(into, at, end - at);
-  into[--at] = tag;
-  return at;
-}
-
-function putTxnBody(result: TxnResult, into: Uint8Array, at: number): number {
-  const { ops } = result;
-  for (let i = ops.length - 1; i >= 0; i--) {
-    const end = at;
-    at = putResponseOp(ops[i], into, at);
-    at = putUint32(into, at, end - at);
-    into[--at] = 0x1a;
-  }
-  if (result.succeeded) {
-    into[--at] = 1;
-    into[--at] = 0x10;
-  }
-  return at;
-}
-
-function encodeTxnResponse(result: TxnResult, header: ResponseHeaderEncoder, revision: number): Uint8Array {
-  const size = header.size(revision) + result.bodySize;
-  const response = header.allocate(size);
-  header.put(response, putTxnBody(result, response, size), revision);
-  return response;
 }

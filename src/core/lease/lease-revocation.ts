@@ -1,4 +1,4 @@
-/** The end of a lease: its keys go in one revision, in order. Very many of them take several turns. */
+/** The end of a lease: its keys go in one revision, in order. Very many of them, or large ones, take several turns. */
 import { Applied, type WriteInSteps } from "../kv/applied.ts";
 import type { ResponseHeaderEncoder } from "../kv/response-header.ts";
 import { liveAmong } from "../mvcc/live-entries.ts";
@@ -15,7 +15,7 @@ export class LeaseRevocation implements WriteInSteps {
 
   constructor(store: Store, lessor: Lessor, id: bigint, keysPerTurn: number) {
     const keys = lessor.lookup(id)?.keys;
-    const isLong = keys !== undefined && keys.size > keysPerTurn;
+    const isLong = keys !== undefined && weighMore(store, keys, keysPerTurn);
     this.#store = store;
     this.#lessor = lessor;
     this.#id = id;
@@ -37,4 +37,13 @@ export class LeaseRevocation implements WriteInSteps {
     const { revision } = this.#store;
     return new Applied(header?.response(revision), events, revision);
   }
+}
+
+function weighMore({ index }: Store, keys: Iterable<string>, weightMax: number): boolean {
+  let weight = 0;
+  for (const key of keys) {
+    weight += index.get(key)?.weight ?? 1;
+    if (weight > weightMax) return true;
+  }
+  return false;
 }

@@ -12,6 +12,9 @@
  */
 import { assert } from "../../base/assert.ts";
 
+/** Reading and copying them takes about as long as deleting a key. */
+const BYTES_PER_WEIGHT = 2048;
+
 const DEAD = -1;
 /** When push() outgrows an array, V8 reserves room for 17 more numbers: too much for the few revisions that most keys have. */
 const COPIED_NUMBERS_MAX = 16;
@@ -65,6 +68,11 @@ export class KeyEntry {
     this.newestBytes = newestBytes;
     this.#older = undefined;
     this.#closed = undefined;
+  }
+
+  /** For how many keys it counts where work is divided by keys, and may read their values: 1, or more for a large value. */
+  get weight(): number {
+    return 1 + Math.floor(this.newestBytes / BYTES_PER_WEIGHT);
   }
 
   /** An entry whose only revision known is a tombstone, as a restart after a compaction at the tombstone finds it. */

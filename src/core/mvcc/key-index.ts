@@ -96,11 +96,16 @@ export class KeyIndex {
     return this.scan(key, end, entriesMax, visit, atRevision);
   }
 
-  /** How many keys {@link collect} would find; infinitely many when it would have to look at more than `entriesMax` entries. */
-  countCollected(key: string, end: string, atRevision: number, limit: number, entriesMax: number): number {
+  /** The weight of the keys that {@link collect} would find; infinite when it would have to look at more than `entriesMax` entries. */
+  weighCollected(key: string, end: string, atRevision: number, limit: number, entriesMax: number): number {
     let count = 0;
-    const rest = this.collect(key, end, atRevision, limit, { add: () => void count++ }, entriesMax);
-    return rest === undefined || (limit > 0 && count === limit) ? count : Number.POSITIVE_INFINITY;
+    let weight = 0;
+    const add = (entry: KeyEntry): void => {
+      count++;
+      weight += entry.weight;
+    };
+    const rest = this.collect(key, end, atRevision, limit, { add }, entriesMax);
+    return rest === undefined || (limit > 0 && count === limit) ? weight : Number.POSITIVE_INFINITY;
   }
 
   /** How many keys of a range exist at a revision. */

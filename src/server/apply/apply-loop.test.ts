@@ -56,6 +56,22 @@ test("an entry that goes on takes a turn at a time, is done before the next one,
   assert.ok(isDone);
 });
 
+test("quick steps of an entry share a turn until its time is up", () => {
+  const clock = new HandClock();
+  let steps = 0;
+  const step = (): Partial<ApplyResult> => {
+    clock.advance(0.25);
+    return { goesOn: ++steps < 20 };
+  };
+  const loop = loopWith(clock, {}, step, new MemoryBackend(), 2);
+  loop.apply(threeEntries(), () => undefined);
+  assert.equal(steps, 8);
+  clock.turn();
+  assert.equal(steps, 16);
+  clock.turn();
+  assert.equal(loop.appliedIndex, 3);
+});
+
 test("an entry that sets a lower cluster version has a snapshot follow it: older releases do not know all entries before", () => {
   let forced = 0;
   const effects: Partial<ApplyEffects> = { snapshotForced: () => void forced++ };
@@ -102,6 +118,7 @@ function loopWith(
   effects: Partial<ApplyEffects>,
   apply: (entry: EntryContext) => Partial<ApplyResult>,
   backend: Backend = new MemoryBackend(),
+  writeStepsMs = 0,
 ): ApplyLoop {
   const applier = {
     apply: (_request: unknown, _payload: unknown, _wanted: boolean, entry: EntryContext) => ({
@@ -118,6 +135,7 @@ function loopWith(
     state: state as unknown as MemberState,
     applied: { index: 0, term: 1, confState: emptyConfState() },
     consistentIndex: 0,
+    writeStepsMs,
   });
 }
 

@@ -80,6 +80,7 @@ export class ApplyLoop {
   readonly #effects: ApplyEffects;
   readonly #pending: PendingRequests;
   readonly #requestPrefix: number;
+  readonly #writeStepsMs: number;
   readonly #reader: RaftRequestReader;
   readonly #context: EntryContext;
   readonly #jobs: Job[];
@@ -107,12 +108,15 @@ export class ApplyLoop {
     state: MemberState;
     applied: AppliedPosition;
     consistentIndex: number;
+    /** See `MemberConfig`. */
+    writeStepsMs: number;
   }) {
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#effects = options.effects;
     this.#pending = options.pending;
     this.#requestPrefix = Number(options.state.memberId & 0xffffn);
+    this.#writeStepsMs = options.writeStepsMs;
     this.#reader = new RaftRequestReader();
     this.#context = { index: 0, nowMs: 0 };
     this.#jobs = [];
@@ -184,7 +188,10 @@ export class ApplyLoop {
     const startMs = this.#clock.now();
     let applied = 0;
     while (job.next < job.entries.length && !this.#stopped) {
-      if (!this.#applyEntry(job.entries[job.next]!, job)) break;
+      if (!this.#applyEntry(job.entries[job.next]!, job)) {
+        if (this.#clock.now() - startMs < this.#writeStepsMs) continue;
+        break;
+      }
       job.next++;
       // One entry may take long: a put with a lease asks whether its user may write all keys of that lease.
       const nowMs = (++applied & 31) === 0 ? this.#clock.now() : this.#appliedMs;
@@ -201,7 +208,7 @@ export class ApplyLoop {
     return job.next >= job.entries.length;
   }
 
-  /** False: it is to be applied again in the next turn. */
+  /** False: it has taken one step, and is to be applied again. */
   #applyEntry(entry: Entry, job: Job): boolean {
     const { index, term } = entry;
     if (index <= this.#appliedIndex) return true;

@@ -7,6 +7,7 @@
 
 import type { EtcdError } from "../../base/etcd-error.ts";
 import { goDurationTextMs } from "../../base/go-duration.ts";
+import { EncodedPieces, type EncodedResponse } from "../../core/kv/encoded-pieces.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import {
@@ -52,7 +53,12 @@ export class SlowRequests {
   }
 
   /** An entry took longer than `limits.applyMs` to apply. `payload` is the entry's. */
-  applied(payload: Uint8Array, tookMs: number, response: Uint8Array | undefined, error: EtcdError | undefined): void {
+  applied(
+    payload: Uint8Array,
+    tookMs: number,
+    response: EncodedResponse | undefined,
+    error: EtcdError | undefined,
+  ): void {
     this.#tookTooLong("", raftRequestSummary(payload), response === undefined ? "" : `size:${response.length}`, {
       tookMs,
       error,
@@ -94,7 +100,7 @@ export class SlowRequests {
   unary(
     path: string,
     request: Uint8Array,
-    answer: { readonly response: Uint8Array | undefined; readonly tookMs: number; readonly remoteAddress: string },
+    answer: { readonly response: EncodedResponse | undefined; readonly tookMs: number; readonly remoteAddress: string },
   ): void {
     const { response, tookMs } = answer;
     const stats = statsOf(path, request, response);
@@ -145,9 +151,10 @@ const DELETED = 2;
 const SUCCEEDED = 2;
 
 /** A number or truth of a response, 0 without one. The rest is passed over: to decode 150,000 old values took a tenth of a second. */
-function scalarOf(response: Uint8Array | undefined, field: number): number {
+function scalarOf(response: EncodedResponse | undefined, field: number): number {
   if (response === undefined) return 0;
-  const reader = new Reader(response, 0, response.length);
+  const head = response instanceof EncodedPieces ? response.pieces[0]! : response;
+  const reader = new Reader(head, 0, head.length);
   while (reader.at < reader.end) {
     const tag = reader.tag();
     if (tag === field << 3) return reader.int64();
@@ -165,7 +172,7 @@ interface RequestStats {
 }
 
 /** Only the four methods of keys are summarised; for others etcd says -1. */
-function statsOf(path: string, request: Uint8Array, response: Uint8Array | undefined): RequestStats {
+function statsOf(path: string, request: Uint8Array, response: EncodedResponse | undefined): RequestStats {
   const requestBytes = request.length;
   const responseBytes = response?.length ?? 0;
   switch (path) {

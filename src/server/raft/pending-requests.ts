@@ -2,8 +2,10 @@
  * Requests that were proposed and wait for their entry to be applied here. Found by the suffix of the request ID.
  * One timeout for all, looked at with every tick, so that expiry costs no timer per request.
  */
+
 import type { EtcdError } from "../../base/etcd-error.ts";
 import { IdTable } from "../../base/id-table.ts";
+import type { EncodedResponse } from "../../core/kv/encoded-pieces.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { OutcomeHistograms } from "../monitoring/outcome-histograms.ts";
@@ -14,7 +16,7 @@ export type AskingCall = Partial<Pick<ServerCall, "cancelled">>;
 
 export interface PendingRequest {
   /** Called exactly once: with the encoded response, or with the error that refused it or ended the wait. */
-  settle(response: Uint8Array | undefined, error: EtcdError | undefined, applied?: AppliedRequest): void;
+  settle(response: EncodedResponse | undefined, error: EtcdError | undefined, applied?: AppliedRequest): void;
   /** True once nobody wants the response any more; the request is then not proposed late. */
   readonly abandoned?: boolean;
   /** Once it is cancelled the request is not proposed late either. One that was proposed is still answered: the caller may have to clean up. */

@@ -1,10 +1,12 @@
 /**
  * Requests -> raft proposals: limits, IDs, waiting (etcd server/etcdserver/v3_server.go, processInternalRaftRequestOnce).
  */
+
 import { type EtcdError, etcdError, textError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { encodeRaftRequest, RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
+import { inOnePiece } from "../../core/kv/encoded-pieces.ts";
 import type { ConfChange } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Span } from "../../net/tracing/span.ts";
@@ -97,7 +99,7 @@ export class Proposer {
         span,
         settle: (response, error, applied) => {
           if (error !== undefined) reject(error);
-          else resolve({ response: response!, applied });
+          else resolve({ response: inOnePiece(response!), applied });
         },
       });
     });

@@ -1,0 +1,119 @@
+/**
+ * The results of a transaction, and their encoding. Headers of operations hold only a revision, those of nested transactions nothing.
+ *
+ *   TxnResponse := header | 10 01 (succeeded) | (1a length ResponseOp)*        ResponseOp := tag length response
+ */
+import { putUint32, sizeOfDelimited } from "../../proto/writer.ts";
+import { DeleteRangeResult, deleteRangeOpSize, putDeleteRangeOp } from "./delete-range.ts";
+import { EncodedPieces } from "./encoded-pieces.ts";
+import { PutOpResult, putOpSize, putPutOp } from "./put.ts";
+import { putRangeOp, RangeResult, rangeOpSize } from "./range.ts";
+import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
+
+/** Results of operations in order; undefined for an operation that names nothing or was passed over. */
+export type OpResult = RangeResult | PutOpResult | DeleteRangeResult | TxnResult | undefined;
+
+export class TxnResult {
+  readonly succeeded: boolean;
+  readonly ops: readonly OpResult[];
+  /** Bytes of the operations' fields. */
+  readonly opsSize: number;
+
+  constructor(succeeded: boolean, ops: readonly OpResult[]) {
+    this.succeeded = succeeded;
+    this.ops = ops;
+    let size = 0;
+    for (const op of ops) size += 1 + sizeOfDelimited(responseOpSize(op));
+    this.opsSize = size;
+  }
+
+  /** Bytes behind the header. */
+  get bodySize(): number {
+    return (this.succeeded ? 2 : 0) + this.opsSize;
+  }
+}
+
+/** Bytes of a ResponseOp. */
+function responseOpSize(op: OpResult): number {
+  return op === undefined ? 0 : 1 + sizeOfDelimited(responseSize(op));
+}
+
+function responseSize(op: NonNullable<OpResult>): number {
+  if (op instanceof RangeResult) return rangeOpSize(op);
+  if (op instanceof PutOpResult) return putOpSize(op);
+  if (op instanceof DeleteRangeResult) return deleteRangeOpSize(op);
+  return revisionHeaderSize(0) + op.bodySize;
+}
+
+/**
+ * Writes an operation's field so that it ends before `at`; returns where it starts. Its last `behind` bytes are not written: what is `encoded` already,
+ * or the operations of a nested transaction.
+ */
+function putOpField(op: OpResult, into: Uint8Array, at: number, behind: number): number {
+  const end = at + behind;
+  if (op !== undefined) {
+    let tag: number;
+    if (op instanceof RangeResult) {
+      tag = 0x0a;
+      at = putRangeOp(op, into, at);
+    } else if (op instanceof PutOpResult) {
+      tag = 0x12;
+      at = putPutOp(op, into, at);
+    } else if (op instanceof DeleteRangeResult) {
+      tag = 0x1a;
+      at = putDeleteRangeOp(op, into, at);
+    } else {
+      tag = 0x22;
+      at = putRevisionHeader(into, behind === 0 ? putTxnBody(op, into, at) : putSucceeded(op, into, at), 0);
+    }
+    at = putUint32(into, at, end - at);
+    into[--at] = tag;
+  }
+  at = putUint32(into, at, end - at);
+  into[--at] = 0x1a;
+  return at;
+}
+
+function putTxnBody(result: TxnResult, into: Uint8Array, at: number): number {
+  const { ops } = result;
+  for (let i = ops.length - 1; i >= 0; i--) at = putOpField(ops[i], into, at, 0);
+  return putSucceeded(result, into, at);
+}
+
+function putSucceeded({ succeeded }: TxnResult, into: Uint8Array, at: number): number {
+  if (succeeded) {
+    into[--at] = 1;
+    into[--at] = 0x10;
+  }
+  return at;
+}
+
+/** No result may be `encoded` already. */
+export function encodeTxnResponse(result: TxnResult, header: ResponseHeaderEncoder, revision: number): Uint8Array {
+  const size = header.size(revision) + result.bodySize;
+  const response = header.allocate(size);
+  header.put(response, putTxnBody(result, response, size), revision);
+  return response;
+}
+
+/** The same bytes around the results that are `encoded` already, which are not copied. `refuseResponse` must have accepted its size. */
+export function txnResponsePieces(result: TxnResult, header: ResponseHeaderEncoder, revision: number): EncodedPieces {
+  const head = new Uint8Array(header.size(revision) + result.bodySize - result.opsSize);
+  header.put(head, putSucceeded(result, head, head.length), revision);
+  const response = new EncodedPieces();
+  response.add(head);
+  addOps(result, response);
+  return response;
+}
+
+function addOps({ ops }: TxnResult, response: EncodedPieces): void {
+  for (const op of ops) {
+    const encoded = op instanceof RangeResult || op instanceof DeleteRangeResult ? op.encoded : undefined;
+    const behind = op instanceof TxnResult ? op.opsSize : (encoded?.length ?? 0);
+    const front = new Uint8Array(1 + sizeOfDelimited(responseOpSize(op)) - behind);
+    putOpField(op, front, front.length, behind);
+    response.add(front);
+    if (op instanceof TxnResult) addOps(op, response);
+    else if (encoded !== undefined) response.addAll(encoded);
+  }
+}
