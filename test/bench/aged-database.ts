@@ -20,7 +20,18 @@ import { CompactionRequest, StatusResponse } from "../../src/proto/generated/rpc
 import { type ControlGroup, cpuGroup } from "../support/control-group.ts";
 import { Prng } from "../support/prng.ts";
 import { cpuSeconds, median } from "./figures.ts";
-import { fill, loopDelays, probe, REAL_ETCD, readStream, type Server, sleep, start, work } from "./measured-server.ts";
+import {
+  fill,
+  killAll,
+  loopDelays,
+  probe,
+  REAL_ETCD,
+  readStream,
+  type Server,
+  sleep,
+  start,
+  work,
+} from "./measured-server.ts";
 import { scattered } from "./scattered.ts";
 
 const { values: options } = parseArgs({
@@ -40,11 +51,11 @@ const valueBytes = Number(options.value);
 const values = new Uint8Array(2 * valueBytes).fill(120);
 const AGEING_ROUNDS = 6;
 const SEED = 1;
+const quotas: ControlGroup[] = [];
 
 interface Subject {
   server: Server;
   readonly command: readonly string[];
-  readonly quota: ControlGroup | undefined;
   readonly random: Prng;
   readonly results: Map<string, { readonly seconds: number[]; readonly cpu: number[] }>;
 }
@@ -91,9 +102,10 @@ const STEPS: Readonly<Record<string, (subject: Subject) => Promise<unknown>>> = 
 
 async function aged(name: string, program: readonly string[], port: number): Promise<Subject> {
   const quota = options.cpus === undefined ? undefined : cpuGroup(Number(options.cpus));
+  if (quota !== undefined) quotas.push(quota);
   const command = [...(quota?.command ?? []), ...program];
   const server = await start(name, command, port);
-  const subject = { server, command, quota, random: new Prng(SEED), results: new Map() };
+  const subject = { server, command, random: new Prng(SEED), results: new Map() };
   await fill(subject.server, keys, putOf);
   for (let round = 0; round < AGEING_ROUNDS; round++) {
     await overwrite(subject);
@@ -143,10 +155,8 @@ try {
     });
     console.log(name.padEnd(22) + columns.join(""));
   }
-  for (const { server, quota } of subjects) {
-    await kill(server);
-    quota?.remove();
-  }
 } finally {
+  await killAll();
+  for (const quota of quotas) quota.remove();
   rmSync(work, { recursive: true, force: true, maxRetries: 3 });
 }

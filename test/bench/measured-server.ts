@@ -2,6 +2,7 @@
  * A server to be measured, ours or etcd, and for ours a probe of its event loop. Linux.
  */
 import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
@@ -68,6 +69,17 @@ export interface Server {
   readonly port: number;
 }
 
+const running: Set<ChildProcess> = new Set();
+
+/** Kills all servers that were started here; resolves when they have ended. */
+export async function killAll(): Promise<void> {
+  for (const child of running) child.kill("SIGKILL");
+  await Promise.all([...running].map((child) => once(child, "exit")));
+}
+
+// Also when the measurement fails.
+process.once("exit", () => void killAll());
+
 export async function start(name: string, command: readonly string[], port: number): Promise<Server> {
   const client = `http://127.0.0.1:${port}`;
   const peer = `http://127.0.0.1:${port + 1}`;
@@ -98,8 +110,8 @@ export async function start(name: string, command: readonly string[], port: numb
     ],
     { stdio: ["ignore", "ignore", "inherit"] },
   );
-  // Also when the measurement fails.
-  process.once("exit", () => child.kill("SIGKILL"));
+  running.add(child);
+  child.once("exit", () => running.delete(child));
   for (let i = 0; ; i++) {
     const healthy = await fetch(`${client}/health`).then(
       (r) => r.ok,

@@ -1,0 +1,126 @@
+/**
+ * Requests that touch few keys with large values, as Helm's releases and the definitions of custom resources are. Ours beside real etcd in one run.
+ *
+ *   node --import tsx test/bench/large-values.ts [--keys 400] [--value 500000] [--ours dist/cli/etcd.js] [--etcd PATH] [PART-OF-A-NAME]
+ *
+ * Each request meets a new member. Prints its seconds, how far it raises the resident memory at the peak, and the longest that it holds our event loop.
+ * With an empty --etcd, ours alone. Needs dist/ (npm run build). Linux.
+ */
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { utf8 } from "../../src/base/bytes.ts";
+import * as rpc from "../../src/proto/generated/rpc.ts";
+import { killAll, loopDelays, probe, REAL_ETCD, type Server, sleep, start, work } from "./measured-server.ts";
+
+const { values: options, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    keys: { type: "string", default: "400" },
+    value: { type: "string", default: "500000" },
+    ours: { type: "string", default: "dist/cli/etcd.js" },
+    etcd: { type: "string", default: REAL_ETCD },
+  },
+});
+const keys = Array.from({ length: Number(options.keys) }, (_, i) => utf8(`k${String(i).padStart(8, "0")}`));
+const value = new Uint8Array(Number(options.value)).fill(120);
+const all = { key: utf8("k"), rangeEnd: utf8("l") };
+const otherPut = { requestPut: { key: utf8("other") } };
+const hundred = keys.slice(0, 100);
+const LEASE = 1n;
+
+const call = ({ channel }: Server, method: string, request: Uint8Array): Promise<Uint8Array> =>
+  channel.unary(`/etcdserverpb.${method}`, request, { timeoutMs: 300_000 });
+const txn = (server: Server, request: Parameters<typeof rpc.TxnRequest.encode>[0]): Promise<Uint8Array> =>
+  call(server, "KV/Txn", rpc.TxnRequest.encode(request));
+const deleteAll = (server: Server, prevKv = false): Promise<Uint8Array> =>
+  call(server, "KV/DeleteRange", rpc.DeleteRangeRequest.encode({ ...all, prevKv }));
+
+/** Watches all keys with their old values, as kube-apiserver does, until each had an event. */
+function watch(server: Server, startRevision: number, onCreated?: () => Promise<unknown>): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let left = keys.length;
+    const onMessage = (message: Uint8Array): void => {
+      const { created, events } = rpc.WatchResponse.decode(message);
+      if (created) onCreated?.().catch(reject);
+      left -= events.length;
+      if (left <= 0) resolve();
+    };
+    server.channel
+      .open("/etcdserverpb.Watch/Watch", { onMessage, onEnd: ({ message }) => reject(new Error(message)) })
+      .send(rpc.WatchRequest.encode({ createRequest: { ...all, prevKv: true, startRevision } }));
+  });
+}
+
+async function listAsJson({ port }: Server): Promise<void> {
+  const body = JSON.stringify({ key: btoa("k"), range_end: btoa("l") });
+  const response = await fetch(`http://127.0.0.1:${port}/v3/kv/range`, { method: "POST", body });
+  if (!response.ok) throw new Error(await response.text());
+  await response.body!.pipeTo(new WritableStream());
+}
+
+const REQUESTS: Readonly<Record<string, (server: Server) => Promise<unknown>>> = {
+  list: (server) => call(server, "KV/Range", rpc.RangeRequest.encode(all)),
+  "list as JSON": listAsJson,
+  "list by value": (server) =>
+    call(
+      server,
+      "KV/Range",
+      rpc.RangeRequest.encode({ ...all, sortTarget: rpc.SortTarget.VALUE, sortOrder: rpc.SortOrder.ASCEND, limit: 1 }),
+    ),
+  "put and list": (server) => txn(server, { success: [otherPut, { requestRange: all }] }),
+  "put and 100 gets": (server) =>
+    txn(server, { success: [otherPut, ...hundred.map((key) => ({ requestRange: { key } }))] }),
+  "100 puts with old values": (server) =>
+    txn(server, { success: hundred.map((key) => ({ requestPut: { key, prevKv: true } })) }),
+  "put if all values are equal": (server) =>
+    txn(server, { compare: [{ ...all, target: rpc.CompareTarget.VALUE, value }], success: [otherPut] }),
+  "delete with old values": (server) => deleteAll(server, true),
+  "delete with old values in a txn": (server) =>
+    txn(server, { success: [{ requestDeleteRange: { ...all, prevKv: true } }] }),
+  "delete, watched": (server) => watch(server, 0, () => deleteAll(server)),
+  "end of their lease, watched": (server) =>
+    watch(server, 0, () => call(server, "Lease/LeaseRevoke", rpc.LeaseRevokeRequest.encode({ id: LEASE }))),
+  "delete, watched later": (server) => deleteAll(server).then(() => watch(server, keys.length + 2)),
+  "watch of the past puts": (server) => watch(server, 1),
+};
+
+function peakMebibytes({ child }: Server): number {
+  return Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, "utf8"))![1]) / 1024;
+}
+
+async function measure(
+  name: string,
+  command: readonly string[],
+  request: (server: Server) => Promise<unknown>,
+): Promise<string> {
+  const server = await start(name, command, 23690);
+  await call(server, "Lease/LeaseGrant", rpc.LeaseGrantRequest.encode({ id: LEASE, ttl: 3600 }));
+  for (const key of keys) await call(server, "KV/Put", rpc.PutRequest.encode({ key, value, lease: LEASE }));
+  await sleep(1000);
+  const isProbed = command.includes(probe);
+  if (isProbed) await loopDelays(server);
+  // Sets the peak back to what is resident now (proc(5)).
+  writeFileSync(`/proc/${server.child.pid}/clear_refs`, "5");
+  const [beganMs, before] = [performance.now(), peakMebibytes(server)];
+  await request(server);
+  const seconds = (performance.now() - beganMs) / 1000;
+  await sleep(100);
+  const held = isProbed ? `, held ${(await loopDelays(server)).held.max.toFixed(0)} ms` : "";
+  const figures = `${name} ${seconds.toFixed(2)} s, ${(peakMebibytes(server) - before).toFixed(0)} MiB${held}`;
+  await killAll();
+  rmSync(join(work, name), { recursive: true });
+  return figures;
+}
+
+try {
+  for (const [name, request] of Object.entries(REQUESTS)) {
+    if (!name.includes(positionals[0] ?? "")) continue;
+    const ours = await measure("ours", [process.execPath, "--import", probe, options.ours], request);
+    const etcd = options.etcd === "" ? "" : await measure("etcd", [options.etcd], request);
+    console.log(name.padEnd(34) + ours.padEnd(40) + etcd);
+  }
+} finally {
+  await killAll();
+  rmSync(work, { recursive: true, force: true, maxRetries: 3 });
+}
