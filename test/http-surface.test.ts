@@ -151,6 +151,24 @@ test("a large event of a watch comes whole, and before the small ones behind it"
   watch.close();
 });
 
+test("a watch of the past gets the deletion of thousands of keys as one result", async () => {
+  await using etcd = await startEtcd({ config: { maxTxnOps: 2500 } });
+  const keys = Array.from({ length: 2500 }, (_, i) => text64(`k${1000 + i}`));
+  await json(etcd, "/v3/kv/txn", { success: keys.map((key) => ({ request_put: { key } })) });
+  const range = { key: text64("k"), range_end: text64("l") };
+  await json(etcd, "/v3/kv/deleterange", range);
+  const watch = LineStream.post(
+    `${etcd.clientUrl}/v3/watch`,
+    JSON.stringify({ create_request: { ...range, start_revision: 3 } }),
+  );
+  assert.equal((await watch.next())?.["result"].created, true);
+  assert.deepEqual(
+    (await watch.next())!["result"].events.map(({ kv }: any) => kv.key),
+    keys,
+  );
+  watch.close();
+});
+
 test("each event of a watch is one chunk over HTTP/1.1, also a large one: some clients take chunks for messages", async () => {
   await using etcd = await startEtcd();
   const socket = connect(etcd.port, "127.0.0.1");

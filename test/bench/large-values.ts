@@ -27,6 +27,7 @@ const value = new Uint8Array(Number(options.value)).fill(120);
 const all = { key: utf8("k"), rangeEnd: utf8("l") };
 const otherPut = { requestPut: { key: utf8("other") } };
 const hundred = keys.slice(0, 100);
+const putsPerTxn = Math.min(100, Math.ceil(100_000 / value.length));
 const LEASE = 1n;
 
 const call = ({ channel }: Server, method: string, request: Uint8Array): Promise<Uint8Array> =>
@@ -81,7 +82,8 @@ const REQUESTS: Readonly<Record<string, (server: Server) => Promise<unknown>>> =
   "delete, watched": (server) => watch(server, 0, () => deleteAll(server)),
   "end of their lease, watched": (server) =>
     watch(server, 0, () => call(server, "Lease/LeaseRevoke", rpc.LeaseRevokeRequest.encode({ id: LEASE }))),
-  "delete, watched later": (server) => deleteAll(server).then(() => watch(server, keys.length + 2)),
+  "delete, watched later": (server) =>
+    deleteAll(server).then((response) => watch(server, rpc.DeleteRangeResponse.decode(response).header!.revision)),
   "watch of the past puts": (server) => watch(server, 1),
 };
 
@@ -96,7 +98,10 @@ async function measure(
 ): Promise<string> {
   const server = await start(name, command, 23690);
   await call(server, "Lease/LeaseGrant", rpc.LeaseGrantRequest.encode({ id: LEASE, ttl: 3600 }));
-  for (const key of keys) await call(server, "KV/Put", rpc.PutRequest.encode({ key, value, lease: LEASE }));
+  for (let at = 0; at < keys.length; at += putsPerTxn)
+    await txn(server, {
+      success: keys.slice(at, at + putsPerTxn).map((key) => ({ requestPut: { key, value, lease: LEASE } })),
+    });
   await sleep(1000);
   const isProbed = command.includes(probe);
   if (isProbed) await loopDelays(server);

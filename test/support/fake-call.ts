@@ -29,6 +29,9 @@ export class FakeCall implements ServerCall {
   ended = false;
   error: { readonly code: GrpcCode; readonly message: string } | undefined;
   receiving = true;
+  /** Of the message that comes in pieces. */
+  readonly #pieces: Uint8Array[] = [];
+  #missingBytes = 0;
 
   get finished(): boolean {
     return this.ended || this.cancelled;
@@ -55,11 +58,15 @@ export class FakeCall implements ServerCall {
     assert.ok(run.length <= RUN_BYTES_MAX);
     return hasRoom;
   }
-  beginMessage(): boolean {
-    throw new Error("not used here");
+  beginMessage(messageBytes: number): boolean {
+    this.#missingBytes = messageBytes;
+    return true;
   }
-  continueMessage(): boolean {
-    throw new Error("not used here");
+  continueMessage(...parts: Uint8Array[]): boolean {
+    const piece = Buffer.concat(parts);
+    this.#pieces.push(piece);
+    this.#missingBytes -= piece.length;
+    return this.#missingBytes !== 0 || this.send(Buffer.concat(this.#pieces.splice(0)));
   }
   lend(bytes: number): Uint8Array {
     return new Uint8Array(bytes);

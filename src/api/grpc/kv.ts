@@ -21,6 +21,7 @@ import { KvReads } from "./kv-reads.ts";
 import type { KvServer, WaitingCall } from "./kv-server.ts";
 import { malformedRequest } from "./malformed-message.ts";
 import { copied, decoded } from "./received-message.ts";
+import { sendPieces } from "./send-pieces.ts";
 
 class ProposedCall implements WaitingCall {
   readonly #call: ServerCall;
@@ -34,15 +35,10 @@ class ProposedCall implements WaitingCall {
   settle(response: EncodedResponse | undefined, error: EtcdError | undefined): void {
     this.span?.end();
     if (error !== undefined) this.#call.fail(error);
-    else if (response instanceof EncodedPieces) this.#replyInPieces(response);
-    else this.#call.reply(response!);
-  }
-
-  /** They may be more than a function takes as arguments. */
-  #replyInPieces({ length, pieces }: EncodedPieces): void {
-    this.#call.beginMessage(length);
-    for (const piece of pieces) this.#call.continueMessage(piece);
-    this.#call.end();
+    else if (response instanceof EncodedPieces) {
+      sendPieces(this.#call, response.pieces);
+      this.#call.end();
+    } else this.#call.reply(response!);
   }
 
   get abandoned(): boolean {

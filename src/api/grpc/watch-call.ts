@@ -17,6 +17,7 @@ import { watchSpan } from "./call-spans.ts";
 import { malformedMessage } from "./malformed-message.ts";
 import { type MessageRun, RUN_MESSAGE_BYTES_MAX } from "./message-run.ts";
 import { decoded } from "./received-message.ts";
+import { PIECES_AT_ONCE, sendPieces } from "./send-pieces.ts";
 import { SentCounts, type WatchSendSeconds } from "./watch-send-seconds.ts";
 import type { WatchServer } from "./watch-server.ts";
 
@@ -167,7 +168,8 @@ export class WatchCall implements WatchSignals {
   #sendParts(parts: readonly Uint8Array[], sent: SentCounts): void {
     sent.cost++;
     for (const part of parts) sent.cost += part.length / COST_BYTES;
-    if (!this.#call.send(...parts)) this.#blocked = true;
+    const takesMore = parts.length > PIECES_AT_ONCE ? sendPieces(this.#call, parts) : this.#call.send(...parts);
+    if (!takesMore) this.#blocked = true;
   }
 
   /** Replies to requests are queued too: a client that sends requests and reads no replies is not read from. */

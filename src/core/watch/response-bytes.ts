@@ -18,11 +18,6 @@ import type { WatchResponse } from "./watch-response.ts";
 
 /** Messages up to this size are one copied part: fewer pieces for the socket. */
 const COPY_BYTES_MAX = 2048;
-/** Messages with more events are copied into parts of {@link JOINED_BYTES}: parts are arguments of a call, which takes some ten thousands of them. */
-const SEPARATE_EVENTS_MAX = 1000;
-const JOINED_BYTES = 256 * 1024;
-/** What is in one piece and longer than this is a part of its own all the same: a message of 2 GiB has a hundred thousand of them at the most. */
-const SEPARATE_BYTES = 20 * 1024;
 const WATCH_ID_TAG = 0x10;
 
 /** Bytes of the whole response as one message. */
@@ -84,7 +79,7 @@ function copyHeader(into: Uint8Array, at: number, headerField: Uint8Array): void
   for (let i = 0; i < headerField.length; i++) into[at + i] = headerField[i]!;
 }
 
-/** Parts of the message in order. `headerField` is field 1 with tag and length. */
+/** Parts of the message in order, maybe millions. `headerField` is field 1 with tag and length. */
 export function responseParts(response: WatchResponse, headerField: Uint8Array): Uint8Array[] {
   return messageParts(response, headerField, response.events, 0, response.events.length, response.eventsBytes, false);
 }
@@ -135,34 +130,12 @@ function messageParts(
   writeFields(buffer, prefixBytes, response, fragment);
   copyHeader(buffer, 0, headerField);
   if (!copied) {
-    if (to - from > SEPARATE_EVENTS_MAX) return [buffer, ...joinedEvents(events, from, to)];
     const parts: Uint8Array[] = [buffer];
     for (let i = from; i < to; i++) for (const part of events[i]!.parts) parts.push(part);
     return parts;
   }
   copyEvents(buffer, prefixBytes, events, from, to);
   return [buffer];
-}
-
-function joinedEvents(events: readonly EncodedEvent[], from: number, to: number): Uint8Array[] {
-  const parts: Uint8Array[] = [];
-  for (let next = from; next < to; ) {
-    const first = next;
-    let bytes = 0;
-    while (next < to && bytes < JOINED_BYTES && !isLongPart(events[next]!)) bytes += events[next++]!.bytes;
-    if (next === first) {
-      parts.push(events[next++]!.parts[0]!);
-      continue;
-    }
-    const part = new Uint8Array(bytes);
-    copyEvents(part, 0, events, first, next);
-    parts.push(part);
-  }
-  return parts;
-}
-
-function isLongPart({ parts, bytes }: EncodedEvent): boolean {
-  return parts.length === 1 && bytes > SEPARATE_BYTES;
 }
 
 /** Fields 2 to 7, ending before `at`. */

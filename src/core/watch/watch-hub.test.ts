@@ -278,7 +278,7 @@ test("changes that were prepared are told of in blocks, to fragments too, and wh
   assert.ok(messages.get(inParts.id)! > 1);
 });
 
-test("a message of very many events has few parts, and long ones are not copied into others", () => {
+test("very many events are not copied into their message: that would be one turn", () => {
   const history = new EventHistory();
   const hub = new WatchHub(history);
   const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
@@ -290,8 +290,7 @@ test("a message of very many events has few parts, and long ones are not copied 
   hub.notify(history.write(keys.map((key) => ({ key, value: undefined }))), history.revision);
   const response = hub.take(stream)!;
   const parts = responseParts(response, new Uint8Array(0));
-  assert.equal(parts.length, 1 + 12 + 12);
-  assert.equal(parts[1], response.events[0]!.parts[0]);
+  assert.ok(response.events.every((event, i) => parts[1 + i] === event.parts[0]));
   const { events } = WatchResponseMessage.decode(Buffer.concat(parts));
   assert.deepEqual(
     events.map(({ kv }) => latin1(kv!.key)),
