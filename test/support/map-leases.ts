@@ -12,12 +12,15 @@ export class NoLeases implements LeaseHooks {
     return false;
   }
   detach(): void {}
+  detachAhead(): void {}
+  showDetached(): void {}
   forget(): void {}
 }
 
 export class MapLeases implements LeaseHooks {
   readonly keys: Map<bigint, Set<string>> = new Map();
   readonly #leaseOf: Map<string, bigint> = new Map();
+  readonly #detachedAhead: [lease: bigint, key: string][] = [];
 
   has(lease: bigint): boolean {
     return this.keys.has(lease);
@@ -35,6 +38,13 @@ export class MapLeases implements LeaseHooks {
   detach(lease: bigint, key: string): void {
     if (!this.keys.get(lease)?.delete(key)) return;
     this.#leaseOf.delete(key);
+  }
+  detachAhead(lease: bigint, key: string): void {
+    this.#leaseOf.delete(key);
+    this.#detachedAhead.push([lease, key]);
+  }
+  showDetached(): void {
+    for (const [lease, key] of this.#detachedAhead.splice(0)) this.keys.get(lease)?.delete(key);
   }
   forget(key: string): void {
     this.#leaseOf.delete(key);

@@ -139,5 +139,9 @@ class AllLeases implements LeaseHooks {
 
   detach(): void {}
 
+  detachAhead(): void {}
+
+  showDetached(): void {}
+
   forget(): void {}
 }

@@ -63,6 +63,8 @@ export class Lessor implements LeaseHooks {
   readonly #minTtlSeconds: number;
   readonly #leases: Map<bigint, Lease>;
   readonly #leaseOfKey: KeyMap<bigint>;
+  /** By their lease: keys that a long deletion has taken before its end. Checks of permissions leave them out already, since it is committed. */
+  readonly #detachedAhead: Map<bigint, string[]>;
   /** Timers of the leases. After a promotion {@link #ordering} adds them in slices. */
   #expiries: DueHeap<Lease>;
   /** Leases whose revocation somebody waits for. */
@@ -84,6 +86,7 @@ export class Lessor implements LeaseHooks {
     this.#minTtlSeconds = options.minTtlSeconds;
     this.#leases = new Map();
     this.#leaseOfKey = new KeyMap();
+    this.#detachedAhead = new Map();
     this.#expiries = new DueHeap();
     this.#awaited = new Set();
     this.#term = new PrimaryTerm();
@@ -222,6 +225,23 @@ export class Lessor implements LeaseHooks {
   detach(id: bigint, key: string): void {
     this.#leases.get(id)?.keys?.delete(key);
     if (this.#leaseOfKey.get(key) === id) this.#leaseOfKey.delete(key);
+  }
+
+  detachAhead(id: bigint, key: string): void {
+    this.detach(id, key);
+    const keys = this.#detachedAhead.get(id);
+    if (keys === undefined) this.#detachedAhead.set(id, [key]);
+    else keys.push(key);
+  }
+
+  showDetached(): void {
+    this.#detachedAhead.clear();
+  }
+
+  /** The keys of a lease as readers see them. Good for this turn. */
+  visibleKeys({ id, keys }: Lease): Iterable<string> {
+    const attached = keys ?? NO_KEYS;
+    return this.#detachedAhead.get(id)?.concat([...attached]) ?? attached;
   }
 
   forget(key: string): void {

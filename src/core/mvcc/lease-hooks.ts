@@ -11,6 +11,10 @@ export interface LeaseHooks {
   attach(lease: bigint, key: string): boolean;
   /** Detaches a key; nothing happens when there is no such lease. */
   detach(lease: bigint, key: string): void;
+  /** As {@link detach}, for a deletion that readers do not see yet: to them the key still belongs to the lease. */
+  detachAhead(lease: bigint, key: string): void;
+  /** Readers see from now on what was detached ahead. */
+  showDetached(): void;
   /** The key has no lease from now on ({@link leaseOf}), though its lease still lists it: that one is being revoked. */
   forget(key: string): void;
 }

@@ -5,7 +5,7 @@
  * Readers see the old state until the end. The index holds tombstones of the next revision, which no read asks for yet, and the backend gets nothing before
  * {@link finish}, so neither a commit in between nor a crash leaves half a deletion. The owner begins no other write transaction before the end.
  *
- * The last turn only hands over what the others have gathered. Per key, the backend copies its references, and a lease that lives on loses it.
+ * The last turn only hands over what the others have gathered. Per key, the backend copies its references.
  */
 import { assert } from "../../base/assert.ts";
 import type { EntrySlice } from "./live-entries.ts";
@@ -22,7 +22,6 @@ export class LongDeletion {
   readonly #tombstones: Tombstone[];
   /** What they take in the backend. */
   #bytes: number;
-  readonly #leased: Tombstone[];
   /** Changes made by the last step. Watchers hear of them at the end, but their messages can be encoded now. */
   coming: readonly WatchEvent[];
   #isGathered: boolean;
@@ -44,7 +43,6 @@ export class LongDeletion {
     this.#revision = store.revision + 1;
     this.#tombstones = [];
     this.#bytes = 0;
-    this.#leased = [];
     this.coming = [];
     this.#isGathered = false;
   }
@@ -73,7 +71,7 @@ export class LongDeletion {
       const lease = leases.leaseOf(entry.key);
       if (lease === 0n) continue;
       if (lease === this.#endingLease) leases.forget(entry.key);
-      else this.#leased.push(tombstone);
+      else leases.detachAhead(lease, entry.key);
     }
     return false;
   }
@@ -94,7 +92,7 @@ export class LongDeletion {
     // A revocation counts as a deletion for each key, as in etcd.
     store.counts.deletes += this.#endingLease === 0n ? 1 : count;
     store.adopt({ entries: this.#tombstones, bytes: this.#bytes });
-    for (const tombstone of this.#leased) tombstone.release(store.leases);
+    store.leases.showDetached();
     return count;
   }
 }

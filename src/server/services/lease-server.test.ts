@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
+import { crc32c } from "../../codec/crc32c.ts";
+import { decodeLeaseKeys } from "../../core/lease/lease-time.ts";
 import { Lessor } from "../../core/lease/lessor.ts";
+import { liveInRange } from "../../core/mvcc/live-entries.ts";
+import { LongDeletion } from "../../core/mvcc/long-deletion.ts";
+import { Store } from "../../core/mvcc/store.ts";
+import { NodeClock } from "../../io/node/clock.ts";
 import { LeaseLeasesResponse } from "../../proto/generated/rpc.ts";
 import type { Member } from "../member.ts";
 import { NO_PEER_REQUESTS } from "../peer-transport.ts";
@@ -26,4 +33,38 @@ test("a list of very many leases takes several turns", async () => {
     ids,
   );
   assert.ok(turns > 3);
+});
+
+test("a long deletion detaches its keys step by step, and their lease names them until its end", async (t) => {
+  const backend = new MemoryBackend();
+  const lessor = new Lessor({ backend, minTtlSeconds: 1 });
+  const store = new Store({ backend, leases: lessor, crc32c });
+  lessor.promote(0, 0, 100);
+  lessor.grant(7n, 60, 0);
+  const keys = [...Array.from({ length: 1000 }, (_, i) => `k${1000 + i}`), "stays"];
+  store.beginWrite();
+  for (const key of keys) store.put(key, utf8(key), EMPTY_BYTES, 7n);
+  store.endWrite();
+  const member = {
+    clock: new NodeClock(),
+    config: { electionTicks: 10, heartbeatIntervalMs: 100 },
+    isLeader: true,
+    appliedIndex: 0,
+    node: { basicStatus: () => ({ hardState: { commit: 0 } }) },
+    state: { lessor },
+  };
+  const server = new MemberLeaseServer(member as unknown as Member, NO_PEER_REQUESTS);
+  const named = async (): Promise<string[]> => [
+    ...decodeLeaseKeys((await server.timeToLive({ id: 7n, keys: true })).keys),
+  ];
+  const detached = t.mock.method(lessor, "detach").mock;
+  const deletion = new LongDeletion(store, liveInRange(store.index, "k", "l", 100));
+  while (!deletion.step()) {
+    assert.ok(detached.callCount() <= 100);
+    detached.resetCalls();
+    assert.deepEqual(await named(), keys);
+  }
+  deletion.finish();
+  assert.equal(detached.callCount(), 0);
+  assert.deepEqual(await named(), ["stays"]);
 });

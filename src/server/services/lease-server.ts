@@ -236,7 +236,7 @@ export class MemberLeaseServer implements LeaseServer {
       grantedTTL: lease.ttlSeconds,
       keys:
         request.keys && lease.keys !== undefined
-          ? await inTurns(member.clock, encodeLeaseKeys(lease.keys))
+          ? await inTurns(member.clock, encodeLeaseKeys(member.state.lessor.visibleKeys(lease)))
           : EMPTY_BYTES,
     };
   }
