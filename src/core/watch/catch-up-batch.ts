@@ -8,6 +8,7 @@
 import type { EventPosition, EventVisitor } from "../mvcc/event-scan.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { EventBytes } from "./event-bytes.ts";
+import { joinShortTail } from "./event-run.ts";
 import type { EventSource } from "./event-source.ts";
 import { type Watcher, WatcherState } from "./watcher.ts";
 import type { WatcherGroup } from "./watcher-group.ts";
@@ -24,6 +25,9 @@ const CHANGES_PER_SLICE_MIN = 8;
  * the same again and again; etcd puts a thousand revisions into one. With one more revision, which may be 1.5 MiB twice with previous values, it stays below.
  */
 const RESPONSE_BYTES_MAX = 512 * 1024;
+
+/** A response with more events joins its short ones after each slice: it is sent in one turn, which looks at each of its parts. */
+const SEPARATE_EVENTS_MAX = 1000;
 
 /** etcd's maxWatchersPerSync. */
 export const BATCH_WATCHERS_MAX = 512;
@@ -117,6 +121,7 @@ export class CatchUpBatch implements EventVisitor {
       if (watcher.openLastRevision === partial && watcher.state === WatcherState.CatchingUp) {
         watcher.openCarried = true;
         kept.push(watcher);
+        if (watcher.open!.eventCount > SEPARATE_EVENTS_MAX) joinShortTail(watcher.open!.events, partial);
       } else {
         watcher.gathering = false;
         this.#queue(watcher);

@@ -10,6 +10,8 @@ import type { WatcherIndex } from "./watcher-index.ts";
 
 /** Of a block with several events: a message to watchers that take fragments is cut between blocks. */
 const BLOCK_BYTES = 64 * 1024;
+/** An event below this costs more as an object of its own than as a copy. */
+const SHORT_EVENT_BYTES = 256;
 
 export class EventRun {
   readonly events: readonly WatchEvent[];
@@ -60,6 +62,14 @@ export function runsOf(events: readonly WatchEvent[], index: WatcherIndex): Even
 
 function isSame(a: readonly WatcherGroup[], b: readonly WatcherGroup[]): boolean {
   return a.length === b.length && a.every((group, i) => group === b[i]);
+}
+
+/** Puts blocks in the place of the short events of a revision that the list ends with. */
+export function joinShortTail(events: EncodedEvent[], revision: number): void {
+  const last = events.findLastIndex(
+    ({ count, bytes, modRevision }) => count > 1 || bytes >= SHORT_EVENT_BYTES || modRevision !== revision,
+  );
+  for (const block of inBlocks(events.splice(last + 1))) events.push(block);
 }
 
 function inBlocks(all: readonly EncodedEvent[]): EncodedEvent[] {

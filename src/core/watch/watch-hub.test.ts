@@ -298,6 +298,25 @@ test("very many events are not copied into their message: that would be one turn
   );
 });
 
+test("a watcher that catches up with very many short events of one revision gathers them in blocks", () => {
+  const history = new EventHistory();
+  const keys = Array.from({ length: 20_000 }, (_, i) => `k${i}`);
+  history.write(keys.map((key, i) => ({ key, value: "v".repeat(i % 7001 === 0 ? 1000 : 1) })));
+  const hub = new WatchHub(history);
+  const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
+  hub.create(stream, { ...ANY, key: "k", end: "l", startRevision: 1 });
+  hub.take(stream);
+  while (hub.catchUp());
+  const parts = responseParts(hub.take(stream)!, new Uint8Array(0));
+  assert.ok(parts.length < 2000, `${parts.length} parts`);
+  const { events } = WatchResponseMessage.decode(Buffer.concat(parts));
+  assert.deepEqual(
+    events.map(({ kv }) => latin1(kv!.key)),
+    keys,
+  );
+  assert.deepEqual([hub.eventsTotal, hub.pendingEvents, stream.queuedBytes], [keys.length, 0, 0]);
+});
+
 test("for a stream that is full no old values are gathered while keys are deleted, nor all at once when it has room again", () => {
   const history = new CountedHistory();
   const keys = Array.from({ length: 100 }, (_, i) => `k${String(i).padStart(2, "0")}`);
