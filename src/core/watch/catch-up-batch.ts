@@ -8,7 +8,7 @@
 import type { EventPosition, EventVisitor } from "../mvcc/event-scan.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { EventBytes } from "./event-bytes.ts";
-import { joinShortTail } from "./event-run.ts";
+import { joinShortTails } from "./event-run.ts";
 import type { EventSource } from "./event-source.ts";
 import { type Watcher, WatcherState } from "./watcher.ts";
 import type { WatcherGroup } from "./watcher-group.ts";
@@ -121,13 +121,14 @@ export class CatchUpBatch implements EventVisitor {
       if (watcher.openLastRevision === partial && watcher.state === WatcherState.CatchingUp) {
         watcher.openCarried = true;
         kept.push(watcher);
-        if (watcher.open!.eventCount > SEPARATE_EVENTS_MAX) joinShortTail(watcher.open!.events, partial);
       } else {
         watcher.gathering = false;
         this.#queue(watcher);
       }
     }
     this.#gathering = kept;
+    const long = kept.filter(({ open }) => open!.eventCount > SEPARATE_EVENTS_MAX).map(({ open }) => open!.events);
+    joinShortTails(long, partial);
     for (const watcher of this.#leaving) this.remove(watcher);
     for (const watcher of this.members) {
       if (watcher.open === undefined && watcher.minRevision < position.revision)

@@ -60,16 +60,24 @@ export function runsOf(events: readonly WatchEvent[], index: WatcherIndex): Even
   return runs;
 }
 
-function isSame(a: readonly WatcherGroup[], b: readonly WatcherGroup[]): boolean {
-  return a.length === b.length && a.every((group, i) => group === b[i]);
+function isSame<T>(a: readonly T[], b: readonly T[]): boolean {
+  return a.length === b.length && a.every((each, i) => each === b[i]);
 }
 
-/** Puts blocks in the place of the short events of a revision that the list ends with. */
-export function joinShortTail(events: EncodedEvent[], revision: number): void {
-  const last = events.findLastIndex(
-    ({ count, bytes, modRevision }) => count > 1 || bytes >= SHORT_EVENT_BYTES || modRevision !== revision,
-  );
-  for (const block of inBlocks(events.splice(last + 1))) events.push(block);
+/** Puts blocks in the place of the short events of a revision that each list ends with. Lists that shared these events share the blocks. */
+export function joinShortTails(lists: readonly EncodedEvent[][], revision: number): void {
+  const stays = ({ count, bytes, modRevision }: EncodedEvent): boolean =>
+    count > 1 || bytes >= SHORT_EVENT_BYTES || modRevision !== revision;
+  const made: { readonly tail: readonly EncodedEvent[]; readonly blocks: readonly EncodedEvent[] }[] = [];
+  for (const events of lists) {
+    const tail = events.splice(events.findLastIndex(stays) + 1);
+    let same = made.find((other) => isSame(other.tail, tail));
+    if (same === undefined) {
+      same = { tail, blocks: inBlocks(tail) };
+      made.push(same);
+    }
+    for (const block of same.blocks) events.push(block);
+  }
 }
 
 function inBlocks(all: readonly EncodedEvent[]): EncodedEvent[] {

@@ -298,23 +298,32 @@ test("very many events are not copied into their message: that would be one turn
   );
 });
 
-test("a watcher that catches up with very many short events of one revision gathers them in blocks", () => {
+test("watchers that catch up with very many short events of one revision gather them in blocks, which they share", () => {
   const history = new EventHistory();
   const keys = Array.from({ length: 20_000 }, (_, i) => `k${i}`);
   history.write(keys.map((key, i) => ({ key, value: "v".repeat(i % 7001 === 0 ? 1000 : 1) })));
   const hub = new WatchHub(history);
   const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
-  hub.create(stream, { ...ANY, key: "k", end: "l", startRevision: 1 });
-  hub.take(stream);
+  const ends = ["l", "m", "k5"];
+  for (const end of ends) hub.create(stream, { ...ANY, key: "k", end, startRevision: 1 });
+  while (hub.take(stream) !== undefined);
   while (hub.catchUp());
-  const parts = responseParts(hub.take(stream)!, new Uint8Array(0));
-  assert.ok(parts.length < 2000, `${parts.length} parts`);
-  const { events } = WatchResponseMessage.decode(Buffer.concat(parts));
-  assert.deepEqual(
-    events.map(({ kv }) => latin1(kv!.key)),
-    keys,
+  const messages: Uint8Array[][] = [];
+  for (let response = hub.take(stream); response !== undefined; response = hub.take(stream))
+    messages[response.watchId] = responseParts(response, new Uint8Array(0));
+  for (const [id, end] of ends.entries()) {
+    assert.ok(messages[id]!.length < 2000, `${messages[id]!.length} parts`);
+    const { events } = WatchResponseMessage.decode(Buffer.concat(messages[id]!));
+    assert.deepEqual(
+      events.map(({ kv }) => latin1(kv!.key)),
+      keys.filter((key) => key < end),
+    );
+  }
+  assert.ok(
+    messages[0]!.every((part, i) => i === 0 || part === messages[1]![i]),
+    "the same memory",
   );
-  assert.deepEqual([hub.eventsTotal, hub.pendingEvents, stream.queuedBytes], [keys.length, 0, 0]);
+  assert.deepEqual([hub.pendingEvents, stream.queuedBytes], [0, 0]);
 });
 
 test("for a stream that is full no old values are gathered while keys are deleted, nor all at once when it has room again", () => {
