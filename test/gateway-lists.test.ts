@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
-import { json } from "node:stream/consumers";
+import { connect } from "node:net";
+import { json, text } from "node:stream/consumers";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient } from "../src/client/index.ts";
@@ -88,4 +89,34 @@ test("a list that fails in the middle is cut short, and the log says why", async
   await until(async () => (await openReaders()) === idle, "the reader is freed", 10_000);
   await assert.rejects(json(response), { code: "ECONNRESET" });
   assert.match(errors.splice(0).join(), /gateway response failed: .*context deadline exceeded/);
+});
+
+test("over HTTP/1.0, where a cut looks like the end, a list is complete before its status is sent", async () => {
+  const before = await sentBytes();
+  const body = JSON.stringify(ALL);
+  const socket = connect(Number(new URL(etcd.clientUrl).port), "127.0.0.1");
+  socket.write(`POST /v3/kv/range HTTP/1.0\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+  await once(socket, "readable");
+  const madeBytes = (await sentBytes()) - before;
+  assertWhole(JSON.parse((await text(socket)).split("\r\n\r\n")[1]!));
+  assert.ok(madeBytes > KEYS * VALUE_BYTES);
+});
+
+test("an answer of 1001 pieces, of which the last is an empty list, is not lost", async () => {
+  for (const key of ["s1", "s2"]) await client.put(key, "small");
+  const list = (key: string) => ({ request_range: { key: btoa(key), range_end: btoa("t") } });
+  const nested = Array.from({ length: 9 }, () => Array.from({ length: 55 }, () => list("s")));
+  nested[8]![54] = list("s3");
+  const success = [
+    { request_put: { key: btoa("other") } },
+    ...nested.map((ops) => ({ request_txn: { success: ops } })),
+  ];
+  const answer = JSON.parse((await http1(`${etcd.clientUrl}/v3/kv/txn`, { body: JSON.stringify({ success }) })).body);
+  assert.deepEqual([answer.succeeded, answer.responses?.length], [true, 10]);
+});
+
+test("a client that does not read keeps no member from stopping", { timeout: 60_000 }, async () => {
+  const response = await unreadList();
+  await etcd[Symbol.asyncDispose]();
+  await assert.rejects(json(response), { code: "ECONNRESET" });
 });

@@ -81,6 +81,11 @@ export class GatewayAnswer implements GatewayReceiver {
     this.#call.taken(message.length);
   }
 
+  /** HTTP/1.0 has no chunks: its client could not tell a response that was cut short from a complete one. */
+  get takesLongAnswer(): boolean {
+    return !this.#route.serverStreaming && this.#exchange.httpVersion !== "1.0";
+  }
+
   /** DIVERGES: etcd has the whole answer before it sends the head. Here a call that fails later cuts its response short (ADR 0005). */
   longAnswer(message: ArrivingMessage): void {
     this.#respondInPieces(message).catch((error: unknown) => {

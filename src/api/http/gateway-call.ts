@@ -1,7 +1,7 @@
 /**
  * A gRPC call without a connection: feeds a method of the server with messages and hands what it answers to a receiver, in the same turn.
  */
-import { concatBytes, totalLength } from "../../base/bytes.ts";
+import { concatBytes, EMPTY_BYTES, totalLength } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { unfilledBuffer } from "../../base/platform.ts";
 import { forEachMessage } from "../../codec/grpc/envelope.ts";
@@ -23,6 +23,7 @@ export interface GatewayFailure {
 export interface GatewayReceiver {
   /** One message. Returns bytes that the receiver keeps until its client takes them; it calls {@link GatewayCall.taken} with them later. */
   message(bytes: Uint8Array): number;
+  readonly takesLongAnswer: boolean;
   /** In place of `message`: the answer of a unary call, made as fast as it is read. It is broken off if the call ends before. */
   longAnswer(message: ArrivingMessage): void;
   /** The call is over; undefined means OK. Called once. */
@@ -50,9 +51,9 @@ export class GatewayCall implements ServerCall {
   readonly #clock: Clock;
   readonly #startedMs: number;
   #timer: Timer | undefined;
-  /** Of a message that comes in pieces. A short one is gathered, so that a failure can still take its place. */
-  #missingBytes: number;
-  readonly #gathered: Uint8Array[];
+  /** A message that comes in pieces. A short one is gathered, so that a failure can still take its place. */
+  #gathered: Uint8Array;
+  #gatheredBytes: number;
   #long: ArrivingMessage | undefined;
   #wantsDrain: boolean;
   #finished: boolean;
@@ -89,8 +90,8 @@ export class GatewayCall implements ServerCall {
     this.#clock = clock;
     this.#startedMs = clock.now();
     this.#timer = undefined;
-    this.#missingBytes = 0;
-    this.#gathered = [];
+    this.#gathered = EMPTY_BYTES;
+    this.#gatheredBytes = 0;
     this.#long = undefined;
     this.#wantsDrain = false;
     this.#finished = false;
@@ -211,26 +212,38 @@ export class GatewayCall implements ServerCall {
   }
 
   beginMessage(messageBytes: number): boolean {
-    this.#missingBytes = messageBytes;
-    if (this.#isUnary && !this.#finished && messageBytes > HIGH_WATER_BYTES) {
+    if (this.#finished) return true;
+    if (messageBytes > HIGH_WATER_BYTES && this.#receiver.takesLongAnswer) {
       this.#metrics.method(this.method).messagesSent++;
       this.#long = new ArrivingMessage(messageBytes, (bytes) => this.taken(bytes));
       this.#receiver.longAnswer(this.#long);
+      return true;
     }
-    return messageBytes > 0 || this.send();
+    this.#gathered = new Uint8Array(messageBytes);
+    this.#gatheredBytes = 0;
+    return messageBytes > 0 || this.send(this.#gathered);
   }
 
   continueMessage(...parts: Uint8Array[]): boolean {
     if (this.#finished) return true;
     const bytes = totalLength(parts);
-    this.#missingBytes -= bytes;
-    if (this.#long === undefined) {
-      this.#gathered.push(...parts);
-      return this.#missingBytes > 0 || this.send(concatBytes(this.#gathered.splice(0)));
-    }
+    // Empty parts may still come when the message is complete.
+    if (this.#long === undefined) return bytes === 0 ? this.#buffer(0) : this.#gather(parts);
     this.#metrics.grpcSentBytes += bytes;
     for (const part of parts) this.#long.add(part);
     return this.#buffer(bytes);
+  }
+
+  /** Each part is copied as it comes: a hundred megabytes at the end would hold the loop. */
+  #gather(parts: readonly Uint8Array[]): boolean {
+    const message = this.#gathered;
+    for (const part of parts) {
+      message.set(part, this.#gatheredBytes);
+      this.#gatheredBytes += part.length;
+    }
+    if (this.#gatheredBytes < message.length) return true;
+    this.#gathered = EMPTY_BYTES;
+    return this.send(message);
   }
 
   /** What the receiver keeps is not known: fresh memory. */
