@@ -16,7 +16,7 @@ export interface MemberConfig
 
   // What no flag sets.
   /** Keys that one write looks at or deletes in one step, where it can take several. One with a large value counts for more. */
-  readonly keysPerTurn: number;
+  readonly keysPerStep: number;
   /** Such a write takes further steps in the same turn of the event loop for so long: other writes wait for it, and turns of a busy loop are long. */
   readonly writeStepsMs: number;
   /** What may wait for a client that does not read its watches, bytes; beyond that they catch up later. */
@@ -55,7 +55,7 @@ export function memberConfig(config: ServerConfig, memoryBytes: number): MemberC
     compactionBatchLimit: config.compactionBatchLimit || 1000,
     compactionSleepIntervalMs: config.compactionSleepIntervalMs || 10,
     watchProgressNotifyIntervalMs: progressIntervalMs(config.watchProgressNotifyIntervalMs),
-    keysPerTurn: 500,
+    keysPerStep: 500,
     writeStepsMs: 2,
     watchQueuedBytes: 8 << 20,
     leaseCheckpointMs: 300_000,

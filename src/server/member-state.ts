@@ -157,7 +157,7 @@ export class MemberState {
       alarms: this.alarms,
       cluster: this.cluster,
       quota: this.quota,
-      keysPerTurn: config.keysPerTurn,
+      keysPerStep: config.keysPerStep,
       header: this.header,
     });
     this.backend.endBatch();

@@ -120,7 +120,7 @@ test("a member whose database fails in the middle of a long write ends as any ot
     world,
     log: new LogRing(),
     random: new SeededRandom(1),
-    config: { backendBatchIntervalMs: 100, keysPerTurn: 1 },
+    config: { backendBatchIntervalMs: 100, keysPerStep: 1 },
     clock: { workMs: () => 1 },
   });
   const { member } = await world.runUntil(node.start());

@@ -111,7 +111,7 @@ export function variantOf(seed: number): Partial<MemberConfig> {
     LeaseCheckpoint: random.chance(0.5),
   };
   const snapshotBytes = [30_000, 1_000_000, 256 << 20][random.integer(3)]!;
-  const keysPerTurn = [1, 4, 1000][random.integer(3)]!;
+  const keysPerStep = [1, 4, 1000][random.integer(3)]!;
   const quotaBackendBytes = random.chance(0.3) ? 2_000_000 : -1;
   // With it members are changed only where all have been connected for five seconds.
   const strictReconfigCheck = random.chance(0.3);
@@ -138,7 +138,7 @@ export function variantOf(seed: number): Partial<MemberConfig> {
     catchupAfterSnapshotBytes: 2 * snapshotBytes,
     snapshotCatchupEntries,
     features,
-    keysPerTurn,
+    keysPerStep,
     writeStepsMs,
     quotaBackendBytes,
     strictReconfigCheck,

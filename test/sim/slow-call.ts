@@ -1,5 +1,4 @@
 /** A call of a client that takes its answer slowly, and now and then goes away in the middle of it. */
-import { concatBytes } from "../../src/base/bytes.ts";
 import type { GrpcCode } from "../../src/base/grpc-code.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import type { ProcessClock } from "./process-clock.ts";
@@ -15,9 +14,6 @@ export class SlowCall extends FakeCall {
   readonly #random: SeededRandom;
   readonly #settle: (error: CallError | undefined) => void;
   readonly #pauseMs: number;
-  /** Of the message that comes in pieces. */
-  #pieces: Uint8Array[];
-  #missingBytes: number;
 
   constructor(options: {
     clock: ProcessClock;
@@ -30,8 +26,6 @@ export class SlowCall extends FakeCall {
     this.#random = options.random;
     this.#settle = options.settle;
     this.#pauseMs = [5, 50, 200][options.random.integer(3)]!;
-    this.#pieces = [];
-    this.#missingBytes = 0;
   }
 
   get messages(): readonly Uint8Array[] {
@@ -43,18 +37,13 @@ export class SlowCall extends FakeCall {
     return this.#takeLater();
   }
 
-  override beginMessage(messageBytes?: number): boolean {
-    this.#missingBytes = messageBytes!;
+  override beginMessage(messageBytes: number): boolean {
+    super.beginMessage(messageBytes);
     return this.#takeLater();
   }
 
   override continueMessage(...parts: Uint8Array[]): boolean {
-    // The memory is lent.
-    const piece = concatBytes(parts).slice();
-    this.#pieces.push(piece);
-    this.#missingBytes -= piece.length;
-    if (this.#missingBytes === 0) this.sent.push(concatBytes(this.#pieces));
-    return this.#takeLater();
+    return super.continueMessage(...parts) && this.#takeLater();
   }
 
   #takeLater(): boolean {

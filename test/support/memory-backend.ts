@@ -193,3 +193,12 @@ export class MemoryBackend implements Backend {
     return new MemoryBackend(this.#durable);
   }
 }
+
+/** Counts the values that are looked up. */
+export class CountingBackend extends MemoryBackend {
+  reads = 0;
+  override get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
+    this.reads++;
+    return super.get(bucket, key);
+  }
+}

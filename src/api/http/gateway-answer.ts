@@ -74,7 +74,6 @@ export class GatewayAnswer implements GatewayReceiver {
       for await (const piece of resultLinePieces(codec, message, this.#clock)) pieces.push(piece);
       await this.#exchange.write(concatBytes(pieces));
     } catch (error) {
-      this.#call.cancel();
       this.#lost(error);
     }
     this.#unwritten--;
@@ -88,10 +87,7 @@ export class GatewayAnswer implements GatewayReceiver {
 
   /** DIVERGES: etcd has the whole answer before it sends the head. Here a call that fails later cuts its response short (ADR 0005). */
   longAnswer(message: ArrivingMessage): void {
-    this.#respondInPieces(message).catch((error: unknown) => {
-      this.#call.cancel();
-      this.#lost(error);
-    });
+    this.#respondInPieces(message).catch((error: unknown) => this.#lost(error));
   }
 
   end(failure: GatewayFailure | undefined): void {
@@ -158,6 +154,7 @@ export class GatewayAnswer implements GatewayReceiver {
 
   /** A client that left in the middle of its answer needs no word. */
   #lost(error: unknown): void {
+    this.#call.cancel();
     if (error instanceof ClientGoneError || this.#exchange.cancelled) return;
     this.#logger.error("gateway response failed", { path: this.#exchange.path, error: String(error) });
     this.#exchange.abort();

@@ -53,15 +53,15 @@ interface Outcome {
 }
 
 class Member {
-  readonly #keysPerTurn: number;
+  readonly #keysPerStep: number;
   backend: MemoryBackend;
   store!: Store;
   lessor!: Lessor;
   auth!: AuthStore;
   #applier!: Applier;
 
-  constructor(keysPerTurn: number) {
-    this.#keysPerTurn = keysPerTurn;
+  constructor(keysPerStep: number) {
+    this.#keysPerStep = keysPerStep;
     this.backend = new MemoryBackend();
     this.start();
   }
@@ -85,7 +85,7 @@ class Member {
       alarms: new AlarmStore(backend),
       cluster: new RaftCluster({ localId: 1n, clusterId: 1n, backend }),
       quota: new BackendQuota(-1),
-      keysPerTurn: this.#keysPerTurn,
+      keysPerStep: this.#keysPerStep,
       header,
     });
     backend.endBatch();

@@ -93,7 +93,7 @@ export interface ApplierParts {
   readonly cluster: RaftCluster;
   readonly quota: BackendQuota;
   /** A write that deletes more keys, or has conditions on more, takes several turns of the event loop. */
-  readonly keysPerTurn: number;
+  readonly keysPerStep: number;
   readonly header: ResponseHeaderEncoder;
 }
 
@@ -196,21 +196,21 @@ export class Applier {
   }
 
   #txn(request: RaftRequestReader, txn: TxnRequest, wanted: boolean): void {
-    const { store, auth, quota, keysPerTurn } = this.#parts;
+    const { store, auth, quota, keysPerStep } = this.#parts;
     this.#refuseCorrupt();
     const cost = txnCostBytes(txn);
     if (cost > 0) this.#refuseWithoutSpace();
     if (auth.enabled) throwRefusal(refuseTxn(auth, whoOf(request), this.#attachedKeys, txn));
     const hasRoom = quota.hasRoom(store.backend.sizeBytes, cost);
-    this.#goOn(new TxnInSteps(store, txn, wanted, keysPerTurn), wanted, hasRoom);
+    this.#goOn(new TxnInSteps(store, txn, wanted, keysPerStep), wanted, hasRoom);
   }
 
   #deleteRange(request: RaftRequestReader, deletion: DeleteRangeRequest, wanted: boolean): void {
-    const { store, auth, header, keysPerTurn } = this.#parts;
+    const { store, auth, header, keysPerStep } = this.#parts;
     this.#refuseCorrupt();
     if (auth.enabled) throwRefusal(refuseDeleteRange(auth, whoOf(request), deletion));
-    if (deletesMany(store, deletion, keysPerTurn))
-      this.#goOn(new LongDeleteRange(store, deletion, wanted, keysPerTurn), wanted);
+    if (deletesMany(store, deletion, keysPerStep))
+      this.#goOn(new LongDeleteRange(store, deletion, wanted, keysPerStep), wanted);
     else this.#applied(applyDeleteRange(store, deletion, wanted ? header : undefined));
   }
 
@@ -273,10 +273,10 @@ export class Applier {
 
   /** The keys go in one revision, in order; a lease without keys makes none. */
   #leaseRevoke(request: RaftRequestReader, { id }: LeaseRevokeRequest, wanted: boolean): void {
-    const { store, lessor, auth, keysPerTurn } = this.#parts;
+    const { store, lessor, auth, keysPerStep } = this.#parts;
     this.#refuseCorrupt();
     if (auth.enabled) throwRefusal(refuseLeaseWrite(auth, whoOf(request), this.#attachedKeys, id));
-    this.#goOn(new LeaseRevocation(store, lessor, id, keysPerTurn), wanted);
+    this.#goOn(new LeaseRevocation(store, lessor, id, keysPerStep), wanted);
   }
 
   #leaseCheckpoint({ checkpoints }: LeaseCheckpointRequest, nowMs: number): void {

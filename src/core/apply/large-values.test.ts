@@ -1,7 +1,7 @@
 /** Writes that touch few keys with large values take steps, as those with many keys do, and have the same outcome as in one step. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { CountingBackend } from "../../../test/support/memory-backend.ts";
 import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
 import { equalBytes, utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
@@ -12,7 +12,6 @@ import { EncodedPieces, inOnePiece } from "../kv/encoded-pieces.ts";
 import { ResponseHeaderEncoder } from "../kv/response-header.ts";
 import { Lessor } from "../lease/lessor.ts";
 import { RaftCluster } from "../membership/cluster.ts";
-import type { Bucket } from "../mvcc/backend.ts";
 import { Store } from "../mvcc/store.ts";
 import { Applier } from "./applier.ts";
 import { BackendQuota } from "./quota-cost.ts";
@@ -25,16 +24,8 @@ const VALUES_PER_STEP = 4 + 1;
 const ALL = { key: utf8("k"), rangeEnd: utf8("l") };
 const LEASE = 7n;
 
-class CountingBackend extends MemoryBackend {
-  reads = 0;
-  override get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
-    this.reads++;
-    return super.get(bucket, key);
-  }
-}
-
 /** `valuesMax`: the most that a step has read, or has newly given to the watch hub, which may read their old values. */
-function applied(payload: Uint8Array, keysPerTurn: number) {
+function applied(payload: Uint8Array, keysPerStep: number) {
   const backend = new CountingBackend();
   const lessor = new Lessor({ backend, minTtlSeconds: 2, checkpointIntervalMs: 1000 });
   const store = new Store({ backend, leases: lessor, crc32c });
@@ -45,7 +36,7 @@ function applied(payload: Uint8Array, keysPerTurn: number) {
     alarms: new AlarmStore(backend),
     cluster: new RaftCluster({ localId: 1n, clusterId: 1n, backend }),
     quota: new BackendQuota(-1),
-    keysPerTurn,
+    keysPerStep,
     header: new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }),
   });
   lessor.grant(LEASE, 60, 0);

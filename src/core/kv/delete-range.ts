@@ -53,12 +53,12 @@ export class LongDeleteRange implements WriteInSteps {
     store: Store,
     request: DeleteRangeRequest,
     respond: boolean,
-    keysPerTurn: number,
+    keysPerStep: number,
     changesBefore?: number,
   ) {
     const key = latin1(request.key);
     const end = request.rangeEnd.length === 0 ? `${key}\0` : latin1(request.rangeEnd);
-    const doomed = liveInRange(store.index, key, end, keysPerTurn);
+    const doomed = liveInRange(store.index, key, end, keysPerStep);
     this.#store = store;
     this.#request = request;
     this.#prevKvs = request.prevKv && respond ? new EncodedKvs() : undefined;
@@ -93,13 +93,13 @@ export class LongDeleteRange implements WriteInSteps {
   }
 }
 
-/** Whether the keys of the range weigh more than `keysPerTurn`, or they lie among too many deleted ones for one turn. */
-export function deletesMany(store: Store, request: DeleteRangeRequest, keysPerTurn: number): boolean {
+/** Whether the keys of the range weigh more than `keysPerStep`, or they lie among too many deleted ones for one turn. */
+export function deletesMany(store: Store, request: DeleteRangeRequest, keysPerStep: number): boolean {
   if (request.rangeEnd.length === 0) return false;
   const key = latin1(request.key);
   const end = latin1(request.rangeEnd);
   return (
-    store.index.weighCollected(key, end, store.revision, keysPerTurn + 1, keysPerTurn * PASSED_PER_ENTRY) > keysPerTurn
+    store.index.weighCollected(key, end, store.revision, keysPerStep + 1, keysPerStep * PASSED_PER_ENTRY) > keysPerStep
   );
 }
 

@@ -14,7 +14,7 @@ import { KeyIntervals } from "./key-intervals.ts";
 export class DeletionsAhead {
   readonly #store: Store;
   readonly #respond: boolean;
-  readonly #keysPerTurn: number;
+  readonly #keysPerStep: number;
   readonly #ops: readonly RequestOp[];
   /** Position of the first that is not made early. */
   readonly #end: number;
@@ -24,10 +24,10 @@ export class DeletionsAhead {
   #changes: number;
   #current: LongDeleteRange | undefined;
 
-  private constructor(store: Store, ops: readonly RequestOp[], end: number, respond: boolean, keysPerTurn: number) {
+  private constructor(store: Store, ops: readonly RequestOp[], end: number, respond: boolean, keysPerStep: number) {
     this.#store = store;
     this.#respond = respond;
-    this.#keysPerTurn = keysPerTurn;
+    this.#keysPerStep = keysPerStep;
     this.#ops = ops;
     this.#end = end;
     this.#made = new Map();
@@ -36,15 +36,15 @@ export class DeletionsAhead {
     this.#current = undefined;
   }
 
-  /** `ops`: all on the path of the transaction, without nested transactions. Undefined when none deletes more than `keysPerTurn`. */
+  /** `ops`: all on the path of the transaction, without nested transactions. Undefined when none deletes more than `keysPerStep`. */
   static of(
     store: Store,
     ops: readonly RequestOp[],
     respond: boolean,
-    keysPerTurn: number,
+    keysPerStep: number,
   ): DeletionsAhead | undefined {
-    const end = endOfAhead(store, ops, keysPerTurn);
-    return end === 0 ? undefined : new DeletionsAhead(store, ops, end, respond, keysPerTurn);
+    const end = endOfAhead(store, ops, keysPerStep);
+    return end === 0 ? undefined : new DeletionsAhead(store, ops, end, respond, keysPerStep);
   }
 
   /** True when all are made. */
@@ -63,7 +63,7 @@ export class DeletionsAhead {
   }
 
   #begin(request: DeleteRangeRequest): LongDeleteRange {
-    const deletion = new LongDeleteRange(this.#store, request, this.#respond, this.#keysPerTurn, this.#changes);
+    const deletion = new LongDeleteRange(this.#store, request, this.#respond, this.#keysPerStep, this.#changes);
     this.#made.set(request, deletion);
     return deletion;
   }
@@ -79,9 +79,9 @@ export class DeletionsAhead {
 }
 
 /** Position behind the last deletion that can be made early. */
-function endOfAhead(store: Store, ops: readonly RequestOp[], keysPerTurn: number): number {
+function endOfAhead(store: Store, ops: readonly RequestOp[], keysPerStep: number): number {
   const isLong = ({ requestDeleteRange }: RequestOp): boolean =>
-    requestDeleteRange !== undefined && deletesMany(store, requestDeleteRange, keysPerTurn);
+    requestDeleteRange !== undefined && deletesMany(store, requestDeleteRange, keysPerStep);
   const last = ops.findLastIndex(isLong);
   const puts = new KeyIntervals();
   let hasWrite = false;

@@ -120,9 +120,9 @@ class Run {
     } else if (kind < 70) {
       const request = this.random.deletion();
       const [response, changes] = model.deleteRange(request);
-      const keysPerTurn = this.keysPerTurn();
-      const applied = deletesMany(store, request, keysPerTurn)
-        ? this.inSteps(new LongDeleteRange(store, request, true, keysPerTurn), header)
+      const keysPerStep = this.keysPerStep();
+      const applied = deletesMany(store, request, keysPerStep)
+        ? this.inSteps(new LongDeleteRange(store, request, true, keysPerStep), header)
         : applyDeleteRange(store, request, header);
       assert.deepEqual(bytesOf(inOnePiece(applied.response!)), bytesOf(DeleteRangeResponse.encode(response)));
       this.sameEvents(changes, applied.events);
@@ -156,7 +156,7 @@ class Run {
   }
 
   /** Few, so that a write takes several turns; mostly as many as there are. */
-  keysPerTurn(): number {
+  keysPerStep(): number {
     return this.dice.chance(70) ? 1000 : 1 + this.dice.below(4);
   }
 
@@ -182,7 +182,7 @@ class Run {
       () =>
         isReadonly
           ? { response: executeReadonlyTxn(store, request, header), events: [] }
-          : this.inSteps(new TxnInSteps(store, request, !silent, this.keysPerTurn()), silent ? undefined : header),
+          : this.inSteps(new TxnInSteps(store, request, !silent, this.keysPerStep()), silent ? undefined : header),
       ([response, changes], applied) => {
         if (!silent) assert.deepEqual(bytesOf(inOnePiece(applied.response!)), bytesOf(TxnResponse.encode(response)));
         this.sameEvents(changes, applied.events);

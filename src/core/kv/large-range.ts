@@ -5,7 +5,7 @@
  * From construction until keys and count are known its revision is held against compactions; the reader must be pinned after construction.
  */
 import { assert } from "../../base/assert.ts";
-import { latin1 } from "../../base/bytes.ts";
+import { keyAfter, latin1 } from "../../base/bytes.ts";
 import { SlicedSort } from "../../base/sliced-sort.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
 import { sizeOfDelimited } from "../../proto/writer.ts";
@@ -69,7 +69,8 @@ export class LargeRange implements LargeAnswer {
     this.#store = store;
     this.#request = request;
     this.#slice = slice;
-    this.#end = latin1(request.rangeEnd);
+    // A single key is the range that holds no other.
+    this.#end = latin1(request.rangeEnd.length > 0 ? request.rangeEnd : keyAfter(request.key));
     this.#limit = fetchLimit(request);
     this.#hits = new LargeRangeHits(store, request);
     this.#phase = request.countOnly ? "count" : "keys";

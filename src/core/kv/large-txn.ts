@@ -5,7 +5,6 @@
  *   TxnResponse := header | 10 01 (succeeded) | (1a length ResponseOp)*        ResponseOp := 0a length RangeResponse
  */
 import { assert } from "../../base/assert.ts";
-import { keyAfter } from "../../base/bytes.ts";
 import type { RangeRequest } from "../../proto/generated/rpc.ts";
 import { putUint32, sizeOfDelimited } from "../../proto/writer.ts";
 import type { BackendReader } from "../mvcc/backend.ts";
@@ -38,7 +37,7 @@ export class LargeTxn implements LargeAnswer {
     this.atRevision = Math.min(store.revision, ...revisions);
     this.#revision = store.revision;
     this.#succeeded = succeeded;
-    this.#ranges = requests.map((request, i) => new LargeRange(store, asRange(request), revisions[i]!, slice));
+    this.#ranges = requests.map((request, i) => new LargeRange(store, request, revisions[i]!, slice));
     this.#sizes = undefined;
     this.#at = 0;
     this.#isHeadWritten = false;
@@ -127,9 +126,4 @@ export class LargeTxn implements LargeAnswer {
 function frameSize(size: number): number {
   const op = 1 + sizeOfDelimited(size);
   return 1 + sizeOfDelimited(op) - size;
-}
-
-/** A single key as the range that holds no other. */
-export function asRange(request: RangeRequest): RangeRequest {
-  return request.rangeEnd.length > 0 ? request : { ...request, rangeEnd: keyAfter(request.key) };
 }

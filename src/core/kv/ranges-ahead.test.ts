@@ -1,23 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MapLeases } from "../../../test/support/map-leases.ts";
-import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { CountingBackend } from "../../../test/support/memory-backend.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { SortOrder, SortTarget, TxnRequest, TxnResponse } from "../../proto/generated/rpc.ts";
-import type { Bucket } from "../mvcc/backend.ts";
 import { Store } from "../mvcc/store.ts";
 import { inOnePiece } from "./encoded-pieces.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 import { applyTxn, TxnInSteps } from "./txn.ts";
-
-class CountingBackend extends MemoryBackend {
-  reads = 0;
-  override get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
-    this.reads++;
-    return super.get(bucket, key);
-  }
-}
 
 function filledStore(): { store: Store; backend: CountingBackend } {
   const backend = new CountingBackend();

@@ -10,7 +10,6 @@ import { EncodedPieces } from "./encoded-pieces.ts";
 import { KeyIntervals } from "./key-intervals.ts";
 import type { HeaderField } from "./large-answer.ts";
 import { LargeRange, PIECE_BYTES } from "./large-range.ts";
-import { asRange } from "./large-txn.ts";
 import { PiecePace } from "./piece-pace.ts";
 import { fetchLimit, RangeResult, type RangeSlice } from "./range.ts";
 
@@ -30,24 +29,24 @@ export class RangesAhead {
   readonly #made: Map<RangeRequest, EncodedPieces>;
   #current: LargeRange | undefined;
 
-  private constructor(store: Store, requests: RangeRequest[], keysPerTurn: number) {
+  private constructor(store: Store, requests: RangeRequest[], keysPerStep: number) {
     this.#store = store;
-    const bytes = Math.min(PIECE_BYTES, keysPerTurn * BYTES_PER_KEY);
-    this.#slice = { keys: keysPerTurn, bytes, entries: keysPerTurn * ENTRIES_PER_KEY };
+    const bytes = Math.min(PIECE_BYTES, keysPerStep * BYTES_PER_KEY);
+    this.#slice = { keys: keysPerStep, bytes, entries: keysPerStep * ENTRIES_PER_KEY };
     this.#pace = new PiecePace(bytes, PIECE_WAIT_MS);
     this.#waiting = requests;
     this.#made = new Map();
     this.#current = undefined;
   }
 
-  /** `ops`: all on the path of the transaction, without nested transactions. Undefined when the keys of their ranges weigh no more than `keysPerTurn`. */
-  static of(store: Store, ops: readonly RequestOp[], keysPerTurn: number): RangesAhead | undefined {
+  /** `ops`: all on the path of the transaction, without nested transactions. Undefined when the keys of their ranges weigh no more than `keysPerStep`. */
+  static of(store: Store, ops: readonly RequestOp[], keysPerStep: number): RangesAhead | undefined {
     // One value cannot be read in steps. kube-apiserver asks so when an update has failed.
     if (ops.length === 1 && ops[0]!.requestRange?.rangeEnd.length === 0) return undefined;
     let weight = 0;
     for (const { requestRange } of ops)
-      if (requestRange !== undefined) weight += weightOf(store, requestRange, keysPerTurn);
-    if (weight <= keysPerTurn) return undefined;
+      if (requestRange !== undefined) weight += weightOf(store, requestRange, keysPerStep);
+    if (weight <= keysPerStep) return undefined;
     const requests: RangeRequest[] = [];
     const changed = new KeyIntervals();
     for (const { requestRange, requestPut, requestDeleteRange } of ops) {
@@ -60,7 +59,7 @@ export class RangesAhead {
           requests.push(requestRange);
       }
     }
-    return new RangesAhead(store, requests, keysPerTurn);
+    return new RangesAhead(store, requests, keysPerStep);
   }
 
   /** True when all are read. */
@@ -85,7 +84,7 @@ export class RangesAhead {
     const request = this.#waiting[0];
     if (request === undefined) return undefined;
     this.#made.set(request, new EncodedPieces());
-    return new LargeRange(this.#store, asRange(request), this.#store.resolveRevision(request.revision), this.#slice);
+    return new LargeRange(this.#store, request, this.#store.resolveRevision(request.revision), this.#slice);
   }
 
   /** Within the open transaction; undefined when it is to be read at its place. */
@@ -103,12 +102,13 @@ function isLightKey(store: Store, { key, rangeEnd }: RangeRequest): boolean {
 }
 
 /** Of the keys that it reads or sorts; infinite when it takes more than a turn to find or to count them. */
-function weightOf(store: Store, request: RangeRequest, keysPerTurn: number): number {
+function weightOf(store: Store, request: RangeRequest, keysPerStep: number): number {
   if (isLightKey(store, request)) return 0;
   const atRevision = store.resolveRevision(request.revision);
   const key = latin1(request.key);
-  const end = latin1(asRange(request).rangeEnd);
-  const entriesMax = keysPerTurn * ENTRIES_PER_KEY;
-  if (!store.index.countSome(new CountCursor(key, end, atRevision), entriesMax)) return Number.POSITIVE_INFINITY;
+  const end = latin1(request.rangeEnd);
+  const entriesMax = keysPerStep * ENTRIES_PER_KEY;
+  if (end !== "" && !store.index.countSome(new CountCursor(key, end, atRevision), entriesMax))
+    return Number.POSITIVE_INFINITY;
   return request.countOnly ? 0 : store.index.weighCollected(key, end, atRevision, fetchLimit(request), entriesMax);
 }

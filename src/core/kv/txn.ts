@@ -55,18 +55,18 @@ export class TxnInSteps implements WriteInSteps {
   readonly #store: Store;
   readonly #request: TxnRequest;
   readonly #respond: boolean;
-  readonly #keysPerTurn: number;
+  readonly #keysPerStep: number;
   readonly #finder: TxnPathFinder;
   #path: TxnPath | undefined;
   #ranges: RangesAhead | undefined;
   #deletions: DeletionsAhead | undefined;
 
-  constructor(store: Store, request: TxnRequest, respond: boolean, keysPerTurn: number) {
+  constructor(store: Store, request: TxnRequest, respond: boolean, keysPerStep: number) {
     this.#store = store;
     this.#request = request;
     this.#respond = respond;
-    this.#keysPerTurn = keysPerTurn;
-    this.#finder = new TxnPathFinder(store, request, keysPerTurn);
+    this.#keysPerStep = keysPerStep;
+    this.#finder = new TxnPathFinder(store, request, keysPerStep);
     this.#path = undefined;
     this.#ranges = undefined;
     this.#deletions = undefined;
@@ -83,8 +83,8 @@ export class TxnInSteps implements WriteInSteps {
       counts.end();
       this.#path = path;
       const ops = flatOps(this.#request, path);
-      if (this.#respond) this.#ranges = RangesAhead.of(this.#store, ops, this.#keysPerTurn);
-      this.#deletions = DeletionsAhead.of(this.#store, ops, this.#respond, this.#keysPerTurn);
+      if (this.#respond) this.#ranges = RangesAhead.of(this.#store, ops, this.#keysPerStep);
+      this.#deletions = DeletionsAhead.of(this.#store, ops, this.#respond, this.#keysPerStep);
     }
     if (this.#ranges?.step() === false) return false;
     return this.#deletions === undefined || this.#deletions.step();

@@ -13,13 +13,13 @@ export class LeaseRevocation implements WriteInSteps {
   readonly #id: bigint;
   readonly #deletion: LongDeletion | undefined;
 
-  constructor(store: Store, lessor: Lessor, id: bigint, keysPerTurn: number) {
+  constructor(store: Store, lessor: Lessor, id: bigint, keysPerStep: number) {
     const keys = lessor.lookup(id)?.keys;
-    const isLong = keys !== undefined && weighMore(store, keys, keysPerTurn);
+    const isLong = keys !== undefined && weighMore(store, keys, keysPerStep);
     this.#store = store;
     this.#lessor = lessor;
     this.#id = id;
-    this.#deletion = isLong ? new LongDeletion(store, liveAmong(store.index, keys, keysPerTurn), id) : undefined;
+    this.#deletion = isLong ? new LongDeletion(store, liveAmong(store.index, keys, keysPerStep), id) : undefined;
   }
 
   step(): boolean {

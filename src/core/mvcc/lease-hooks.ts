@@ -13,7 +13,7 @@ export interface LeaseHooks {
   detach(lease: bigint, key: string): void;
   /** As {@link detach}, for a deletion that readers do not see yet: to them the key still belongs to the lease. */
   detachAhead(lease: bigint, key: string): void;
-  /** Readers see from now on what was detached ahead. */
+  /** The deletion has ended: for readers too, the keys that were detached ahead have left their leases. */
   showDetached(): void;
   /** The key has no lease from now on ({@link leaseOf}), though its lease still lists it: that one is being revoked. */
   forget(key: string): void;

@@ -8,7 +8,7 @@ import type { EventSource } from "./event-source.ts";
 import type { WatcherBundle, WatcherGroup } from "./watcher-group.ts";
 import type { WatcherIndex } from "./watcher-index.ts";
 
-/** Of a block with several events: a message to watchers that take fragments is cut between blocks. */
+/** Of a block with several events. DIVERGES: a message to watchers that take fragments is cut between blocks; etcd cuts between any two events. */
 const BLOCK_BYTES = 64 * 1024;
 /** An event below this costs more as an object of its own than as a copy. */
 const SHORT_EVENT_BYTES = 256;

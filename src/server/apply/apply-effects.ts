@@ -92,7 +92,7 @@ export class MemberEffects implements ApplyEffects {
   #promote(): void {
     const { clock, config, state } = this.#member;
     const { lessor } = state;
-    lessor.promote(config.electionTicks * config.heartbeatIntervalMs, clock.now(), config.keysPerTurn * LEASES_PER_KEY);
+    lessor.promote(config.electionTicks * config.heartbeatIntervalMs, clock.now(), config.keysPerStep * LEASES_PER_KEY);
     const order = (): void => {
       if (!lessor.orderSome()) clock.nextTurn(order);
     };

@@ -25,7 +25,7 @@ test("a list of very many leases takes several turns", async () => {
       setImmediate(callback);
     },
   };
-  const member = { clock, config: { keysPerTurn: 500 }, state: { lessor, auth: { enabled: false } } };
+  const member = { clock, config: { keysPerStep: 500 }, state: { lessor, auth: { enabled: false } } };
   const server = new MemberLeaseServer(member as unknown as Member, NO_PEER_REQUESTS);
   const { leases } = LeaseLeasesResponse.decode(await server.leaseLeases(undefined));
   assert.deepEqual(
