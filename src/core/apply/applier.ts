@@ -237,7 +237,7 @@ export class Applier {
     result.goesOn = !steps.step();
     if (result.goesOn) {
       this.#write = { steps, hasRoom };
-      result.events = steps.coming;
+      result.events = steps.takeComing();
       return;
     }
     this.#applied(steps.finish(wanted ? this.#parts.header : undefined));

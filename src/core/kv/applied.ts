@@ -29,8 +29,8 @@ export class Applied {
 
 /** A write that may take several turns of the event loop, during which no other one is applied. */
 export interface WriteInSteps {
-  /** What the last step added to the changes of the transaction. */
-  readonly coming: readonly WatchEvent[];
+  /** To be called after each step: what it added to the changes of the transaction, in the order of their keys. */
+  takeComing(): readonly WatchEvent[];
   /** True when it can be finished. Readers see nothing of it before. */
   step(): boolean;
   /** Without a header no response is made. */

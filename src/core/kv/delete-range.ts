@@ -1,9 +1,10 @@
 /** Execution of a deletion (etcd server/etcdserver/txn/delete.go). */
+import { assert } from "../../base/assert.ts";
 import { latin1 } from "../../base/bytes.ts";
 import type { DeleteRangeRequest } from "../../proto/generated/rpc.ts";
 import { putBytes, putInt64, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
 import { liveInRange, PASSED_PER_ENTRY } from "../mvcc/live-entries.ts";
-import { LongDeletion } from "../mvcc/long-deletion.ts";
+import { StagedWrite, type Steps } from "../mvcc/staged-write.ts";
 import type { Store } from "../mvcc/store.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { Applied, type WriteInSteps } from "./applied.ts";
@@ -41,66 +42,58 @@ export function applyDeleteRange(
   return answer(result, store.endWrite(), header);
 }
 
-/** Deletes many keys in several turns. The previous values, if asked for, are encoded (as field 3 of the response) while the keys are deleted. */
+/** {@link applyDeleteRange} for many keys, in several turns. */
 export class LongDeleteRange implements WriteInSteps {
-  readonly #store: Store;
-  readonly #request: DeleteRangeRequest;
-  readonly #deletion: LongDeletion;
-  readonly #prevKvs: EncodedKvs | undefined;
+  readonly #staged: StagedWrite;
+  readonly #steps: Steps<DeleteRangeResult>;
+  #result: DeleteRangeResult | undefined;
 
-  /** `changesBefore`: as for {@link LongDeletion}; undefined when it is a transaction of its own. */
-  constructor(
-    store: Store,
-    request: DeleteRangeRequest,
-    respond: boolean,
-    keysPerStep: number,
-    changesBefore?: number,
-  ) {
-    const key = latin1(request.key);
-    const end = request.rangeEnd.length === 0 ? `${key}\0` : latin1(request.rangeEnd);
-    const doomed = liveInRange(store.index, key, end, keysPerStep);
-    this.#store = store;
-    this.#request = request;
-    this.#prevKvs = request.prevKv && respond ? new EncodedKvs() : undefined;
-    const slices = this.#prevKvs?.before(store, doomed) ?? doomed;
-    this.#deletion = new LongDeletion(store, slices, 0n, changesBefore);
-  }
-
-  /** Keys deleted so far. */
-  get count(): number {
-    return this.#deletion.count;
+  constructor(store: Store, request: DeleteRangeRequest, respond: boolean, keysPerStep: number) {
+    this.#staged = new StagedWrite(store);
+    this.#steps = stageDeleteRange(this.#staged, request, respond, keysPerStep);
+    this.#result = undefined;
   }
 
   step(): boolean {
-    return this.#deletion.step();
+    const step = this.#steps.next();
+    if (step.done === true) this.#result = step.value;
+    return step.done === true;
   }
 
-  get coming(): readonly WatchEvent[] {
-    return this.#deletion.coming;
-  }
-
-  /** Within an open transaction. */
-  execute(): DeleteRangeResult {
-    if (this.#request.prevKv) this.#store.counts.ranges++;
-    const deleted = this.#deletion.join();
-    return new DeleteRangeResult(this.#store.readRevision, deleted, NO_KVS, this.#prevKvs);
+  takeComing(): readonly WatchEvent[] {
+    return this.#staged.takeComing();
   }
 
   finish(header: ResponseHeaderEncoder | undefined): Applied {
-    this.#store.beginWrite();
-    const result = this.execute();
-    return answer(result, this.#store.endWrite(), header);
+    assert(this.#result !== undefined, "all steps were taken");
+    return answer(this.#result, this.#staged.finish(), header);
   }
 }
 
-/** Whether the keys of the range weigh more than `keysPerStep`, or they lie among too many deleted ones for one turn. */
+/** {@link executeDeleteRange} in steps. The previous values, if asked for, are encoded while the keys are deleted. */
+export function* stageDeleteRange(
+  write: StagedWrite,
+  request: DeleteRangeRequest,
+  respond: boolean,
+  keysPerStep: number,
+): Steps<DeleteRangeResult> {
+  const doomed = liveInRange(write.store.index, latin1(request.key), latin1(request.rangeEnd), keysPerStep);
+  if (request.prevKv) write.counts.ranges++;
+  const prevKvs = request.prevKv && respond ? new EncodedKvs() : undefined;
+  const deleted = yield* write.delete(prevKvs?.before(write, doomed) ?? doomed);
+  return new DeleteRangeResult(write.readRevision, deleted, NO_KVS, prevKvs);
+}
+
+/** Whether it is too much for one turn, and can be divided. */
 export function deletesMany(store: Store, request: DeleteRangeRequest, keysPerStep: number): boolean {
-  if (request.rangeEnd.length === 0) return false;
+  return request.rangeEnd.length > 0 && deletionWeight(store, request, keysPerStep) > keysPerStep;
+}
+
+/** Of the keys of the range; exact up to `keysPerStep`. Infinite when they lie among too many deleted ones for one step. */
+export function deletionWeight(store: Store, request: DeleteRangeRequest, keysPerStep: number): number {
   const key = latin1(request.key);
   const end = latin1(request.rangeEnd);
-  return (
-    store.index.weighCollected(key, end, store.revision, keysPerStep + 1, keysPerStep * PASSED_PER_ENTRY) > keysPerStep
-  );
+  return store.index.weighCollected(key, end, store.revision, keysPerStep + 1, keysPerStep * PASSED_PER_ENTRY);
 }
 
 function answer(

@@ -3,14 +3,14 @@ import { putBytes, sizeOfDelimited } from "../../proto/writer.ts";
 import { WAIT_MS_MAX } from "../mvcc/backend.ts";
 import type { KeyEntry } from "../mvcc/key-entry.ts";
 import type { EntrySlice } from "../mvcc/live-entries.ts";
-import type { Store } from "../mvcc/store.ts";
+import type { StagedWrite } from "../mvcc/staged-write.ts";
 import { EncodedPieces } from "./encoded-pieces.ts";
 
 const PREV_KVS_TAG = 0x1a;
 
 export class EncodedKvs extends EncodedPieces {
   /** Encodes the values of the entries and passes these on, in smaller slices where the disk is slow. */
-  *before(store: Store, slices: Iterable<EntrySlice>): Generator<EntrySlice, void, void> {
+  *before({ store, reader }: StagedWrite, slices: Iterable<EntrySlice>): Generator<EntrySlice, void, void> {
     for (const slice of slices) {
       if (slice.length === 0) yield slice;
       for (let at = 0; at < slice.length; ) {
@@ -21,7 +21,7 @@ export class EncodedKvs extends EncodedPieces {
           if (store.backend.waitedMs - waitedMs > WAIT_MS_MAX) break;
           const entry = slice[at]!;
           entries.push(entry);
-          kvs.push(store.storedAt(store.backend, entry.modMain, entry.modSub));
+          kvs.push(store.storedAt(reader, entry.modMain, entry.modSub));
         }
         this.add(encoded(kvs));
         yield entries;

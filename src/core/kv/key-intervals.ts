@@ -37,13 +37,6 @@ export class KeyIntervals {
     return last !== undefined && key < last && end <= last;
   }
 
-  /** Whether a key of the range is in the set. */
-  overlaps(key: string, end: string = `${key}\0`): boolean {
-    const bounds = this.#bounds;
-    const first = 2 * this.#countUntil((i) => bounds[i + 1]! > key);
-    return first < bounds.length && bounds[first]! < end;
-  }
-
   /** How many intervals stand before the first that is behind something; `isBehind` gets the place of its begin. */
   #countUntil(isBehind: (at: number) => boolean): number {
     let low = 0;

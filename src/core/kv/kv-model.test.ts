@@ -17,7 +17,7 @@ import { KeyValue } from "../../proto/generated/kv.ts";
 import {
   DeleteRangeResponse,
   PutResponse,
-  type RangeRequest,
+  RangeRequest,
   RangeResponse,
   type TxnRequest,
   TxnResponse,
@@ -25,6 +25,7 @@ import {
 import { Bucket } from "../mvcc/backend.ts";
 import { CompactionStep } from "../mvcc/compaction.ts";
 import type { KeyValueHash } from "../mvcc/hash.ts";
+import { revisionKey } from "../mvcc/revision-key.ts";
 import { Store } from "../mvcc/store.ts";
 import { StoreRestore } from "../mvcc/store-restore.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
@@ -160,13 +161,35 @@ class Run {
     return this.dice.chance(70) ? 1000 : 1 + this.dice.below(4);
   }
 
-  /** A little compaction between any two turns. */
+  /** All that others can see of the newest state. */
+  visible(): unknown {
+    const { store, leases } = this;
+    const all = RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
+    return {
+      list: bytesOf(encodeRangeResponse(executeRange(store, all), this.header)),
+      count: executeRange(store, { ...all, countOnly: true }).count,
+      leased: [...leases.keys.values()].map((keys) => [...keys]),
+      hasNothingNewer: this.backend.scan(Bucket.Key, revisionKey(store.revision + 1, 0), undefined, () => false),
+    };
+  }
+
+  /** Between any two turns, a little compaction or a reader. */
   inSteps(write: WriteInSteps, header: ResponseHeaderEncoder | undefined): Applied {
     let turns = 1;
-    for (; !write.step(); turns++) if (this.dice.chance(30)) compactionStep(this.store, 1 + this.dice.below(20));
+    const before = this.visible();
+    const announced: WatchEvent[] = [];
+    for (; !write.step(); turns++) {
+      const coming = write.takeComing();
+      assert.ok(coming.every(({ key }, i) => i === 0 || coming[i - 1]!.key < key));
+      announced.push(...coming);
+      if (this.dice.chance(30)) compactionStep(this.store, 1 + this.dice.below(20));
+      else assert.deepEqual(this.visible(), before);
+    }
     const name = `${write.constructor.name} in ${turns > 1 ? "many turns" : "one turn"}`;
     this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
-    return write.finish(header);
+    const applied = write.finish(header);
+    if (announced.length > 0) assert.deepEqual(announced, applied.events);
+    return applied;
   }
 
   transact(request: TxnRequest): void {

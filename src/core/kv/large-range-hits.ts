@@ -6,7 +6,7 @@ import { assert } from "../../base/assert.ts";
 import { compareBytes } from "../../base/bytes.ts";
 import { type RangeRequest, SortOrder, SortTarget } from "../../proto/generated/rpc.ts";
 import { putBytes, putUint32 } from "../../proto/writer.ts";
-import type { BackendReader } from "../mvcc/backend.ts";
+import type { KeyReader } from "../mvcc/backend.ts";
 import type { FoundRevision, KeyEntry } from "../mvcc/key-entry.ts";
 import type { HitSink } from "../mvcc/key-index.ts";
 import { KeyValueReader, keyValueSize, putKeyOnly } from "../mvcc/key-value.ts";
@@ -79,7 +79,7 @@ export class LargeRangeHits implements HitSink {
   }
 
   /** For an order by value: reads the next one. Returns its bytes; undefined when all are here. */
-  loadValue(reader: BackendReader): number | undefined {
+  loadValue(reader: KeyReader): number | undefined {
     const at = this.#stored.length;
     if (at === this.length) return undefined;
     // A copy: views of the reader end with the turn.
@@ -113,20 +113,20 @@ export class LargeRangeHits implements HitSink {
     return this.#sizes.get(i);
   }
 
-  measure(reader: BackendReader, i: number): number {
+  measure(reader: KeyReader, i: number): number {
     const size = this.#read(reader, i).length;
     this.#sizes.set(i, size);
     return size;
   }
 
   /** A KeyValue as it goes out. Not for keys that come from the index. */
-  #read(reader: BackendReader, i: number): Uint8Array {
+  #read(reader: KeyReader, i: number): Uint8Array {
     const stored = this.#stored.get(i) ?? this.#store.storedAt(reader, this.#mains.get(i), this.#subs.get(i));
     return this.#request.keysOnly ? withoutValue(stored) : stored;
   }
 
   /** Writes a KeyValue with its tag and length, ending before `end`. */
-  put(reader: BackendReader, i: number, into: Uint8Array, end: number): void {
+  put(reader: KeyReader, i: number, into: Uint8Array, end: number): void {
     const size = this.#sizes.get(i);
     let at: number;
     if (this.#keysFromIndex) {

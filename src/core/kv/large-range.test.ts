@@ -29,7 +29,6 @@ import { LongDeleteRange } from "./delete-range.ts";
 import { encodeRangeResponse, executeRange } from "./range.ts";
 import { planRange } from "./range-plan.ts";
 import { adjustedChunkKeys, RangeStream } from "./range-stream.ts";
-import { RangesAhead } from "./ranges-ahead.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 import { TxnInSteps } from "./txn.ts";
 
@@ -373,10 +372,11 @@ test("a turn of a write waits for a slow disk no longer than a few milliseconds:
 test("a long range in a transaction that writes waits for a slow disk no longer than a few milliseconds at a time", () => {
   const store = new Store({ backend: new ColdBackend(), leases: new NoLeases(), crc32c });
   for (let i = 0; i < 1000; i++) write(store, (s) => void s.put(latin1(keyOf(i)), keyOf(i), new Uint8Array(200), 0n));
-  const ranges = RangesAhead.of(store, [RequestOp.create({ requestRange: RangeRequest.create(ALL) })], 500)!;
+  const success = [RequestOp.create({ requestRange: RangeRequest.create(ALL) })];
+  const txn = new TxnInSteps(store, TxnRequest.create({ success }), true, 500);
   for (let isRead = false; !isRead; ) {
     const { waitedMs } = store.backend;
-    isRead = ranges.step();
+    isRead = txn.step();
     assert.ok(store.backend.waitedMs < waitedMs + 30, `${store.backend.waitedMs - waitedMs} ms`);
   }
   assert.equal(store.backend.waitedMs, 1000);

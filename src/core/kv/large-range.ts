@@ -9,7 +9,7 @@ import { keyAfter, latin1 } from "../../base/bytes.ts";
 import { SlicedSort } from "../../base/sliced-sort.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
 import { sizeOfDelimited } from "../../proto/writer.ts";
-import { type BackendReader, WAIT_MS_MAX } from "../mvcc/backend.ts";
+import { type KeyReader, WAIT_MS_MAX } from "../mvcc/backend.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";
 import type { Store } from "../mvcc/store.ts";
 import type { HeaderField, LargeAnswer } from "./large-answer.ts";
@@ -89,7 +89,7 @@ export class LargeRange implements LargeAnswer {
   }
 
   /** One slice of preparation; true when the response can be written. */
-  prepare(reader: BackendReader): boolean {
+  prepare(reader: KeyReader): boolean {
     switch (this.#phase) {
       case "keys":
         this.#collect();
@@ -101,7 +101,8 @@ export class LargeRange implements LargeAnswer {
         this.#loadValues(reader);
         return false;
       case "order":
-        this.#bringIntoOrder();
+        if (this.#kvs === 1) this.#findFirst();
+        else this.#bringIntoOrder();
         return false;
       case "sizes":
         return this.#measure(reader);
@@ -141,7 +142,7 @@ export class LargeRange implements LargeAnswer {
     else this.#phase = sortTarget === SortTarget.VALUE ? "values" : "order";
   }
 
-  #loadValues(reader: BackendReader): void {
+  #loadValues(reader: KeyReader): void {
     const { backend } = this.#store;
     const { waitedMs } = backend;
     let bytes = 0;
@@ -157,6 +158,18 @@ export class LargeRange implements LargeAnswer {
     }
   }
 
+  /** Without sorting: each waiter of a lock asks for the first of all. */
+  #findFirst(): void {
+    const compare = this.#hits.comparison();
+    const order = (this.#order ??= Uint32Array.of(0));
+    const end = Math.min(this.#hits.length, this.#position + this.#movesPerStep);
+    for (let i = this.#position; i < end; i++) if (compare(i, order[0]!) < 0) order[0] = i;
+    this.#position = end;
+    if (end < this.#hits.length) return;
+    this.#position = 0;
+    this.#phase = "sizes";
+  }
+
   #bringIntoOrder(): void {
     this.#sort ??= new SlicedSort(this.#hits.length, this.#hits.comparison());
     if (!this.#sort.step(this.#movesPerStep)) return;
@@ -165,7 +178,7 @@ export class LargeRange implements LargeAnswer {
     this.#phase = "sizes";
   }
 
-  #measure(reader: BackendReader): boolean {
+  #measure(reader: KeyReader): boolean {
     const { backend } = this.#store;
     const { waitedMs } = backend;
     let lookups = 0;
@@ -211,7 +224,7 @@ export class LargeRange implements LargeAnswer {
 
   /** The next piece of the RangeResponse, in memory from `allocate`: about `bytesMax`, fewer for many small KeyValues, or one KeyValue; undefined after the last. */
   nextPiece(
-    reader: BackendReader,
+    reader: KeyReader,
     header: HeaderField,
     bytesMax: number = PIECE_BYTES,
     allocate: (bytes: number) => Uint8Array = fresh,

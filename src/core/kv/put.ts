@@ -4,8 +4,10 @@ import { etcdError } from "../../base/etcd-error.ts";
 import type { PutRequest } from "../../proto/generated/rpc.ts";
 import { putBytes, sizeOfDelimited } from "../../proto/writer.ts";
 import { KeyValueReader } from "../mvcc/key-value.ts";
+import type { StagedWrite, Steps } from "../mvcc/staged-write.ts";
 import type { Store } from "../mvcc/store.ts";
 import { Applied } from "./applied.ts";
+import { EncodedPieces } from "./encoded-pieces.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
 
 /**
@@ -49,15 +51,18 @@ export class PutOpResult {
   readonly revision: number;
   /** A view of stored bytes. */
   readonly prevKv: Uint8Array | undefined;
+  /** Takes the place of `prevKv` in a staged transaction. */
+  readonly encoded: EncodedPieces | undefined;
 
-  constructor(revision: number, prevKv: Uint8Array | undefined) {
+  constructor(revision: number, prevKv: Uint8Array | undefined, encoded?: EncodedPieces) {
     this.revision = revision;
     this.prevKv = prevKv;
+    this.encoded = encoded;
   }
 }
 
 /** Puts within an open transaction; the checks passed. */
-export function executePutOp(store: Store, request: PutRequest): PutOpResult {
+export function executePutOp(store: Store | StagedWrite, request: PutRequest): PutOpResult {
   const key = latin1(request.key);
   const needsPrevious = request.prevKv || request.ignoreValue || request.ignoreLease;
   const previous = needsPrevious ? store.get(key, store.readRevision) : undefined;
@@ -65,7 +70,25 @@ export function executePutOp(store: Store, request: PutRequest): PutOpResult {
   return new PutOpResult(store.readRevision, request.prevKv ? previous : undefined);
 }
 
-function writePut(store: Store, key: string, request: PutRequest, previous: Uint8Array | undefined): void {
+/** {@link executePutOp} as one step, with a result that outlives it. */
+export function* stagePutOp(write: StagedWrite, request: PutRequest, respond: boolean): Steps<PutOpResult> {
+  const { revision, prevKv } = executePutOp(write, request);
+  const encoded = new EncodedPieces();
+  if (prevKv !== undefined && respond) {
+    const field = new Uint8Array(1 + sizeOfDelimited(prevKv.length));
+    putPrevious(field, field.length, prevKv);
+    encoded.add(field);
+  }
+  yield;
+  return new PutOpResult(revision, undefined, encoded);
+}
+
+function writePut(
+  store: Store | StagedWrite,
+  key: string,
+  request: PutRequest,
+  previous: Uint8Array | undefined,
+): void {
   let { value, lease } = request;
   if (request.prevKv || request.ignoreValue || request.ignoreLease) store.counts.ranges++;
   if (request.ignoreValue || request.ignoreLease) {
@@ -81,10 +104,12 @@ function writePut(store: Store, key: string, request: PutRequest, previous: Uint
 }
 
 export function putOpSize(result: PutOpResult): number {
-  const { prevKv } = result;
-  return revisionHeaderSize(result.revision) + (prevKv === undefined ? 0 : 1 + sizeOfDelimited(prevKv.length));
+  const { revision, prevKv, encoded } = result;
+  const prevBytes = prevKv === undefined ? 0 : 1 + sizeOfDelimited(prevKv.length);
+  return revisionHeaderSize(revision) + (encoded?.length ?? prevBytes);
 }
 
+/** Without what is `encoded` already. */
 export function putPutOp(result: PutOpResult, into: Uint8Array, at: number): number {
   const { prevKv } = result;
   return putRevisionHeader(into, prevKv === undefined ? at : putPrevious(into, at, prevKv), result.revision);

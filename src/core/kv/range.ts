@@ -31,7 +31,7 @@ export class RangeResult {
   readonly more: boolean;
   /** Encoded KeyValues. */
   readonly kvs: readonly Uint8Array[];
-  /** Takes the place of all but the revision when it was read ahead. */
+  /** Takes the place of all but the revision in a staged transaction. */
   readonly encoded: EncodedPieces | undefined;
 
   constructor(revision: number, count: number, more: boolean, kvs: readonly Uint8Array[], encoded?: EncodedPieces) {
@@ -146,7 +146,6 @@ export function withoutValue(stored: Uint8Array): Uint8Array {
   return encodeKeyValue(undefined, kv.keyBytes, createRevision, modRevision, version, EMPTY_BYTES, kv.lease);
 }
 
-/** Bytes of a RangeResponse behind its header. */
 /** Bytes of what follows the KeyValues of a RangeResponse. */
 export function rangeTailSize(more: boolean, count: number): number {
   return (more ? 2 : 0) + (count === 0 ? 0 : 1 + sizeOfInt64(count));
@@ -165,6 +164,7 @@ export function putRangeTail(into: Uint8Array, at: number, more: boolean, count:
   return at;
 }
 
+/** Bytes of a RangeResponse behind its header. */
 function rangeBodySize(result: RangeResult): number {
   if (result.encoded !== undefined) return result.encoded.length;
   let size = rangeTailSize(result.more, result.count);

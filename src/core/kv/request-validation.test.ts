@@ -179,11 +179,6 @@ test("key intervals contain what one of them contains, and have keys in common w
       for (const probe of names) {
         const contained = ranges.some(([begin, end]) => (end === "" ? probe === begin : begin <= probe && probe < end));
         assert.equal(intervals.covers(probe), contained);
-        const overlapped = ranges.some(([begin, end]) => {
-          const behind = end === "" ? `${begin}\0` : end;
-          return begin < behind && begin < `${probe}b` && probe < behind;
-        });
-        assert.equal(intervals.overlaps(probe, `${probe}b`), overlapped);
       }
     }),
     { numRuns: 1000 },

@@ -108,7 +108,7 @@ export function txnResponsePieces(result: TxnResult, header: ResponseHeaderEncod
 
 function addOps({ ops }: TxnResult, response: EncodedPieces): void {
   for (const op of ops) {
-    const encoded = op instanceof RangeResult || op instanceof DeleteRangeResult ? op.encoded : undefined;
+    const encoded = op instanceof TxnResult ? undefined : op?.encoded;
     const behind = op instanceof TxnResult ? op.opsSize : (encoded?.length ?? 0);
     const front = new Uint8Array(1 + sizeOfDelimited(responseOpSize(op)) - behind);
     putOpField(op, front, front.length, behind);

@@ -7,23 +7,24 @@
  * 4. The response (`txn-response.ts`).
  */
 import { assert } from "../../base/assert.ts";
-import type { DeleteRangeRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
+import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
+import { StagedWrite, type Steps } from "../mvcc/staged-write.ts";
 import type { Store } from "../mvcc/store.ts";
 import { NO_EVENTS, type WatchEvent } from "../mvcc/watch-event.ts";
 import { Applied, type WriteInSteps } from "./applied.ts";
 import { ConditionalTxn } from "./conditional-txn.ts";
-import { type DeleteRangeResult, executeDeleteRange } from "./delete-range.ts";
-import { DeletionsAhead } from "./deletions-ahead.ts";
+import { executeDeleteRange } from "./delete-range.ts";
 import type { LargeAnswer } from "./large-answer.ts";
 import { LargeTxn } from "./large-txn.ts";
 import { checkPutOp, executePutOp } from "./put.ts";
 import { checkRangeOp, executeRange, type RangeResult, type RangeSlice } from "./range.ts";
 import { planRange, SMALL } from "./range-plan.ts";
-import { RangesAhead } from "./ranges-ahead.ts";
 import type { ResponseHeaderEncoder } from "./response-header.ts";
 import { refuseResponse } from "./response-limit.ts";
+import { StagedTxn } from "./staged-txn.ts";
 import { opsOf, pathOf, type TxnPath, TxnPathFinder } from "./txn-path.ts";
 import { encodeTxnResponse, type OpResult, TxnResult, txnResponsePieces } from "./txn-response.ts";
+import { isHeavy } from "./txn-weight.ts";
 
 /** A transaction of ranges alone: served without consensus. Nested transactions never count as such. */
 export function isTxnReadonly(request: TxnRequest): boolean {
@@ -47,10 +48,7 @@ export function applyTxn(store: Store, request: TxnRequest, header: ResponseHead
   return writing.finish(header);
 }
 
-/**
- * {@link applyTxn} in several turns of the event loop: conditions on large ranges, ranges of many keys ({@link RangesAhead}) and deletions of many
- * ({@link DeletionsAhead}) take as many as they need. All else is done in the last turn.
- */
+/** {@link applyTxn} in as many turns of the event loop as its conditions and operations need. Light operations are all executed by `finish`. */
 export class TxnInSteps implements WriteInSteps {
   readonly #store: Store;
   readonly #request: TxnRequest;
@@ -58,8 +56,7 @@ export class TxnInSteps implements WriteInSteps {
   readonly #keysPerStep: number;
   readonly #finder: TxnPathFinder;
   #path: TxnPath | undefined;
-  #ranges: RangesAhead | undefined;
-  #deletions: DeletionsAhead | undefined;
+  #staged: { readonly write: StagedWrite; readonly steps: Steps<TxnResult>; result?: TxnResult } | undefined;
 
   constructor(store: Store, request: TxnRequest, respond: boolean, keysPerStep: number) {
     this.#store = store;
@@ -68,8 +65,7 @@ export class TxnInSteps implements WriteInSteps {
     this.#keysPerStep = keysPerStep;
     this.#finder = new TxnPathFinder(store, request, keysPerStep);
     this.#path = undefined;
-    this.#ranges = undefined;
-    this.#deletions = undefined;
+    this.#staged = undefined;
   }
 
   /** Throws as {@link applyTxn}. */
@@ -82,38 +78,42 @@ export class TxnInSteps implements WriteInSteps {
       checkOps(this.#store, opsOf(this.#request, path), path);
       counts.end();
       this.#path = path;
-      const ops = flatOps(this.#request, path);
-      if (this.#respond) this.#ranges = RangesAhead.of(this.#store, ops, this.#keysPerStep);
-      this.#deletions = DeletionsAhead.of(this.#store, ops, this.#respond, this.#keysPerStep);
+      if (isHeavy(this.#store, flatOps(this.#request, path), this.#respond, this.#keysPerStep)) this.#stage(path);
     }
-    if (this.#ranges?.step() === false) return false;
-    return this.#deletions === undefined || this.#deletions.step();
+    if (this.#staged === undefined) return true;
+    const step = this.#staged.steps.next();
+    if (step.done === true) this.#staged.result = step.value;
+    return step.done === true;
   }
 
-  get coming(): readonly WatchEvent[] {
-    return this.#deletions?.coming ?? NO_EVENTS;
+  #stage(path: TxnPath): void {
+    const write = new StagedWrite(this.#store);
+    const txn = new StagedTxn(write, this.#respond, this.#keysPerStep);
+    this.#staged = { write, steps: txn.execute(this.#request, path) };
   }
 
-  /** What was read before. */
-  rangeAhead(request: RangeRequest): RangeResult | undefined {
-    return this.#ranges?.get(request);
-  }
-
-  deletionAhead(request: DeleteRangeRequest): DeleteRangeResult | undefined {
-    return this.#deletions?.get(request)?.execute();
+  takeComing(): readonly WatchEvent[] {
+    return this.#staged?.write.takeComing() ?? NO_EVENTS;
   }
 
   finish(header: ResponseHeaderEncoder | undefined): Applied {
-    const store = this.#store;
-    store.beginWrite();
-    const result = executeTxn(store, this.#request, this.#path!, header !== undefined, this);
-    const { readRevision } = store;
-    const events = store.endWrite();
-    if (header === undefined) return new Applied(undefined, events, readRevision);
-    const refusal = refuseResponse(header.size(readRevision) + result.bodySize);
-    if (refusal !== undefined) return new Applied(undefined, events, readRevision, refusal);
-    const encode = this.#ranges === undefined && this.#deletions === undefined ? encodeTxnResponse : txnResponsePieces;
-    return new Applied(encode(result, header, readRevision), events, readRevision);
+    if (this.#staged !== undefined) {
+      const { write, result } = this.#staged;
+      assert(result !== undefined, "all steps were taken");
+      return this.#answer(result, write.finish(), header);
+    }
+    this.#store.beginWrite();
+    const result = executeTxn(this.#store, this.#request, this.#path!, header !== undefined);
+    return this.#answer(result, this.#store.endWrite(), header);
+  }
+
+  #answer(result: TxnResult, events: readonly WatchEvent[], header: ResponseHeaderEncoder | undefined): Applied {
+    const { revision } = this.#store;
+    if (header === undefined) return new Applied(undefined, events, revision);
+    const refusal = refuseResponse(header.size(revision) + result.bodySize);
+    if (refusal !== undefined) return new Applied(undefined, events, revision, refusal);
+    const encode = this.#staged === undefined ? encodeTxnResponse : txnResponsePieces;
+    return new Applied(encode(result, header, revision), events, revision);
   }
 }
 
@@ -192,23 +192,22 @@ function checkOps(store: Store, ops: readonly RequestOp[], path: TxnPath): void 
   }
 }
 
-function executeTxn(store: Store, request: TxnRequest, path: TxnPath, respond: boolean, steps?: TxnInSteps): TxnResult {
+function executeTxn(store: Store, request: TxnRequest, path: TxnPath, respond: boolean): TxnResult {
   const ops = opsOf(request, path);
   const results: OpResult[] = [];
   let nested = 0;
   for (const op of ops) {
     let result: OpResult;
     if (op.requestRange !== undefined) {
-      if (respond) result = steps?.rangeAhead(op.requestRange) ?? executeRange(store, op.requestRange);
+      if (respond) result = executeRange(store, op.requestRange);
     } else if (op.requestPut !== undefined) {
       result = executePutOp(store, op.requestPut);
     } else if (op.requestDeleteRange !== undefined) {
-      const { requestDeleteRange } = op;
-      result = steps?.deletionAhead(requestDeleteRange) ?? executeDeleteRange(store, requestDeleteRange, respond);
+      result = executeDeleteRange(store, op.requestDeleteRange, respond);
     } else if (op.requestTxn !== undefined) {
       const inner = path.nested[nested++];
       assert(inner !== undefined, "the path covers every nested transaction");
-      result = executeTxn(store, op.requestTxn, inner, respond, steps);
+      result = executeTxn(store, op.requestTxn, inner, respond);
     }
     results.push(result);
   }

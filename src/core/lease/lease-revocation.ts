@@ -2,7 +2,7 @@
 import { Applied, type WriteInSteps } from "../kv/applied.ts";
 import type { ResponseHeaderEncoder } from "../kv/response-header.ts";
 import { liveAmong } from "../mvcc/live-entries.ts";
-import { LongDeletion } from "../mvcc/long-deletion.ts";
+import { StagedWrite, type Steps } from "../mvcc/staged-write.ts";
 import type { Store } from "../mvcc/store.ts";
 import { NO_EVENTS, type WatchEvent } from "../mvcc/watch-event.ts";
 import type { Lessor } from "./lessor.ts";
@@ -11,29 +11,30 @@ export class LeaseRevocation implements WriteInSteps {
   readonly #store: Store;
   readonly #lessor: Lessor;
   readonly #id: bigint;
-  readonly #deletion: LongDeletion | undefined;
+  readonly #staged: StagedWrite | undefined;
+  readonly #deletion: Steps<number> | undefined;
 
   constructor(store: Store, lessor: Lessor, id: bigint, keysPerStep: number) {
-    const keys = lessor.lookup(id)?.keys;
-    const isLong = keys !== undefined && weighMore(store, keys, keysPerStep);
+    const keys = lessor.lookup(id)?.keys ?? [];
     this.#store = store;
     this.#lessor = lessor;
     this.#id = id;
-    this.#deletion = isLong ? new LongDeletion(store, liveAmong(store.index, keys, keysPerStep), id) : undefined;
+    this.#staged = weighMore(store, keys, keysPerStep) ? new StagedWrite(store) : undefined;
+    this.#deletion = this.#staged?.delete(liveAmong(store.index, keys, keysPerStep), id);
   }
 
   step(): boolean {
-    return this.#deletion === undefined || this.#deletion.step();
+    return this.#deletion === undefined || this.#deletion.next().done === true;
   }
 
-  get coming(): readonly WatchEvent[] {
-    return this.#deletion?.coming ?? NO_EVENTS;
+  takeComing(): readonly WatchEvent[] {
+    return this.#staged?.takeComing() ?? NO_EVENTS;
   }
 
   /** Throws LeaseNotFound. */
   finish(header: ResponseHeaderEncoder | undefined): Applied {
     const keys = this.#lessor.revoke(this.#id);
-    const events = this.#deletion?.finish() ?? this.#store.deleteKeys(keys);
+    const events = this.#staged?.finish() ?? this.#store.deleteKeys(keys);
     const { revision } = this.#store;
     return new Applied(header?.response(revision), events, revision);
   }

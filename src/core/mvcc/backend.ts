@@ -43,6 +43,9 @@ export interface BackendReader {
   ): boolean;
 }
 
+/** For those who only look keys up. */
+export type KeyReader = Pick<BackendReader, "get">;
+
 /** Longest that one turn waits for the disk, in milliseconds: see {@link Backend.waitedMs}. */
 export const WAIT_MS_MAX = 3;
 

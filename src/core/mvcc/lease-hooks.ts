@@ -2,6 +2,8 @@
  * What the store asks of the leases. Implemented by core/lease; all calls are synchronous and made while a write is applied or a store
  * is restored (etcd server/lease: Lessor.Attach, Detach, GetLease, Lookup). Lease 0 means none. Keys are latin1 strings.
  */
+import { assert } from "../../base/assert.ts";
+
 export interface LeaseHooks {
   /** True when the lease exists. */
   has(lease: bigint): boolean;
@@ -17,4 +19,11 @@ export interface LeaseHooks {
   showDetached(): void;
   /** The key has no lease from now on ({@link leaseOf}), though its lease still lists it: that one is being revoked. */
   forget(key: string): void;
+}
+
+/** For a key that was put. Its new lease must exist. */
+export function changeLease(leases: LeaseHooks, key: string, from: bigint, to: bigint): void {
+  if (from === to) return;
+  if (from !== 0n) leases.detach(from, key);
+  if (to !== 0n) assert(leases.attach(to, key), "the lease of a put exists");
 }

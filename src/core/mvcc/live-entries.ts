@@ -1,5 +1,5 @@
 /**
- * Entries of live keys in byte order, in slices: the input of a {@link LongDeletion}. No other key may be created or deleted between slices.
+ * Entries of live keys in byte order, in slices: the input of `StagedWrite.delete`. No other key may be created or deleted between slices.
  *
  * A slice ends when its keys weigh `perSlice` ({@link KeyEntry.weight}): the response, or a watcher, may want their values.
  */

@@ -24,6 +24,14 @@ export class StoreCounts {
     this.#operationsBefore = this.puts + this.deletes + this.ranges;
   }
 
+  /** Operations of the present transaction that were counted apart. */
+  add(other: StoreCounts): void {
+    this.puts += other.puts;
+    this.putBytes += other.putBytes;
+    this.deletes += other.deletes;
+    this.ranges += other.ranges;
+  }
+
   end(): void {
     if (this.puts + this.deletes + this.ranges - this.#operationsBefore > 1) this.txns++;
   }

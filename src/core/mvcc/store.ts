@@ -14,7 +14,7 @@ import { ByteSlab } from "../../base/byte-slab.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { SpareMemory } from "../../base/spare-memory.ts";
 import type { Crc32c } from "../../codec/crc32c.ts";
-import { type Backend, type BackendReader, Bucket, type SortedEntries } from "./backend.ts";
+import { type Backend, Bucket, type KeyReader, type LazyEntry, type SortedEntries } from "./backend.ts";
 import { CompactionJob } from "./compaction.ts";
 import { readCompactionMarks, writeScheduledCompact } from "./compaction-marks.ts";
 import { type EventPosition, type EventVisitor, scanEvents } from "./event-scan.ts";
@@ -22,14 +22,11 @@ import { HashHistory, HashJob, type KeyValueHash } from "./hash.ts";
 import { FoundRevision, KeyEntry } from "./key-entry.ts";
 import { KeyIndex } from "./key-index.ts";
 import { encodeKeyValue } from "./key-value.ts";
-import type { LeaseHooks } from "./lease-hooks.ts";
+import { changeLease, type LeaseHooks } from "./lease-hooks.ts";
 import { REVISION_KEY_BYTES, revisionKey, writeRevisionKey } from "./revision-key.ts";
 import { StoreCounts } from "./store-counts.ts";
 import { Tombstone } from "./tombstone.ts";
 import { NO_EVENTS, type WatchEvent } from "./watch-event.ts";
-
-/** Fewer changes are pushed one by one: concat() copies all changes before them, for each of maybe thousands of deletions in a transaction. */
-const COPIED_CHANGES_MIN = 500;
 
 export interface StoreParts {
   readonly backend: Backend;
@@ -109,14 +106,14 @@ export class Store {
   }
 
   /** Stored bytes of a key at a resolved revision: a view, valid in this turn. */
-  get(key: string, atRevision: number): Uint8Array | undefined {
+  get(key: string, atRevision: number, reader: KeyReader = this.backend): Uint8Array | undefined {
     const entry = this.index.get(key);
     if (entry === undefined || !entry.find(atRevision, this.#found)) return undefined;
-    return this.storedAt(this.backend, this.#found.main, this.#found.sub);
+    return this.storedAt(reader, this.#found.main, this.#found.sub);
   }
 
   /** Stored bytes of a revision that the index named: a view, valid in this turn. Its absence is damage and stops the member. */
-  storedAt(reader: BackendReader, main: number, sub: number): Uint8Array {
+  storedAt(reader: KeyReader, main: number, sub: number): Uint8Array {
     writeRevisionKey(this.#lookupKey, 0, main, sub);
     const stored = reader.get(Bucket.Key, this.#lookupKey);
     assert(stored !== undefined, "a revision of the index is in the backend");
@@ -158,25 +155,34 @@ export class Store {
     assert(this.#writing, "puts belong to a transaction");
     this.counts.puts++;
     this.counts.putBytes += keyBytes.length + value.length;
-    const main = this.#revision + 1;
-    const sub = this.#events.length;
     const entry = this.index.get(key);
+    const oldLease = entry?.isLive === true ? this.leases.leaseOf(key) : 0n;
+    const event = this.indexPut(entry, key, keyBytes, value, lease, this.#events.length);
+    const revisionBytes = this.#slab.take(REVISION_KEY_BYTES);
+    writeRevisionKey(revisionBytes, 0, event.modRevision, event.subRevision);
+    this.backend.put(Bucket.Key, revisionBytes, event.kv);
+    this.#events.push(event);
+    changeLease(this.leases, key, oldLease, lease);
+    return event.kv;
+  }
+
+  /** The part of a put that readers do not notice: encodes it, and records it in the index at the next revision. `entry`: what the index has of the key. */
+  indexPut(
+    entry: KeyEntry | undefined,
+    key: string,
+    keyBytes: Uint8Array,
+    value: Uint8Array,
+    lease: bigint,
+    sub: number,
+  ): WatchEvent {
+    const main = this.#revision + 1;
     const exists = entry?.isLive === true;
     const created = exists ? entry.created : main;
     const version = exists ? entry.version + 1 : 1;
-    const oldLease = exists ? this.leases.leaseOf(key) : 0n;
     const kv = encodeKeyValue(this.#slab, keyBytes, created, main, version, value, lease);
-    const revisionBytes = this.#slab.take(REVISION_KEY_BYTES);
-    writeRevisionKey(revisionBytes, 0, main, sub);
-    this.backend.put(Bucket.Key, revisionBytes, kv);
     if (entry === undefined) this.index.create(new KeyEntry(key, main, sub, main, 1, kv.length));
     else this.index.put(entry, main, sub, kv.length);
-    this.#events.push({ key, isDelete: false, isCreate: created === main, modRevision: main, subRevision: sub, kv });
-    if (oldLease !== lease) {
-      if (oldLease !== 0n) this.leases.detach(oldLease, key);
-      if (lease !== 0n) assert(this.leases.attach(lease, key), "the lease of a put exists");
-    }
-    return kv;
+    return { key, isDelete: false, isCreate: created === main, modRevision: main, subRevision: sub, kv };
   }
 
   /** Deletes the keys of a range that exist; returns how many. */
@@ -200,32 +206,25 @@ export class Store {
 
   #delete(entry: KeyEntry): void {
     const tombstone = new Tombstone(entry.key, this.#revision + 1, this.#events.length);
-    this.#putTombstone(tombstone);
-    tombstone.record(this.index, entry);
-    tombstone.release(this.leases);
-  }
-
-  #putTombstone(tombstone: Tombstone): void {
     const key = this.#slab.take(tombstone.keyBytes);
     const value = this.#slab.take(tombstone.valueBytes);
     tombstone.writeKey(key, 0);
     tombstone.writeValue(value, 0);
     this.backend.put(Bucket.Key, key, value);
     this.#events.push(tombstone);
+    tombstone.record(this.index, entry);
+    tombstone.release(this.leases);
   }
 
-  /** Takes deletions that the index has already into the open transaction ({@link LongDeletion}). */
-  adopt(tombstones: SortedEntries<Tombstone>): void {
-    assert(this.#writing, "deletions belong to a transaction");
-    const { entries } = tombstones;
-    if (entries.length === 0) return;
-    assert(entries[0]!.subRevision === this.#events.length, "adopted changes are numbered on from those before them");
-    if (entries.length < COPIED_CHANGES_MIN) {
-      for (const tombstone of entries) this.#putTombstone(tombstone);
-      return;
+  /** A whole transaction of changes that the index has already (`staged-write.ts`). Returns as {@link endWrite}. */
+  adopt(changes: SortedEntries<WatchEvent & LazyEntry>, counts: StoreCounts): readonly WatchEvent[] {
+    this.beginWrite();
+    this.counts.add(counts);
+    if (changes.entries.length > 0) {
+      this.backend.append(Bucket.Key, changes);
+      this.#events = changes.entries;
     }
-    this.backend.append(Bucket.Key, tombstones);
-    this.#events = this.#events.length === 0 ? entries : this.#events.concat(entries);
+    return this.endWrite();
   }
 
   /** Ends the transaction: the revision moves when it changed something. Returns its changes in order; the caller owns the array. */

@@ -6,7 +6,7 @@ import { crc32c } from "../../codec/crc32c.ts";
 import { decodeLeaseKeys } from "../../core/lease/lease-time.ts";
 import { Lessor } from "../../core/lease/lessor.ts";
 import { liveInRange } from "../../core/mvcc/live-entries.ts";
-import { LongDeletion } from "../../core/mvcc/long-deletion.ts";
+import { StagedWrite } from "../../core/mvcc/staged-write.ts";
 import { Store } from "../../core/mvcc/store.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { LeaseLeasesResponse } from "../../proto/generated/rpc.ts";
@@ -58,13 +58,14 @@ test("a long deletion detaches its keys step by step, and their lease names them
     ...decodeLeaseKeys((await server.timeToLive({ id: 7n, keys: true })).keys),
   ];
   const detached = t.mock.method(lessor, "detach").mock;
-  const deletion = new LongDeletion(store, liveInRange(store.index, "k", "l", 100));
-  while (!deletion.step()) {
+  const write = new StagedWrite(store);
+  const deletion = write.delete(liveInRange(store.index, "k", "l", 100));
+  while (!deletion.next().done) {
     assert.ok(detached.callCount() <= 100);
     detached.resetCalls();
     assert.deepEqual(await named(), keys);
   }
-  deletion.finish();
+  write.finish();
   assert.equal(detached.callCount(), 0);
   assert.deepEqual(await named(), ["stays"]);
 });

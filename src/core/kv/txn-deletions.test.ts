@@ -46,13 +46,13 @@ test("no turn of a transaction deletes more keys than it may, wherever its delet
   }
   work = 0;
   const { events } = write.finish(undefined);
-  assert.equal(work, 0);
+  assert.equal(work, 2, "only the leases of the two puts are left");
   assert.equal(events.length, 6002);
   assert.ok(events.every(({ subRevision }, i) => subRevision === i));
   assert.equal(store.index.liveKeys, 2);
 });
 
-test("short deletions in front of a long one are added one by one, and all before them is not copied for each", () => {
+test("short deletions in front of a long one reach the backend together with it", () => {
   let copied = 0;
   class CountingBackend extends MemoryBackend {
     override append(bucket: Bucket, entries: SortedEntries): void {
@@ -98,4 +98,18 @@ test("a deletion of many keys takes those that an earlier nested transaction put
     assert.equal(events.filter((event) => event.key === key).length, 2);
     assert.equal(store.index.liveKeys, 0);
   }
+});
+
+test("a key that is put with another lease and then deleted is left on neither", () => {
+  const leases = new MapLeases();
+  const store = filledStore(leases, "a");
+  for (const lease of [1n, 2n]) leases.keys.set(lease, new Set());
+  const putWith = (lease: bigint) => ["0", "a5"].map((key) => ({ requestPut: { key: utf8(key), lease } }));
+  for (const success of [putWith(1n), [...putWith(2n), deletion("a", "\0")]]) {
+    const write = new TxnInSteps(store, TxnRequest.decode(TxnRequest.encode({ success })), false, 100);
+    while (!write.step());
+    write.finish(undefined);
+  }
+  assert.deepEqual([...leases.keys.values()], [new Set(), new Set(["0"])]);
+  assert.deepEqual([leases.leaseOf("0"), leases.leaseOf("a5")], [2n, 0n]);
 });

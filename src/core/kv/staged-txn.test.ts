@@ -30,6 +30,7 @@ const range = (key: string, rangeEnd: string, more = {}) => ({
 const deletion = (key: string, rangeEnd: string) => ({
   requestDeleteRange: { key: utf8(key), rangeEnd: utf8(rangeEnd) },
 });
+const fieldsOf = (event: object): object => ({ ...event });
 const byVersion = { sortOrder: SortOrder.DESCEND, sortTarget: SortTarget.VERSION, limit: 3 };
 
 const cases = {
@@ -47,6 +48,7 @@ const cases = {
   "sorted, filtered, limited, without values, counted": [
     put("x"),
     range("a", "c", byVersion),
+    range("a", "c", { ...byVersion, limit: 1 }),
     range("a", "c", { keysOnly: true, limit: 300 }),
     range("a", "\0", { countOnly: true }),
     range("b", "c", { minModRevision: 3 }),
@@ -60,7 +62,8 @@ const cases = {
 for (const [name, success] of Object.entries(cases))
   test(`ranges of many keys in a transaction answer in many turns as in one: ${name}`, () => {
     const request = TxnRequest.decode(TxnRequest.encode({ success: [...success] }));
-    const expected = applyTxn(filledStore().store, request, header());
+    const twin = filledStore().store;
+    const expected = applyTxn(twin, request, header());
     const { store } = filledStore();
     const write = new TxnInSteps(store, request, true, 20);
     let turns = 1;
@@ -72,24 +75,42 @@ for (const [name, success] of Object.entries(cases))
       TxnResponse.decode(inOnePiece(expected.response!)),
     );
     assert.deepEqual(inOnePiece(made.response!), expected.response);
-    assert.deepEqual(made.events, expected.events);
+    assert.deepEqual(made.events.map(fieldsOf), expected.events.map(fieldsOf));
+    assert.deepEqual(store.counts, twin.counts);
   });
 
-test("no turn of a transaction reads more keys than it may, and the store does not stay held", () => {
-  const { store, backend } = filledStore();
-  const success = [put("x"), range("a", "b", { revision: 2 }), range("b", "c"), range("a", "a1"), range("c", "d")];
-  const write = new TxnInSteps(store, TxnRequest.decode(TxnRequest.encode({ success })), true, 20);
-  for (let isDone = false; !isDone; ) {
+const hundred = Array.from({ length: 100 }, (_, i) => utf8(`a${i}`));
+const heavy = {
+  ranges: [put("x"), range("a", "b", { revision: 2 }), range("b", "c"), range("a", "a1"), range("c", "d")],
+  "a range over its own put": [put("a5"), range("a", "b")],
+  "a deletion behind a put and a get": [
+    put("x"),
+    range("y", ""),
+    { requestDeleteRange: { key: utf8("a"), rangeEnd: utf8("b"), prevKv: true } },
+  ],
+  "puts that return old values": hundred.map((key) => ({ requestPut: { key, prevKv: true } })),
+  "puts that keep old values": hundred.map((key) => ({ requestPut: { key, ignoreValue: true } })),
+  "deletions of single keys": hundred.map((key) => ({ requestDeleteRange: { key, prevKv: true } })),
+};
+
+for (const [name, success] of Object.entries(heavy))
+  test(`no turn of a transaction reads more keys than it may, and the store does not stay held: ${name}`, () => {
+    const { store, backend } = filledStore();
+    const request = TxnRequest.decode(TxnRequest.encode({ success }));
+    const write = new TxnInSteps(store, request, true, 20);
+    for (let isDone = false; !isDone; ) {
+      backend.reads = 0;
+      isDone = write.step();
+      assert.ok(backend.reads <= 80, `${backend.reads} reads in one turn`);
+    }
     backend.reads = 0;
-    isDone = write.step();
-    assert.ok(backend.reads <= 80, `${backend.reads} reads in one turn`);
-  }
-  backend.reads = 0;
-  const { response } = write.finish(header());
-  assert.ok(backend.reads <= 1, `${backend.reads} reads in the last turn`);
-  assert.equal(TxnResponse.decode(inOnePiece(response!)).responses[4]!.responseRange!.kvs.length, 500);
-  assert.equal(store.isHeldBelow(Number.POSITIVE_INFINITY), false);
-});
+    const { response } = write.finish(header());
+    assert.equal(backend.reads, 0);
+    const twin = filledStore().store;
+    assert.deepEqual(inOnePiece(response!), applyTxn(twin, request, header()).response);
+    assert.deepEqual(store.counts, twin.counts);
+    assert.equal(store.isHeldBelow(Number.POSITIVE_INFINITY), false);
+  });
 
 for (const [name, more] of Object.entries({ "a count": { countOnly: true }, "a short page": { limit: 1 } }))
   test(`${name} of an older revision takes several turns when many keys have gone since`, () => {

@@ -11,8 +11,8 @@ import { Bucket } from "./backend.ts";
 import { CompactionStep } from "./compaction.ts";
 import type { FoundRevision, KeyEntry } from "./key-entry.ts";
 import { liveAmong, liveInRange } from "./live-entries.ts";
-import { LongDeletion } from "./long-deletion.ts";
 import { FROM_KEY } from "./ordered-keys.ts";
+import { StagedWrite } from "./staged-write.ts";
 import { Store } from "./store.ts";
 
 interface Side {
@@ -85,8 +85,9 @@ test("between the steps of a long deletion nothing of it is seen, and it ends as
     const doomed = isRevocation
       ? liveAmong(store.index, leased, perSlice)
       : liveInRange(store.index, from, end, perSlice);
-    const deletion = new LongDeletion(store, doomed, isRevocation ? 7n : 0n);
-    while (!deletion.step()) {
+    const write = new StagedWrite(store);
+    const deletion = write.delete(doomed, isRevocation ? 7n : 0n);
+    while (!deletion.next().done) {
       assert.equal(store.revision, before);
       assert.equal(store.resolveRevision(0), before);
       if (random.integer(4) > 0) continue;
@@ -97,7 +98,7 @@ test("between the steps of a long deletion nothing of it is seen, and it ends as
     }
     // The lessor forgets the lease first.
     if (isRevocation) for (const { leases } of [twin, side]) leases.keys.delete(7n);
-    const events = deletion.finish();
+    const events = write.finish();
     side.backend.endBatch();
 
     if (isRevocation) assert.deepEqual(events, twin.store.deleteKeys(leased));
@@ -124,10 +125,11 @@ test("keys that were deleted before take few steps", () => {
   for (const key of keys) store.put(key, utf8(key), EMPTY_BYTES, 0n);
   store.endWrite();
   store.deleteKeys(keys.slice(50));
-  const deletion = new LongDeletion(store, liveInRange(store.index, "k", FROM_KEY, 25));
+  const write = new StagedWrite(store);
+  const deletion = write.delete(liveInRange(store.index, "k", FROM_KEY, 25));
   let steps = 1;
-  while (!deletion.step()) steps++;
-  assert.equal(deletion.finish().length, 50);
+  while (!deletion.next().done) steps++;
+  assert.equal(write.finish().length, 50);
   assert.ok(steps <= 7, `${steps} steps`);
 });
 
@@ -143,15 +145,16 @@ test("a compaction goes on beside a long deletion", () => {
   }
   backend.endBatch();
   const newest = seen(side, store.revision);
-  const deletion = new LongDeletion(store, liveInRange(store.index, "k", FROM_KEY, 25));
-  for (let i = 0; i < 10; i++) assert.equal(deletion.step(), false);
+  const write = new StagedWrite(store);
+  const deletion = write.delete(liveInRange(store.index, "k", FROM_KEY, 25));
+  for (let i = 0; i < 10; i++) assert.equal(deletion.next().done, false);
   const job = store.scheduleCompaction(store.revision);
   for (let step = compactionStep(store, 100, job); step !== CompactionStep.Done; step = compactionStep(store, 100, job))
-    deletion.step();
+    deletion.next();
   assert.deepEqual(seen(side, store.revision), newest);
   assert.equal(stored(side).length, 500);
-  while (!deletion.step());
-  assert.equal(deletion.finish().length, 500);
+  while (!deletion.next().done);
+  assert.equal(write.finish().length, 500);
   assert.deepEqual(seen(side, store.revision), ["0"]);
   assert.deepEqual(seen(side, store.revision - 1), newest);
   assert.equal(store.index.check(), undefined);
@@ -182,14 +185,15 @@ test("no turn of a revocation works on more keys than it may, and the last one o
   for (let i = 0; i < 3000; i++) store.put(`k${i}`, utf8(`k${i}`), EMPTY_BYTES, 7n);
   store.endWrite();
 
-  const deletion = new LongDeletion(store, liveAmong(store.index, leases.keys.get(7n)!, 100), 7n);
+  const write = new StagedWrite(store);
+  const deletion = write.delete(liveAmong(store.index, leases.keys.get(7n)!, 100), 7n);
   for (let isDone = false; !isDone; ) {
     work = 0;
-    isDone = deletion.step();
+    isDone = deletion.next().done === true;
     assert.ok(work <= 100, `${work} keys in one turn`);
   }
   leases.keys.delete(7n);
   work = 0;
-  assert.equal(deletion.finish().length, 3000);
+  assert.equal(write.finish().length, 3000);
   assert.equal(work, 0);
 });
