@@ -6,11 +6,15 @@
  * Each request meets a new member. Prints its seconds, how far it raises the resident memory at the peak, and the longest that it holds our event loop.
  * With an empty --etcd, ours alone. Needs dist/ (npm run build). Linux.
  */
+import { once } from "node:events";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { get } from "node:http";
+import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { utf8 } from "../../src/base/bytes.ts";
 import * as rpc from "../../src/proto/generated/rpc.ts";
+import { maskedFrame } from "../support/http-client.ts";
 import { killAll, loopDelays, probe, REAL_ETCD, type Server, sleep, start, work } from "./measured-server.ts";
 
 const { values: options, positionals } = parseArgs({
@@ -25,6 +29,7 @@ const { values: options, positionals } = parseArgs({
 const keys = Array.from({ length: Number(options.keys) }, (_, i) => utf8(`k${String(i).padStart(8, "0")}`));
 const value = new Uint8Array(Number(options.value)).fill(120);
 const all = { key: utf8("k"), rangeEnd: utf8("l") };
+const allInJson = { key: btoa("k"), range_end: btoa("l") };
 const otherPut = { requestPut: { key: utf8("other") } };
 const hundred = keys.slice(0, 100);
 const putsPerTxn = Math.min(100, Math.ceil(100_000 / value.length));
@@ -37,10 +42,15 @@ const txn = (server: Server, request: Parameters<typeof rpc.TxnRequest.encode>[0
 const deleteAll = (server: Server, prevKv = false): Promise<Uint8Array> =>
   call(server, "KV/DeleteRange", rpc.DeleteRangeRequest.encode({ ...all, prevKv }));
 
-/** Watches all keys with their old values, as kube-apiserver does, until each had an event. */
-function watch(server: Server, startRevision: number, onCreated?: () => Promise<unknown>): Promise<void> {
+/** Watches all keys with their old values, as kube-apiserver does, until so many events have come. */
+function watch(
+  server: Server,
+  startRevision: number,
+  onCreated?: () => Promise<unknown>,
+  count = keys.length,
+): Promise<void> {
   return new Promise((resolve, reject) => {
-    let left = keys.length;
+    let left = count;
     const onMessage = (message: Uint8Array): void => {
       const { created, events } = rpc.WatchResponse.decode(message);
       if (created) onCreated?.().catch(reject);
@@ -54,31 +64,93 @@ function watch(server: Server, startRevision: number, onCreated?: () => Promise<
 }
 
 async function listAsJson({ port }: Server): Promise<void> {
-  const body = JSON.stringify({ key: btoa("k"), range_end: btoa("l") });
+  const body = JSON.stringify(allInJson);
   const response = await fetch(`http://127.0.0.1:${port}/v3/kv/range`, { method: "POST", body });
   if (!response.ok) throw new Error(await response.text());
   await response.body!.pipeTo(new WritableStream());
 }
 
+/** Reads and drops an answer, up to its connection's end. */
+async function readAllValues(socket: Socket): Promise<void> {
+  await once(socket.resume(), "end");
+  if (socket.bytesRead < keys.length * value.length) throw new Error(`an answer of only ${socket.bytesRead} bytes`);
+}
+
+async function listOverWebSocket({ port }: Server): Promise<void> {
+  const headers = {
+    connection: "Upgrade",
+    upgrade: "websocket",
+    "sec-websocket-version": "13",
+    "sec-websocket-key": btoa("0123456789abcdef"),
+  };
+  const [, socket] = await once(get(`http://127.0.0.1:${port}/v3/kv/range`, { headers }), "upgrade");
+  socket.write(maskedFrame(JSON.stringify(allInJson)));
+  await readAllValues(socket);
+}
+
+function deleteOverHttp10({ port }: Server): Promise<void> {
+  const body = JSON.stringify({ ...allInJson, prev_kv: true });
+  const socket = connect(port, "127.0.0.1");
+  socket.write(`POST /v3/kv/deleterange HTTP/1.0\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+  return readAllValues(socket);
+}
+
+async function watchDeletionAsJson(server: Server): Promise<void> {
+  const body = JSON.stringify({ create_request: { ...allInJson, prev_kv: true } });
+  const response = await fetch(`http://127.0.0.1:${server.port}/v3/watch`, { method: "POST", body });
+  await deleteAll(server);
+  let bytes = 0;
+  for await (const piece of response.body!) {
+    bytes += piece.length;
+    if (bytes > keys.length * value.length && piece.at(-1) === 10) return;
+  }
+  throw new Error(`the watch ended after ${bytes} bytes`);
+}
+
+/** All keys, as a hundred ranges. */
+function deleteInParts(server: Server): Promise<Uint8Array> {
+  const bound = (i: number): Uint8Array => keys[Math.floor((i * keys.length) / 100)] ?? all.rangeEnd;
+  const part = (i: number) => ({ requestDeleteRange: { key: bound(i), rangeEnd: bound(i + 1) } });
+  return txn(server, { success: Array.from({ length: 100 }, (_, i) => part(i)) });
+}
+
 const REQUESTS: Readonly<Record<string, (server: Server) => Promise<unknown>>> = {
   list: (server) => call(server, "KV/Range", rpc.RangeRequest.encode(all)),
   "list as JSON": listAsJson,
+  "list over WebSocket": listOverWebSocket,
   "list by value": (server) =>
     call(
       server,
       "KV/Range",
-      rpc.RangeRequest.encode({ ...all, sortTarget: rpc.SortTarget.VALUE, sortOrder: rpc.SortOrder.ASCEND, limit: 1 }),
+      rpc.RangeRequest.encode({ ...all, sortTarget: rpc.SortTarget.VALUE, sortOrder: rpc.SortOrder.ASCEND, limit: 2 }),
     ),
   "put and list": (server) => txn(server, { success: [otherPut, { requestRange: all }] }),
   "put and 100 gets": (server) =>
     txn(server, { success: [otherPut, ...hundred.map((key) => ({ requestRange: { key } }))] }),
   "100 puts with old values": (server) =>
     txn(server, { success: hundred.map((key) => ({ requestPut: { key, prevKv: true } })) }),
+  "100 puts, watched": (server) =>
+    watch(server, 0, () => txn(server, { success: hundred.map((key) => ({ requestPut: { key } })) }), hundred.length),
+  "100 deletions with old values": (server) =>
+    txn(server, { success: hundred.map((key) => ({ requestDeleteRange: { key, prevKv: true } })) }),
+  "100 deletions of ranges, watched": (server) => watch(server, 0, () => deleteInParts(server)),
+  "put if 100 values differ": (server) =>
+    txn(server, {
+      compare: hundred.map((key) => ({
+        key,
+        target: rpc.CompareTarget.VALUE,
+        result: rpc.CompareResult.NOT_EQUAL,
+        value: key,
+      })),
+      success: [otherPut],
+    }),
   "put if all values are equal": (server) =>
     txn(server, { compare: [{ ...all, target: rpc.CompareTarget.VALUE, value }], success: [otherPut] }),
   "delete with old values": (server) => deleteAll(server, true),
   "delete with old values in a txn": (server) =>
     txn(server, { success: [{ requestDeleteRange: { ...all, prevKv: true } }] }),
+  "delete with old values, HTTP/1.0": deleteOverHttp10,
+  "delete, watched as JSON": watchDeletionAsJson,
   "delete, watched": (server) => watch(server, 0, () => deleteAll(server)),
   "end of their lease, watched": (server) =>
     watch(server, 0, () => call(server, "Lease/LeaseRevoke", rpc.LeaseRevokeRequest.encode({ id: LEASE }))),

@@ -219,7 +219,7 @@ class ServerFrames {
 }
 
 /** One unsplit text frame from a client, masked. */
-function maskedFrame(text: string): Uint8Array {
+export function maskedFrame(text: string): Uint8Array {
   const payload = Buffer.from(text);
   const mask = randomBytes(4);
   const head = payload.length < 126 ? Buffer.of(0x81, 128 | payload.length) : Buffer.alloc(4);
