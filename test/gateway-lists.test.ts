@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { json, text } from "node:stream/consumers";
-import { after, test } from "node:test";
+import { after, type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient } from "../src/client/index.ts";
 import { type Logger, SILENT_LOGGER } from "../src/io/logger.ts";
 import { startEtcd } from "../src/server/index.ts";
-import { http1, http2 } from "./support/http-client.ts";
+import { http1, http2, LineStream } from "./support/http-client.ts";
 import { until } from "./support/until.ts";
 
 const KEYS = 60;
@@ -93,9 +93,7 @@ test("a list that fails in the middle is cut short, and the log says why", async
 
 test("over HTTP/1.0, where a cut looks like the end, a list is complete before its status is sent", async () => {
   const before = await sentBytes();
-  const body = JSON.stringify(ALL);
-  const socket = connect(Number(new URL(etcd.clientUrl).port), "127.0.0.1");
-  socket.write(`POST /v3/kv/range HTTP/1.0\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+  const socket = post("1.0", "/v3/kv/range", ALL);
   await once(socket, "readable");
   const madeBytes = (await sentBytes()) - before;
   assertWhole(JSON.parse((await text(socket)).split("\r\n\r\n")[1]!));
@@ -113,6 +111,52 @@ test("an answer of 1001 pieces, of which the last is an empty list, is not lost"
   ];
   const answer = JSON.parse((await http1(`${etcd.clientUrl}/v3/kv/txn`, { body: JSON.stringify({ success }) })).body);
   assert.deepEqual([answer.succeeded, answer.responses?.length], [true, 10]);
+});
+
+/** Gives the largest array that this process has copied into since. */
+function largestCopy(t: TestContext): () => number {
+  const { mock } = t.mock.method(Object.getPrototypeOf(Uint8Array.prototype) as Uint8Array, "set");
+  return () => mock.calls.reduce((bytes, call) => Math.max(bytes, (call.this as Uint8Array).length), 0);
+}
+
+function post(version: string, path: string, message: object): Socket {
+  const body = JSON.stringify(message);
+  const socket = connect(Number(new URL(etcd.clientUrl).port), "127.0.0.1");
+  socket.write(`POST ${path} HTTP/${version}\r\nHost: etcd\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+  return socket;
+}
+
+test("the old values of a long deletion are never joined: not over HTTP/1.0, nor for a watch, which still gets a chunk for each message", async (t) => {
+  const doomed = { key: btoa("d"), range_end: btoa("e"), prev_kv: true };
+  const value = Buffer.alloc(500_000, "d");
+  for (let i = 0; i < 30; i++) await client.put(`d${i}`, value);
+  const watch = post("1.1", "/v3/watch", { create_request: doomed }).setEncoding("latin1");
+  t.after(() => watch.destroy());
+  let watched = "";
+  watch.on("data", (piece) => {
+    watched += piece;
+  });
+  await until(() => watched.includes("created"), "the watch is created", 10_000);
+  const copied = largestCopy(t);
+  const deleted = await text(post("1.0", "/v3/kv/deleterange", doomed));
+  await client.put("d", "last");
+  await until(() => watched.endsWith(`${btoa("last")}"}}]}}\n\r\n`), "the last event has come", 30_000);
+  assert.ok(copied() < 30 * value.length, `${copied()} bytes`);
+
+  const lines = watched.split("\r\n\r\n")[1]!.split("\r\n");
+  assert.equal(lines.length, 7);
+  for (const at of [0, 2, 4]) assert.equal(Number.parseInt(lines[at]!, 16), lines[at + 1]!.length);
+  const told = JSON.parse(lines[3]!).result.events.map((event: any) => event.prev_kv);
+  for (const kvs of [told, JSON.parse(deleted.split("\r\n\r\n")[1]!).prev_kvs])
+    assert.equal(kvs.filter((kv: any) => kv.value === value.toString("base64")).length, 30);
+});
+
+test("a list over WebSocket is one message", async () => {
+  const socket = await LineStream.socket(`${etcd.clientUrl}/v3/kv/range`);
+  socket.send(JSON.stringify(ALL));
+  assertWhole(await socket.next());
+  assert.equal(await socket.next(), undefined);
+  socket.close();
 });
 
 test("a client that does not read keeps no member from stopping", { timeout: 60_000 }, async () => {

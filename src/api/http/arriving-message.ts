@@ -5,7 +5,7 @@
  *     message.skip(7);
  */
 import { assert } from "../../base/assert.ts";
-import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
+import { concatBytes, EMPTY_BYTES, totalLength } from "../../base/bytes.ts";
 
 /** The rest of a message will not come. */
 export class BrokenOffError extends Error {
@@ -36,9 +36,9 @@ export class ArrivingMessage {
   }
 
   /** One that has arrived already. */
-  static of(bytes: Uint8Array): ArrivingMessage {
-    const message = new ArrivingMessage(bytes.length);
-    message.add(bytes);
+  static of(pieces: readonly Uint8Array[]): ArrivingMessage {
+    const message = new ArrivingMessage(totalLength(pieces));
+    for (const piece of pieces) message.add(piece);
     return message;
   }
 

@@ -1,16 +1,18 @@
 /** Writes what a call through the JSON gateway answers into its HTTP response, as fast as the client reads. */
-import { concatBytes, EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
+import { totalLength, utf8 } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
-import type { Clock } from "../../io/clock.ts";
+import { type Clock, yieldTurn } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { ClientGoneError, type HttpExchange } from "../../net/transport/http/http-exchange.ts";
 import type { MessageCodec, MethodInfo } from "../../proto/message-codec.ts";
 import { ArrivingMessage } from "./arriving-message.ts";
 import type { GatewayCall, GatewayFailure, GatewayReceiver } from "./gateway-call.ts";
 import { failureJson, httpStatusOf, resultLinePieces, streamLine } from "./gateway-output.ts";
-import { isSmall, jsonPieces } from "./json-pieces.ts";
+import { jsonPieces, wholeJson } from "./json-pieces.ts";
 
 const JSON_TYPE = "application/json";
+/** A client that reads as fast as it is written to would never make the writer wait. */
+const WRITTEN_BYTES_PER_TURN = 512 * 1024;
 /** What the metadata of an answered call becomes. */
 const ANSWERED: Readonly<Record<string, string>> = {
   "content-type": JSON_TYPE,
@@ -33,7 +35,7 @@ export class GatewayAnswer implements GatewayReceiver {
   /** The head is out. */
   #started: boolean;
   /** The answer of a unary call. */
-  #answer: Uint8Array | undefined;
+  #answer: readonly Uint8Array[];
   /** Streams: results that are still being written, with the one that is or was too large to be written at once before them. */
   #unwritten: number;
   #lastWritten: Promise<void>;
@@ -45,39 +47,56 @@ export class GatewayAnswer implements GatewayReceiver {
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#started = false;
-    this.#answer = undefined;
+    this.#answer = [];
     this.#unwritten = 0;
     this.#lastWritten = Promise.resolve();
   }
 
-  message(bytes: Uint8Array): number {
+  message(parts: readonly Uint8Array[]): number {
     if (!this.#route.serverStreaming) {
-      this.#answer = bytes;
+      this.#answer = parts;
       return 0;
     }
     const codec = this.#route.response as MessageCodec<object>;
     this.#start();
-    if (this.#unwritten > 0 || !isSmall(bytes)) {
+    const json = this.#unwritten > 0 ? undefined : wholeJson(codec, parts);
+    if (json === undefined) {
+      const message = ArrivingMessage.of(parts);
       this.#unwritten++;
-      this.#lastWritten = this.#lastWritten.then(() => this.#writeLarge(codec, bytes));
-      return bytes.length;
+      this.#lastWritten = this.#lastWritten.then(() => this.#writeLarge(codec, message));
+      return message.length;
     }
-    const line = streamLine("result", codec.toJson(codec.decode(bytes)));
+    const line = streamLine("result", json);
     this.#write(line);
     return line.length;
   }
 
-  /** Made in slices, and sent whole: there are clients that take each chunk for one message (etcd3gw). */
-  async #writeLarge(codec: MessageCodec<object>, message: Uint8Array): Promise<void> {
+  /** Made and written in slices, but as one chunk: there are clients that take each chunk for one message (etcd3gw). */
+  async #writeLarge(codec: MessageCodec<object>, message: ArrivingMessage): Promise<void> {
     try {
       const pieces: Uint8Array[] = [];
-      for await (const piece of resultLinePieces(codec, message, this.#clock)) pieces.push(piece);
-      await this.#exchange.write(concatBytes(pieces));
+      for await (const piece of resultLinePieces(codec, message, this.#clock)) {
+        if (this.#exchange.cancelled) throw new ClientGoneError("the client went away");
+        pieces.push(piece);
+      }
+      await this.#writeChunk(pieces);
     } catch (error) {
       this.#lost(error);
     }
     this.#unwritten--;
     this.#call.taken(message.length);
+  }
+
+  async #writeChunk(pieces: Uint8Array[]): Promise<void> {
+    this.#exchange.beginChunk?.(totalLength(pieces));
+    let turnBytes = 0;
+    for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) {
+      await this.#exchange.write(piece);
+      turnBytes += piece.length;
+      if (turnBytes < WRITTEN_BYTES_PER_TURN) continue;
+      turnBytes = 0;
+      await yieldTurn(this.#clock);
+    }
   }
 
   /** HTTP/1.0 has no chunks: its client could not tell a response that was cut short from a complete one. */
@@ -94,7 +113,7 @@ export class GatewayAnswer implements GatewayReceiver {
     if (!this.#route.serverStreaming) {
       if (this.#started) return;
       if (failure !== undefined) refuse(this.#exchange, failure);
-      else void this.#respond(this.#answer ?? EMPTY_BYTES).catch((error: unknown) => this.#lost(error));
+      else void this.#respond(this.#answer).catch((error: unknown) => this.#lost(error));
       return;
     }
     if (this.#unwritten > 0) {
@@ -136,13 +155,10 @@ export class GatewayAnswer implements GatewayReceiver {
     );
   }
 
-  async #respond(message: Uint8Array): Promise<void> {
-    const codec = this.#route.response as MessageCodec<object>;
-    if (isSmall(message)) {
-      this.#exchange.respond(200, this.#answeredHeaders(), JSON.stringify(codec.toJson(codec.decode(message))));
-      return;
-    }
-    await this.#respondInPieces(ArrivingMessage.of(message));
+  async #respond(parts: readonly Uint8Array[]): Promise<void> {
+    const json = wholeJson(this.#route.response as MessageCodec<object>, parts);
+    if (json === undefined) await this.#respondInPieces(ArrivingMessage.of(parts));
+    else this.#exchange.respond(200, this.#answeredHeaders(), JSON.stringify(json));
   }
 
   async #respondInPieces(message: ArrivingMessage): Promise<void> {

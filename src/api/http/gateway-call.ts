@@ -1,7 +1,7 @@
 /**
  * A gRPC call without a connection: feeds a method of the server with messages and hands what it answers to a receiver, in the same turn.
  */
-import { concatBytes, EMPTY_BYTES, totalLength } from "../../base/bytes.ts";
+import { totalLength } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { unfilledBuffer } from "../../base/platform.ts";
 import { forEachMessage } from "../../codec/grpc/envelope.ts";
@@ -21,8 +21,8 @@ export interface GatewayFailure {
 
 /** Who gets the answers. */
 export interface GatewayReceiver {
-  /** One message. Returns bytes that the receiver keeps until its client takes them; it calls {@link GatewayCall.taken} with them later. */
-  message(bytes: Uint8Array): number;
+  /** One message, in parts. Returns bytes that the receiver keeps until its client takes them; it calls {@link GatewayCall.taken} with them later. */
+  message(parts: readonly Uint8Array[]): number;
   readonly takesLongAnswer: boolean;
   /** In place of `message`: the answer of a unary call, made as fast as it is read. It is broken off if the call ends before. */
   longAnswer(message: ArrivingMessage): void;
@@ -52,8 +52,8 @@ export class GatewayCall implements ServerCall {
   readonly #startedMs: number;
   #timer: Timer | undefined;
   /** A message that comes in pieces. A short one is gathered, so that a failure can still take its place. */
-  #gathered: Uint8Array;
-  #gatheredBytes: number;
+  readonly #gathered: Uint8Array[];
+  #missingBytes: number;
   #long: ArrivingMessage | undefined;
   #wantsDrain: boolean;
   #finished: boolean;
@@ -90,8 +90,8 @@ export class GatewayCall implements ServerCall {
     this.#clock = clock;
     this.#startedMs = clock.now();
     this.#timer = undefined;
-    this.#gathered = EMPTY_BYTES;
-    this.#gatheredBytes = 0;
+    this.#gathered = [];
+    this.#missingBytes = 0;
     this.#long = undefined;
     this.#wantsDrain = false;
     this.#finished = false;
@@ -184,11 +184,13 @@ export class GatewayCall implements ServerCall {
   // ---- ServerCall ----------------------------------------------------------------------------------------------------------
 
   send(...parts: Uint8Array[]): boolean {
-    if (this.#finished) return true;
-    const message = parts.length === 1 ? parts[0]! : concatBytes(parts);
+    return this.#finished || this.#handOver(parts);
+  }
+
+  #handOver(parts: readonly Uint8Array[]): boolean {
     this.#metrics.method(this.method).messagesSent++;
-    this.#metrics.grpcSentBytes += message.length;
-    return this.#buffer(this.#receiver.message(message));
+    this.#metrics.grpcSentBytes += totalLength(parts);
+    return this.#buffer(this.#receiver.message(parts));
   }
 
   /** False when the method is to wait for onDrain. */
@@ -219,31 +221,24 @@ export class GatewayCall implements ServerCall {
       this.#receiver.longAnswer(this.#long);
       return true;
     }
-    this.#gathered = new Uint8Array(messageBytes);
-    this.#gatheredBytes = 0;
-    return messageBytes > 0 || this.send(this.#gathered);
+    this.#missingBytes = messageBytes;
+    return messageBytes > 0 || this.#handOver([]);
   }
 
   continueMessage(...parts: Uint8Array[]): boolean {
     if (this.#finished) return true;
     const bytes = totalLength(parts);
     // Empty parts may still come when the message is complete.
-    if (this.#long === undefined) return bytes === 0 ? this.#buffer(0) : this.#gather(parts);
+    if (this.#long === undefined) return bytes === 0 ? this.#buffer(0) : this.#gather(parts, bytes);
     this.#metrics.grpcSentBytes += bytes;
     for (const part of parts) this.#long.add(part);
     return this.#buffer(bytes);
   }
 
-  /** Each part is copied as it comes: a hundred megabytes at the end would hold the loop. */
-  #gather(parts: readonly Uint8Array[]): boolean {
-    const message = this.#gathered;
-    for (const part of parts) {
-      message.set(part, this.#gatheredBytes);
-      this.#gatheredBytes += part.length;
-    }
-    if (this.#gatheredBytes < message.length) return true;
-    this.#gathered = EMPTY_BYTES;
-    return this.send(message);
+  #gather(parts: readonly Uint8Array[], bytes: number): boolean {
+    this.#gathered.push(...parts);
+    this.#missingBytes -= bytes;
+    return this.#missingBytes > 0 || this.#handOver(this.#gathered.splice(0));
   }
 
   /** What the receiver keeps is not known: fresh memory. */

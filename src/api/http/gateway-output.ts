@@ -10,7 +10,7 @@ import { utf8 } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { JsonObject, MessageCodec } from "../../proto/message-codec.ts";
-import { ArrivingMessage } from "./arriving-message.ts";
+import type { ArrivingMessage } from "./arriving-message.ts";
 import type { GatewayFailure } from "./gateway-call.ts";
 import { jsonPieces } from "./json-pieces.ts";
 
@@ -55,11 +55,11 @@ export function streamLine(name: "result" | "error", json: JsonObject): Uint8Arr
 /** A line with a large result, as {@link jsonPieces}. */
 export async function* resultLinePieces(
   codec: MessageCodec<object>,
-  message: Uint8Array,
+  message: ArrivingMessage,
   clock: Clock,
 ): AsyncGenerator<Uint8Array, void, void> {
   yield utf8('{"result":');
-  for await (const text of jsonPieces(codec, ArrivingMessage.of(message), clock)) yield utf8(escaped(text));
+  for await (const text of jsonPieces(codec, message, clock)) yield utf8(escaped(text));
   yield utf8("}\n");
 }
 

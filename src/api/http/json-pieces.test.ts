@@ -61,7 +61,7 @@ test("large answers, lists within transactions too, come in small pieces that ar
   for (const [codec, bytes] of answers) {
     const whole = JSON.stringify(codec.toJson(codec.decode(bytes)));
     const cut = [40, 1000, 300_000].map((bytesMax) => onDemand(bytes, () => 1 + random.integer(bytesMax)));
-    for (const message of [ArrivingMessage.of(bytes), ...cut]) {
+    for (const message of [ArrivingMessage.of([bytes]), ...cut]) {
       const pieces: string[] = [];
       for await (const piece of jsonPieces(codec, message, new NodeClock())) pieces.push(piece);
       assert.equal(pieces.join(""), whole);

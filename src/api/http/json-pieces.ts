@@ -3,10 +3,10 @@
  *
  * Works because responses list their fields in ascending order and the codecs' order is the same.
  */
-import { concatBytes } from "../../base/bytes.ts";
+import { concatBytes, totalLength } from "../../base/bytes.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
 import { fieldEnd, tagAt, varintLengthAt } from "../../proto/field.ts";
-import type { MessageCodec } from "../../proto/message-codec.ts";
+import type { JsonObject, MessageCodec } from "../../proto/message-codec.ts";
 import type { ArrivingMessage } from "./arriving-message.ts";
 
 /** Messages up to this size are converted in one go: about a millisecond. */
@@ -24,8 +24,10 @@ interface Conversion {
   text: string;
 }
 
-export function isSmall(message: Uint8Array): boolean {
-  return message.length <= WHOLE_BYTES_MAX;
+/** Of a message in parts; undefined when it is too large for one go. */
+export function wholeJson(codec: MessageCodec<object>, parts: readonly Uint8Array[]): JsonObject | undefined {
+  if (totalLength(parts) > WHOLE_BYTES_MAX) return undefined;
+  return codec.toJson(codec.decode(parts.length === 1 ? parts[0]! : concatBytes(parts)));
 }
 
 /** Pieces of some 64 KiB, with a turn of the loop between them. Throws BrokenOffError or ProtoError. */

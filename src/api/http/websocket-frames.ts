@@ -151,12 +151,12 @@ export class FrameReader {
   }
 }
 
-/** One unsplit frame from the server. */
-export function frame(opcode: Opcode, payload: Uint8Array): Uint8Array {
+/** A frame from the server. Unless it is final, continuations follow. */
+export function frame(opcode: Opcode, payload: Uint8Array, isFinal: boolean = true): Uint8Array {
   const { length } = payload;
   const headBytes = length < 126 ? 2 : length < 65536 ? 4 : 10;
   const out = new Uint8Array(headBytes + length);
-  out[0] = 0x80 | opcode;
+  out[0] = isFinal ? 0x80 | opcode : opcode;
   const view = new DataView(out.buffer);
   if (headBytes === 2) out[1] = length;
   else if (headBytes === 4) {

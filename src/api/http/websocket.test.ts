@@ -78,3 +78,21 @@ test("pieces that wait for the client share one listener", async () => {
   await written;
   assert.equal(socket.listenerCount("drain"), 0);
 });
+
+test("a long line goes out in fragments while it is written, and the next one is a message of its own", async () => {
+  const { socket, exchange } = opened();
+  socket.goOn();
+  socket.taken.length = 0;
+  for (let i = 0; i < 6; i++) await exchange.write(Buffer.alloc(600_000, "x"));
+  assert.equal(socket.taken.length, 2);
+  await exchange.write(utf8("\n\nshort"));
+  exchange.end();
+  const heads = socket.taken.map((sent) => [sent[0], sent.length]);
+  assert.deepEqual(heads, [
+    [0x01, 1_200_010],
+    [0x00, 1_200_010],
+    [0x80, 1_200_010],
+    [0x81, 7],
+    [0x88, 4],
+  ]);
+});

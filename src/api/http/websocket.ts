@@ -5,7 +5,7 @@
  */
 import { createHash } from "node:crypto";
 import type { Duplex } from "node:stream";
-import { concatBytes, utf8 } from "../../base/bytes.ts";
+import { utf8 } from "../../base/bytes.ts";
 import type { Logger } from "../../io/logger.ts";
 import { Drained } from "../../net/transport/http/drained.ts";
 import { ClientGoneError, type HttpExchange, type HttpHandler } from "../../net/transport/http/http-exchange.ts";
@@ -13,6 +13,7 @@ import type { UpgradeHandler, UpgradeRequest } from "../../net/transport/http/up
 import type { ConnectionInfo } from "../../net/transport/socket/connection-info.ts";
 import { type AccessControl, rewritten } from "./access-control.ts";
 import { CloseCode, closeFrame, FrameReader, frame, Opcode } from "./websocket-frames.ts";
+import { LineFramer } from "./websocket-lines.ts";
 
 /** Fixed by RFC 6455 section 1.3. */
 const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -93,8 +94,7 @@ class WebSocketExchange implements HttpExchange {
   #queue: Uint8Array[];
   #inputEnded: boolean;
   #wake: (() => void) | undefined;
-  /** The beginning of a line whose end has not been written. */
-  #line: Uint8Array[];
+  readonly #lines: LineFramer;
   #ended: boolean;
 
   constructor(request: UpgradeRequest, options: WebSocketOptions) {
@@ -111,7 +111,7 @@ class WebSocketExchange implements HttpExchange {
     this.#queue = [];
     this.#inputEnded = false;
     this.#wake = undefined;
-    this.#line = [];
+    this.#lines = new LineFramer((bytes) => void this.#socket.write(bytes));
     this.#ended = false;
     const reader = new FrameReader(
       {
@@ -216,26 +216,13 @@ class WebSocketExchange implements HttpExchange {
 
   write(piece: Uint8Array): Promise<void> {
     if (this.#ended) return Promise.reject(new ClientGoneError("the client went away"));
-    let start = 0;
-    let hasRoom = true;
-    for (let at = piece.indexOf(10); at >= 0; at = piece.indexOf(10, start)) {
-      this.#line.push(piece.subarray(start, at));
-      hasRoom = this.#flushLine();
-      start = at + 1;
-    }
-    if (start < piece.length) this.#line.push(piece.subarray(start));
-    return hasRoom ? Promise.resolve() : this.#drained.wait();
-  }
-
-  #flushLine(): boolean {
-    const line = this.#line.length === 1 ? this.#line[0]! : concatBytes(this.#line);
-    this.#line = [];
-    return line.length === 0 || this.#socket.write(frame(Opcode.Text, line));
+    this.#lines.push(piece);
+    return this.#socket.writableNeedDrain ? this.#drained.wait() : Promise.resolve();
   }
 
   end(): void {
     if (this.#ended) return;
-    if (this.#line.length > 0) this.#flushLine();
+    this.#lines.endLine();
     this.#ended = true;
     this.#inputEnded = true;
     this.#wakeUp();

@@ -30,6 +30,8 @@ export interface HttpExchange {
   /** Streamed response: head, then pieces, each flushed. `write` resolves when the client can take more; rejects when it went away. */
   start(status: number, headers: Readonly<Record<string, string>>): void;
   write(piece: Uint8Array): Promise<void>;
+  /** Where a response has chunks, each piece is one. After this call, the next pieces make one chunk of exactly `bytes` (more than 0). */
+  beginChunk?(bytes: number): void;
   end(): void;
   /** Ends the exchange at once, whatever is still under way: HTTP/1.1 loses its connection. Calls onCancel unless the exchange was over. */
   abort(): void;

@@ -1,5 +1,6 @@
 /** A request over HTTP/1.1 and its answer, on node:http; small pieces of an answer go around it. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { assert } from "../../../base/assert.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 import { DirectWriter } from "../socket/direct-write.ts";
 import { Drained } from "./drained.ts";
@@ -33,6 +34,8 @@ export class Http1Exchange implements HttpExchange {
   readonly #uploaded: AsyncIterable<Uint8Array> | undefined;
   readonly #drained: Drained;
   #direct: DirectWriter | undefined;
+  /** Of a chunk that was begun. */
+  #missingBytes: number;
 
   constructor(
     request: IncomingMessage,
@@ -54,6 +57,7 @@ export class Http1Exchange implements HttpExchange {
     this.#uploaded = uploaded;
     this.#drained = new Drained(response);
     this.#direct = undefined;
+    this.#missingBytes = 0;
     response.on("error", () => this.#onGone());
     response.on("close", () => {
       if (!response.writableFinished) this.#onGone();
@@ -108,7 +112,26 @@ export class Http1Exchange implements HttpExchange {
     if (this.#writeChunk(piece)) return DONE;
     const response = this.#response;
     if (this.cancelled || response.destroyed) return Promise.reject(new ClientGoneError("the client went away"));
-    return response.write(piece) ? DONE : this.#drained.wait();
+    const hasRoom = response.write(piece);
+    if (this.#missingBytes > 0) this.#continueChunk(piece.length);
+    return hasRoom ? DONE : this.#drained.wait();
+  }
+
+  /** Until the chunk's end, node:http is told to pass on what it gets without framing it. */
+  beginChunk(bytes: number): void {
+    const response = this.#response;
+    if (!response.chunkedEncoding || response.destroyed) return;
+    response.chunkedEncoding = false;
+    response.write(`${bytes.toString(16)}\r\n`);
+    this.#missingBytes = bytes;
+  }
+
+  #continueChunk(bytes: number): void {
+    assert(bytes <= this.#missingBytes, "a chunk has the length that was announced");
+    this.#missingBytes -= bytes;
+    if (this.#missingBytes > 0) return;
+    this.#response.write("\r\n");
+    this.#response.chunkedEncoding = true;
   }
 
   /**
