@@ -10,6 +10,7 @@ import {
   type Entry,
   emptyConfState,
   LOCAL_APPEND_THREAD,
+  LOCAL_APPLY_THREAD,
   type Message,
   MessageType,
   NONE,
@@ -55,7 +56,7 @@ function driverOf(node: RawNode, log: RaftLogWriter, done: string[]) {
       isInDoubt: () => false,
       cancelIfUnwanted: () => !seen.isWanted,
       dropped: () => undefined,
-      applyEntries: () => undefined,
+      applyEntries: (_entries, applied) => applied(),
       applySnapshot: (_snapshot, applied) => {
         seen.installed = applied;
       },
@@ -250,4 +251,15 @@ test("a proposal goes to a leader only once the member, which may know that it i
   assert.deepEqual(proposed, []);
   turn();
   assert.deepEqual(proposed, [1]);
+});
+
+test("a backlog is applied over several turns, however quick each of its batches is", () => {
+  const batch = { ...newMessage(MessageType.MsgStorageApply, LOCAL_APPLY_THREAD), entries: [ENTRY] };
+  const { node, waiting } = nodeWith(Array.from({ length: 10 }, () => batch));
+  const { driver, turn } = driverOf(node, {} as RaftLogWriter, []);
+  driver.schedule();
+  for (const left of [6, 2, 0]) {
+    turn();
+    assert.equal(waiting.length, left);
+  }
 });

@@ -28,6 +28,9 @@ import { type ProposalOwner, ProposalQueue } from "./proposal-queue.ts";
 import { RaftOutbox } from "./raft-outbox.ts";
 import { SplitVote } from "./split-vote.ts";
 
+/** Raft hands out about a megabyte of committed entries, and the next as soon as these are applied. A follower may be hundreds behind. */
+const APPLIED_BATCHES_PER_TURN = 4;
+
 export interface RaftTransport {
   send(messages: readonly Message[]): void;
 }
@@ -214,7 +217,9 @@ export class RaftDriver {
     this.#turning = true;
     this.#consumer.turn();
     if (!this.#proposals.isEmpty && this.#takesProposals) this.#proposals.submit(this.#clock.now());
-    while (!this.#stopped && this.#node.hasReady()) this.#processReady();
+    let batchesLeft = APPLIED_BATCHES_PER_TURN;
+    while (batchesLeft > 0 && !this.#stopped && this.#node.hasReady()) if (this.#processReady()) batchesLeft--;
+    if (batchesLeft === 0) this.schedule();
     this.#turning = false;
     this.#sendOutbox();
   };
@@ -228,7 +233,8 @@ export class RaftDriver {
     return leader !== NONE && leader === this.#leader && !isTransferring && !this.#consumer.isInDoubt();
   }
 
-  #processReady(): void {
+  /** True when it had entries to apply. */
+  #processReady(): boolean {
     const ready = this.#node.ready();
     if (ready.softState !== undefined) {
       this.#leader = ready.softState.lead;
@@ -250,6 +256,7 @@ export class RaftDriver {
       if (message.to === LOCAL_APPEND_THREAD) this.#append(message);
       else this.#apply(message);
     }
+    return work.some(({ to }) => to === LOCAL_APPLY_THREAD);
   }
 
   #sendOutbox(): void {
