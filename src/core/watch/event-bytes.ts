@@ -10,9 +10,13 @@
  * ```
  */
 import { SHARED_BYTES_MAX } from "../../base/byte-slab.ts";
+import { concatBytes } from "../../base/bytes.ts";
 import { putUint32, sizeOfDelimited } from "../../proto/writer.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import type { EventSource } from "./event-source.ts";
+
+/** Of a block with several events. DIVERGES: a message to watchers that take fragments is cut between blocks; etcd cuts between any two events. */
+const BLOCK_BYTES = 64 * 1024;
 
 /**
  * Encoded field 11 of a WatchResponse, whole or in parts, or several of them in a block. Immutable. It does not hold the event: a queued one must not
@@ -57,26 +61,74 @@ export class EventBytes {
   withPrev(source: EventSource): EncodedEvent {
     if (this.#withPrev !== undefined) return this.#withPrev;
     const { event } = this;
-    const prev = event.isCreate ? undefined : source.valueAt(event.key, event.modRevision - 1);
+    const prev = previousOf(event, source);
     this.#withPrev = prev === undefined ? this.plain() : encodeEvent(event, prev);
     return this.#withPrev;
   }
 }
 
+function previousOf(event: WatchEvent, source: EventSource): Uint8Array | undefined {
+  return event.isCreate ? undefined : source.valueAt(event.key, event.modRevision - 1);
+}
+
+/**
+ * Events of one revision in blocks of up to {@link BLOCK_BYTES}, with prev_kv if there is a `source`. They are written straight into their blocks: memory of its own
+ * for each made `malloc` stall for tens of milliseconds (test/bench/large-values.ts).
+ */
+export function encodeBlocks(events: readonly WatchEvent[], source: EventSource | undefined): EncodedEvent[] {
+  const all = events.map((event) => {
+    const { kv, isDelete } = event;
+    const prev = source === undefined ? undefined : previousOf(event, source);
+    return { event, kv, prev, bytes: 1 + sizeOfDelimited(bodySize(isDelete, kv, prev)) };
+  });
+  return packed(all, (members, bytes) => {
+    const first = members[0]!;
+    if (members.length === 1) return encodeEvent(first.event, first.prev);
+    const block = new Uint8Array(bytes);
+    let end = 0;
+    for (const member of members) {
+      end += member.bytes;
+      writeEvent(block, end, member.event.isDelete, member.kv, member.prev);
+    }
+    return new EncodedEvent(first.event.modRevision, [block], bytes, members.length);
+  });
+}
+
+/** Events of one revision that are encoded already, in blocks of up to {@link BLOCK_BYTES}. */
+export function joinIntoBlocks(all: readonly EncodedEvent[]): EncodedEvent[] {
+  return packed(all, (members, bytes) => {
+    if (members.length === 1) return members[0]!;
+    const block = concatBytes(members.flatMap(({ parts }) => parts));
+    return new EncodedEvent(members[0]!.modRevision, [block], bytes, members.length);
+  });
+}
+
+/** Neighbours share a block while they fit. An item that is larger gets one alone. */
+function packed<Item extends { readonly bytes: number }>(
+  all: readonly Item[],
+  blockOf: (members: readonly Item[], bytes: number) => EncodedEvent,
+): EncodedEvent[] {
+  const blocks: EncodedEvent[] = [];
+  for (let to = 0; to < all.length; ) {
+    const from = to;
+    let bytes = all[to++]!.bytes;
+    while (to < all.length && bytes + all[to]!.bytes <= BLOCK_BYTES) bytes += all[to++]!.bytes;
+    blocks.push(blockOf(all.slice(from, to), bytes));
+  }
+  return blocks;
+}
+
 function encodeEvent(event: WatchEvent, prev: Uint8Array | undefined): EncodedEvent {
   const { kv, isDelete, modRevision } = event;
-  const prevBytes = prev === undefined ? 0 : 1 + sizeOfDelimited(prev.length);
-  const bodyBytes = (isDelete ? 2 : 0) + 1 + sizeOfDelimited(kv.length) + prevBytes;
+  const bodyBytes = bodySize(isDelete, kv, prev);
   const bytes = 1 + sizeOfDelimited(bodyBytes);
   // Bytes that may be cut from a slab are copied, longer ones are referenced.
   if (kv.length <= SHARED_BYTES_MAX) {
     const whole = new Uint8Array(bytes);
-    if (prev !== undefined) writePrev(whole, bytes, prev);
-    const kvEnd = bytes - prevBytes;
-    whole.set(kv, kvEnd - kv.length);
-    writeHead(whole, kvEnd - kv.length, isDelete, bodyBytes, kv.length);
+    writeEvent(whole, bytes, isDelete, kv, prev);
     return new EncodedEvent(modRevision, [whole], bytes);
   }
+  const prevBytes = prevSize(prev);
   const head = new Uint8Array(bytes - prevBytes - kv.length);
   writeHead(head, head.length, isDelete, bodyBytes, kv.length);
   if (prev === undefined) return new EncodedEvent(modRevision, [head, kv], bytes);
@@ -84,6 +136,28 @@ function encodeEvent(event: WatchEvent, prev: Uint8Array | undefined): EncodedEv
   const tail = new Uint8Array(prevBytes);
   writePrev(tail, prevBytes, prev);
   return new EncodedEvent(modRevision, [head, kv, tail], bytes);
+}
+
+function prevSize(prev: Uint8Array | undefined): number {
+  return prev === undefined ? 0 : 1 + sizeOfDelimited(prev.length);
+}
+
+function bodySize(isDelete: boolean, kv: Uint8Array, prev: Uint8Array | undefined): number {
+  return (isDelete ? 2 : 0) + 1 + sizeOfDelimited(kv.length) + prevSize(prev);
+}
+
+/** The whole field, ending before `at`. */
+function writeEvent(
+  into: Uint8Array,
+  at: number,
+  isDelete: boolean,
+  kv: Uint8Array,
+  prev: Uint8Array | undefined,
+): void {
+  if (prev !== undefined) writePrev(into, at, prev);
+  const kvStart = at - prevSize(prev) - kv.length;
+  into.set(kv, kvStart);
+  writeHead(into, kvStart, isDelete, bodySize(isDelete, kv, prev), kv.length);
 }
 
 /** What stands before the KeyValue bytes, ending before `at`. */

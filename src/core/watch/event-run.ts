@@ -3,13 +3,11 @@
  * can be joined as they are: a million deletions become a few thousand blocks, made before the turn in which the deletions become visible.
  */
 import type { WatchEvent } from "../mvcc/watch-event.ts";
-import { EncodedEvent, EventBytes } from "./event-bytes.ts";
+import { type EncodedEvent, encodeBlocks, joinIntoBlocks } from "./event-bytes.ts";
 import type { EventSource } from "./event-source.ts";
 import type { WatcherBundle, WatcherGroup } from "./watcher-group.ts";
 import type { WatcherIndex } from "./watcher-index.ts";
 
-/** Of a block with several events. DIVERGES: a message to watchers that take fragments is cut between blocks; etcd cuts between any two events. */
-const BLOCK_BYTES = 64 * 1024;
 /** An event below this costs more as an object of its own than as a copy. */
 const SHORT_EVENT_BYTES = 256;
 
@@ -38,8 +36,8 @@ export class EventRun {
 
   /** In the form that these watchers want. */
   blocks({ prevKv }: WatcherBundle, source: EventSource): readonly EncodedEvent[] {
-    if (!prevKv) return (this.#plain ??= inBlocks(this.events.map((event) => new EventBytes(event).plain())));
-    return (this.#withPrev ??= inBlocks(this.events.map((event) => new EventBytes(event).withPrev(source))));
+    if (!prevKv) return (this.#plain ??= encodeBlocks(this.events, undefined));
+    return (this.#withPrev ??= encodeBlocks(this.events, source));
   }
 }
 
@@ -73,32 +71,9 @@ export function joinShortTails(lists: readonly EncodedEvent[][], revision: numbe
     const tail = events.splice(events.findLastIndex(stays) + 1);
     let same = made.find((other) => isSame(other.tail, tail));
     if (same === undefined) {
-      same = { tail, blocks: inBlocks(tail) };
+      same = { tail, blocks: joinIntoBlocks(tail) };
       made.push(same);
     }
     for (const block of same.blocks) events.push(block);
   }
-}
-
-function inBlocks(all: readonly EncodedEvent[]): EncodedEvent[] {
-  const blocks: EncodedEvent[] = [];
-  for (let to = 0; to < all.length; ) {
-    const from = to;
-    let bytes = all[to++]!.bytes;
-    while (to < all.length && bytes + all[to]!.bytes <= BLOCK_BYTES) bytes += all[to++]!.bytes;
-    blocks.push(to === from + 1 ? all[from]! : joined(all.slice(from, to), bytes));
-  }
-  return blocks;
-}
-
-function joined(all: readonly EncodedEvent[], bytes: number): EncodedEvent {
-  const block = new Uint8Array(bytes);
-  let at = 0;
-  for (const { parts } of all) {
-    for (const part of parts) {
-      block.set(part, at);
-      at += part.length;
-    }
-  }
-  return new EncodedEvent(all[0]!.modRevision, [block], bytes, all.length);
 }
