@@ -143,3 +143,10 @@ for (const [name, op] of Object.entries({ range: range("a", "d"), deletion: dele
     assert.ok(turns > 3, `${turns} turns`);
     assert.deepEqual(inOnePiece(write.finish(header()).response!), applyTxn(twin!, request, header()).response);
   });
+
+test("many gets of a large value that the transaction itself puts take several turns", () => {
+  const gets = Array.from({ length: 100 }, () => range("x", ""));
+  const success = [{ requestPut: { key: utf8("x"), value: new Uint8Array(100_000) } }, ...gets];
+  const write = new TxnInSteps(filledStore().store, TxnRequest.decode(TxnRequest.encode({ success })), true, 500);
+  assert.equal(write.step(), false);
+});

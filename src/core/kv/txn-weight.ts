@@ -1,6 +1,7 @@
 /** Whether the operations of a transaction fit into one turn of the event loop, judged by the index alone (`KeyEntry.weight`). */
 import { latin1 } from "../../base/bytes.ts";
 import type { RangeRequest, RequestOp } from "../../proto/generated/rpc.ts";
+import { BYTES_PER_WEIGHT } from "../mvcc/key-entry.ts";
 import { PASSED_PER_ENTRY } from "../mvcc/live-entries.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";
 import type { Store } from "../mvcc/store.ts";
@@ -15,10 +16,14 @@ export function isHeavy(store: Store, ops: readonly RequestOp[], respond: boolea
   // One value cannot be divided. These are the transactions of kube-apiserver.
   if (ops.length === 1 && isOnOneKey(ops[0]!)) return false;
   let weight = 0;
+  // Of the values put so far. The index lacks them, and any range may find them.
+  let putWeight = 0;
   for (const { requestRange, requestPut, requestDeleteRange } of ops) {
-    if (requestPut !== undefined) weight += store.index.get(latin1(requestPut.key))?.weight ?? 1;
-    else if (requestDeleteRange !== undefined) weight += deletionWeight(store, requestDeleteRange, keysPerStep);
-    else if (requestRange !== undefined && respond) weight += rangeWeight(store, requestRange, keysPerStep);
+    if (requestPut !== undefined) {
+      weight += store.index.get(latin1(requestPut.key))?.weight ?? 1;
+      putWeight += requestPut.value.length / BYTES_PER_WEIGHT;
+    } else if (requestDeleteRange !== undefined) weight += deletionWeight(store, requestDeleteRange, keysPerStep);
+    else if (requestRange !== undefined && respond) weight += putWeight + rangeWeight(store, requestRange, keysPerStep);
     if (weight > keysPerStep) return true;
   }
   return false;

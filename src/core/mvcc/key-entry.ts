@@ -13,7 +13,7 @@
 import { assert } from "../../base/assert.ts";
 
 /** Reading and copying them takes about as long as deleting a key. */
-const BYTES_PER_WEIGHT = 2048;
+export const BYTES_PER_WEIGHT = 2048;
 
 const DEAD = -1;
 /** When push() outgrows an array, V8 reserves room for 17 more numbers: too much for the few revisions that most keys have. */

@@ -136,6 +136,10 @@ class StagedPut implements WatchEvent, LazyEntry {
     return REVISION_KEY_BYTES;
   }
 
+  get value(): Uint8Array {
+    return this.kv;
+  }
+
   get valueBytes(): number {
     return this.kv.length;
   }

@@ -25,6 +25,7 @@ export function bytesOfKey(key: OpKey): Uint8Array {
 
 export function bytesOfValue(value: OpValue): Uint8Array | null {
   if (value === null || ArrayBuffer.isView(value)) return value;
+  if (value.value !== undefined) return value.value;
   const bytes = new Uint8Array(value.valueBytes);
   value.writeValue(bytes, 0);
   return bytes;

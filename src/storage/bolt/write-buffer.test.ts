@@ -72,3 +72,15 @@ test("WriteBuffer.clear() lets go of all keys and values, also for who still has
   buffer.clear();
   assert.deepEqual([keys, values, buffer.isEmpty, buffer.bytes], [[], [], true, 0]);
 });
+
+test("WriteBuffer.append() of a few entries copies neither its lists nor values that are at hand", () => {
+  const buffer = new WriteBuffer();
+  append(buffer, new Map(), 0);
+  const bucket = buffer.bucket("key")!;
+  const { keys } = bucket;
+  const [key, value] = [latin1Bytes("last"), latin1Bytes("value")];
+  const { entries, bytes } = lazyEntries([[key, value]]);
+  buffer.append("key", { entries: [{ ...entries[0]!, value }], bytes });
+  assert.ok(bucket.keys === keys);
+  assert.equal(bucket.get(key), value);
+});

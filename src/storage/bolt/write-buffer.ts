@@ -17,6 +17,9 @@ import {
   type TreeOps,
 } from "./tree-ops.ts";
 
+/** More are appended with concat(), which is quicker for each but copies all that is here. */
+const PUSHED_ENTRIES_MAX = 500;
+
 export class BucketBuffer implements TreeOps {
   keys: OpKey[];
   values: OpValue[];
@@ -57,6 +60,11 @@ export class BucketBuffer implements TreeOps {
     const last = this.keys.at(-1);
     const isBehind = entries.length > 0 && (last === undefined || compareKey(last, bytesOfKey(entries[0]!)) < 0);
     assert(isBehind, "appended keys are behind all others");
+    if (entries.length <= PUSHED_ENTRIES_MAX) {
+      this.keys.push(...entries);
+      this.values.push(...entries);
+      return;
+    }
     const length = this.keys.length + entries.length;
     // V8 keeps the room that is cut off again. Without it the next put would copy both arrays once more.
     const room = entries.slice(0, entries.length >> 4);
