@@ -41,6 +41,7 @@ const txn = (server: Server, request: Parameters<typeof rpc.TxnRequest.encode>[0
   call(server, "KV/Txn", rpc.TxnRequest.encode(request));
 const deleteAll = (server: Server, prevKv = false): Promise<Uint8Array> =>
   call(server, "KV/DeleteRange", rpc.DeleteRangeRequest.encode({ ...all, prevKv }));
+const revisionOf = (deletion: Uint8Array): number => rpc.DeleteRangeResponse.decode(deletion).header!.revision;
 
 /** Watches all keys with their old values, as kube-apiserver does, until so many events have come. */
 function watch(
@@ -95,10 +96,10 @@ function deleteOverHttp10({ port }: Server): Promise<void> {
   return readAllValues(socket);
 }
 
-async function watchDeletionAsJson(server: Server): Promise<void> {
-  const body = JSON.stringify({ create_request: { ...allInJson, prev_kv: true } });
+async function watchAsJson(server: Server, startRevision: number, onCreated?: () => Promise<unknown>): Promise<void> {
+  const body = JSON.stringify({ create_request: { ...allInJson, prev_kv: true, start_revision: startRevision } });
   const response = await fetch(`http://127.0.0.1:${server.port}/v3/watch`, { method: "POST", body });
-  await deleteAll(server);
+  await onCreated?.();
   let bytes = 0;
   for await (const piece of response.body!) {
     bytes += piece.length;
@@ -125,6 +126,14 @@ const REQUESTS: Readonly<Record<string, (server: Server) => Promise<unknown>>> =
       rpc.RangeRequest.encode({ ...all, sortTarget: rpc.SortTarget.VALUE, sortOrder: rpc.SortOrder.ASCEND, limit: 2 }),
     ),
   "put and list": (server) => txn(server, { success: [otherPut, { requestRange: all }] }),
+  "put of one of them, and list": (server) =>
+    txn(server, { success: [{ requestPut: { key: keys[0]! } }, { requestRange: all }] }),
+  "put, get and delete": (server) =>
+    txn(server, {
+      success: [otherPut, { requestRange: { key: keys[0]! } }, { requestDeleteRange: { ...all, prevKv: true } }],
+    }),
+  "400 puts at once": (server) =>
+    Promise.all(keys.slice(0, 400).map((key) => call(server, "KV/Put", rpc.PutRequest.encode({ key, value })))),
   "put and 100 gets": (server) =>
     txn(server, { success: [otherPut, ...hundred.map((key) => ({ requestRange: { key } }))] }),
   "100 puts with old values": (server) =>
@@ -150,12 +159,13 @@ const REQUESTS: Readonly<Record<string, (server: Server) => Promise<unknown>>> =
   "delete with old values in a txn": (server) =>
     txn(server, { success: [{ requestDeleteRange: { ...all, prevKv: true } }] }),
   "delete with old values, HTTP/1.0": deleteOverHttp10,
-  "delete, watched as JSON": watchDeletionAsJson,
+  "delete, watched as JSON": (server) => watchAsJson(server, 0, () => deleteAll(server)),
+  "delete, watched later as JSON": (server) =>
+    deleteAll(server).then((response) => watchAsJson(server, revisionOf(response))),
   "delete, watched": (server) => watch(server, 0, () => deleteAll(server)),
   "end of their lease, watched": (server) =>
     watch(server, 0, () => call(server, "Lease/LeaseRevoke", rpc.LeaseRevokeRequest.encode({ id: LEASE }))),
-  "delete, watched later": (server) =>
-    deleteAll(server).then((response) => watch(server, rpc.DeleteRangeResponse.decode(response).header!.revision)),
+  "delete, watched later": (server) => deleteAll(server).then((response) => watch(server, revisionOf(response))),
   "watch of the past puts": (server) => watch(server, 1),
 };
 

@@ -6,6 +6,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { concatBytes, EMPTY_BYTES, totalLength } from "../../base/bytes.ts";
+import { Fifo } from "../../base/fifo.ts";
 
 /** The rest of a message will not come. */
 export class BrokenOffError extends Error {
@@ -20,7 +21,7 @@ export class ArrivingMessage {
   readonly #onTaken: ((bytes: number) => void) | undefined;
   /** From the position on. */
   #atHand: Uint8Array;
-  readonly #waiting: Uint8Array[];
+  readonly #waiting: Fifo<Uint8Array>;
   #brokenOffFor: string | undefined;
   #wake: (() => void) | undefined;
 
@@ -30,7 +31,7 @@ export class ArrivingMessage {
     this.position = 0;
     this.#onTaken = onTaken;
     this.#atHand = EMPTY_BYTES;
-    this.#waiting = [];
+    this.#waiting = new Fifo();
     this.#brokenOffFor = undefined;
     this.#wake = undefined;
   }
