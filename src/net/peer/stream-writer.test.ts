@@ -211,3 +211,18 @@ test("a newer connection takes the place of the older one, whose end does not ma
   assert.equal(writer.isWorking, false);
   writer.stop();
 });
+
+test("a long queue takes several turns, also to a peer that reads as fast as it is written to", async () => {
+  const { clock, writer } = writerFixture();
+  const held = new HeldExchange();
+  writer.attach(held.exchange);
+  const messages = Array.from({ length: 20 }, (_, i) => append(i, 1 << 20));
+  for (const message of messages) writer.queue(message);
+  writer.flush();
+  // Promises settle, but the simulated loop does not turn.
+  await new Promise((resolve) => setImmediate(resolve));
+  assert.equal(held.messages().length, 4);
+  await clock.run(100);
+  assert.deepEqual(held.messages(), messages);
+  writer.stop();
+});

@@ -27,6 +27,8 @@ export const STREAM_QUEUE_MAX = 4096;
 export const STREAM_QUEUE_BYTES_MAX: number = 64 * 1024 * 1024;
 /** About how much one write carries at most. */
 const WRITE_BYTES_MAX = 1024 * 1024;
+/** After so many the event loop gets a turn: writes to a peer that keeps up never wait. */
+const BURST_BYTES_MAX = 4 * 1024 * 1024;
 /**
  * The least part of a write; each part has its 5 s. DIVERGES: etcd's writes take longer over a megabit a second, and end there again and again: a member that is behind never
  * catches up.
@@ -53,6 +55,7 @@ export class StreamWriter {
   #writeStartMs: number;
   /** Of the write under way: what the connection has yet to be given. */
   #rest: Uint8Array;
+  #burstBytes: number;
   #stopped: boolean;
 
   constructor(link: StreamWriterLink) {
@@ -64,6 +67,7 @@ export class StreamWriter {
     this.#writing = false;
     this.#writeStartMs = 0;
     this.#rest = EMPTY_BYTES;
+    this.#burstBytes = 0;
     this.#stopped = false;
     this.#heartbeat = link.clock.setRepeating(CONNECTION_TIMEOUT_MS / 3, () => this.#onHeartbeat());
     link.logger.info("started stream writer with remote peer", this.#fields());
@@ -136,16 +140,24 @@ export class StreamWriter {
     exchange.write(part).then(
       () => {
         this.#link.counters.sentBytes += part.length;
-        if (this.#exchange !== exchange) return;
-        if (this.#rest.length > 0) {
-          this.#writePart(exchange);
-          return;
-        }
-        this.#writing = false;
-        this.flush();
+        this.#burstBytes += part.length;
+        this.#goOn(exchange);
       },
       (error: unknown) => this.#lost(exchange, "write", reasonOf(error)),
     );
+  }
+
+  #goOn(exchange: HttpExchange): void {
+    if (this.#exchange !== exchange) return;
+    if (this.#rest.length > 0) this.#writePart(exchange);
+    else if (this.#burstBytes >= BURST_BYTES_MAX) {
+      this.#burstBytes = 0;
+      this.#writeStartMs = this.#link.clock.now();
+      this.#link.clock.nextTurn(() => this.#goOn(exchange));
+    } else {
+      this.#writing = false;
+      this.flush();
+    }
   }
 
   stop(): void {
