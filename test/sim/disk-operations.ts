@@ -50,6 +50,7 @@ export class DiskOperations {
   readonly #latencyMs: number;
   #faults: ActiveFault[];
   #count: number;
+  #failing: number;
   #isDead: boolean;
   #crashPoint: { readonly operation: number; readonly callback: () => void } | undefined;
 
@@ -59,6 +60,7 @@ export class DiskOperations {
     this.#latencyMs = latencyMs;
     this.#faults = [];
     this.#count = 0;
+    this.#failing = 0;
     this.#isDead = false;
     this.#crashPoint = undefined;
   }
@@ -66,6 +68,11 @@ export class DiskOperations {
   /** How many have begun. */
   get count(): number {
     return this.#count;
+  }
+
+  /** An operation has failed, and its caller has yet to hear of it. */
+  get isFailing(): boolean {
+    return this.#failing > 0;
   }
 
   die(): void {
@@ -111,10 +118,12 @@ export class DiskOperations {
         complete = begin();
       } catch (thrown) {
         error = thrown;
+        this.#failing++;
       }
       this.#clock.setTimer(latency, () => {
         if (this.#isDead) return;
         if (complete === undefined) {
+          this.#failing--;
           reject(error);
           return;
         }

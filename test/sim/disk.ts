@@ -104,6 +104,11 @@ export class SimulatedDisk implements FileSystem {
     this.#operations.inject(fault);
   }
 
+  /** See {@link DiskOperations.isFailing}. */
+  get isFailing(): boolean {
+    return this.#operations.isFailing;
+  }
+
   clearFaults(): void {
     this.#operations.clearFaults();
     this.isMovedAway = false;

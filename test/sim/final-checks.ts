@@ -55,7 +55,8 @@ export async function settle(cluster: SimulatedCluster, nemesis: Nemesis): Promi
     }
     // A change that waited for a leader may be on its way yet.
     const isDone = ({ appliedIndex, raft }: Member): boolean => appliedIndex === applied && raft.pending.size === 0;
-    return cluster.nodes.every((node) => node.alive && isDone(node.running!.member));
+    // So may the error of a slow disk, which can still end its member.
+    return cluster.nodes.every((node) => node.alive && !node.disk.isFailing && isDone(node.running!.member));
   };
   if (!(await cluster.runUntil(settled, SETTLE_MS))) {
     const state = cluster.nodes.map(

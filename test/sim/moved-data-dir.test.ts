@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DATA_DIR_LOOK_MS } from "../../src/server/upkeep/data-dir-watch.ts";
 import type { SimulatedCluster } from "./cluster.ts";
+import { checkEqual, settle } from "./final-checks.ts";
+import { Nemesis } from "./nemesis.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, put, requestPut, settled } from "./serving-cluster.ts";
 
@@ -56,6 +58,18 @@ test("a defragmentation that ends while the files are away fails, and the member
   await cluster.run(2 * DATA_DIR_LOOK_MS);
   await put(cluster, node, "after", "1");
   await cluster.await(node.running!.maintenance.defragment(), 5000, "the next defragmentation");
+});
+
+test("a member that cannot make the name of its defragmented database durable ends, however late it hears so, and loses nothing", async () => {
+  const { cluster, leader: node } = await clusterOf(1, 1);
+  await put(cluster, node, "before", "1");
+  cluster.blameDisk(node);
+  node.disk.inject({ operations: ["syncDirectory"], path: "snap", code: "ENOENT", stallMs: 3000 });
+  node.running!.maintenance.defragment().catch(() => undefined);
+  await cluster.run(500);
+  await settle(cluster, new Nemesis(cluster, { random: cluster.random.fork(), faults: [], meanMs: 1000 }));
+  await checkEqual(cluster);
+  assert.equal(node.lives, 2);
 });
 
 for (const what of ["its files", "room"]) {
