@@ -32,3 +32,7 @@ test("clusters of one to five members keep their promises under faults", async (
   );
   assert.ok(sums.answered > 100 && sums.delivered > 100, "clients were served");
 });
+
+test("seed 3910233: a voter whose addition is committed after the faults is started, and makes up for a lost disk", async () => {
+  await runScenario({ seed: 3910233, members: 3, durationMs: 20_000 });
+});

@@ -31,7 +31,11 @@ export async function settle(cluster: SimulatedCluster, nemesis: Nemesis): Promi
       else if (node.end !== undefined) nemesis.calm();
     }
     const { leader } = cluster;
-    if (leader === undefined) return false;
+    if (leader === undefined) {
+      // A majority may need a member whose addition became known only now.
+      nemesis.startAwaited();
+      return false;
+    }
     const { members, applied } = {
       members: leader.running!.member.state.cluster.members(),
       applied: leader.running!.member.appliedIndex,

@@ -106,8 +106,6 @@ export class MemberChanges {
     const { cluster } = this.#tools;
     for (const node of cluster.nodes)
       if (node.lives === 0 && this.#memberOf(node)?.clientURLs.length === 0) cluster.start(node);
-    // Who knows of them may still be starting.
-    if (cluster.alive.length === 0) cluster.world.setTimer(1000, () => this.startAwaited());
   }
 
   /** What any of those that run knows of it. */

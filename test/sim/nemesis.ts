@@ -310,6 +310,11 @@ export class Nemesis {
       if (node.process.alive && node.end !== undefined) this.#cluster.crash(node, this.#random.chance(0.5));
       if (!node.process.alive) this.#cluster.start(node);
     }
+    this.startAwaited();
+  }
+
+  /** See {@link MemberChanges.startAwaited}. */
+  startAwaited(): void {
     this.#members.startAwaited();
   }
 }
