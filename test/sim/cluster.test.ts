@@ -36,3 +36,7 @@ test("clusters of one to five members keep their promises under faults", async (
 test("seed 3910233: a voter whose addition is committed after the faults is started, and makes up for a lost disk", async () => {
   await runScenario({ seed: 3910233, members: 3, durationMs: 20_000 });
 });
+
+test("seed 3910499: a new member joins though the only other one takes 15 s to restart", async () => {
+  await runScenario({ seed: 3910499, members: 1, durationMs: 20_000 });
+});

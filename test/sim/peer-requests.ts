@@ -53,7 +53,8 @@ export class SimulatedRequests implements PeerRequests {
 
   async joinExisting(config: MemberConfig): Promise<InitialCluster> {
     const others = [...config.initialCluster].filter(([name]) => name !== config.name);
-    for (let round = 0; round < 50; round++) {
+    // For a minute at least: a stop of the only other member may take half of that, on a slow disk.
+    for (let round = 0; round < 300; round++) {
       for (const [, urls] of others) {
         try {
           const { clusterId, members } = await this.#ask(urls, async (peer, member) => ({
