@@ -204,7 +204,9 @@ try {
   for (const [name, request] of Object.entries(REQUESTS)) {
     if (!name.includes(positionals[0] ?? "")) continue;
     const ours = await measure("ours", [process.execPath, "--import", probe, options.ours], request);
-    const etcd = options.etcd === "" ? "" : await measure("etcd", [options.etcd], request);
+    // etcd does not answer a unary call while its WebSocket is open.
+    const isAlone = options.etcd === "" || request === listOverWebSocket;
+    const etcd = isAlone ? "" : await measure("etcd", [options.etcd], request);
     console.log(name.padEnd(34) + ours.padEnd(40) + etcd);
   }
 } finally {
