@@ -20,6 +20,8 @@ import { absent, repository, run } from "./reference.ts";
 
 const SEED = Number(process.env["SEED"] ?? Date.now() % 1_000_000);
 const CHAINS = Number(process.env["CHAINS"] ?? 3000);
+/** No verdict: Go goes in circles on a surplus self-signed certificate with the name and key of the leaf, and misses a valid path (seed 499387). */
+const GAVE_UP = "signature check attempts limit reached";
 /** So few that names and keys meet by chance. */
 const NAMES = ["a", "b", "c", "d"];
 const KEYS = Array.from({ length: 8 }, () => newEcKey("P-256"));
@@ -70,6 +72,7 @@ test(`nothing is trusted that Go refuses, and nearly all that it trusts (seed ${
   const theirs = ran.stdout.trim().split("\n");
   assert.equal(theirs.length, CHAINS, ran.stderr);
   let trusted = 0;
+  let unjudged = 0;
   for (const [at, { roots, chain }] of cases.entries()) {
     const opinion = goTrust(
       roots.map(({ cert }) => cert),
@@ -78,8 +81,10 @@ test(`nothing is trusted that Go refuses, and nearly all that it trusts (seed ${
     );
     if (!opinion(chain.map(({ raw }) => raw))) continue;
     trusted++;
-    assert.equal(theirs[at], "true", lines[at]);
+    if (theirs[at]!.includes(GAVE_UP)) unjudged++;
+    else assert.equal(theirs[at], "true", lines[at]);
   }
+  assert.ok(unjudged <= Math.ceil(CHAINS / 1000), `Go gave up on ${unjudged} chains that we trust`);
   const trustedByGo = theirs.filter((verdict) => verdict === "true").length;
   t.diagnostic(`of ${CHAINS} chains Go trusts ${trustedByGo}, and we ${trusted}`);
   assert.ok(trustedByGo > CHAINS / 4 && trusted > 0.9 * trustedByGo);

@@ -1,4 +1,4 @@
-// Says for each line of JSON on its input whether crypto/x509 trusts a client's chain, as crypto/tls would ask it.
+// Says for each line of JSON on its input whether crypto/x509 trusts a client's chain, as crypto/tls would ask it: "true", or why not.
 package main
 
 import (
@@ -14,7 +14,7 @@ type question struct {
 	Chain [][]byte
 }
 
-func isTrusted(asked question) bool {
+func verify(asked question) error {
 	options := x509.VerifyOptions{
 		Roots:         x509.NewCertPool(),
 		Intermediates: x509.NewCertPool(),
@@ -34,7 +34,7 @@ func isTrusted(asked question) bool {
 	if err == nil {
 		_, err = leaf.Verify(options)
 	}
-	return err == nil
+	return err
 }
 
 func main() {
@@ -43,6 +43,10 @@ func main() {
 		if err := input.Decode(&asked); err != nil {
 			panic(err)
 		}
-		fmt.Println(isTrusted(asked))
+		if err := verify(asked); err != nil {
+			fmt.Printf("%q\n", err)
+		} else {
+			fmt.Println(true)
+		}
 	}
 }
