@@ -70,6 +70,11 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return out;
 }
 
+/** As {@link concatBytes}, but a single part is returned itself. */
+export function contiguous(parts: readonly Uint8Array[]): Uint8Array {
+  return parts.length === 1 ? parts[0]! : concatBytes(parts);
+}
+
 /** Bytes of all parts. */
 export function totalLength(parts: readonly Uint8Array[]): number {
   let length = 0;

@@ -50,3 +50,21 @@ export class MapLeases implements LeaseHooks {
     this.#leaseOf.delete(key);
   }
 }
+
+/** Tells of each key whose lease is looked up, or that is detached at once. */
+export class CountedLeases extends MapLeases {
+  readonly #count: () => void;
+
+  constructor(count: () => void) {
+    super();
+    this.#count = count;
+  }
+  override leaseOf(key: string): bigint {
+    this.#count();
+    return super.leaseOf(key);
+  }
+  override detach(lease: bigint, key: string): void {
+    this.#count();
+    super.detach(lease, key);
+  }
+}

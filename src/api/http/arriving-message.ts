@@ -5,7 +5,7 @@
  *     message.skip(7);
  */
 import { assert } from "../../base/assert.ts";
-import { concatBytes, EMPTY_BYTES, totalLength } from "../../base/bytes.ts";
+import { contiguous, EMPTY_BYTES, totalLength } from "../../base/bytes.ts";
 import { Fifo } from "../../base/fifo.ts";
 
 /** The rest of a message will not come. */
@@ -66,7 +66,7 @@ export class ArrivingMessage {
       parts.push(piece);
       bytes += piece.length;
     }
-    this.#atHand = parts.length === 1 ? parts[0]! : concatBytes(parts);
+    this.#atHand = contiguous(parts);
     return this.#atHand;
   }
 

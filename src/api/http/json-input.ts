@@ -2,7 +2,7 @@
  * Messages from the bodies of gateway requests: the values of a stream of JSON one after the other, each turned into the bytes of its
  * protobuf message. Refusals have the words of Go's encoding/json (not JSON) and protojson (not this message).
  */
-import { concatBytes } from "../../base/bytes.ts";
+import { contiguous } from "../../base/bytes.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
 import { readJsonMessage } from "../../proto/json-reader.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
@@ -97,7 +97,7 @@ export class JsonInput {
       if (bytes > this.#bytesMax) return false;
       // A small body is looked at as it comes: on a stream the peer may wait for an answer to what it sent.
     } while (bytes > 65536 && bytes < goal);
-    this.#buffer = pieces.length === 1 ? pieces[0]! : concatBytes(pieces);
+    this.#buffer = contiguous(pieces);
     return true;
   }
 

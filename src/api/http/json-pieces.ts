@@ -3,7 +3,7 @@
  *
  * Works because responses list their fields in ascending order and the codecs' order is the same.
  */
-import { concatBytes, totalLength } from "../../base/bytes.ts";
+import { concatBytes, contiguous, totalLength } from "../../base/bytes.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
 import { fieldEnd, tagAt, varintLengthAt } from "../../proto/field.ts";
 import type { JsonObject, MessageCodec } from "../../proto/message-codec.ts";
@@ -27,7 +27,7 @@ interface Conversion {
 /** Of a message in parts; undefined when it is too large for one go. */
 export function wholeJson(codec: MessageCodec<object>, parts: readonly Uint8Array[]): JsonObject | undefined {
   if (totalLength(parts) > WHOLE_BYTES_MAX) return undefined;
-  return codec.toJson(codec.decode(parts.length === 1 ? parts[0]! : concatBytes(parts)));
+  return codec.toJson(codec.decode(contiguous(parts)));
 }
 
 /** Pieces of some 64 KiB, with a turn of the loop between them. Throws BrokenOffError or ProtoError. */

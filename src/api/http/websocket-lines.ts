@@ -1,5 +1,5 @@
 /** Makes a text message of each line of an answer. Empty lines make none. */
-import { concatBytes } from "../../base/bytes.ts";
+import { contiguous } from "../../base/bytes.ts";
 import { frame, Opcode } from "./websocket-frames.ts";
 
 const LINE_FEED = 10;
@@ -44,8 +44,7 @@ export class LineFramer {
   }
 
   #flush(isFinal: boolean): void {
-    const parts = this.#waiting.splice(0);
-    const payload = parts.length === 1 ? parts[0]! : concatBytes(parts);
+    const payload = contiguous(this.#waiting.splice(0));
     this.#send(frame(this.#isBegun ? Opcode.Continuation : Opcode.Text, payload, isFinal));
     this.#waitingBytes = 0;
     this.#isBegun = !isFinal;

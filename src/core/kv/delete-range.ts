@@ -1,10 +1,10 @@
 /** Execution of a deletion (etcd server/etcdserver/txn/delete.go). */
-import { assert } from "../../base/assert.ts";
 import { latin1 } from "../../base/bytes.ts";
 import type { DeleteRangeRequest } from "../../proto/generated/rpc.ts";
 import { putBytes, putInt64, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
 import { liveInRange, PASSED_PER_ENTRY } from "../mvcc/live-entries.ts";
-import { StagedWrite, type Steps } from "../mvcc/staged-write.ts";
+import { StagedRun } from "../mvcc/staged-run.ts";
+import type { StagedWrite, Steps } from "../mvcc/staged-write.ts";
 import type { Store } from "../mvcc/store.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { Applied, type WriteInSteps } from "./applied.ts";
@@ -44,20 +44,14 @@ export function applyDeleteRange(
 
 /** {@link applyDeleteRange} for many keys, in several turns. */
 export class LongDeleteRange implements WriteInSteps {
-  readonly #staged: StagedWrite;
-  readonly #steps: Steps<DeleteRangeResult>;
-  #result: DeleteRangeResult | undefined;
+  readonly #staged: StagedRun<DeleteRangeResult>;
 
   constructor(store: Store, request: DeleteRangeRequest, respond: boolean, keysPerStep: number) {
-    this.#staged = new StagedWrite(store);
-    this.#steps = stageDeleteRange(this.#staged, request, respond, keysPerStep);
-    this.#result = undefined;
+    this.#staged = new StagedRun(store, (write) => stageDeleteRange(write, request, respond, keysPerStep));
   }
 
   step(): boolean {
-    const step = this.#steps.next();
-    if (step.done === true) this.#result = step.value;
-    return step.done === true;
+    return this.#staged.step();
   }
 
   takeComing(): readonly WatchEvent[] {
@@ -65,8 +59,8 @@ export class LongDeleteRange implements WriteInSteps {
   }
 
   finish(header: ResponseHeaderEncoder | undefined): Applied {
-    assert(this.#result !== undefined, "all steps were taken");
-    return answer(this.#result, this.#staged.finish(), header);
+    const { result, events } = this.#staged.finish();
+    return answer(result, events, header);
   }
 }
 

@@ -6,6 +6,7 @@ import { utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { SortOrder, SortTarget, TxnRequest, TxnResponse } from "../../proto/generated/rpc.ts";
 import { Store } from "../mvcc/store.ts";
+import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { inOnePiece } from "./encoded-pieces.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 import { applyTxn, TxnInSteps } from "./txn.ts";
@@ -30,7 +31,14 @@ const range = (key: string, rangeEnd: string, more = {}) => ({
 const deletion = (key: string, rangeEnd: string) => ({
   requestDeleteRange: { key: utf8(key), rangeEnd: utf8(rangeEnd) },
 });
-const fieldsOf = (event: object): object => ({ ...event });
+const fieldsOf = ({ key, isDelete, isCreate, modRevision, subRevision, kv }: WatchEvent): WatchEvent => ({
+  key,
+  isDelete,
+  isCreate,
+  modRevision,
+  subRevision,
+  kv,
+});
 const byVersion = { sortOrder: SortOrder.DESCEND, sortTarget: SortTarget.VERSION, limit: 3 };
 
 const cases = {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MapLeases } from "../../../test/support/map-leases.ts";
+import { CountedLeases, MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
@@ -29,13 +29,7 @@ function filledStore(leases: MapLeases, letters: string, backend: MemoryBackend 
 
 test("no turn of a transaction deletes more keys than it may, wherever its deletions stand", () => {
   let work = 0;
-  class CountedLeases extends MapLeases {
-    override leaseOf(key: string): bigint {
-      work++;
-      return super.leaseOf(key);
-    }
-  }
-  const store = filledStore(new CountedLeases(), "abc");
+  const store = filledStore(new CountedLeases(() => work++), "abc");
   const inner = { success: [deletion("a5", ""), deletion("b", "c")] };
   const success = [put("x"), deletion("a", "b"), put("y"), { requestTxn: inner }, deletion("c", "d")];
   const write = new TxnInSteps(store, TxnRequest.decode(TxnRequest.encode({ success })), false, 100);

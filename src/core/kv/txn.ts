@@ -8,7 +8,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
-import { StagedWrite, type Steps } from "../mvcc/staged-write.ts";
+import { StagedRun } from "../mvcc/staged-run.ts";
 import type { Store } from "../mvcc/store.ts";
 import { NO_EVENTS, type WatchEvent } from "../mvcc/watch-event.ts";
 import { Applied, type WriteInSteps } from "./applied.ts";
@@ -56,7 +56,7 @@ export class TxnInSteps implements WriteInSteps {
   readonly #keysPerStep: number;
   readonly #finder: TxnPathFinder;
   #path: TxnPath | undefined;
-  #staged: { readonly write: StagedWrite; readonly steps: Steps<TxnResult>; result?: TxnResult } | undefined;
+  #staged: StagedRun<TxnResult> | undefined;
 
   constructor(store: Store, request: TxnRequest, respond: boolean, keysPerStep: number) {
     this.#store = store;
@@ -80,27 +80,23 @@ export class TxnInSteps implements WriteInSteps {
       this.#path = path;
       if (isHeavy(this.#store, flatOps(this.#request, path), this.#respond, this.#keysPerStep)) this.#stage(path);
     }
-    if (this.#staged === undefined) return true;
-    const step = this.#staged.steps.next();
-    if (step.done === true) this.#staged.result = step.value;
-    return step.done === true;
+    return this.#staged?.step() ?? true;
   }
 
   #stage(path: TxnPath): void {
-    const write = new StagedWrite(this.#store);
-    const txn = new StagedTxn(write, this.#respond, this.#keysPerStep);
-    this.#staged = { write, steps: txn.execute(this.#request, path) };
+    this.#staged = new StagedRun(this.#store, (write) =>
+      new StagedTxn(write, this.#respond, this.#keysPerStep).execute(this.#request, path),
+    );
   }
 
   takeComing(): readonly WatchEvent[] {
-    return this.#staged?.write.takeComing() ?? NO_EVENTS;
+    return this.#staged?.takeComing() ?? NO_EVENTS;
   }
 
   finish(header: ResponseHeaderEncoder | undefined): Applied {
     if (this.#staged !== undefined) {
-      const { write, result } = this.#staged;
-      assert(result !== undefined, "all steps were taken");
-      return this.#answer(result, write.finish(), header);
+      const { result, events } = this.#staged.finish();
+      return this.#answer(result, events, header);
     }
     this.#store.beginWrite();
     const result = executeTxn(this.#store, this.#request, this.#path!, header !== undefined);

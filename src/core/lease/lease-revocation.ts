@@ -2,7 +2,7 @@
 import { Applied, type WriteInSteps } from "../kv/applied.ts";
 import type { ResponseHeaderEncoder } from "../kv/response-header.ts";
 import { liveAmong } from "../mvcc/live-entries.ts";
-import { StagedWrite, type Steps } from "../mvcc/staged-write.ts";
+import { StagedRun } from "../mvcc/staged-run.ts";
 import type { Store } from "../mvcc/store.ts";
 import { NO_EVENTS, type WatchEvent } from "../mvcc/watch-event.ts";
 import type { Lessor } from "./lessor.ts";
@@ -11,20 +11,20 @@ export class LeaseRevocation implements WriteInSteps {
   readonly #store: Store;
   readonly #lessor: Lessor;
   readonly #id: bigint;
-  readonly #staged: StagedWrite | undefined;
-  readonly #deletion: Steps<number> | undefined;
+  readonly #staged: StagedRun<number> | undefined;
 
   constructor(store: Store, lessor: Lessor, id: bigint, keysPerStep: number) {
     const keys = lessor.lookup(id)?.keys ?? [];
     this.#store = store;
     this.#lessor = lessor;
     this.#id = id;
-    this.#staged = weighMore(store, keys, keysPerStep) ? new StagedWrite(store) : undefined;
-    this.#deletion = this.#staged?.delete(liveAmong(store.index, keys, keysPerStep), id);
+    this.#staged = weighMore(store, keys, keysPerStep)
+      ? new StagedRun(store, (write) => write.delete(liveAmong(store.index, keys, keysPerStep), id))
+      : undefined;
   }
 
   step(): boolean {
-    return this.#deletion === undefined || this.#deletion.next().done === true;
+    return this.#staged?.step() ?? true;
   }
 
   takeComing(): readonly WatchEvent[] {
@@ -34,7 +34,7 @@ export class LeaseRevocation implements WriteInSteps {
   /** Throws LeaseNotFound. */
   finish(header: ResponseHeaderEncoder | undefined): Applied {
     const keys = this.#lessor.revoke(this.#id);
-    const events = this.#staged?.finish() ?? this.#store.deleteKeys(keys);
+    const events = this.#staged?.finish().events ?? this.#store.deleteKeys(keys);
     const { revision } = this.#store;
     return new Applied(header?.response(revision), events, revision);
   }

@@ -58,7 +58,7 @@ export interface PinnedReader extends BackendReader {
 export interface LazyEntry {
   readonly keyBytes: number;
   readonly valueBytes: number;
-  /** Where it has them anyway, readers need no copy. */
+  /** The value, if the entry holds it anyway: then readers need no copy. */
   readonly value?: Uint8Array;
   writeKey(into: Uint8Array, at: number): void;
   writeValue(into: Uint8Array, at: number): void;

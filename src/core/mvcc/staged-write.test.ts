@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { compactionStep } from "../../../test/support/compaction-steps.ts";
-import { MapLeases } from "../../../test/support/map-leases.ts";
+import { CountedLeases, MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { Prng } from "../../../test/support/prng.ts";
 import { EMPTY_BYTES, latin1, utf8 } from "../../base/bytes.ts";
@@ -162,23 +162,13 @@ test("a compaction goes on beside a long deletion", () => {
 
 test("no turn of a revocation works on more keys than it may, and the last one on none", () => {
   let work = 0;
-  class CountedLeases extends MapLeases {
-    override leaseOf(key: string): bigint {
-      work++;
-      return super.leaseOf(key);
-    }
-    override detach(lease: bigint, key: string): void {
-      work++;
-      super.detach(lease, key);
-    }
-  }
   class CountedBackend extends MemoryBackend {
     override put(...entry: Parameters<MemoryBackend["put"]>): void {
       work++;
       super.put(...entry);
     }
   }
-  const leases = new CountedLeases();
+  const leases = new CountedLeases(() => work++);
   leases.keys.set(7n, new Set());
   const store = new Store({ backend: new CountedBackend(), leases, crc32c });
   store.beginWrite();

@@ -4,7 +4,7 @@
  *
  * A batch is tried for ten seconds at most and then lost, so that a collector that is away costs the queue and one call at a time.
  */
-import { concatBytes } from "../../base/bytes.ts";
+import { contiguous } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/failure-reason.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { type Clock, type Timer, yieldTurn } from "../../io/clock.ts";
@@ -164,7 +164,7 @@ export class SpanExporter {
       await yieldTurn(this.#clock);
       parts.push(encodeExport(this.#resource, batch.slice(at, at + SLICE_SPANS), offsetMs));
     }
-    return parts.length === 1 ? parts[0]! : concatBytes(parts);
+    return contiguous(parts);
   }
 
   async #export(request: Uint8Array, endMs: number): Promise<void> {

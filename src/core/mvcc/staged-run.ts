@@ -1,0 +1,34 @@
+/** Takes the work on one {@link StagedWrite} from its first step to its end: of a long deletion, a heavy transaction, or the revocation of a lease. */
+import { assert } from "../../base/assert.ts";
+import { StagedWrite, type Steps } from "./staged-write.ts";
+import type { Store } from "./store.ts";
+import type { WatchEvent } from "./watch-event.ts";
+
+export class StagedRun<Result> {
+  readonly #write: StagedWrite;
+  readonly #steps: Steps<Result>;
+  #lastStep: IteratorResult<void, Result> | undefined;
+
+  constructor(store: Store, work: (write: StagedWrite) => Steps<Result>) {
+    this.#write = new StagedWrite(store);
+    this.#steps = work(this.#write);
+    this.#lastStep = undefined;
+  }
+
+  /** True after the last one. */
+  step(): boolean {
+    this.#lastStep = this.#steps.next();
+    return this.#lastStep.done === true;
+  }
+
+  /** See {@link StagedWrite.takeComing}. */
+  takeComing(): readonly WatchEvent[] {
+    return this.#write.takeComing();
+  }
+
+  /** {@link StagedWrite.finish}, and what the work has returned. */
+  finish(): { readonly result: Result; readonly events: readonly WatchEvent[] } {
+    assert(this.#lastStep?.done === true, "all steps were taken");
+    return { result: this.#lastStep.value, events: this.#write.finish() };
+  }
+}
