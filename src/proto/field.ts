@@ -10,11 +10,11 @@
  *   for (let at = 0; at < bytes.length; at = fieldEnd(bytes, at, bytes.length)) if (tagAt(bytes, at) === ...) ...
  */
 import { ProtoError } from "./proto-error.ts";
-import { NESTING_MAX } from "./reader.ts";
+import { Reader } from "./reader.ts";
 import { setWord, wordHigh, wordLow } from "./word.ts";
 import { sizeOfBig, sizeOfInt64, sizeOfUint32 } from "./writer.ts";
 
-const WireType = { Varint: 0, Fixed64: 1, Delimited: 2, StartGroup: 3, EndGroup: 4, Fixed32: 5 } as const;
+const WireType = { Varint: 0, Fixed64: 1, Delimited: 2, StartGroup: 3, Fixed32: 5 } as const;
 
 /** Bytes of tag, length and `length` bytes. */
 export function sizeOfBytesField(fieldNumber: number, length: number): number {
@@ -121,10 +121,6 @@ export function tagAt(bytes: Uint8Array, at: number): number {
 
 /** The offset after the field (tag and value) that starts at `at`. Throws ProtoError when it is malformed or does not end by `end`. */
 export function fieldEnd(bytes: Uint8Array, at: number, end: number): number {
-  return skipField(bytes, at, end, 0);
-}
-
-function skipField(bytes: Uint8Array, at: number, end: number, depth: number): number {
   const tagLength = varintLengthAt(bytes, at, end);
   const tag = varintAt(bytes, at);
   if (tag < 8 || tag >= 4294967296) throw new ProtoError("field number is out of range");
@@ -140,18 +136,11 @@ function skipField(bytes: Uint8Array, at: number, end: number, depth: number): n
       next += lengthSize + varintAt(bytes, next);
       break;
     }
-    case WireType.StartGroup:
-      if (depth >= NESTING_MAX) throw new ProtoError("message is nested too deeply");
-      while (next < end) {
-        const innerLength = varintLengthAt(bytes, next, end);
-        const inner = varintAt(bytes, next);
-        if (inner % 8 === WireType.EndGroup) {
-          if (inner !== tag + 1) throw new ProtoError("end of group does not match its start");
-          return next + innerLength;
-        }
-        next = skipField(bytes, next, end, depth + 1);
-      }
-      throw new ProtoError("group is truncated");
+    case WireType.StartGroup: {
+      const reader = new Reader(bytes, next, end);
+      reader.skip(tag);
+      return reader.at;
+    }
     case WireType.Fixed32:
       next += 4;
       break;

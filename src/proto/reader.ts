@@ -15,8 +15,11 @@ import { EMPTY_BYTES, utf8TextStrict } from "../base/bytes.ts";
 import { ProtoError } from "./proto-error.ts";
 import { signedWord, unsignedWord } from "./word.ts";
 
-/** How deeply messages and groups may nest: bounds the stack against hostile input. */
+/** How deeply messages may nest: bounds the stack against hostile input. */
 export const NESTING_MAX = 1000;
+/** Limits of Go's protowire within an unknown group. They must be the same here: such fields stay in a request when it goes into the log. */
+const GROUP_NESTING_MAX = 10_001;
+const GROUP_FIELD_NUMBER_MAX = 2 ** 31 - 1;
 
 export class Reader {
   readonly bytes: Uint8Array;
@@ -176,7 +179,12 @@ export class Reader {
   /** Passes over a field that nobody knows. */
   skip(tag: number): void {
     if (tag >>> 3 === 0) throw new ProtoError("field number is zero");
-    switch (tag & 7) {
+    if ((tag & 7) === 3) this.#skipGroup(tag >>> 3);
+    else this.#skipValue(tag & 7);
+  }
+
+  #skipValue(wireType: number): void {
+    switch (wireType) {
       case 0:
         this.uint64();
         return;
@@ -186,9 +194,6 @@ export class Reader {
       case 2:
         this.#advance(this.length());
         return;
-      case 3:
-        this.#skipGroup(tag >>> 3);
-        return;
       case 5:
         this.#advance(4);
         return;
@@ -197,18 +202,19 @@ export class Reader {
     }
   }
 
-  #skipGroup(number: number): void {
-    if (++this.#depth > NESTING_MAX) throw new ProtoError("message is nested too deeply");
-    while (this.at < this.end) {
-      const tag = this.tag();
-      if ((tag & 7) === 4) {
-        if (tag >>> 3 !== number) throw new ProtoError("end of group does not match its start");
-        this.#depth--;
-        return;
-      }
-      this.skip(tag);
+  #skipGroup(outermost: number): void {
+    const open = [outermost];
+    while (open.length > 0) {
+      if (this.at >= this.end) throw new ProtoError("group is truncated");
+      const tag = this.uint64();
+      const number = Math.floor(tag / 8);
+      if (number === 0 || number > GROUP_FIELD_NUMBER_MAX) throw new ProtoError("field number is out of range");
+      if (tag % 8 === 3) {
+        if (open.push(number) > GROUP_NESTING_MAX) throw new ProtoError("group is nested too deeply");
+      } else if (tag % 8 === 4) {
+        if (open.pop() !== number) throw new ProtoError("end of group does not match its start");
+      } else this.#skipValue(tag % 8);
     }
-    throw new ProtoError("group is truncated");
   }
 
   #advance(length: number): void {

@@ -6,6 +6,7 @@ import test from "node:test";
 import { gzipSync } from "node:zlib";
 import { utf8 } from "../../src/base/bytes.ts";
 import * as rpc from "../../src/proto/generated/rpc.ts";
+import { nestedGroups } from "../support/nested-messages.ts";
 import { enveloped, type GrpcAnswer, type Headers } from "./parity/grpc-wire.ts";
 import { Twins } from "./parity/twins.ts";
 import { missing } from "./reference.ts";
@@ -25,6 +26,8 @@ const nothing = new Uint8Array(0);
 const packed = gzipSync(rpc.RangeRequest.encode({ key: utf8("a") }));
 const large = (bytes: number): Uint8Array =>
   enveloped(rpc.PutRequest.encode({ key: utf8("a"), value: new Uint8Array(bytes) }));
+const putWith = (unknown: Uint8Array): Uint8Array =>
+  enveloped(both(rpc.PutRequest.encode({ key: utf8("a") }), unknown));
 
 type Case = readonly [name: string, path: string, body: Uint8Array, headers?: Headers];
 
@@ -81,6 +84,20 @@ const CASES: readonly Case[] = [
   ["a watch of nonsense", WATCH, enveloped(utf8("\n\x09kv"))],
   ["a snapshot of nonsense", SNAPSHOT, enveloped(utf8("\n\x09kv"))],
   ["reflection", "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", enveloped(nothing)],
+  // What one kind of member admits, the other has to apply.
+  ...[10_001, 10_002].map((levels): Case => [`${levels} nested groups`, PUT, putWith(nestedGroups(levels))]),
+  ...[
+    "f8ffffff0f00",
+    "808080801000",
+    "f8ffffff3f00",
+    "808080804000",
+    "0000",
+    "fbffffff3ffcffffff3f",
+    "0b14",
+    "0e",
+  ].flatMap((hex) =>
+    [hex, `7b${hex}7c`].map((field): Case => [`unknown field ${field}`, PUT, putWith(Buffer.from(field, "hex"))]),
+  ),
   // The limits: of the request that raft carries, and of what gRPC takes at all.
   ["as large as may be", PUT, large(1_572_864 - 40)],
   ["a little larger", PUT, large(1_572_864 + 1)],

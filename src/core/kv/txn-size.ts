@@ -1,6 +1,6 @@
 /** Whether a transaction has more operations than allowed, told from its bytes: to decode a million empty ones takes a fifth of a second. */
 import { ProtoError } from "../../proto/proto-error.ts";
-import { Reader } from "../../proto/reader.ts";
+import { NESTING_MAX, Reader } from "../../proto/reader.ts";
 
 const DELIMITED = 2;
 /** Fields of a TxnRequest. */
@@ -12,14 +12,16 @@ const REQUEST_TXN_TAG = 0x22;
 /** As `checkTxnRequest` counts. False for malformed bytes too: decoding says what is wrong with them. */
 export function hasTooManyOps(txn: Uint8Array, opsMax: number): boolean {
   try {
-    return exceeds(txn, opsMax);
+    return exceeds(txn, opsMax, 0);
   } catch (error) {
     if (error instanceof ProtoError) return false;
     throw error;
   }
 }
 
-function exceeds(txn: Uint8Array, opsMax: number): boolean {
+/** `depth`: messages around it. */
+function exceeds(txn: Uint8Array, opsMax: number, depth: number): boolean {
+  if (depth > NESTING_MAX) throw new ProtoError("message is nested too deeply");
   const counts = [0, 0, 0, 0];
   const ops: Uint8Array[] = [];
   const reader = new Reader(txn, 0, txn.length);
@@ -34,7 +36,7 @@ function exceeds(txn: Uint8Array, opsMax: number): boolean {
     }
   }
   const opsLeft = opsMax - Math.max(...counts);
-  return ops.some((op) => nestedOf(op).some((nested) => exceeds(nested, opsLeft)));
+  return ops.some((op) => nestedOf(op).some((nested) => exceeds(nested, opsLeft, depth + 2)));
 }
 
 function nestedOf(op: Uint8Array): Uint8Array[] {

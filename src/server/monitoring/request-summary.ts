@@ -8,27 +8,40 @@ import { unreachable } from "../../base/assert.ts";
 import { latin1 } from "../../base/bytes.ts";
 import { InternalRaftRequest } from "../../proto/generated/raft-internal.ts";
 import type { FieldInfo, MessageCodec } from "../../proto/message-codec.ts";
+import { ProtoError } from "../../proto/proto-error.ts";
 
 /** Fields that are never printed. */
 const SECRET: ReadonlySet<string> = new Set(["password", "hashedPassword", "simple_token", "token", "hashed_password"]);
 
-/** The summary of any message. */
+/** DIVERGES: etcd logs requests whole. One of 60,000 operations is a line of megabytes, which holds every member for a fifth of a second. */
+const CHARACTERS_MAX = 64 * 1024;
+
+/** The summary of any message. One that was cut off ends with three dots. */
 export function requestSummary<M extends object>(codec: MessageCodec<M>, message: M): string {
-  return fieldsText(codec as unknown as MessageCodec<object>, message);
+  const text = fieldsText(codec as unknown as MessageCodec<object>, message, CHARACTERS_MAX);
+  return text.length > CHARACTERS_MAX ? `${text.slice(0, CHARACTERS_MAX)}...` : text;
 }
 
-/** The summary of an entry's payload. */
+/** The summary of an entry's payload. Does not throw: the entry was applied, and its request may be too deep only with this message around it. */
 export function raftRequestSummary(payload: Uint8Array): string {
-  return requestSummary(InternalRaftRequest, InternalRaftRequest.decode(payload));
+  try {
+    return requestSummary(InternalRaftRequest, InternalRaftRequest.decode(payload));
+  } catch (error) {
+    if (error instanceof ProtoError) return `size:${payload.length} (${error.message})`;
+    throw error;
+  }
 }
 
-function fieldsText(codec: MessageCodec<object>, message: object): string {
+/** Stops after more than `room` characters. */
+function fieldsText(codec: MessageCodec<object>, message: object, room: number): string {
   let out = "";
   for (const field of codec.fields) {
     const value = (message as Record<string, unknown>)[field.property];
-    if (value === undefined || SECRET.has(field.name)) continue;
-    if (field.repeated) for (const element of value as readonly unknown[]) out += fieldText(field, element);
-    else if (field.kind === "message" || field.oneof !== undefined || !isZero(value)) out += fieldText(field, value);
+    if (value === undefined || SECRET.has(field.name) || (field.oneof === undefined && isZero(value))) continue;
+    for (const element of field.repeated ? (value as readonly unknown[]) : [value]) {
+      out += fieldText(field, element, room - out.length);
+      if (out.length > room) return out;
+    }
   }
   return out;
 }
@@ -37,15 +50,15 @@ function isZero(value: unknown): boolean {
   return value instanceof Uint8Array ? value.length === 0 : !value;
 }
 
-function fieldText(field: FieldInfo, value: unknown): string {
+function fieldText(field: FieldInfo, value: unknown, room: number): string {
   switch (field.kind) {
     case "message":
-      return `${field.name}:<${fieldsText(field.message!(), value as object)}> `;
+      return `${field.name}:<${fieldsText(field.message!(), value as object, room)}> `;
     case "bytes":
       if (field.name === "value") return `value_size:${(value as Uint8Array).length} `;
-      return `${field.name}:"${bytesText(value as Uint8Array)}" `;
+      return `${field.name}:"${bytesText((value as Uint8Array).subarray(0, room))}" `;
     case "string":
-      return `${field.name}:${JSON.stringify(value)} `;
+      return `${field.name}:${JSON.stringify((value as string).slice(0, room))} `;
     case "enum":
       return `${field.name}:${field.enum!.nameByValue.get(value as number) ?? String(value)} `;
     case "bool":
@@ -61,7 +74,6 @@ function fieldText(field: FieldInfo, value: unknown): string {
 
 /** Printable ASCII as it is, the rest in octal, as protobuf's text form does. */
 function bytesText(bytes: Uint8Array): string {
-  // As bytes: a key of a megabyte put together character by character takes a fifth of a second.
   const out = new Uint8Array(4 * bytes.length);
   let at = 0;
   for (const byte of bytes) {
