@@ -1,7 +1,7 @@
 /** The keys that a user may read and write: what the permissions of all its roles cover together (etcd server/auth/range_perm_cache.go). */
 import { compareBytes, endOfRange, latin1 } from "../../base/bytes.ts";
 import { type Permission, PermissionType } from "../../proto/generated/auth.ts";
-import { KeyIntervals } from "../kv/key-intervals.ts";
+import { KeyIntervals } from "./key-intervals.ts";
 
 export class PermittedRanges {
   readonly read: KeyIntervals = new KeyIntervals();

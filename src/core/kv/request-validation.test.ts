@@ -16,7 +16,6 @@ import {
   TxnRequest,
 } from "../../proto/generated/rpc.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
-import { KeyIntervals } from "./key-intervals.ts";
 import {
   checkDeleteRangeRequest,
   checkPutRequest,
@@ -162,25 +161,4 @@ test("as in etcd a nested deletion forbids later siblings' puts only, and an unb
   assert.equal(checkOps([txn([del("a")]), txn([put("a")])]), "DuplicateKey");
   assert.equal(checkOps([txn([put("a")]), txn([del("a")])]), "ok");
   assert.equal(checkOps([del("a", new Uint8Array(1)), put("b")]), "ok");
-});
-
-test("key intervals contain what one of them contains, and have keys in common with what one of them has", () => {
-  const name = fc.string({ unit: fc.constantFrom("a", "b", "c", "\0"), maxLength: 3 });
-  const range = fc.tuple(
-    name.map((text) => `a${text}`),
-    fc.oneof(fc.constant(""), name),
-  );
-  fc.assert(
-    fc.property(fc.array(range, { maxLength: 12 }), fc.array(name), (ranges, names) => {
-      const intervals = new KeyIntervals();
-      const half = new KeyIntervals();
-      for (const [i, [begin, end]] of ranges.entries()) (i % 2 === 0 ? intervals : half).add(begin, end || undefined);
-      intervals.addAll(half);
-      for (const probe of names) {
-        const contained = ranges.some(([begin, end]) => (end === "" ? probe === begin : begin <= probe && probe < end));
-        assert.equal(intervals.covers(probe), contained);
-      }
-    }),
-    { numRuns: 1000 },
-  );
 });

@@ -2,12 +2,11 @@
  * What a request must fulfil before it is proposed or served (etcd server/etcdserver/api/v3rpc/key.go): throws the EtcdError that
  * clients know. Checks that need the store are made when a request is executed.
  */
-import { latin1 } from "../../base/bytes.ts";
 import { type EtcdErrorName, etcdError, textError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import type { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { Reader } from "../../proto/reader.ts";
-import { KeyIntervals } from "./key-intervals.ts";
+import { hasDuplicateKey } from "./duplicate-keys.ts";
 import { hasRevisionFilters, isDefaultOrdering } from "./range-order.ts";
 
 const SORT_ORDER_MAX = 2;
@@ -83,9 +82,7 @@ export function checkDeleteRangeRequest(request: DeleteRangeRequest): void {
 /** `txnOpsMax`: etcd's max-txn-ops (128); nested transactions share what their parents leave. */
 export function checkTxnRequest(request: TxnRequest, txnOpsMax: number): void {
   checkTxnOps(request, txnOpsMax);
-  // After the number of operations is known to be small.
-  checkIntervals(request.success);
-  checkIntervals(request.failure);
+  if (hasDuplicateKey(request.success) || hasDuplicateKey(request.failure)) throw etcdError("DuplicateKey");
 }
 
 function checkTxnOps(request: TxnRequest, txnOpsMax: number): void {
@@ -102,47 +99,4 @@ function checkRequestOp(op: RequestOp, txnOpsMax: number): void {
   else if (op.requestDeleteRange !== undefined) checkDeleteRangeRequest(op.requestDeleteRange);
   else if (op.requestTxn !== undefined) checkTxnOps(op.requestTxn, txnOpsMax);
   else throw etcdError("KeyNotFound");
-}
-
-interface Writes {
-  readonly puts: Set<string>;
-  readonly deletions: KeyIntervals;
-}
-
-/**
- * No key may be put twice, or put and deleted, in one execution. The branches of a nested transaction exclude each other, so they may
- * put the same key. As in etcd the order counts in one case: deletions of a nested transaction forbid the puts of later siblings and
- * of the parent, not those of earlier siblings.
- */
-function checkIntervals(ops: readonly RequestOp[]): Writes {
-  const deletions = new KeyIntervals();
-  for (const { requestDeleteRange } of ops) {
-    if (requestDeleteRange !== undefined) {
-      // etcd takes the end "\0" for an ordinary key here: such a deletion covers nothing.
-      deletions.add(latin1(requestDeleteRange.key), latin1(requestDeleteRange.rangeEnd) || undefined);
-    }
-  }
-  const puts = new Set<string>();
-  for (const { requestTxn } of ops) {
-    if (requestTxn === undefined) continue;
-    const success = checkIntervals(requestTxn.success);
-    const failure = checkIntervals(requestTxn.failure);
-    for (const key of success.puts) {
-      if (puts.has(key) || deletions.covers(key)) throw etcdError("DuplicateKey");
-      puts.add(key);
-    }
-    for (const key of failure.puts) {
-      if ((puts.has(key) && !success.puts.has(key)) || deletions.covers(key)) throw etcdError("DuplicateKey");
-      puts.add(key);
-    }
-    deletions.addAll(success.deletions);
-    deletions.addAll(failure.deletions);
-  }
-  for (const { requestPut } of ops) {
-    if (requestPut === undefined) continue;
-    const key = latin1(requestPut.key);
-    if (puts.has(key) || deletions.covers(key)) throw etcdError("DuplicateKey");
-    puts.add(key);
-  }
-  return { puts, deletions };
 }

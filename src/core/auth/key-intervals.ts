@@ -1,6 +1,5 @@
 /**
- * A set of keys given as ranges, merged and sorted: what the deletions of a transaction cover, or the permissions of a user (etcd uses an interval tree
- * for both, pkg/adt).
+ * A set of keys given as ranges, merged and sorted: what the permissions of a user cover (etcd uses an interval tree, pkg/adt).
  *
  * Keys are latin1 strings. A range is [key, end), without an end the single key; one whose end is not behind its key is empty. `endOfRange` gives the end of a
  * range in a request.
@@ -22,11 +21,6 @@ export class KeyIntervals {
       if (bounds[last + 1]! > to) to = bounds[last + 1]!;
     }
     bounds.splice(first, last - first, from, to);
-  }
-
-  addAll(other: KeyIntervals): void {
-    const bounds = other.#bounds;
-    for (let i = 0; i < bounds.length; i += 2) this.add(bounds[i]!, bounds[i + 1]!);
   }
 
   /** Whether the whole range is in the set; an empty range is when its key is. */

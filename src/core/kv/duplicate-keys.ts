@@ -1,0 +1,91 @@
+/**
+ * No key may be put twice, or put and deleted, in one execution of a transaction (etcd server/etcdserver/api/v3rpc/key.go `checkIntervals`). The two
+ * branches of a transaction exclude each other. As in etcd the order counts in one case: deletions of a nested transaction forbid the puts of later siblings
+ * and of the parent, not those of earlier siblings.
+ *
+ * So each put is compared with the writes before it, in this order: a branch's deletions, its nested transactions, its puts. By nesting, anybody can send
+ * 100,000 operations, and they are checked in one turn: it takes O(n log² n) for any shape.
+ */
+import { latin1 } from "../../base/bytes.ts";
+import type { RequestOp } from "../../proto/generated/rpc.ts";
+import { CoveredKeys } from "./covered-keys.ts";
+
+/** What a list of operations writes. */
+interface Branch {
+  readonly puts: string[];
+  readonly deletions: (readonly [key: string, end: string])[];
+  readonly nested: (readonly [smaller: Branch, larger: Branch])[];
+  /** Entries of these lists, at any depth. */
+  size: number;
+}
+
+export function hasDuplicateKey(ops: readonly RequestOp[]): boolean {
+  if (ops.length <= 1 && ops[0]?.requestTxn === undefined) return false;
+  const putKeys: string[] = [];
+  const branch = branchOf(ops, putKeys);
+  return !new Writes(putKeys).tryAdd(branch);
+}
+
+/** Appends the keys of its puts, at any depth, to `putKeys`. */
+function branchOf(ops: readonly RequestOp[], putKeys: string[]): Branch {
+  const branch: Branch = { puts: [], deletions: [], nested: [], size: 0 };
+  for (const { requestPut, requestDeleteRange, requestTxn } of ops) {
+    if (requestPut !== undefined) {
+      const key = latin1(requestPut.key);
+      branch.puts.push(key);
+      putKeys.push(key);
+    } else if (requestDeleteRange !== undefined) {
+      const key = latin1(requestDeleteRange.key);
+      // etcd takes the end "\0" for an ordinary key here: such a deletion covers nothing.
+      branch.deletions.push([key, latin1(requestDeleteRange.rangeEnd) || `${key}\0`]);
+    } else if (requestTxn !== undefined) {
+      const success = branchOf(requestTxn.success, putKeys);
+      const failure = branchOf(requestTxn.failure, putKeys);
+      if (success.size + failure.size === 0) continue;
+      branch.nested.push(success.size < failure.size ? [success, failure] : [failure, success]);
+      branch.size += success.size + failure.size;
+    }
+  }
+  branch.size += branch.puts.length + branch.deletions.length + branch.nested.length;
+  return branch;
+}
+
+/** Those that the next put must not meet. */
+class Writes {
+  readonly #putKeys: readonly string[];
+  /** False for a key that is set aside: V8 searches past every deleted entry of a key that comes and goes. */
+  readonly #isPut: Map<string, boolean> = new Map();
+  #deleted: CoveredKeys | undefined = undefined;
+
+  constructor(putKeys: readonly string[]) {
+    this.#putKeys = putKeys;
+  }
+
+  /** False at the first put that meets another write. */
+  tryAdd(branch: Branch): boolean {
+    this.#countDeletions(branch, 1);
+    for (const [smaller, larger] of branch.nested) {
+      // One branch is set aside while the other is checked. A write is in the smaller one at most log n times.
+      if (!this.tryAdd(smaller)) return false;
+      this.#count(smaller, -1);
+      if (!this.tryAdd(larger)) return false;
+      this.#count(smaller, 1);
+    }
+    for (const key of branch.puts) {
+      if (this.#isPut.get(key) || this.#deleted?.isCovered(key)) return false;
+      this.#isPut.set(key, true);
+    }
+    return true;
+  }
+
+  /** Takes away the writes of a branch that has passed, or brings them back. */
+  #count(branch: Branch, change: 1 | -1): void {
+    this.#countDeletions(branch, change);
+    for (const key of branch.puts) this.#isPut.set(key, change > 0);
+    for (const both of branch.nested) for (const inner of both) this.#count(inner, change);
+  }
+
+  #countDeletions({ deletions }: Branch, change: 1 | -1): void {
+    for (const [key, end] of deletions) (this.#deleted ??= new CoveredKeys(this.#putKeys)).count(key, end, change);
+  }
+}
