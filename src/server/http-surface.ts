@@ -94,7 +94,7 @@ export function httpSurface(
       messageBytesMax: outside.messageBytesMax,
     });
     client.on("/v3/", gateway);
-    upgrade = webSocketGateway({ access, gateway, logger, messageBytesMax: outside.messageBytesMax * 2 });
+    upgrade = webSocketGateway({ access, gateway, clock, logger, messageBytesMax: outside.messageBytesMax * 2 });
   }
   return { client: access.guard(client.handle), originHeaders: access.originHeaders, upgrade, metrics: metrics.handle };
 }

@@ -6,18 +6,47 @@ import { TxnRequest } from "../../proto/generated/rpc.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
 import { JsonInput } from "./json-input.ts";
 
+class CountingClock extends NodeClock {
+  turns = 0;
+
+  override nextTurn(callback: () => void): void {
+    this.turns++;
+    super.nextTurn(callback);
+  }
+}
+
+/** Of a client that waits for an answer after this text. */
+function openStream(text: string, pieceBytes: number, clock: NodeClock): JsonInput {
+  const source = (async function* () {
+    for (let at = 0; at < text.length; at += pieceBytes) yield utf8(text.slice(at, at + pieceBytes));
+    assert.fail("waits for more than was sent");
+  })();
+  return new JsonInput(source, TxnRequest as MessageCodec<object>, 1 << 20, clock);
+}
+
+test("a large message of a stream is read as soon as its last piece has come", async () => {
+  const text = JSON.stringify({ compare: [{ key: "AAAA".repeat(40_000) }] });
+  const input = openStream(text + text, 16_384, new NodeClock());
+  for (let i = 0; i < 2; i++) {
+    const read = await input.next();
+    assert.ok(read.kind === "message");
+    assert.deepEqual(TxnRequest.decode(read.bytes).compare[0]!.key, new Uint8Array(120_000));
+  }
+});
+
+test("others get their turn while a stream brings very many requests at once", async () => {
+  const clock = new CountingClock();
+  const input = openStream("{}".repeat(10_000), 65_536, clock);
+  for (let i = 0; i < 10_000; i++) assert.equal((await input.next()).kind, "message");
+  assert.ok(clock.turns >= 50, `${clock.turns}`);
+});
+
 test("others get their turn while a request of very many small messages is read", async () => {
   for (const [field, bytesEach] of [
     ["compare", 2],
     ["unknown", 0],
   ] as const) {
-    let turns = 0;
-    const clock = new (class extends NodeClock {
-      override nextTurn(callback: () => void): void {
-        turns++;
-        super.nextTurn(callback);
-      }
-    })();
+    const clock = new CountingClock();
     const body = utf8(`{"${field}":[${"{},".repeat(99_999)}{}]}`);
     const source = (async function* () {
       yield body;
@@ -27,7 +56,7 @@ test("others get their turn while a request of very many small messages is read"
     assert.ok(read.kind === "message");
     assert.equal(read.bytes.length, 100_000 * bytesEach);
     // Of the search for its end, and of the reading.
-    assert.ok(turns >= 4 + 17, `${turns}`);
+    assert.ok(clock.turns >= 4 + 17, `${clock.turns}`);
     assert.deepEqual(await input.next(), { kind: "end" });
   }
 });

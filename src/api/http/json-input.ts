@@ -2,7 +2,7 @@
  * Messages from the bodies of gateway requests: the values of a stream of JSON one after the other, each turned into the bytes of its
  * protobuf message. Refusals have the words of Go's encoding/json (not JSON) and protojson (not this message).
  */
-import { contiguous } from "../../base/bytes.ts";
+import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
 import { readJsonMessage } from "../../proto/json-reader.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
@@ -11,6 +11,8 @@ import { JsonScanner } from "./json-scanner.ts";
 
 /** What is looked at in one turn of the loop. */
 const SLICE_BYTES = 65_536;
+/** What each piece and each value counts for, beside its bytes. */
+const OVERHEAD_BYTES = 512;
 
 export type InputResult =
   | { readonly kind: "message"; readonly bytes: Uint8Array }
@@ -27,9 +29,11 @@ export class JsonInput {
   readonly #bytesMax: number;
   readonly #clock: Clock;
   readonly #scanner: JsonScanner;
-  #buffer: Uint8Array;
+  readonly #buffer: GrowingBytes;
   /** Bytes of the buffer that the scanner has seen. */
   #scanned: number;
+  /** Looked at since others last had a turn. */
+  #sliceBytes: number;
   #final: boolean;
 
   constructor(source: AsyncIterable<Uint8Array>, codec: MessageCodec<object>, bytesMax: number, clock: Clock) {
@@ -38,67 +42,54 @@ export class JsonInput {
     this.#bytesMax = bytesMax;
     this.#clock = clock;
     this.#scanner = new JsonScanner();
-    this.#buffer = new Uint8Array(0);
+    this.#buffer = new GrowingBytes();
     this.#scanned = 0;
+    this.#sliceBytes = 0;
     this.#final = false;
   }
 
   async next(): Promise<InputResult> {
     for (;;) {
-      const end = Math.min(this.#buffer.length, this.#scanned + SLICE_BYTES);
-      const isAll = end === this.#buffer.length;
-      const found = this.#scanner.scan(this.#buffer.subarray(0, end), this.#scanned, this.#final && isAll);
-      switch (found.kind) {
-        case "value": {
-          const value = this.#buffer.subarray(found.start, found.end);
-          this.#buffer = this.#buffer.subarray(found.end);
-          this.#scanned = 0;
-          return this.#messageOf(value);
-        }
-        case "error":
-          return { kind: "error", reason: found.reason };
-        default:
-          if (!isAll) {
-            this.#scanned = end;
-            await yieldTurn(this.#clock);
-            continue;
-          }
-          if (this.#final) return { kind: "end" };
-          this.#scanned = this.#buffer.length;
-          if (found.blank) {
-            this.#buffer = new Uint8Array(0);
-            this.#scanned = 0;
-          }
+      if (this.#sliceBytes >= SLICE_BYTES) await this.#nextSlice();
+      const { bytes } = this.#buffer;
+      const end = Math.min(bytes.length, this.#scanned + SLICE_BYTES);
+      const isAll = end === bytes.length;
+      const found = this.#scanner.scan(bytes.subarray(0, end), this.#scanned, this.#final && isAll);
+      if (found.kind === "error") return found;
+      this.#sliceBytes += OVERHEAD_BYTES + (found.kind === "value" ? found.end : end) - this.#scanned;
+      if (found.kind === "value") {
+        this.#drop(found.end);
+        return this.#messageOf(bytes.subarray(found.start, found.end));
       }
-      if (!(await this.#fill())) return { kind: "oversized" };
+      if (found.blank) this.#drop(end);
+      else this.#scanned = end;
+      if (!isAll) continue;
+      if (this.#final) return { kind: "end" };
+      const piece = await this.#source.next();
+      if (piece.done === true) this.#final = true;
+      else if (this.#buffer.bytes.length + piece.value.length > this.#bytesMax) return { kind: "oversized" };
+      else this.#buffer.append(piece.value);
     }
   }
 
   /** Reads on and on until the source ends, without keeping anything: a client whose body is not read is not heard going away. */
   async discard(): Promise<void> {
-    this.#buffer = new Uint8Array(0);
-    while (!this.#final) await this.#fill(true);
+    this.#buffer.drop();
+    while (!this.#final) {
+      this.#final = (await this.#source.next()).done === true;
+      this.#sliceBytes += OVERHEAD_BYTES;
+      if (this.#sliceBytes >= SLICE_BYTES) await this.#nextSlice();
+    }
   }
 
-  /** Gathers pieces while they come, joining them in powers of two so that a large body costs linear time. */
-  async #fill(discard = false): Promise<boolean> {
-    const pieces = [this.#buffer];
-    let bytes = this.#buffer.length;
-    const goal = bytes * 2;
-    do {
-      const piece = await this.#source.next();
-      if (piece.done === true) {
-        this.#final = true;
-        break;
-      }
-      if (discard) continue;
-      pieces.push(piece.value);
-      bytes += piece.value.length;
-      if (bytes > this.#bytesMax) return false;
-      // A small body is looked at as it comes: on a stream the peer may wait for an answer to what it sent.
-    } while (bytes > 65536 && bytes < goal);
-    this.#buffer = contiguous(pieces);
-    return true;
+  #drop(bytes: number): void {
+    this.#buffer.drop(bytes);
+    this.#scanned = 0;
+  }
+
+  #nextSlice(): Promise<void> {
+    this.#sliceBytes = 0;
+    return yieldTurn(this.#clock);
   }
 
   async #messageOf(value: Uint8Array): Promise<InputResult> {

@@ -8,7 +8,7 @@
  * ```
  * A client masks every frame, a server none. Control frames have at most 125 bytes and are never split.
  */
-import { concatBytes } from "../../base/bytes.ts";
+import { GrowingBytes } from "../../base/growing-bytes.ts";
 
 export const Opcode = { Continuation: 0, Text: 1, Binary: 2, Close: 8, Ping: 9, Pong: 10 } as const;
 export type Opcode = (typeof Opcode)[keyof typeof Opcode];
@@ -29,15 +29,9 @@ export interface FrameSink {
 export class FrameReader {
   readonly #sink: FrameSink;
   readonly #messageBytesMax: number;
-  #buffer: Uint8Array;
-  /** What came behind the buffer. */
-  #pieces: Uint8Array[];
-  #pieceBytes: number;
-  /** The next frame cannot be taken before there are as many bytes: joined any sooner, a large one in small pieces would cost quadratic time. */
-  #wantedBytes: number;
-  /** The beginning of a split message, with room behind it: small fragments would cost a hundred times their size each. */
-  #fragments: Uint8Array;
-  #fragmentBytes: number;
+  readonly #buffer: GrowingBytes;
+  /** The beginning of a split message. */
+  readonly #fragments: GrowingBytes;
   /** In the middle of a split message. */
   #isSplit: boolean;
   #done: boolean;
@@ -45,32 +39,22 @@ export class FrameReader {
   constructor(sink: FrameSink, messageBytesMax: number) {
     this.#sink = sink;
     this.#messageBytesMax = messageBytesMax;
-    this.#buffer = new Uint8Array(0);
-    this.#pieces = [];
-    this.#pieceBytes = 0;
-    this.#wantedBytes = 2;
-    this.#fragments = new Uint8Array(0);
-    this.#fragmentBytes = 0;
+    this.#buffer = new GrowingBytes();
+    this.#fragments = new GrowingBytes();
     this.#isSplit = false;
     this.#done = false;
   }
 
   push(piece: Uint8Array): void {
     if (this.#done) return;
-    this.#pieces.push(piece);
-    this.#pieceBytes += piece.length;
-    if (this.#buffer.length + this.#pieceBytes < this.#wantedBytes) return;
-    this.#buffer =
-      this.#buffer.length === 0 && this.#pieces.length === 1 ? piece : concatBytes([this.#buffer, ...this.#pieces]);
-    this.#pieces = [];
-    this.#pieceBytes = 0;
+    this.#buffer.append(piece);
     while (!this.#done && this.#frame());
   }
 
   /** Takes one frame out of the buffer; false when it is not complete. */
   #frame(): boolean {
-    const bytes = this.#buffer;
-    if (bytes.length < 2) return this.#want(2);
+    const { bytes } = this.#buffer;
+    if (bytes.length < 2) return false;
     const first = bytes[0]!;
     const opcode = first & 15;
     let length = bytes[1]! & 127;
@@ -78,26 +62,21 @@ export class FrameReader {
     if ((first & 0x70) !== 0 || (bytes[1]! & 128) === 0) return this.#fail(CloseCode.ProtocolError);
     if (opcode >= 8 && (length > 125 || (first & 128) === 0)) return this.#fail(CloseCode.ProtocolError);
     if (length === 126) {
-      if (bytes.length < 4) return this.#want(4);
+      if (bytes.length < 4) return false;
       length = (bytes[2]! << 8) | bytes[3]!;
       at = 4;
     } else if (length === 127) {
-      if (bytes.length < 10) return this.#want(10);
+      if (bytes.length < 10) return false;
       const view = new DataView(bytes.buffer, bytes.byteOffset);
       length = view.getUint32(2) * 4294967296 + view.getUint32(6);
       at = 10;
     }
-    if (this.#fragmentBytes + length > this.#messageBytesMax) return this.#fail(CloseCode.TooLarge);
-    if (bytes.length < at + 4 + length) return this.#want(at + 4 + length);
+    if (this.#fragments.bytes.length + length > this.#messageBytesMax) return this.#fail(CloseCode.TooLarge);
+    if (bytes.length < at + 4 + length) return false;
     const payload = new Uint8Array(length);
     for (let i = 0; i < length; i++) payload[i] = bytes[at + 4 + i]! ^ bytes[at + (i & 3)]!;
-    this.#buffer = bytes.subarray(at + 4 + length);
+    this.#buffer.drop(at + 4 + length);
     return this.#take(opcode, (first & 128) !== 0, payload);
-  }
-
-  #want(bytes: number): false {
-    this.#wantedBytes = bytes;
-    return false;
   }
 
   #take(opcode: number, isLast: boolean, payload: Uint8Array): boolean {
@@ -107,15 +86,10 @@ export class FrameReader {
       case Opcode.Continuation:
         if ((opcode === Opcode.Continuation) !== this.#isSplit) return this.#fail(CloseCode.ProtocolError);
         this.#isSplit = !isLast;
-        if (opcode !== Opcode.Continuation && isLast) {
-          this.#sink.message(payload);
-          return true;
-        }
-        this.#addFragment(payload);
+        this.#fragments.append(payload);
         if (isLast) {
-          const message = this.#fragments.subarray(0, this.#fragmentBytes);
-          this.#fragments = new Uint8Array(0);
-          this.#fragmentBytes = 0;
+          const message = this.#fragments.bytes;
+          this.#fragments.drop();
           this.#sink.message(message);
         }
         return true;
@@ -131,17 +105,6 @@ export class FrameReader {
       default:
         return this.#fail(CloseCode.ProtocolError);
     }
-  }
-
-  #addFragment(payload: Uint8Array): void {
-    const bytes = this.#fragmentBytes + payload.length;
-    if (bytes > this.#fragments.length) {
-      const grown = new Uint8Array(bytes * 2);
-      grown.set(this.#fragments.subarray(0, this.#fragmentBytes));
-      this.#fragments = grown;
-    }
-    this.#fragments.set(payload, this.#fragmentBytes);
-    this.#fragmentBytes = bytes;
   }
 
   #fail(code: CloseCode): false {

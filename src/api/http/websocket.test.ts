@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { utf8 } from "../../base/bytes.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
+import { NodeClock } from "../../io/node/clock.ts";
 import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
 import { AccessControl } from "./access-control.ts";
 import { webSocketGateway } from "./websocket.ts";
@@ -47,6 +48,7 @@ function opened(): { socket: StuckSocket; exchange: HttpExchange } {
     gateway: (given) => {
       exchange = given;
     },
+    clock: new NodeClock(),
     logger: SILENT_LOGGER,
     messageBytesMax: 1000,
   });
@@ -95,4 +97,13 @@ test("a long line goes out in fragments while it is written, and the next one is
     [0x81, 7],
     [0x88, 4],
   ]);
+});
+
+test("a flood of empty frames is read over several turns", async () => {
+  const { socket } = opened();
+  const pongs = Buffer.alloc(60_000, Uint8Array.of(0x8a, 0x80, 0, 0, 0, 0));
+  for (let i = 0; i < 20; i++) socket.push(pongs);
+  let turns = 0;
+  for (; socket.readableLength > 0 && turns < 100; turns++) await nextTurn();
+  assert.ok(turns >= 10 && turns < 100, `${turns} turns`);
 });

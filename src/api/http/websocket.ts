@@ -6,6 +6,8 @@
 import { createHash } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { utf8 } from "../../base/bytes.ts";
+import { Fifo } from "../../base/fifo.ts";
+import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { Drained } from "../../net/transport/http/drained.ts";
 import { ClientGoneError, type HttpExchange, type HttpHandler } from "../../net/transport/http/http-exchange.ts";
@@ -20,10 +22,13 @@ const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 const NEWLINE = Uint8Array.of(10);
 /** Messages that wait for the method before the socket is read no further. */
 const QUEUE_MAX = 64;
+/** A read of so many bytes may be thousands of frames: the next one waits for another turn. */
+const FULL_READ_BYTES = 16_384;
 
 export interface WebSocketOptions {
   readonly access: AccessControl;
   readonly gateway: HttpHandler;
+  readonly clock: Clock;
   readonly logger: Logger;
   /** Largest message from a client, bytes. */
   readonly messageBytesMax: number;
@@ -91,7 +96,7 @@ class WebSocketExchange implements HttpExchange {
   readonly #drained: Drained;
   /** Waits for its answer. */
   #ping: Uint8Array | undefined;
-  #queue: Uint8Array[];
+  readonly #queue: Fifo<Uint8Array>;
   #inputEnded: boolean;
   #wake: (() => void) | undefined;
   readonly #lines: LineFramer;
@@ -108,7 +113,7 @@ class WebSocketExchange implements HttpExchange {
     this.#socket = request.socket;
     this.#drained = new Drained(request.socket);
     this.#ping = undefined;
-    this.#queue = [];
+    this.#queue = new Fifo();
     this.#inputEnded = false;
     this.#wake = undefined;
     this.#lines = new LineFramer((bytes) => void this.#socket.write(bytes));
@@ -128,15 +133,29 @@ class WebSocketExchange implements HttpExchange {
       },
       options.messageBytesMax,
     );
-    this.#socket.on("data", (piece: Uint8Array) => reader.push(piece));
+    this.#socket.on("data", (piece: Uint8Array) => {
+      // The answers to all its pings are one write.
+      this.#socket.cork();
+      reader.push(piece);
+      this.#socket.uncork();
+      if (piece.length >= FULL_READ_BYTES) this.#pauseForTurn(options.clock);
+    });
     this.#socket.on("error", () => this.#lost());
     this.#socket.on("close", () => this.#lost());
     this.#socket.on("end", () => this.#socket.end());
   }
 
+  #pauseForTurn(clock: Clock): void {
+    this.#socket.pause();
+    clock.nextTurn(() => {
+      if (this.#ended || this.#queue.length <= QUEUE_MAX) this.#socket.resume();
+    });
+  }
+
   #onMessage(payload: Uint8Array): void {
     if (this.#ended) return;
-    this.#queue.push(payload, NEWLINE);
+    this.#queue.push(payload);
+    this.#queue.push(NEWLINE);
     if (this.#queue.length > QUEUE_MAX) this.#socket.pause();
     this.#wakeUp();
   }

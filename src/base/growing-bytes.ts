@@ -1,0 +1,40 @@
+/** Bytes that arrive in pieces and are read as one array, in linear time however small the pieces are. Views of them stay valid. */
+import { EMPTY_BYTES } from "./bytes.ts";
+
+export class GrowingBytes {
+  #bytes: Uint8Array = EMPTY_BYTES;
+  /** Free bytes of our own behind them. */
+  #room = 0;
+
+  get bytes(): Uint8Array {
+    return this.#bytes;
+  }
+
+  /** The piece must not change afterwards: a first one is not copied. */
+  append(piece: Uint8Array): void {
+    const { length } = this.#bytes;
+    if (length === 0) {
+      this.#bytes = piece;
+      return;
+    }
+    const total = length + piece.length;
+    if (piece.length > this.#room) {
+      const grown = new Uint8Array(Math.max(total, 2 * length));
+      grown.set(this.#bytes);
+      this.#bytes = grown;
+      this.#room = grown.length - length;
+    }
+    this.#bytes = new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset, total);
+    this.#bytes.set(piece, length);
+    this.#room -= piece.length;
+  }
+
+  /** Forgets the first `count` bytes, or all. */
+  drop(count: number = this.#bytes.length): void {
+    if (count < this.#bytes.length) this.#bytes = this.#bytes.subarray(count);
+    else {
+      this.#bytes = EMPTY_BYTES;
+      this.#room = 0;
+    }
+  }
+}
