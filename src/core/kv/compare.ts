@@ -11,6 +11,8 @@ import { KeyValueReader } from "../mvcc/key-value.ts";
 import type { Store } from "../mvcc/store.ts";
 
 export class Condition implements HitSink {
+  /** Of the keys that the last {@link holds} has looked at, with their values if it read them ({@link KeyEntry.weight}). */
+  weight: number;
   readonly #store: Store;
   readonly #compare: Compare;
   readonly #atRevision: number;
@@ -22,6 +24,7 @@ export class Condition implements HitSink {
 
   constructor(store: Store, compare: Compare, atRevision: number) {
     store.counts.ranges++;
+    this.weight = 0;
     this.#store = store;
     this.#compare = compare;
     this.#atRevision = atRevision;
@@ -32,7 +35,9 @@ export class Condition implements HitSink {
   }
 
   /** For the index: takes a key of the range. */
-  add(_: KeyEntry, found: FoundRevision): void {
+  add(entry: KeyEntry, found: FoundRevision): void {
+    const { target } = this.#compare;
+    this.weight += target === CompareTarget.VALUE || target === CompareTarget.LEASE ? entry.weight : 1;
     this.#any = true;
     this.#holds &&= keyHolds(this.#store, this.#compare, found);
   }
@@ -40,6 +45,7 @@ export class Condition implements HitSink {
   /** Looks at the next keys, no more than `keysMax`; undefined when the others count too. */
   holds(keysMax: number): boolean | undefined {
     const { index } = this.#store;
+    this.weight = 0;
     if (this.#next !== undefined && this.#holds)
       this.#next = index.collect(this.#next, this.#end, this.#atRevision, 0, this, keysMax);
     if (this.#next !== undefined && this.#holds) return undefined;

@@ -59,7 +59,7 @@ export class ConditionalTxn implements LargeAnswer {
     const { counts } = this.#store;
     const ranges = opsOf(this.#request, path).length;
     counts.ranges += ranges;
-    if (this.#request.compare.length + ranges > 1) counts.txns++;
+    if (this.#finder.conditions + ranges > 1) counts.txns++;
     this.#unhold();
     if (other instanceof LargeTxn) other.close();
     this.#taken = branch;

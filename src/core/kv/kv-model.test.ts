@@ -179,9 +179,7 @@ class Run {
     const before = this.visible();
     const announced: WatchEvent[] = [];
     for (; !write.step(); turns++) {
-      const coming = write.takeComing();
-      assert.ok(coming.every(({ key }, i) => i === 0 || coming[i - 1]!.key < key));
-      announced.push(...coming);
+      announced.push(...write.takeComing());
       if (this.dice.chance(30)) compactionStep(this.store, 1 + this.dice.below(20));
       else assert.deepEqual(this.visible(), before);
     }

@@ -4,7 +4,7 @@ import { etcdError } from "../../base/etcd-error.ts";
 import type { PutRequest } from "../../proto/generated/rpc.ts";
 import { putBytes, sizeOfDelimited } from "../../proto/writer.ts";
 import { KeyValueReader } from "../mvcc/key-value.ts";
-import type { StagedWrite, Steps } from "../mvcc/staged-write.ts";
+import type { StagedWrite } from "../mvcc/staged-write.ts";
 import type { Store } from "../mvcc/store.ts";
 import { Applied } from "./applied.ts";
 import { EncodedPieces } from "./encoded-pieces.ts";
@@ -70,16 +70,14 @@ export function executePutOp(store: Store | StagedWrite, request: PutRequest): P
   return new PutOpResult(store.readRevision, request.prevKv ? previous : undefined);
 }
 
-/** {@link executePutOp} as one step, with a result that outlives it. */
-export function* stagePutOp(write: StagedWrite, request: PutRequest, respond: boolean): Steps<PutOpResult> {
+/** {@link executePutOp} with a result that outlives the turn. */
+export function stagePutOp(write: StagedWrite, request: PutRequest, respond: boolean): PutOpResult {
   const { revision, prevKv } = executePutOp(write, request);
+  if (prevKv === undefined || !respond) return new PutOpResult(revision, undefined);
+  const field = new Uint8Array(1 + sizeOfDelimited(prevKv.length));
+  putPrevious(field, field.length, prevKv);
   const encoded = new EncodedPieces();
-  if (prevKv !== undefined && respond) {
-    const field = new Uint8Array(1 + sizeOfDelimited(prevKv.length));
-    putPrevious(field, field.length, prevKv);
-    encoded.add(field);
-  }
-  yield;
+  encoded.add(field);
   return new PutOpResult(revision, undefined, encoded);
 }
 

@@ -4,17 +4,24 @@ import { MapLeases } from "../../../test/support/map-leases.ts";
 import { CountingBackend } from "../../../test/support/memory-backend.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
-import { SortOrder, SortTarget, TxnRequest, TxnResponse } from "../../proto/generated/rpc.ts";
+import {
+  CompareResult,
+  CompareTarget,
+  SortOrder,
+  SortTarget,
+  TxnRequest,
+  TxnResponse,
+} from "../../proto/generated/rpc.ts";
 import { Store } from "../mvcc/store.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { inOnePiece } from "./encoded-pieces.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 import { applyTxn, TxnInSteps } from "./txn.ts";
 
-function filledStore(): { store: Store; backend: CountingBackend } {
+function filledStore(valueBytes = 500): { store: Store; backend: CountingBackend } {
   const backend = new CountingBackend();
   const store = new Store({ backend, leases: new MapLeases(), crc32c });
-  for (const value of ["old".padEnd(500), "new".padEnd(500)]) {
+  for (const value of ["old".padEnd(valueBytes), "new".padEnd(valueBytes)]) {
     store.beginWrite();
     for (const letter of "abc")
       for (let i = 0; i < 500; i++) store.put(`${letter}${i}`, utf8(`${letter}${i}`), utf8(value), 0n);
@@ -157,4 +164,36 @@ test("many gets of a large value that the transaction itself puts take several t
   const success = [{ requestPut: { key: utf8("x"), value: new Uint8Array(100_000) } }, ...gets];
   const write = new TxnInSteps(filledStore().store, TxnRequest.decode(TxnRequest.encode({ success })), true, 500);
   assert.equal(write.step(), false);
+});
+
+/** The most reads of the backend in one step, and the number of steps. Checks response and counts against a transaction of one turn. */
+function stepsOf(init: Parameters<typeof TxnRequest.encode>[0], valueBytes: number): { reads: number; steps: number } {
+  const request = TxnRequest.decode(TxnRequest.encode(init));
+  const [{ store, backend }, twin] = [filledStore(valueBytes), filledStore(valueBytes).store];
+  const write = new TxnInSteps(store, request, true, 20);
+  const reads: number[] = [];
+  for (let isDone = false; !isDone; reads.push(backend.reads)) {
+    backend.reads = 0;
+    isDone = write.step();
+  }
+  assert.deepEqual(inOnePiece(write.finish(header()).response!), applyTxn(twin, request, header()).response);
+  assert.deepEqual(store.counts, twin.counts);
+  return { reads: Math.max(...reads), steps: reads.length };
+}
+
+test("conditions on single keys share the steps by the size of their values, and each is looked at once", () => {
+  const differs = { target: CompareTarget.VALUE, result: CompareResult.NOT_EQUAL, value: utf8("x") };
+  const compare = hundred.map((key) => ({ key, ...differs }));
+  assert.deepEqual(stepsOf({ compare, success: [put("x")] }, 10), { reads: 20, steps: 5 });
+  assert.deepEqual(stepsOf({ compare, success: [put("x")] }, 9000), { reads: 4, steps: 25 });
+  const success = compare.map((one) => ({ requestTxn: { compare: [one] } }));
+  assert.ok(stepsOf({ success }, 9000).reads <= 4);
+  const onRange = { key: utf8("b"), rangeEnd: utf8("c"), ...differs };
+  assert.ok(stepsOf({ compare: [compare[0]!, onRange], success: [put("x")] }, 10).steps > 10);
+});
+
+test("puts share the steps by the size of the values that they replace", () => {
+  const success = heavy["puts that return old values"];
+  assert.deepEqual(stepsOf({ success }, 10), { reads: 20, steps: 6 });
+  assert.deepEqual(stepsOf({ success }, 9000), { reads: 4, steps: 26 });
 });

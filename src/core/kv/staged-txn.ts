@@ -2,7 +2,8 @@
  * The operations of a transaction that is too heavy for one turn (`txn-weight.ts`), executed in their order on a {@link StagedWrite}. Views of stored bytes
  * end with their turn, so what the response needs of them is encoded at once.
  */
-import type { RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
+import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
+import { WAIT_MS_MAX } from "../mvcc/backend.ts";
 import { PASSED_PER_ENTRY } from "../mvcc/live-entries.ts";
 import type { StagedWrite, Steps } from "../mvcc/staged-write.ts";
 import { stageDeleteRange } from "./delete-range.ts";
@@ -14,6 +15,7 @@ import { stagePutOp } from "./put.ts";
 import { RangeResult, type RangeSlice } from "./range.ts";
 import { opsOf, type TxnPath } from "./txn-path.ts";
 import { type OpResult, TxnResult } from "./txn-response.ts";
+import { replacedWeight } from "./txn-weight.ts";
 
 /** That of an operation is written with the transaction's response. */
 const NO_HEADER: HeaderField = { size: () => 0, put: (_into, at) => at };
@@ -26,6 +28,10 @@ export class StagedTxn {
   readonly #respond: boolean;
   readonly #slice: RangeSlice;
   readonly #pace: PiecePace;
+  /** Of the puts of this step. Ranges and deletions end their steps themselves. */
+  #weight: number;
+  /** What the disk had been waited for before them. */
+  #waitedMs: number;
 
   /** Without `respond`, ranges are passed over and no old values are kept. */
   constructor(write: StagedWrite, respond: boolean, keysPerStep: number) {
@@ -34,22 +40,41 @@ export class StagedTxn {
     this.#respond = respond;
     this.#slice = { keys: keysPerStep, bytes, entries: keysPerStep * PASSED_PER_ENTRY };
     this.#pace = new PiecePace(bytes, PIECE_WAIT_MS);
+    this.#weight = 0;
+    this.#waitedMs = write.store.backend.waitedMs;
   }
 
-  /** The operations have passed their checks. No step has changes of two of them, so those of a step are in the order of their keys. */
+  /** The operations have passed their checks. The last step changes nothing, so all events can be encoded before it. */
   *execute(request: TxnRequest, path: TxnPath): Steps<TxnResult> {
+    const result = yield* this.#executeTxn(request, path);
+    if (this.#weight > 0) yield;
+    return result;
+  }
+
+  *#executeTxn(request: TxnRequest, path: TxnPath): Steps<TxnResult> {
+    const { backend } = this.#write.store;
     const results: OpResult[] = [];
     let nested = 0;
     for (const op of opsOf(request, path)) {
-      if (op.requestTxn === undefined) results.push(yield* this.#executeOp(op));
-      else results.push(yield* this.execute(op.requestTxn, path.nested[nested++]!));
+      if (this.#weight >= this.#slice.keys || backend.waitedMs - this.#waitedMs > WAIT_MS_MAX) {
+        yield;
+        this.#weight = 0;
+        this.#waitedMs = backend.waitedMs;
+      }
+      if (op.requestPut !== undefined) results.push(this.#put(op.requestPut));
+      else if (op.requestTxn === undefined) results.push(yield* this.#executeOnRange(op));
+      else results.push(yield* this.#executeTxn(op.requestTxn, path.nested[nested++]!));
     }
     return new TxnResult(path.succeeded, results);
   }
 
-  *#executeOp({ requestRange, requestPut, requestDeleteRange }: RequestOp): Steps<OpResult> {
+  #put(request: PutRequest): OpResult {
+    this.#weight += replacedWeight(this.#write.store, request);
+    return stagePutOp(this.#write, request, this.#respond);
+  }
+
+  *#executeOnRange({ requestRange, requestDeleteRange }: RequestOp): Steps<OpResult> {
     if (requestRange !== undefined) return this.#respond ? yield* this.#read(requestRange) : undefined;
-    if (requestPut !== undefined) return yield* stagePutOp(this.#write, requestPut, this.#respond);
     if (requestDeleteRange === undefined) return undefined;
     return yield* stageDeleteRange(this.#write, requestDeleteRange, this.#respond, this.#slice.keys);
   }

@@ -2,8 +2,9 @@
  * The path of a transaction: which branch it takes, and which its nested transactions take there, by conditions that all look at the state before it. Conditions may
  * be on ranges of a million keys, so the path is found in slices; what is written meanwhile makes no difference, but that state must not be compacted.
  */
-import type { Compare, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
+import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { WAIT_MS_MAX } from "../mvcc/backend.ts";
+import type { Steps } from "../mvcc/staged-write.ts";
 import type { Store } from "../mvcc/store.ts";
 import { Condition } from "./compare.ts";
 
@@ -20,6 +21,16 @@ export function opsOf(request: TxnRequest, path: TxnPath): readonly RequestOp[] 
   return path.succeeded ? request.success : request.failure;
 }
 
+/** All operations on the path, nested transactions flattened. */
+export function flatOps(request: TxnRequest, path: TxnPath, into: RequestOp[] = []): RequestOp[] {
+  let nested = 0;
+  for (const op of opsOf(request, path)) {
+    if (op.requestTxn === undefined) into.push(op);
+    else flatOps(op.requestTxn, path.nested[nested++]!, into);
+  }
+  return into;
+}
+
 /** The path at once. */
 export function pathOf(store: Store, request: TxnRequest): TxnPath {
   const finder = new TxnPathFinder(store, request, Number.POSITIVE_INFINITY);
@@ -30,59 +41,59 @@ export function pathOf(store: Store, request: TxnRequest): TxnPath {
 }
 
 export class TxnPathFinder {
+  /** How many it has come to. Each counts as a range of the store. */
+  conditions: number;
   readonly #store: Store;
-  readonly #request: TxnRequest;
   readonly #keysPerStep: number;
   readonly #atRevision: number;
-  /** Those on ranges, which may take several steps. */
-  readonly #conditions: Map<Compare, Condition>;
-  #keysLeft: number;
+  readonly #steps: Steps<TxnPath>;
+  /** Of what this step has looked at. */
+  #weight: number;
   /** What the disk had been waited for when the step began. */
   #waitedMs: number;
 
   constructor(store: Store, request: TxnRequest, keysPerStep: number) {
+    this.conditions = 0;
     this.#store = store;
-    this.#request = request;
     this.#keysPerStep = keysPerStep;
     this.#atRevision = store.revision;
-    this.#conditions = new Map();
-    this.#keysLeft = 0;
+    this.#steps = this.#pathOf(request);
+    this.#weight = 0;
     this.#waitedMs = 0;
   }
 
-  /** Undefined when there is more to look at. Goes through the transaction from its beginning each time, past what is known. */
+  /** Undefined when there is more to look at. Not to be called again after it has given the path. */
   step(): TxnPath | undefined {
-    this.#keysLeft = this.#keysPerStep;
+    this.#weight = 0;
     this.#waitedMs = this.#store.backend.waitedMs;
-    return this.#pathOf(this.#request);
+    const { done, value } = this.#steps.next();
+    return done ? value : undefined;
   }
 
-  #pathOf(request: TxnRequest): TxnPath | undefined {
+  get #isStepOver(): boolean {
+    return this.#weight >= this.#keysPerStep || this.#store.backend.waitedMs - this.#waitedMs > WAIT_MS_MAX;
+  }
+
+  *#pathOf(request: TxnRequest): Steps<TxnPath> {
     let succeeded: boolean | undefined = true;
-    for (let i = 0; i < request.compare.length && succeeded; i++) succeeded = this.#holds(request.compare[i]!);
-    if (succeeded === undefined) return undefined;
+    for (let i = 0; i < request.compare.length && succeeded; i++) {
+      const compare = request.compare[i]!;
+      const condition = new Condition(this.#store, compare, this.#atRevision);
+      this.conditions++;
+      const keys = compare.rangeEnd.length === 0 ? 1 : Math.min(KEYS_AT_ONCE, this.#keysPerStep);
+      do {
+        if (this.#isStepOver) yield;
+        succeeded = condition.holds(keys);
+        this.#weight += Math.max(keys, condition.weight);
+      } while (succeeded === undefined);
+    }
     const nested: TxnPath[] = [];
     for (const { requestTxn } of succeeded ? request.success : request.failure) {
       if (requestTxn === undefined) continue;
-      const path = this.#pathOf(requestTxn);
-      if (path === undefined) return undefined;
-      nested.push(path);
+      if (this.#isStepOver) yield;
+      this.#weight++;
+      nested.push(yield* this.#pathOf(requestTxn));
     }
     return { succeeded, nested };
-  }
-
-  #holds(compare: Compare): boolean | undefined {
-    if (compare.rangeEnd.length === 0) return new Condition(this.#store, compare, this.#atRevision).holds(1);
-    let condition = this.#conditions.get(compare);
-    if (condition === undefined) {
-      condition = new Condition(this.#store, compare, this.#atRevision);
-      this.#conditions.set(compare, condition);
-    }
-    for (;;) {
-      const holds = condition.holds(Math.min(KEYS_AT_ONCE, this.#keysPerStep));
-      this.#keysLeft -= KEYS_AT_ONCE;
-      if (holds !== undefined || this.#keysLeft <= 0) return holds;
-      if (this.#store.backend.waitedMs - this.#waitedMs > WAIT_MS_MAX) return undefined;
-    }
   }
 }

@@ -18,6 +18,8 @@ export class TxnResult {
   readonly ops: readonly OpResult[];
   /** Bytes of the operations' fields. */
   readonly opsSize: number;
+  /** Whether a result is `encoded` already, at any depth. */
+  readonly hasEncoded: boolean;
 
   constructor(succeeded: boolean, ops: readonly OpResult[]) {
     this.succeeded = succeeded;
@@ -25,12 +27,17 @@ export class TxnResult {
     let size = 0;
     for (const op of ops) size += 1 + sizeOfDelimited(responseOpSize(op));
     this.opsSize = size;
+    this.hasEncoded = ops.some(hasEncoded);
   }
 
   /** Bytes behind the header. */
   get bodySize(): number {
     return (this.succeeded ? 2 : 0) + this.opsSize;
   }
+}
+
+function hasEncoded(op: OpResult): boolean {
+  return op instanceof TxnResult ? op.hasEncoded : op?.encoded !== undefined;
 }
 
 /** Bytes of a ResponseOp. */

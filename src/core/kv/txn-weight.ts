@@ -1,6 +1,6 @@
 /** Whether the operations of a transaction fit into one turn of the event loop, judged by the index alone (`KeyEntry.weight`). */
 import { latin1 } from "../../base/bytes.ts";
-import type { RangeRequest, RequestOp } from "../../proto/generated/rpc.ts";
+import type { PutRequest, RangeRequest, RequestOp } from "../../proto/generated/rpc.ts";
 import { BYTES_PER_WEIGHT } from "../mvcc/key-entry.ts";
 import { PASSED_PER_ENTRY } from "../mvcc/live-entries.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";
@@ -15,18 +15,24 @@ import { fetchLimit } from "./range.ts";
 export function isHeavy(store: Store, ops: readonly RequestOp[], respond: boolean, keysPerStep: number): boolean {
   // One value cannot be divided. These are the transactions of kube-apiserver.
   if (ops.length === 1 && isOnOneKey(ops[0]!)) return false;
+  if (ops.length > keysPerStep) return true;
   let weight = 0;
   // Of the values put so far. The index lacks them, and any range may find them.
   let putWeight = 0;
   for (const { requestRange, requestPut, requestDeleteRange } of ops) {
     if (requestPut !== undefined) {
-      weight += store.index.get(latin1(requestPut.key))?.weight ?? 1;
+      weight += replacedWeight(store, requestPut);
       putWeight += requestPut.value.length / BYTES_PER_WEIGHT;
     } else if (requestDeleteRange !== undefined) weight += deletionWeight(store, requestDeleteRange, keysPerStep);
     else if (requestRange !== undefined && respond) weight += putWeight + rangeWeight(store, requestRange, keysPerStep);
     if (weight > keysPerStep) return true;
   }
   return false;
+}
+
+/** Of the value that a put replaces; 1 for a new key. */
+export function replacedWeight(store: Store, request: PutRequest): number {
+  return store.index.get(latin1(request.key))?.weight ?? 1;
 }
 
 function isOnOneKey({ requestRange, requestDeleteRange }: RequestOp): boolean {

@@ -22,7 +22,7 @@ import { planRange, SMALL } from "./range-plan.ts";
 import type { ResponseHeaderEncoder } from "./response-header.ts";
 import { refuseResponse } from "./response-limit.ts";
 import { StagedTxn } from "./staged-txn.ts";
-import { opsOf, pathOf, type TxnPath, TxnPathFinder } from "./txn-path.ts";
+import { flatOps, opsOf, pathOf, type TxnPath, TxnPathFinder } from "./txn-path.ts";
 import { encodeTxnResponse, type OpResult, TxnResult, txnResponsePieces } from "./txn-response.ts";
 import { isHeavy } from "./txn-weight.ts";
 
@@ -71,14 +71,15 @@ export class TxnInSteps implements WriteInSteps {
   /** Throws as {@link applyTxn}. */
   step(): boolean {
     if (this.#path === undefined) {
-      const { counts } = this.#store;
-      counts.begin();
       const path = this.#finder.step();
       if (path === undefined) return false;
-      checkOps(this.#store, opsOf(this.#request, path), path);
+      const ops = flatOps(this.#request, path);
+      const { counts } = this.#store;
+      counts.begin(this.#finder.conditions);
+      checkOps(this.#store, ops);
       counts.end();
       this.#path = path;
-      if (isHeavy(this.#store, flatOps(this.#request, path), this.#respond, this.#keysPerStep)) this.#stage(path);
+      if (isHeavy(this.#store, ops, this.#respond, this.#keysPerStep)) this.#stage(path);
     }
     return this.#staged?.step() ?? true;
   }
@@ -108,24 +109,16 @@ export class TxnInSteps implements WriteInSteps {
     if (header === undefined) return new Applied(undefined, events, revision);
     const refusal = refuseResponse(header.size(revision) + result.bodySize);
     if (refusal !== undefined) return new Applied(undefined, events, revision, refusal);
-    const encode = this.#staged === undefined ? encodeTxnResponse : txnResponsePieces;
+    const encode = result.hasEncoded ? txnResponsePieces : encodeTxnResponse;
     return new Applied(encode(result, header, revision), events, revision);
   }
-}
-
-/** All operations on the path, nested transactions flattened. */
-function flatOps(request: TxnRequest, path: TxnPath): readonly RequestOp[] {
-  const ops = opsOf(request, path);
-  if (path.nested.length === 0) return ops;
-  let nested = 0;
-  return ops.flatMap((op) => (op.requestTxn === undefined ? [op] : flatOps(op.requestTxn, path.nested[nested++]!)));
 }
 
 /** Executes a transaction for which {@link isTxnReadonly} holds; returns the encoded response. Throws FutureRev, Compacted or what {@link refuseResponse} says. */
 export function executeReadonlyTxn(store: Store, request: TxnRequest, header: ResponseHeaderEncoder): Uint8Array {
   store.counts.begin();
   const path = pathOf(store, request);
-  checkOps(store, opsOf(request, path), path);
+  checkOps(store, opsOf(request, path));
   const result = executeTxn(store, request, path, true);
   store.counts.end();
   const refusal = refuseResponse(header.size(store.revision) + result.bodySize);
@@ -152,7 +145,7 @@ export function planReadonlyTxn(
   const path = finder.step();
   if (path === undefined) return { response: undefined, large: new ConditionalTxn(store, request, finder, slice) };
   const ops = opsOf(request, path);
-  checkOps(store, ops, path);
+  checkOps(store, ops);
   const ranges = ops.map((op) => op.requestRange!);
   const results: RangeResult[] = [];
   let { keys, bytes } = slice ?? SMALL;
@@ -176,15 +169,10 @@ export function planReadonlyTxn(
   };
 }
 
-function checkOps(store: Store, ops: readonly RequestOp[], path: TxnPath): void {
-  let nested = 0;
+function checkOps(store: Store, ops: readonly RequestOp[]): void {
   for (const op of ops) {
     if (op.requestRange !== undefined) checkRangeOp(store, op.requestRange);
     else if (op.requestPut !== undefined) checkPutOp(store, op.requestPut);
-    else if (op.requestTxn !== undefined) {
-      const inner = path.nested[nested++]!;
-      checkOps(store, opsOf(op.requestTxn, inner), inner);
-    }
   }
 }
 

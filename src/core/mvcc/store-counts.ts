@@ -20,8 +20,9 @@ export class StoreCounts {
     this.#operationsBefore = 0;
   }
 
-  begin(): void {
-    this.#operationsBefore = this.puts + this.deletes + this.ranges;
+  /** `counted`: its operations that are in the counts already. */
+  begin(counted = 0): void {
+    this.#operationsBefore = this.puts + this.deletes + this.ranges - counted;
   }
 
   /** Operations of the present transaction that were counted apart. */

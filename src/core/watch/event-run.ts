@@ -15,12 +15,20 @@ export class EventRun {
   readonly events: readonly WatchEvent[];
   /** The groups that watch each of the keys. */
   readonly groups: readonly WatcherGroup[];
+  readonly lowestKey: string;
+  readonly highestKey: string;
   #plain: readonly EncodedEvent[] | undefined;
   #withPrev: readonly EncodedEvent[] | undefined;
 
   constructor(events: readonly WatchEvent[], groups: readonly WatcherGroup[]) {
     this.events = events;
     this.groups = groups;
+    this.lowestKey = events[0]!.key;
+    this.highestKey = events[0]!.key;
+    for (const { key } of events) {
+      if (key > this.highestKey) this.highestKey = key;
+      else if (key < this.lowestKey) this.lowestKey = key;
+    }
     this.#plain = undefined;
     this.#withPrev = undefined;
   }
@@ -41,7 +49,7 @@ export class EventRun {
   }
 }
 
-/** Cuts changes in the order of their keys into runs. */
+/** Cuts consecutive changes into runs. */
 export function runsOf(events: readonly WatchEvent[], index: WatcherIndex): EventRun[] {
   const runs: EventRun[] = [];
   let groups: WatcherGroup[] = [];

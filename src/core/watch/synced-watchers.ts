@@ -82,18 +82,15 @@ export class SyncedWatchers {
 
   /** Watchers for which not all events were encoded have to catch up: to do it here would mean to look at each of a million changes, and to read old values. */
   #putUnpreparedAside(runs: readonly EventRun[], revision: number): void {
-    let first = runs[0]!.events[0]!.key;
-    let last = first;
+    let { lowestKey, highestKey } = runs[0]!;
     for (const run of runs) {
-      const { key } = run.events[0]!;
-      const lastKey = run.events.at(-1)!.key;
-      if (key < first) first = key;
-      if (lastKey > last) last = lastKey;
+      if (run.lowestKey < lowestKey) ({ lowestKey } = run);
+      if (run.highestKey > highestKey) ({ highestKey } = run);
       for (const { bundles } of run.groups)
         for (const bundle of bundles) if (bundle.wants(run) && !run.isMadeFor(bundle)) this.#putAside(bundle, revision);
     }
     for (const { key, end, bundles } of this.#index.newGroups!) {
-      if (key > last || (end === undefined ? key < first : end <= first)) continue;
+      if (key > highestKey || (end === undefined ? key < lowestKey : end <= lowestKey)) continue;
       for (const bundle of bundles) this.#putAside(bundle, revision);
     }
     this.#index.newGroups = undefined;

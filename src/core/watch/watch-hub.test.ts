@@ -278,6 +278,21 @@ test("changes that were prepared are told of in blocks, to fragments too, and wh
   assert.ok(messages.get(inParts.id)! > 1);
 });
 
+test("a watcher that comes while changes are prepared gets its own, in whatever order their keys are", () => {
+  for (const key of "azn") {
+    const history = new EventHistory();
+    const hub = new WatchHub(history);
+    const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
+    const events = history.write(["m", "a", "z", "n"].map((each) => ({ key: each, value: "v" })));
+    hub.prepare(events);
+    hub.create(stream, { ...ANY, key });
+    while (hub.take(stream) !== undefined);
+    hub.notify(events, history.revision);
+    while (hub.catchUp());
+    assert.equal(hub.take(stream)?.eventCount, 1, key);
+  }
+});
+
 test("very many events are not copied into their message: that would be one turn", () => {
   const history = new EventHistory();
   const hub = new WatchHub(history);
