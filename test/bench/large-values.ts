@@ -3,19 +3,17 @@
  *
  *   node --import tsx test/bench/large-values.ts [--keys 400] [--value 500000] [--ours dist/cli/etcd.js] [--etcd PATH] [PART-OF-A-NAME]
  *
- * Each request meets a new member. Prints its seconds, how far it raises the resident memory at the peak, and the longest that it holds our event loop.
- * With an empty --etcd, ours alone. Needs dist/ (npm run build). Linux.
+ * See `single-requests.ts` for what it prints. Needs dist/ (npm run build). Linux.
  */
 import { once } from "node:events";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { connect, type Socket } from "node:net";
-import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { utf8 } from "../../src/base/bytes.ts";
 import * as rpc from "../../src/proto/generated/rpc.ts";
 import { maskedFrame } from "../support/http-client.ts";
-import { killAll, loopDelays, probe, REAL_ETCD, type Server, sleep, start, work } from "./measured-server.ts";
+import { REAL_ETCD, type Server } from "./measured-server.ts";
+import { type Action, call, measureCases, txn } from "./single-requests.ts";
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
@@ -35,10 +33,6 @@ const hundred = keys.slice(0, 100);
 const putsPerTxn = Math.min(100, Math.ceil(100_000 / value.length));
 const LEASE = 1n;
 
-const call = ({ channel }: Server, method: string, request: Uint8Array): Promise<Uint8Array> =>
-  channel.unary(`/etcdserverpb.${method}`, request, { timeoutMs: 300_000 });
-const txn = (server: Server, request: Parameters<typeof rpc.TxnRequest.encode>[0]): Promise<Uint8Array> =>
-  call(server, "KV/Txn", rpc.TxnRequest.encode(request));
 const deleteAll = (server: Server, prevKv = false): Promise<Uint8Array> =>
   call(server, "KV/DeleteRange", rpc.DeleteRangeRequest.encode({ ...all, prevKv }));
 const revisionOf = (deletion: Uint8Array): number => rpc.DeleteRangeResponse.decode(deletion).header!.revision;
@@ -115,7 +109,7 @@ function deleteInParts(server: Server): Promise<Uint8Array> {
   return txn(server, { success: Array.from({ length: 100 }, (_, i) => part(i)) });
 }
 
-const REQUESTS: Readonly<Record<string, (server: Server) => Promise<unknown>>> = {
+const REQUESTS: Readonly<Record<string, Action>> = {
   list: (server) => call(server, "KV/Range", rpc.RangeRequest.encode(all)),
   "list as JSON": listAsJson,
   "list over WebSocket": listOverWebSocket,
@@ -169,47 +163,19 @@ const REQUESTS: Readonly<Record<string, (server: Server) => Promise<unknown>>> =
   "watch of the past puts": (server) => watch(server, 1),
 };
 
-function peakMebibytes({ child }: Server): number {
-  return Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, "utf8"))![1]) / 1024;
-}
-
-async function measure(
-  name: string,
-  command: readonly string[],
-  request: (server: Server) => Promise<unknown>,
-): Promise<string> {
-  const server = await start(name, command, 23690);
+async function putAll(server: Server): Promise<void> {
   await call(server, "Lease/LeaseGrant", rpc.LeaseGrantRequest.encode({ id: LEASE, ttl: 3600 }));
   for (let at = 0; at < keys.length; at += putsPerTxn)
     await txn(server, {
       success: keys.slice(at, at + putsPerTxn).map((key) => ({ requestPut: { key, value, lease: LEASE } })),
     });
-  await sleep(1000);
-  const isProbed = command.includes(probe);
-  if (isProbed) await loopDelays(server);
-  // Sets the peak back to what is resident now (proc(5)).
-  writeFileSync(`/proc/${server.child.pid}/clear_refs`, "5");
-  const [beganMs, before] = [performance.now(), peakMebibytes(server)];
-  await request(server);
-  const seconds = (performance.now() - beganMs) / 1000;
-  await sleep(100);
-  const held = isProbed ? `, held ${(await loopDelays(server)).held.max.toFixed(0)} ms` : "";
-  const figures = `${name} ${seconds.toFixed(2)} s, ${(peakMebibytes(server) - before).toFixed(0)} MiB${held}`;
-  await killAll();
-  rmSync(join(work, name), { recursive: true });
-  return figures;
 }
 
-try {
-  for (const [name, request] of Object.entries(REQUESTS)) {
-    if (!name.includes(positionals[0] ?? "")) continue;
-    const ours = await measure("ours", [process.execPath, "--import", probe, options.ours], request);
-    // etcd does not answer a unary call while its WebSocket is open.
-    const isAlone = options.etcd === "" || request === listOverWebSocket;
-    const etcd = isAlone ? "" : await measure("etcd", [options.etcd], request);
-    console.log(name.padEnd(34) + ours.padEnd(40) + etcd);
-  }
-} finally {
-  await killAll();
-  rmSync(work, { recursive: true, force: true, maxRetries: 3 });
-}
+const cases = Object.entries(REQUESTS).map(([name, request]) => ({
+  name,
+  prepare: putAll,
+  request,
+  // etcd does not answer a unary call while its WebSocket is open.
+  withoutEtcd: request === listOverWebSocket,
+}));
+await measureCases(cases, options, positionals[0]);
