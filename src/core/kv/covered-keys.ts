@@ -2,6 +2,8 @@
  * Which of some keys lie in ranges that come and go, in O(log n) for each change and question. A binary indexed tree (Fenwick 1994) over the sorted keys
  * holds +1 where a range begins and -1 where it ends. Keys are latin1 strings.
  */
+import { countBelow } from "../../base/sorted-keys.ts";
+
 export class CoveredKeys {
   readonly #keys: readonly string[];
   /** Indexed from 1. */
@@ -22,22 +24,11 @@ export class CoveredKeys {
   /** `key` is one of the constructor's. */
   isCovered(key: string): boolean {
     let ranges = 0;
-    for (let at = this.#countBelow(key) + 1; at > 0; at -= at & -at) ranges += this.#tree[at]!;
+    for (let at = countBelow(this.#keys, key) + 1; at > 0; at -= at & -at) ranges += this.#tree[at]!;
     return ranges > 0;
   }
 
   #addFrom(key: string, change: number): void {
-    for (let at = this.#countBelow(key) + 1; at < this.#tree.length; at += at & -at) this.#tree[at]! += change;
-  }
-
-  #countBelow(key: string): number {
-    let low = 0;
-    let high = this.#keys.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#keys[middle]! < key) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    for (let at = countBelow(this.#keys, key) + 1; at < this.#tree.length; at += at & -at) this.#tree[at]! += change;
   }
 }

@@ -3,18 +3,39 @@
  * 26 ms for 100,000 keys. So only keys attached since the last check are looked at, until users or roles change.
  */
 import type { AuthInfo } from "../auth/auth-info.ts";
+import { isLongKey, LongKeys } from "../mvcc/long-keys.ts";
 
-export class LeaseKeys extends Set<string> {
+export class LeaseKeys implements Iterable<string> {
+  readonly #short: Set<string> = new Set();
+  #long: LongKeys<true> | undefined = undefined;
   #writer: string | undefined = undefined;
   /** At the time of that check. */
   #authRevision: number = 0;
   #since: string[] = [];
 
-  override add(key: string): this {
+  get size(): number {
+    return this.#short.size + (this.#long?.size ?? 0);
+  }
+
+  has(key: string): boolean {
+    return isLongKey(key) ? this.#long?.get(key) === true : this.#short.has(key);
+  }
+
+  add(key: string): void {
     if (this.#writer !== undefined) this.#since.push(key);
     // Others attach and detach keys, and it is never checked again: do not gather them for ever.
     if (this.#since.length > this.size + 1) this.#forget();
-    return super.add(key);
+    if (isLongKey(key)) (this.#long ??= new LongKeys()).set(key, true);
+    else this.#short.add(key);
+  }
+
+  delete(key: string): void {
+    (isLongKey(key) ? this.#long : this.#short)?.delete(key);
+  }
+
+  [Symbol.iterator](): Iterator<string> {
+    if (this.#long === undefined) return this.#short.values();
+    return [...this.#short, ...this.#long.entries().map(([key]) => key)].values();
   }
 
   /** Those that are still to be checked for this user. */

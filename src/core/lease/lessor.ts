@@ -49,7 +49,7 @@ export type RenewResult =
   | { readonly kind: "renewed"; readonly ttlSeconds: number }
   | { readonly kind: "notFound" | "notPrimary" | "expired" | "checkpointed" };
 
-const NO_KEYS: ReadonlySet<string> = new Set();
+const NO_KEYS: Iterable<string> = new Set();
 const NOT_FOUND: RenewResult = { kind: "notFound" };
 const NOT_PRIMARY: RenewResult = { kind: "notPrimary" };
 const EXPIRED: RenewResult = { kind: "expired" };
@@ -147,7 +147,7 @@ export class Lessor implements LeaseHooks {
    * Applies a revocation: forgets the lease here and in the backend, and returns its keys. The caller deletes them in one write transaction of the
    * same backend batch (none when there are none), which also detaches them. Refusal: LeaseNotFound.
    */
-  revoke(id: bigint): ReadonlySet<string> {
+  revoke(id: bigint): Iterable<string> {
     const lease = this.#leases.get(id);
     if (lease === undefined) throw etcdError("LeaseNotFound");
     this.#leases.delete(id);

@@ -2,6 +2,7 @@
  * A map from keys of the store that may hold millions of them. V8 copies a whole Map when it grows, and again whenever as many entries have come and gone as it
  * holds: with 600,000 keys that stops the event loop for 0.1 to 0.2 s. So the keys are spread over 64 maps (ADR 0010).
  */
+import { isLongKey, LongKeys } from "./long-keys.ts";
 
 const SHARD_BITS = 6;
 /** Of a longer key only the end counts: a million keys that share it are a gigabyte. */
@@ -17,6 +18,7 @@ export function shardOf(key: string): number {
 
 export class KeyMap<Value> {
   readonly #shards: Map<string, Value>[] = Array.from({ length: 1 << SHARD_BITS }, () => new Map());
+  readonly #long: LongKeys<Value> = new LongKeys();
   #size = 0;
 
   get size(): number {
@@ -25,21 +27,26 @@ export class KeyMap<Value> {
 
   get(key: string): Value | undefined {
     // Each put asks for the lease of its key, also in a store without any.
-    return this.#size === 0 ? undefined : this.#shards[shardOf(key)]!.get(key);
+    return this.#size === 0 ? undefined : this.#mapOf(key).get(key);
   }
 
   set(key: string, value: Value): void {
-    const shard = this.#shards[shardOf(key)]!;
+    const shard = this.#mapOf(key);
     const before = shard.size;
     this.#size += shard.set(key, value).size - before;
   }
 
   delete(key: string): void {
-    if (this.#size > 0 && this.#shards[shardOf(key)]!.delete(key)) this.#size--;
+    if (this.#size > 0 && this.#mapOf(key).delete(key)) this.#size--;
   }
 
   /** In no useful order, but the same one wherever the same changes were made. */
   *entries(): IterableIterator<[string, Value]> {
     for (const shard of this.#shards) yield* shard;
+    yield* this.#long.entries();
+  }
+
+  #mapOf(key: string): Map<string, Value> | LongKeys<Value> {
+    return isLongKey(key) ? this.#long : this.#shards[shardOf(key)]!;
   }
 }

@@ -7,7 +7,8 @@ import { Watcher } from "./watcher.ts";
 import type { WatcherGroup } from "./watcher-group.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
-const KEYS = ["a", "b", "c"];
+const LONG_KEY = "b".repeat(20_000);
+const KEYS = ["a", "b", LONG_KEY, "c"];
 const ENDS = [undefined, "b", "d", END_OF_KEYS];
 
 test("an index finds exactly its watchers, each in a bundle of its like, and what it lent does not change", () => {
@@ -50,6 +51,7 @@ test("an index finds exactly its watchers, each in a bundle of its like, and wha
       assert.equal(watcher.bundle, undefined);
     }
     assert.equal(index.size, naive.size);
+    assert.ok(!index.byKey.has(LONG_KEY), where);
     const key = random.pick(KEYS);
     const groups: WatcherGroup[] = [];
     index.groupsOf(key, groups);

@@ -1,5 +1,6 @@
-/** Finds the watchers of a key: a Map for single keys, an interval tree for ranges. A watcher stands in at most one index at a time. */
+/** Finds the watchers of a key: a Map for single keys, an interval tree for ranges and very long keys. A watcher stands in at most one index at a time. */
 import { assert } from "../../base/assert.ts";
+import { isLongKey } from "../mvcc/long-keys.ts";
 import { IntervalTree } from "./interval-tree.ts";
 import type { Watcher } from "./watcher.ts";
 import { WatcherGroup } from "./watcher-group.ts";
@@ -27,7 +28,8 @@ export class WatcherIndex {
   /** `nextRevision`: of the next change that the index will be asked about. */
   add(watcher: Watcher, nextRevision: number): void {
     assert(watcher.bundle === undefined, "watcher is in an index already");
-    const { key, end } = watcher;
+    const { key } = watcher;
+    const end = watcher.end ?? (isLongKey(key) ? `${key}\0` : undefined);
     let group = end === undefined ? this.byKey.get(key) : this.ranges.find(key, end);
     if (group === undefined) {
       group = new WatcherGroup(key, end);

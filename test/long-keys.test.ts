@@ -1,0 +1,46 @@
+/** Keys that V8 does not hash (`src/core/mvcc/long-keys.ts`). */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LeaseKeys } from "../src/core/lease/lease-keys.ts";
+import { KeyMap } from "../src/core/mvcc/key-map.ts";
+
+const [a, b, c] = ["a".padStart(16_384), "b".padStart(16_384), "c".padStart(16_384)] as const;
+
+/** Fails if `work` puts one of them into a Map or a Set. */
+function withoutHashing(work: () => void): void {
+  const set = Reflect.get(Map.prototype, "set");
+  const add = Reflect.get(Set.prototype, "add");
+  const guarded = <Table>(method: (key: unknown, value?: unknown) => Table) =>
+    function (this: Table, key: unknown, value?: unknown): Table {
+      assert.ok(key !== a && key !== b && key !== c, "a long key was hashed");
+      return method.call(this, key, value);
+    };
+  Map.prototype.set = guarded(set);
+  Set.prototype.add = guarded(add);
+  try {
+    work();
+  } finally {
+    Map.prototype.set = set;
+    Set.prototype.add = add;
+  }
+}
+
+test("the index keeps long keys out of V8's tables", () => {
+  withoutHashing(() => new KeyMap<number>().set(a, 1));
+});
+
+test("so does a lease, which lists and checks them like the others", () => {
+  const keys = new LeaseKeys();
+  const user = { username: "u", revision: 1 };
+  withoutHashing(() => {
+    keys.add("short");
+    keys.add(c);
+    keys.markWritable(user, 1);
+    keys.add(a);
+    keys.add(b);
+    keys.delete(a);
+  });
+  assert.deepEqual([...keys], ["short", b, c]);
+  assert.deepEqual([...keys.toCheck(user, 1)], [b]);
+  assert.equal(keys.size, 3);
+});
