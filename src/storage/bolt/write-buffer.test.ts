@@ -84,3 +84,19 @@ test("WriteBuffer.append() of a few entries copies neither its lists nor values 
   assert.ok(bucket.keys === keys);
   assert.equal(bucket.get(key), value);
 });
+
+test("a compaction's batch of deletions moves the newer writes behind it only once", (t) => {
+  const buffer = new WriteBuffer();
+  const model = new Map<string, Uint8Array | null>();
+  append(buffer, model, 5000);
+  const { keys } = buffer.bucket("key")!;
+  const splice = t.mock.fn(keys.splice);
+  keys.splice = splice;
+  for (let i = 0; i < 1000; i++) {
+    const key = String(i).padStart(6, "0");
+    buffer.set("key", latin1Bytes(key), null);
+    model.set(key, null);
+  }
+  same(buffer, model);
+  assert.equal(splice.mock.callCount(), 1);
+});

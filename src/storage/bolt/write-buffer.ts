@@ -1,7 +1,7 @@
 /**
  * Writes that are not in the file yet: per bucket the changed keys in order, null = deleted. Reads go to the newest buffer first.
  *
- * Sorted arrays: the `key` bucket is appended to (one comparison), compaction deletes in ascending order (a remembered position), the rest
+ * Sorted arrays: the `key` bucket is appended to (one comparison), compaction deletes in ascending order (gathered, and inserted together), the rest
  * is small. A buffer holds at most what gathers during one commit.
  */
 import { assert } from "../../base/assert.ts";
@@ -19,21 +19,39 @@ import {
 
 /** More are appended with concat(), which is quicker for each but copies all that is here. */
 const PUSHED_ENTRIES_MAX = 500;
+/** They become the arguments of one call. */
+const GATHERED_MAX = 4096;
 
 export class BucketBuffer implements TreeOps {
-  keys: OpKey[];
-  values: OpValue[];
+  #keys: OpKey[];
+  #values: OpValue[];
   /** Where the last key went that was not appended. */
   #hint: number;
+  /** Ascending, and all to go in at the hint. One by one, a thousand in front of a million others took two seconds. */
+  readonly #gatheredKeys: Uint8Array[];
+  readonly #gatheredValues: OpValue[];
 
   constructor(keys: OpKey[] = [], values: OpValue[] = []) {
-    this.keys = keys;
-    this.values = values;
+    this.#keys = keys;
+    this.#values = values;
     this.#hint = 0;
+    this.#gatheredKeys = [];
+    this.#gatheredValues = [];
+  }
+
+  get keys(): OpKey[] {
+    if (this.#gatheredKeys.length > 0) this.#insertGathered();
+    return this.#keys;
+  }
+
+  get values(): OpValue[] {
+    if (this.#gatheredKeys.length > 0) this.#insertGathered();
+    return this.#values;
   }
 
   /** Returns the bytes by which the buffer grew. */
   set(key: Uint8Array, value: Uint8Array | null): number {
+    if (this.#followsGathered(key)) return this.#gather(key, value);
     const { keys, values } = this;
     const size = lengthOfValue(value);
     const last = keys.length - 1;
@@ -43,16 +61,31 @@ export class BucketBuffer implements TreeOps {
       return key.length + size;
     }
     const at = this.#find(key);
-    if (compareKey(keys[at]!, key) === 0) {
-      const before = values[at]!;
-      values[at] = value;
-      this.#hint = at;
-      return size - lengthOfValue(before);
-    }
-    keys.splice(at, 0, key);
-    values.splice(at, 0, value);
-    this.#hint = at + 1;
-    return key.length + size;
+    this.#hint = at;
+    if (compareKey(keys[at]!, key) !== 0) return this.#gather(key, value);
+    const before = values[at]!;
+    values[at] = value;
+    return size - lengthOfValue(before);
+  }
+
+  #followsGathered(key: Uint8Array): boolean {
+    const { length } = this.#gatheredKeys;
+    if (length === 0 || length === GATHERED_MAX) return false;
+    return compareKey(this.#gatheredKeys[length - 1]!, key) < 0 && compareKey(this.#keys[this.#hint]!, key) > 0;
+  }
+
+  #gather(key: Uint8Array, value: Uint8Array | null): number {
+    this.#gatheredKeys.push(key);
+    this.#gatheredValues.push(value);
+    return key.length + lengthOfValue(value);
+  }
+
+  #insertGathered(): void {
+    this.#keys.splice(this.#hint, 0, ...this.#gatheredKeys);
+    this.#values.splice(this.#hint, 0, ...this.#gatheredValues);
+    this.#hint += this.#gatheredKeys.length;
+    this.#gatheredKeys.length = 0;
+    this.#gatheredValues.length = 0;
   }
 
   /** Copies references only. For a million that is the longest turn of their deletion, some 50 ms (test/bench/stalls.ts). */
@@ -68,8 +101,8 @@ export class BucketBuffer implements TreeOps {
     const length = this.keys.length + entries.length;
     // V8 keeps the room that is cut off again. Without it the next put would copy both arrays once more.
     const room = entries.slice(0, entries.length >> 4);
-    this.keys = this.keys.concat(entries, room);
-    this.values = this.values.concat(entries, room);
+    this.#keys = this.keys.concat(entries, room);
+    this.#values = this.values.concat(entries, room);
     this.keys.length = length;
     this.values.length = length;
   }
