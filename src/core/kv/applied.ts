@@ -29,7 +29,7 @@ export class Applied {
 
 /** A write that may take several turns of the event loop, during which no other one is applied. */
 export interface WriteInSteps {
-  /** To be called after each step: what it added to the changes of the transaction, in the order of their keys. */
+  /** To be called after each step: what it added to the changes of the transaction. */
   takeComing(): readonly WatchEvent[];
   /** True when it can be finished. Readers see nothing of it before. */
   step(): boolean;

@@ -23,6 +23,11 @@ export class EncodedPieces {
     else this.pieces.length = 0;
   }
 
+  /** Counts bytes that are not made, because the response is too long anyway. */
+  skip(bytes: number): void {
+    this.length += bytes;
+  }
+
   addAll({ pieces }: EncodedPieces): void {
     for (const piece of pieces) this.add(piece);
   }

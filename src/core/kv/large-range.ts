@@ -210,11 +210,16 @@ export class LargeRange implements LargeAnswer {
    * {@link refuseResponse} says.
    */
   messageBytes(header: HeaderField): number {
-    assert(this.#phase === "ready", "the range is prepared");
-    const bytes = header.size(this.revision) + this.#kvBytes + rangeTailSize(this.#more, this.#count);
+    const bytes = header.size(this.revision) + this.bodyBytes;
     const refusal = refuseResponse(bytes);
     if (refusal !== undefined) throw refusal;
     return bytes;
+  }
+
+  /** Of the RangeResponse without its header. */
+  get bodyBytes(): number {
+    assert(this.#phase === "ready", "the range is prepared");
+    return this.#kvBytes + rangeTailSize(this.#more, this.#count);
   }
 
   /** The last piece was returned. */

@@ -10,9 +10,10 @@ import { Bucket } from "../mvcc/backend.ts";
 import { Store } from "../mvcc/store.ts";
 import type { Applied } from "./applied.ts";
 import { applyDeleteRange } from "./delete-range.ts";
+import { LargeRange } from "./large-range.ts";
 import { planRange } from "./range-plan.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
-import { applyTxn, executeReadonlyTxn } from "./txn.ts";
+import { applyTxn, executeReadonlyTxn, TxnInSteps } from "./txn.ts";
 
 const KEYS = 2500;
 const ALL = { key: utf8("k"), rangeEnd: utf8("l") };
@@ -64,4 +65,14 @@ test("reads whose answers are too long for a message are refused", () => {
   const { large } = planRange(store, RangeRequest.create({ ...ALL, revision: store.revision - 1 }));
   while (!large!.prepare(store.backend));
   assert.throws(() => large!.messageBytes(header), TOO_LONG);
+});
+
+test("a staged transaction encodes no more ranges than fit into one message together", (t) => {
+  const store = heavyStore();
+  const { mock } = t.mock.method(LargeRange.prototype, "nextPiece");
+  const range = (limit: number) => ({ requestRange: { ...ALL, limit, revision: store.revision - 1 } });
+  const success = [range(2), range(2146), range(1), { requestPut: { key: utf8("x") } }];
+  const write = new TxnInSteps(store, TxnRequest.decode(TxnRequest.encode({ success })), true, 500);
+  while (!write.step()) assert.ok(mock.callCount() <= 4, "pieces of more than the first range");
+  checkApplied(write.finish(header), 1);
 });

@@ -13,6 +13,7 @@ import { LargeRange, PIECE_BYTES } from "./large-range.ts";
 import { PiecePace } from "./piece-pace.ts";
 import { stagePutOp } from "./put.ts";
 import { RangeResult, type RangeSlice } from "./range.ts";
+import { refuseResponse } from "./response-limit.ts";
 import { opsOf, type TxnPath } from "./txn-path.ts";
 import { type OpResult, TxnResult } from "./txn-response.ts";
 import { replacedWeight } from "./txn-weight.ts";
@@ -32,6 +33,8 @@ export class StagedTxn {
   #weight: number;
   /** What the disk had been waited for before them. */
   #waitedMs: number;
+  /** Of all ranges so far. Each may be the whole database. */
+  #rangeBytes: number;
 
   /** Without `respond`, ranges are passed over and no old values are kept. */
   constructor(write: StagedWrite, respond: boolean, keysPerStep: number) {
@@ -42,6 +45,7 @@ export class StagedTxn {
     this.#pace = new PiecePace(bytes, PIECE_WAIT_MS);
     this.#weight = 0;
     this.#waitedMs = write.store.backend.waitedMs;
+    this.#rangeBytes = 0;
   }
 
   /** The operations have passed their checks. The last step changes nothing, so all events can be encoded before it. */
@@ -85,6 +89,18 @@ export class StagedTxn {
     const range = new LargeRange(store, request, request.revision > 0 ? request.revision : readRevision, this.#slice);
     while (!range.prepare(reader)) yield;
     const encoded = new EncodedPieces();
+    this.#rangeBytes += range.bodyBytes;
+    if (refuseResponse(this.#rangeBytes) === undefined) yield* this.#encode(range, encoded);
+    else {
+      encoded.skip(range.bodyBytes);
+      yield;
+    }
+    range.close();
+    return new RangeResult(readRevision, 0, false, [], encoded);
+  }
+
+  *#encode(range: LargeRange, encoded: EncodedPieces): Steps<void> {
+    const { store, reader } = this.#write;
     while (!range.isWritten) {
       const { waitedMs } = store.backend;
       const piece = range.nextPiece(reader, NO_HEADER, this.#pace.bytes)!;
@@ -92,7 +108,5 @@ export class StagedTxn {
       encoded.add(piece);
       yield;
     }
-    range.close();
-    return new RangeResult(readRevision, 0, false, [], encoded);
   }
 }
