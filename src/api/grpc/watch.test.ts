@@ -117,6 +117,19 @@ test("a past revision is caught up with in the turns that follow", () => {
   assert.ok(messages.length >= 3, "in slices");
 });
 
+test("a watcher that is behind catches up although each turn brings more changes than a slice reads", () => {
+  const w = new World();
+  const write = (): void => w.put(...Array.from({ length: 1500 }, (_, i) => ({ key: `other${i}`, value: "v" })));
+  write();
+  request(w.open(), create({ startRevision: 2 }));
+  assert.equal(w.hub.slowWatcherCount, 1);
+  for (let i = 0; i < 10; i++) {
+    write();
+    w.clock.turn();
+  }
+  assert.equal(w.hub.slowWatcherCount, 0);
+});
+
 test("a slow client is not sent to until it drains, and loses nothing", () => {
   const w = new World({ queuedBytesMax: 2000 });
   const call = w.open();

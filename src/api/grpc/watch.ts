@@ -24,6 +24,8 @@ export interface LocalStream extends OpenStream {
 
 /** Messages sent per turn of the loop; long ones count as several (see WatchCall.pump). About a millisecond. */
 const MESSAGES_PER_TURN_MAX = 1000;
+/** Of the slices of one turn, while watchers that are behind are outpaced. Their writers have had as long, or longer. */
+const CATCH_UP_MS_MAX = 6;
 
 export class WatchService implements WatchCalls {
   readonly sendSeconds: WatchSendSeconds = new WatchSendSeconds();
@@ -121,7 +123,10 @@ export class WatchService implements WatchCalls {
     this.#catchUpScheduled = true;
     this.#catchUpSlices.onNext(() => {
       this.#catchUpScheduled = false;
-      if (this.server.hub.catchUp()) this.scheduleCatchUp();
+      const { hub, clock } = this.server;
+      const endMs = clock.now() + CATCH_UP_MS_MAX;
+      while (hub.catchUp() && hub.isOutpaced && clock.now() < endMs);
+      if (hub.hasCatchUpWork) this.scheduleCatchUp();
     });
   }
 

@@ -9,6 +9,10 @@ import { type Watcher, WatcherState } from "./watcher.ts";
 
 /** Changes that one slice of catching up looks at: a millisecond or two. Keeps a response well below etcd's 1000 revisions too. */
 const SLICE_CHANGES_MAX = 500;
+/** For each new change a batch is to look at so many, or it would never reach the present. */
+const LOOKS_PER_CHANGE = 2;
+/** One deletion of a million keys is no reason to hurry for long. */
+const OWED_LOOKS_MAX = 100 * SLICE_CHANGES_MAX;
 /** Batches that catch up side by side, so that a watcher a little behind does not wait for one far behind. */
 const BATCHES_MAX = 8;
 /** Watchers whose positions are this close share a batch. */
@@ -34,6 +38,7 @@ export class UnsyncedWatchers {
   #nextBatch: number;
   #newestFirst: boolean;
   #signaled: boolean;
+  #owedLooks: number;
 
   constructor(source: EventSource, owner: UnsyncedWatchersOwner) {
     this.count = 0;
@@ -44,11 +49,24 @@ export class UnsyncedWatchers {
     this.#nextBatch = 0;
     this.#newestFirst = false;
     this.#signaled = false;
+    this.#owedLooks = 0;
   }
 
   /** Whether {@link catchUp} has something to do now. */
   get hasWork(): boolean {
     return this.#batches.length > 0 || this.#eligible.size > 0;
+  }
+
+  /** Changes come faster than the slices so far make up for. */
+  get isOutpaced(): boolean {
+    return this.#owedLooks > 0;
+  }
+
+  /** The history has grown by so many changes. */
+  historyGrew(changes: number): void {
+    if (!this.hasWork) return;
+    const looks = changes * LOOKS_PER_CHANGE * Math.max(1, this.#batches.length);
+    this.#owedLooks = Math.min(OWED_LOOKS_MAX, this.#owedLooks + looks);
   }
 
   /** Takes in a watcher that has every change below its `minRevision`. */
@@ -104,6 +122,7 @@ export class UnsyncedWatchers {
       else this.#nextBatch++;
     }
     this.#signaled = this.hasWork;
+    this.#owedLooks = this.hasWork ? Math.max(0, this.#owedLooks - changesMax) : 0;
     return queued;
   }
 

@@ -112,6 +112,10 @@ export class WatchHub {
   get eventsTotal(): number {
     return this.#eventsTotal;
   }
+  /** Whether {@link catchUp} is to be called again in this turn, to gain on the writers. */
+  get isOutpaced(): boolean {
+    return this.#unsynced.isOutpaced;
+  }
   /** Whether {@link catchUp} has something to do now. */
   get hasCatchUpWork(): boolean {
     return this.#unsynced.hasWork || this.#leaving.length > 0;
@@ -231,6 +235,7 @@ export class WatchHub {
     assert(revision > this.#revision, "watch hub notified out of order");
     this.#revision = revision;
     this.#pendingEvents += this.#synced.notify(events, revision);
+    this.#unsynced.historyGrew(events.length);
   }
 
   /**
