@@ -15,6 +15,7 @@ import { FilterType, type WatchCreateRequest, WatchRequest } from "../../proto/g
 import type { CallGate } from "./call-gate.ts";
 import { watchSpan } from "./call-spans.ts";
 import { malformedMessage } from "./malformed-message.ts";
+import { MessageBacklog } from "./message-backlog.ts";
 import { type MessageRun, RUN_MESSAGE_BYTES_MAX } from "./message-run.ts";
 import { decoded } from "./received-message.ts";
 import { PIECES_AT_ONCE, sendPieces } from "./send-pieces.ts";
@@ -23,8 +24,9 @@ import type { WatchServer } from "./watch-server.ts";
 
 /** Bytes that count like one more message. */
 const COST_BYTES = 2048;
-/** Requests that wait behind one whose caller is being verified, before the stream stops receiving. */
-const BACKLOG_MAX = 64;
+/** Of those that have waited. */
+const REQUESTS_PER_TURN = 256;
+const KNOWN_FILTERS: readonly FilterType[] = [FilterType.NOPUT, FilterType.NODELETE];
 /** Refusals whose text clients see as they are; everything else is PermissionDenied. */
 const NAMED_REFUSALS: readonly EtcdErrorName[] = ["InvalidAuthToken", "AuthOldRevision", "UserEmpty"];
 
@@ -58,8 +60,9 @@ export class WatchCall implements WatchSignals {
   #receivingPaused: boolean;
   #ended: boolean;
   #progressTimer: Timer | undefined;
-  /** Requests that came while the caller of the one before them is being verified; undefined when none is. */
-  #backlog: WatchRequest[] | undefined;
+  /** Requests that came while the caller of the one before them is being verified; undefined when none waits. */
+  #backlog: MessageBacklog | undefined;
+  #isVerifying: boolean;
   /** Who was allowed to watch; undefined while authentication was off. */
   #caller: AuthInfo | undefined;
   #releaseToken: (() => void) | undefined;
@@ -79,6 +82,7 @@ export class WatchCall implements WatchSignals {
     this.#ended = false;
     this.#progressTimer = undefined;
     this.#backlog = undefined;
+    this.#isVerifying = false;
     this.#caller = undefined;
     this.#releaseToken = undefined;
     this.#spans = undefined;
@@ -174,8 +178,8 @@ export class WatchCall implements WatchSignals {
 
   /** Replies to requests are queued too: a client that sends requests and reads no replies is not read from. */
   #regulateReceiving(): void {
-    const pause = this.#stream.full || (this.#backlog !== undefined && this.#backlog.length >= BACKLOG_MAX);
-    if (pause === this.#receivingPaused) return;
+    const pause = this.#stream.full || this.#backlog !== undefined;
+    if (this.#ended || pause === this.#receivingPaused) return;
     if (pause) {
       this.#receivingPaused = true;
       this.#call.pauseReceiving();
@@ -187,15 +191,28 @@ export class WatchCall implements WatchSignals {
 
   #receive(message: Uint8Array): void {
     if (this.#ended) return;
-    // Decoded from a copy: the request may wait until its caller is known.
-    const request = decoded(this, WatchRequest.decode, message.slice(), malformedMessage);
-    if (request === undefined) return;
-    if (this.#backlog === undefined) this.#handle(request);
-    else this.#backlog.push(request);
+    if (this.#isVerifying || this.#backlog !== undefined) (this.#backlog ??= new MessageBacklog()).push(message);
+    // A copy: the request may wait until its caller is known.
+    else this.#handle(message.slice());
     this.#regulateReceiving();
   }
 
-  #handle(request: WatchRequest): void {
+  #handleBacklog(): void {
+    for (let left = REQUESTS_PER_TURN; this.#backlog !== undefined && !this.#isVerifying; left--) {
+      if (left === 0) {
+        this.#service.server.clock.nextTurn(() => this.#handleBacklog());
+        return;
+      }
+      const message = this.#backlog.shift();
+      if (this.#backlog.isEmpty) this.#backlog = undefined;
+      this.#handle(message);
+    }
+    this.#regulateReceiving();
+  }
+
+  #handle(message: Uint8Array): void {
+    const request = decoded(this, WatchRequest.decode, message, malformedMessage);
+    if (request === undefined) return;
     // A message with none of them is passed over, as etcd does: newer clients may know more.
     if (request.createRequest !== undefined) this.#create(request.createRequest);
     else if (request.cancelRequest !== undefined) {
@@ -211,7 +228,10 @@ export class WatchCall implements WatchSignals {
       this.#start(request);
       return;
     }
-    this.#backlog = [];
+    // There may be millions.
+    request.filters = KNOWN_FILTERS.filter((filter) => request.filters.includes(filter));
+    this.#isVerifying = true;
+    let isLater = false;
     this.#service.gate.identify(this.#call, (identity, error) => {
       if (this.#ended) return;
       // An empty key stands for the smallest one.
@@ -225,14 +245,10 @@ export class WatchCall implements WatchSignals {
         }
         this.#start(request);
       } else this.#hub.refuse(this.#stream, refusalText(refusal));
-      const waiting = this.#backlog ?? [];
-      this.#backlog = undefined;
-      for (let i = 0; i < waiting.length; i++) {
-        if (this.#backlog === undefined) this.#handle(waiting[i]!);
-        else (this.#backlog as WatchRequest[]).push(waiting[i]!);
-      }
-      this.#regulateReceiving();
+      this.#isVerifying = false;
+      if (isLater) this.#handleBacklog();
     });
+    isLater = true;
   }
 
   #start(request: WatchCreateRequest): void {

@@ -207,6 +207,24 @@ test("requests behind a caller who is being verified wait their turn", () => {
   assert.deepEqual(received(call), ["0:1 created", "1:1 created", "0:1 canceled"]);
 });
 
+test("a stream takes no more once a request waits behind an unverified caller, and works off its backlog in turns", () => {
+  const w = new World();
+  const call = w.open();
+  w.gate.later = [];
+  request(call, create({}));
+  request(call, {});
+  assert.equal(call.receiving, false);
+  for (let i = 0; i < 1000; i++) request(call, create({}));
+  const verify = w.gate.later.shift()!;
+  w.gate.later = undefined;
+  verify();
+  assert.ok(w.hub.watcherCount < 300, `${w.hub.watcherCount} watchers at once`);
+  request(call, { cancelRequest: WatchCancelRequest.create({ watchId: 1000 }) });
+  w.clock.settle();
+  assert.deepEqual(received(call), [...Array.from({ length: 1001 }, (_, id) => `${id}:1 created`), "1000:1 canceled"]);
+  assert.equal(call.receiving, true);
+});
+
 test("taking a right away ends the watches that needed it, where a server asks for that", () => {
   const w = new World();
   const call = w.open();

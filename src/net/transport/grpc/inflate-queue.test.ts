@@ -17,6 +17,7 @@ test("what a window holds of empty messages behind a compressed one is handed ov
   await new Promise<void>((resolve) => {
     const owner: InflateOwner = {
       finished: false,
+      receivingPaused: false,
       takeInflated: (message) => {
         assert.equal(message.length, taken++ === 0 ? large.length : 0);
       },
@@ -42,6 +43,7 @@ test("a stream whose next message is always there before the last one is inflate
   const heldBytes = await new Promise<number>((resolve) => {
     const owner: InflateOwner = {
       finished: false,
+      receivingPaused: false,
       takeInflated: () => {
         if (left-- > 0) queue.push(1, compressed);
       },
@@ -92,4 +94,27 @@ test("messages that wait behind a compressed one are held up to the connection's
     raw.destroy();
   }
   await server.transport.close(100);
+});
+
+test("messages stay compressed while their call takes none", () => {
+  const seen: string[] = [];
+  const owner = {
+    finished: false,
+    receivingPaused: false,
+    takeInflated(message: Uint8Array) {
+      seen.push(Buffer.from(message).toString());
+      owner.receivingPaused = true;
+    },
+    gather() {},
+    refuse: () => assert.fail(),
+    setInflating() {},
+    onInflatedAll: () => void seen.push("all"),
+  };
+  const queue = new InflateQueue(owner, "gzip", 1 << 20);
+  for (const text of "abc") queue.push(1, gzipSync(text));
+  for (const expected of [["a", "all"], ["b"], ["c", "all"], []]) {
+    assert.deepEqual(seen.splice(0), expected);
+    owner.receivingPaused = false;
+    queue.resume();
+  }
 });

@@ -6,6 +6,8 @@ import { type InflateResult, inflateMessage } from "./message-inflate.ts";
 /** The call that the messages belong to. */
 export interface InflateOwner {
   readonly finished: boolean;
+  /** Until {@link InflateQueue.resume}. What its window still lets in could inflate to a gigabyte. */
+  readonly receivingPaused: boolean;
   takeInflated(message: Uint8Array): void;
   refuse(code: GrpcCode, message: string): void;
   /** So many bytes more are held for the call, or fewer. */
@@ -53,10 +55,14 @@ export class InflateQueue {
     this.#work();
   }
 
+  resume(): void {
+    if (this.#waiting.length > 0) this.#work();
+  }
+
   #work(): void {
     if (this.#working) return;
     this.#working = true;
-    while (this.#waiting.length > 0 && !this.#inflating && !this.#owner.finished) {
+    while (this.#waiting.length > 0 && !this.#inflating && !this.#owner.finished && !this.#owner.receivingPaused) {
       const { format, message } = this.#waiting.shift()!;
       if (format === 0) {
         this.#forget(message);

@@ -23,6 +23,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   deadlineSlot: number;
   deadlinePrevious: DeadlineEntry | undefined;
   deadlineNext: DeadlineEntry | undefined;
+  receivingPaused: boolean;
   #reader: MessageReader | undefined;
   /** The request of a unary call while its END_STREAM is awaited. */
   #request: Uint8Array | undefined;
@@ -31,7 +32,6 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   /** Made for the first compressed message. */
   #inflates: InflateQueue | undefined;
   #inflating: boolean;
-  #receivingPaused: boolean;
   #halfClosed: boolean;
   #endCounted: boolean;
   /** Bytes counted in the connection's gathered bytes. */
@@ -50,7 +50,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     this.#requestSeen = false;
     this.#inflates = undefined;
     this.#inflating = false;
-    this.#receivingPaused = false;
+    this.receivingPaused = false;
     this.#halfClosed = false;
     this.#endCounted = false;
     this.#gathered = 0;
@@ -194,7 +194,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   setInflating(inflating: boolean): void {
     this.#inflating = inflating;
     if (inflating) this.pauseCredit();
-    else if (!this.#receivingPaused) this.resumeCredit();
+    else if (!this.receivingPaused) this.resumeCredit();
   }
 
   onInflatedAll(): void {
@@ -246,13 +246,16 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   }
 
   pauseReceiving(): void {
-    this.#receivingPaused = true;
+    this.receivingPaused = true;
     this.pauseCredit();
   }
 
   resumeReceiving(): void {
-    this.#receivingPaused = false;
+    this.receivingPaused = false;
     if (!this.#inflating) this.resumeCredit();
+    const inflates = this.#inflates;
+    // Whoever resumes does not expect messages within that call.
+    if (inflates?.idle === false) this.server.clock.nextTurn(() => inflates.resume());
   }
 
   protected releaseRequests(): void {
