@@ -85,7 +85,7 @@ export function hostUrl(scheme: string, host: string): GoUrl {
 }
 
 function split(host: string): { host: string; hostname: string; port: string } {
-  const match = /^(.*?)(?::([0-9]*))?$/.exec(host)!;
+  const match = /^(.*?)(?::([0-9]*))?$/s.exec(host)!;
   const name = match[1]!;
   return {
     host,
@@ -233,7 +233,7 @@ function keepOrEscape(value: string, raw: string, mode: "path" | "fragment"): st
   return raw;
 }
 
-/** What most texts are made of stands for itself, a colon in all but the name of a user. A request may bring 160,000 URLs. */
+/** What most texts are made of stands for itself, a colon in all but the name of a user. */
 const ORDINARY = /^[-\w.~:]*$/;
 
 function percentEncode(text: string, mode: Mode): string {

@@ -25,6 +25,9 @@ export interface ClusterServer {
   members(): readonly Member[];
 }
 
+const PEER_URLS_MAX = 100;
+const URL_LENGTH_MAX = 1024;
+
 export function clusterMethods(gate: CallGate, server: ClusterServer): Map<string, GrpcMethod> {
   const answer = (members: readonly Member[]) => ({
     header: server.clusterHeader(),
@@ -33,15 +36,15 @@ export function clusterMethods(gate: CallGate, server: ClusterServer): Map<strin
   const memberAdd: UnarySignature<rpc.MemberAddRequest, rpc.MemberAddResponse> = {
     ...rpc.ClusterService.memberAdd,
     // etcd reads the URLs before it looks at who asks.
-    identityError: (request, error) => (parseUrls(request.peerURLs).ok ? error : etcdError("MemberBadURLs")),
+    identityError: (request, error) => (validUrls(request.peerURLs) === undefined ? etcdError("MemberBadURLs") : error),
   };
   return new Map<string, GrpcMethod>([
     unaryMethod(gate, memberAdd, async (request, identity, call) => {
-      const parsed = parseUrls(request.peerURLs);
-      if (!parsed.ok) throw etcdError("MemberBadURLs");
+      const peerURLs = validUrls(request.peerURLs);
+      if (peerURLs === undefined) throw etcdError("MemberBadURLs");
       gate.requireAdmin(identity);
-      const id = memberId(parsed.urls, "", server.unixSeconds());
-      const member = createMember({ id, peerURLs: parsed.urls, isLearner: request.isLearner });
+      const id = memberId(peerURLs, "", server.unixSeconds());
+      const member = createMember({ id, peerURLs, isLearner: request.isLearner });
       const members = await server.addMember(member, call);
       return { ...answer(members), member: memberMessage(member) };
     }),
@@ -51,6 +54,11 @@ export function clusterMethods(gate: CallGate, server: ClusterServer): Map<strin
     }),
     unaryMethod(gate, rpc.ClusterService.memberUpdate, async (request, identity, call) => {
       gate.requireAdmin(identity);
+      // DIVERGES: etcd checks nothing. Each other member panics at a bad URL, and again at every start.
+      const members = server.members();
+      const hasPeers = members.length > 1 && members.some(({ id }) => id === request.id);
+      if (hasPeers ? validUrls(request.peerURLs) === undefined : areExcessive(request.peerURLs))
+        throw etcdError("MemberBadURLs");
       return answer(await server.updateMember(request.id, request.peerURLs, call));
     }),
     unaryMethod(gate, rpc.ClusterService.memberPromote, async (request, identity, call) => {
@@ -63,6 +71,18 @@ export function clusterMethods(gate: CallGate, server: ClusterServer): Map<strin
       return answer(server.members());
     }),
   ]);
+}
+
+/** DIVERGES: etcd takes megabytes of them. All are parsed and dialled again every few seconds while their member is away. */
+function areExcessive(urls: readonly string[]): boolean {
+  return urls.length > PEER_URLS_MAX || urls.some((url) => url.length > URL_LENGTH_MAX);
+}
+
+/** Sorted, and as Go prints them. */
+function validUrls(urls: readonly string[]): string[] | undefined {
+  if (areExcessive(urls)) return undefined;
+  const parsed = parseUrls(urls);
+  return parsed.ok ? parsed.urls : undefined;
 }
 
 function memberMessage(member: Member): rpc.Member {

@@ -75,6 +75,7 @@ test("what is not a member is refused", () => {
 });
 
 test("URL lists are checked and sorted", () => {
+  assert.deepEqual(parseUrls(["http://a\u2028b:1"]), { ok: true, urls: ["http://a%E2%80%A8b:1"] });
   assert.deepEqual(parseUrls(["http://b:2", " https://a:1 "]), { ok: true, urls: ["http://b:2", "https://a:1"] });
   for (const bad of [
     [],
