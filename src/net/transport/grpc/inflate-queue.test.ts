@@ -1,13 +1,15 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { collectGarbage } from "../../../../test/support/garbage.ts";
-import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
+import { type RawFrame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
 import { ENVELOPE_BYTES } from "../../../codec/grpc/envelope.ts";
 import { FRAME_HEADER_BYTES, FrameType } from "../../../codec/http2/frame.ts";
 import { type InflateOwner, InflateQueue } from "./inflate-queue.ts";
+import type { GrpcMethod, ServerCall } from "./server-call.ts";
 
 test("what a window holds of empty messages behind a compressed one is handed over in no time", async () => {
   let taken = 0;
@@ -19,13 +21,12 @@ test("what a window holds of empty messages behind a compressed one is handed ov
       finished: false,
       receivingPaused: false,
       takeInflated: (message) => {
+        if (taken === 0) inflatedMs = performance.now();
         assert.equal(message.length, taken++ === 0 ? large.length : 0);
       },
       gather: () => undefined,
       refuse: (_code, message) => assert.fail(message),
-      setInflating: (isInflating) => {
-        if (!isInflating) inflatedMs = performance.now();
-      },
+      onInflating: () => undefined,
       onInflatedAll: resolve,
     };
     const queue = new InflateQueue(owner, "gzip", 1 << 20);
@@ -49,7 +50,7 @@ test("a stream whose next message is always there before the last one is inflate
       },
       gather: () => undefined,
       refuse: (_code, message) => assert.fail(message),
-      setInflating: () => {
+      onInflating: () => {
         if (left !== 0) return;
         collectGarbage();
         // What the first one found is given back at the latest when the next one begins.
@@ -107,7 +108,7 @@ test("messages stay compressed while their call takes none", () => {
     },
     gather() {},
     refuse: () => assert.fail(),
-    setInflating() {},
+    onInflating() {},
     onInflatedAll: () => void seen.push("all"),
   };
   const queue = new InflateQueue(owner, "gzip", 1 << 20);
@@ -117,4 +118,30 @@ test("messages stay compressed while their call takes none", () => {
     owner.receivingPaused = false;
     queue.resume();
   }
+});
+
+test("a call that pauses again and again opens its window only when no compressed message waits", async (t) => {
+  const paused: ServerCall[] = [];
+  const open = (call: ServerCall): void => {
+    call.onMessage = () => {
+      call.pauseReceiving();
+      paused.push(call);
+    };
+  };
+  const router = new Map<string, GrpcMethod>([["/test.Slow/Take", { kind: "stream", clientStreams: true, open }]]);
+  const server = await echoTransport({ router, limits: { streamWindowBytes: 65_535 } });
+  t.after(() => server.transport.close(0));
+  const raw = await RawHttp2.connect(server.port);
+  const message = raw.message(1, gzipSync(randomBytes(5000)), false);
+  message[FRAME_HEADER_BYTES] = 1;
+  raw.send(raw.callHeaders(1, "/test.Slow/Take", ["grpc-encoding", "gzip"]), ...Array(10).fill(message));
+  const opensWindow = (frame: RawFrame): boolean => frame.type === FrameType.WindowUpdate && frame.streamId === 1;
+  for (let i = 0; i < 10; i++) {
+    do await delay(5);
+    while (paused.length === 0);
+    assert.ok(!raw.frames.some(opensWindow), `after ${i} messages`);
+    paused.pop()!.resumeReceiving();
+  }
+  await raw.next(opensWindow);
+  raw.destroy();
 });

@@ -12,8 +12,8 @@ export interface InflateOwner {
   refuse(code: GrpcCode, message: string): void;
   /** So many bytes more are held for the call, or fewer. */
   gather(bytes: number): void;
-  /** An inflation off the main thread begins or has ended: meanwhile nothing more should come. */
-  setInflating(inflating: boolean): void;
+  /** An inflation begins: nothing more should come until everything has been handed over. */
+  onInflating(): void;
   /** Everything has been handed over. */
   onInflatedAll(): void;
 }
@@ -85,7 +85,7 @@ export class InflateQueue {
       owner.refuse(GrpcCode.Internal, "grpc: compressed flag set with identity or empty encoding");
     } else {
       this.#inflating = true;
-      owner.setInflating(true);
+      owner.onInflating();
       inflateMessage(message, this.#messageBytesMax, (result) => {
         this.#forget(message);
         this.#onInflated(result);
@@ -96,7 +96,6 @@ export class InflateQueue {
   #onInflated(result: InflateResult): void {
     this.#inflating = false;
     if (this.#owner.finished) return;
-    this.#owner.setInflating(false);
     if (!result.ok) {
       this.#owner.refuse(result.code, result.message);
       return;

@@ -31,7 +31,6 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   #requestSeen: boolean;
   /** Made for the first compressed message. */
   #inflates: InflateQueue | undefined;
-  #inflating: boolean;
   #halfClosed: boolean;
   #endCounted: boolean;
   /** Bytes counted in the connection's gathered bytes. */
@@ -49,7 +48,6 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     this.#request = undefined;
     this.#requestSeen = false;
     this.#inflates = undefined;
-    this.#inflating = false;
     this.receivingPaused = false;
     this.#halfClosed = false;
     this.#endCounted = false;
@@ -191,13 +189,12 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     this.#take(message, this.#halfClosed);
   }
 
-  setInflating(inflating: boolean): void {
-    this.#inflating = inflating;
-    if (inflating) this.pauseCredit();
-    else if (!this.receivingPaused) this.resumeCredit();
+  onInflating(): void {
+    this.pauseCredit();
   }
 
   onInflatedAll(): void {
+    if (!this.receivingPaused) this.resumeCredit();
     if (this.#halfClosed) this.#deliverEnd();
   }
 
@@ -252,10 +249,10 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
 
   resumeReceiving(): void {
     this.receivingPaused = false;
-    if (!this.#inflating) this.resumeCredit();
     const inflates = this.#inflates;
     // Whoever resumes does not expect messages within that call.
     if (inflates?.idle === false) this.server.clock.nextTurn(() => inflates.resume());
+    else this.resumeCredit();
   }
 
   protected releaseRequests(): void {
