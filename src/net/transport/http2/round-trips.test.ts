@@ -33,3 +33,16 @@ test("more may be under way over longer ways; a peer that is slow for a while do
   assert.equal(roundTrip(15), 65_536);
   assert.equal(roundTrip(1), 65_536);
 });
+
+test("more may be under way while it is the server's own long turns that delay the acknowledgements", () => {
+  const { trips, back } = askedRoundTrips();
+  const roundTrip = (...how: Parameters<typeof back>): number => {
+    trips.ask({ onRoundTrip: () => {} });
+    back(...how);
+    return trips.flightBytesMax;
+  };
+  assert.equal(roundTrip(1), 65_536);
+  assert.ok(roundTrip(10, "busy") > 500_000);
+  assert.equal(roundTrip(1000, "busy"), 4 << 20);
+  assert.equal(roundTrip(10), 65_536);
+});

@@ -11,6 +11,10 @@ const FLIGHT_BYTES_MAX = 4 << 20;
 const NEAR_MS = 15;
 /** A PING tells nothing of what was sent behind it, so a sender over a long way reaches half of that: 13 MB/s. */
 const BYTES_PER_MS = FLIGHT_BYTES_MIN / 2.5;
+/** An acknowledgement that comes at once is read after up to so many ends of a turn. */
+const PROMPT_TURNS = 2;
+/** More than the events of the writes that a server applies in that time, twice. */
+const BYTES_PER_BUSY_MS = 2 * FLIGHT_BYTES_MIN;
 
 export interface RoundTripWaiter {
   /** The peer has acknowledged a PING that was sent after the asking. */
@@ -25,6 +29,10 @@ export class RoundTrips {
   #startedMs: number;
   /** Of all so far; 0 before the first. */
   #shortestMs: number;
+  /** Of the PING under way: whether its acknowledgement could have been read by now. */
+  #trip: { isLate: boolean };
+  /** The last round trip, if it only took as long as this server's turns; otherwise 0. */
+  #busyMs: number;
 
   constructor(clock: Clock, sendPing: () => void) {
     this.#clock = clock;
@@ -33,11 +41,14 @@ export class RoundTrips {
     this.#next = [];
     this.#startedMs = 0;
     this.#shortestMs = 0;
+    this.#trip = { isLate: false };
+    this.#busyMs = 0;
   }
 
-  /** Bytes that a sender may be ahead of its reader, 64 KiB to 4 MiB: more over longer ways. */
+  /** Bytes that a sender may be ahead of its reader, 64 KiB to 4 MiB: more over longer ways, and while its own turns are long. */
   get flightBytesMax(): number {
-    return Math.max(FLIGHT_BYTES_MIN, Math.min(FLIGHT_BYTES_MAX, BYTES_PER_MS * (this.#shortestMs - NEAR_MS)));
+    const bytes = Math.max(BYTES_PER_MS * (this.#shortestMs - NEAR_MS), BYTES_PER_BUSY_MS * this.#busyMs);
+    return Math.max(FLIGHT_BYTES_MIN, Math.min(FLIGHT_BYTES_MAX, bytes));
   }
 
   ask(waiter: RoundTripWaiter): void {
@@ -49,7 +60,16 @@ export class RoundTrips {
     this.#asked = this.#next;
     this.#next = [];
     this.#startedMs = this.#clock.now();
+    this.#trip = { isLate: false };
+    this.#countTurns(this.#trip, PROMPT_TURNS);
     this.#sendPing();
+  }
+
+  #countTurns(trip: { isLate: boolean }, left: number): void {
+    this.#clock.nextTurn(() => {
+      if (left === 0) trip.isLate = true;
+      else this.#countTurns(trip, left - 1);
+    });
   }
 
   /** The PING came back. */
@@ -58,6 +78,7 @@ export class RoundTrips {
     if (asked.length === 0) return;
     const tookMs = this.#clock.now() - this.#startedMs;
     this.#shortestMs = this.#shortestMs === 0 ? tookMs : Math.min(this.#shortestMs, tookMs);
+    this.#busyMs = this.#trip.isLate ? 0 : tookMs;
     this.#asked = [];
     if (this.#next.length > 0) this.#start();
     for (const waiter of asked) waiter.onRoundTrip();
