@@ -5,7 +5,7 @@
  * - Entries at or below the consistent index were applied before the restart: only raft's bookkeeping sees them.
  * - A slice ends with the consistent index in the same batch of the backend as the effects of its entries.
  * - Whoever waits for a configuration change hears of it after raft knows that it is applied, else the next one would be refused.
- * - While the database's disk is behind, nothing is applied until it has caught up: writers wait, and memory stays bounded.
+ * - While the database is behind, nothing is applied until it has caught up: writers wait, and memory stays bounded.
  */
 import { assert } from "../../base/assert.ts";
 import { type EtcdError, etcdError } from "../../base/etcd-error.ts";

@@ -137,3 +137,19 @@ test("who waits for a commit while a defragmentation fails to put its copy in pl
   await assert.rejects(waiting!, BackendFatalError);
   await backend.close();
 });
+
+test("writers that outpace a defragmentation are asked to wait, until its end at the latest", async () => {
+  const backend = await BoltBackend.open(options(new MemoryDisk()));
+  put(backend, 0, 50_000, "a");
+  const done = backend.defragment();
+  await backend.commit();
+  const value = new Uint8Array(1 << 20);
+  for (let i = 0; i < 40; i++) backend.put(Bucket.Key, utf8(`z${i}`), value);
+  backend.endBatch();
+  await backend.commit();
+  const wasBehind = backend.isBehind;
+  await done;
+  const { isBehind } = backend;
+  await backend.close();
+  assert.deepEqual([wasBehind, isBehind], [true, false]);
+});

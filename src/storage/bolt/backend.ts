@@ -109,9 +109,9 @@ export class BoltBackend implements Backend {
     return this.#writes.file.pager.waitedMs;
   }
 
-  /** The disk is slower than the writers: what they go on writing fills the memory. Never true on a full disk. */
+  /** The disk or a defragmentation is slower than the writers: what they go on writing fills the memory. Not for a full disk. */
   get isBehind(): boolean {
-    return this.#writes.isBehind;
+    return this.#writes.isBehind || this.#defragmentation?.isOutpaced === true;
   }
 
   /** See {@link BoltFile.stallMs}. */

@@ -12,6 +12,7 @@ import { type File, FileError, type FileSystem, isOutOfSpace } from "../../io/fi
 import { Slices } from "../../io/slices.ts";
 import { BoltFile } from "./bolt-file.ts";
 import type { TransactionState } from "./bucket-state.ts";
+import { CopyPace } from "./copy-pace.ts";
 import { BoltLockedError } from "./errors.ts";
 import { KeyLog } from "./key-log.ts";
 import { TreeLookup } from "./tree-lookup.ts";
@@ -94,6 +95,7 @@ export class Defragmentation {
   #target: BoltFile | undefined;
   #changed: KeyLog;
   readonly #slab: EntrySlab;
+  readonly #pace: CopyPace;
   /** Length of the copy when it was made durable last. */
   #syncedBytes: number;
   #cancelled: boolean;
@@ -105,6 +107,7 @@ export class Defragmentation {
     this.#target = undefined;
     this.#changed = new KeyLog();
     this.#slab = new EntrySlab();
+    this.#pace = new CopyPace();
     this.#syncedBytes = 0;
     this.#cancelled = false;
   }
@@ -112,6 +115,12 @@ export class Defragmentation {
   /** A commit to the old file was made durable. */
   note(buffer: WriteBuffer): void {
     this.#changed.add(buffer);
+    this.#pace.committed(buffer.writes, buffer.bytes, this.#options.clock.now());
+  }
+
+  /** Writers are to wait a little. */
+  get isOutpaced(): boolean {
+    return this.#pace.isOutpaced(this.#options.clock.now());
   }
 
   /** Makes {@link copy} and {@link finish} reject soon. */
@@ -198,6 +207,7 @@ export class Defragmentation {
     let batch = new BucketBuffer();
     let bytes = 0;
     const flush = async (): Promise<void> => {
+      this.#pace.copied(batch.keys.length, bytes);
       const full = batch;
       batch = new BucketBuffer();
       bytes = 0;
@@ -245,6 +255,7 @@ export class Defragmentation {
       bytes += ops.set(key.slice(), value === undefined ? null : value.slice());
       if (++count >= BATCH_KEYS || bytes >= BATCH_BYTES) {
         await this.#writeAll(batch);
+        this.#pace.copied(count, bytes);
         batch = new Map();
         count = 0;
         bytes = 0;

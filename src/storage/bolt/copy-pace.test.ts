@@ -1,0 +1,20 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { CopyPace } from "./copy-pace.ts";
+
+test("writers of half the copy's speed never wait", () => {
+  const pace = new CopyPace();
+  for (let i = 0; i < 100; i++) {
+    pace.committed(10_000, 1e6, 0);
+    assert.equal(pace.isOutpaced(0), false);
+    pace.copied(20_000, 2e6);
+  }
+});
+
+test("faster ones wait until the copy has gained on them, but not for long and not for all of a huge write", () => {
+  const pace = new CopyPace();
+  pace.committed(1e6, 1e9, 1000);
+  assert.deepEqual([pace.isOutpaced(1199), pace.isOutpaced(1200)], [true, false]);
+  pace.copied(0, 40e6);
+  assert.equal(pace.isOutpaced(1000), false);
+});
