@@ -36,6 +36,7 @@ export interface CompactionPlan {
 
 /** What a compaction works on: the store. */
 export interface CompactedStore {
+  readonly counts: { readonly puts: number };
   readonly backend: Backend;
   readonly index: KeyIndex;
   /** The compaction whose steps may run. */
@@ -136,6 +137,11 @@ export class CompactionJob {
       this.#store.compactionDone(this, this.#plan.previousDone ? this.#hash : undefined);
     }
     backend.endBatch();
+  }
+
+  /** Puts that its store has taken so far. */
+  get storePuts(): number {
+    return this.#store.counts.puts;
   }
 
   /** Hashes an entry; true when it is to be deleted. */

@@ -37,6 +37,7 @@ async function start(sleepMs: number): Promise<{
   backend: BoltBackend;
   clock: HandClock;
   runner: CompactionRunner;
+  store: Store;
   job: CompactionJob;
   /** Until the runner waits for time to pass, or is done. */
   settled: (done: Promise<unknown>) => Promise<void>;
@@ -45,7 +46,7 @@ async function start(sleepMs: number): Promise<{
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   const config = { compactionBatchLimit: 1, compactionSleepIntervalMs: sleepMs };
   const runner = new CompactionRunner({ clock, logger: SILENT_LOGGER, config, makeRoom: async () => false });
-  const { job } = compactedStore(backend);
+  const { store, job } = compactedStore(backend);
   const settled = async (done: Promise<unknown>): Promise<void> => {
     let isDone = false;
     const end = (): void => void (isDone = true);
@@ -55,7 +56,7 @@ async function start(sleepMs: number): Promise<{
       await new Promise((resolve) => setImmediate(resolve));
     }
   };
-  return { backend, clock, runner, job, settled };
+  return { backend, clock, runner, store, job, settled };
 }
 
 test("stopping ends a compaction in its pause, however long that is", async () => {
@@ -154,6 +155,25 @@ test("batches that delete little keep their pauses, and share their commits", as
   assert.ok(pauses >= 28, `${pauses} pauses`);
   assert.equal(commits.callCount(), 3, "at the beginning, and after each 100 deletions");
   await backend.close();
+});
+
+test("beside busy writers, batches do not wait for commits of their own", async (t) => {
+  const { backend, clock, runner, store, job, settled } = await start(1);
+  const commits = t.mock.method(backend, "commit").mock;
+  const done = runner.run(job, backend);
+  let pauses = 0;
+  for (; !job.isDone; pauses++) {
+    await settled(done);
+    store.beginWrite();
+    for (let i = 0; i < 50; i++) store.put(`new${i}`, utf8(`new${i}`), utf8("v"), 0n);
+    store.endWrite();
+    backend.endBatch();
+    clock.advance(1);
+  }
+  await done;
+  await backend.close();
+  assert.equal(job.deletedEntries, 870);
+  assert.ok(pauses > 10 && commits.callCount() <= 2, `${pauses} pauses, ${commits.callCount()} commits`);
 });
 
 test("a turn compacts the index for a millisecond or two, also when forgetting a key is slow", async (t) => {

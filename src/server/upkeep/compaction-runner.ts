@@ -3,7 +3,7 @@
  * server/storage/mvcc/kvstore_compaction.go).
  *
  * DIVERGES: etcd commits after each batch, with two syncs, though most entries of a Kubernetes cluster stay. Here deletions go with the backend's regular
- * commits until they would fill a batch.
+ * commits until they would fill a batch, and beside busy writers for longer: waiting for their large commits made a compaction slower than they are.
  */
 
 import { EMPTY_BYTES } from "../../base/bytes.ts";
@@ -23,6 +23,8 @@ const WAIT_MS = 10;
 const OUT_OF_SPACE_RETRY_MS = 1000;
 /** How long one reader is kept: pages that become free are not used again while it may need them. */
 const READER_MS_MAX = 1000;
+/** So many may go with the commit of each put. On a full disk, where only small commits may fit, there are no puts. */
+const DELETIONS_PER_PUT = 8;
 
 /** The database as a compaction sees it. */
 export type CompactedBackend = Pick<BoltBackend, "commit" | "pinCommitted" | "sizeBytes" | "sizeInUseBytes">;
@@ -124,7 +126,8 @@ export class CompactionRunner {
       const reader = backend.pinCommitted();
       const endMs = this.#clock.now() + READER_MS_MAX;
       let isOld = false;
-      let committedDeletions = job.deletedEntries;
+      let ownDeletions = 0;
+      let puts = job.storePuts;
       const from: Uint8Array = next;
       next = undefined;
       const visit = (key: Uint8Array, value: Uint8Array): boolean => {
@@ -135,11 +138,15 @@ export class CompactionRunner {
       };
       const pause = (): Promise<void> | undefined => {
         if (job.batchEntries < this.#batchLimit) return undefined;
+        const deletedBefore = job.deletedEntries;
         this.#deleteBatch(job, false);
         isOld = this.#clock.now() + this.#sleepMs >= endMs;
         if (isOld) return undefined;
-        if (job.deletedEntries - committedDeletions < this.#batchLimit) return this.#pause(backend, this.#sleepMs);
-        committedDeletions = job.deletedEntries;
+        const carried = DELETIONS_PER_PUT * (job.storePuts - puts);
+        puts = job.storePuts;
+        ownDeletions += Math.max(0, job.deletedEntries - deletedBefore - carried);
+        if (ownDeletions < this.#batchLimit) return this.#pause(backend, this.#sleepMs);
+        ownDeletions = 0;
         return this.#commit(backend).then(() => this.#pause(backend, this.#sleepMs));
       };
       try {
