@@ -3,7 +3,6 @@
  * end with their turn, so what the response needs of them is encoded at once.
  */
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
-import { WAIT_MS_MAX } from "../mvcc/backend.ts";
 import { PASSED_PER_ENTRY } from "../mvcc/live-entries.ts";
 import type { StagedWrite, Steps } from "../mvcc/staged-write.ts";
 import { stageDeleteRange } from "./delete-range.ts";
@@ -14,6 +13,7 @@ import { PiecePace } from "./piece-pace.ts";
 import { stagePutOp } from "./put.ts";
 import { RangeResult, type RangeSlice } from "./range.ts";
 import { refuseResponse } from "./response-limit.ts";
+import { StepBudget } from "./step-budget.ts";
 import { opsOf, type TxnPath } from "./txn-path.ts";
 import { type OpResult, TxnResult } from "./txn-response.ts";
 import { replacedWeight } from "./txn-weight.ts";
@@ -30,9 +30,7 @@ export class StagedTxn {
   readonly #slice: RangeSlice;
   readonly #pace: PiecePace;
   /** Of the puts of this step. Ranges and deletions end their steps themselves. */
-  #weight: number;
-  /** What the disk had been waited for before them. */
-  #waitedMs: number;
+  readonly #budget: StepBudget;
   /** Of all ranges so far. Each may be the whole database. */
   #rangeBytes: number;
 
@@ -43,27 +41,24 @@ export class StagedTxn {
     this.#respond = respond;
     this.#slice = { keys: keysPerStep, bytes, entries: keysPerStep * PASSED_PER_ENTRY };
     this.#pace = new PiecePace(bytes, PIECE_WAIT_MS);
-    this.#weight = 0;
-    this.#waitedMs = write.store.backend.waitedMs;
+    this.#budget = new StepBudget(write.store.backend, keysPerStep);
     this.#rangeBytes = 0;
   }
 
   /** The operations have passed their checks. The last step changes nothing, so all events can be encoded before it. */
   *execute(request: TxnRequest, path: TxnPath): Steps<TxnResult> {
     const result = yield* this.#executeTxn(request, path);
-    if (this.#weight > 0) yield;
+    if (this.#budget.weight > 0) yield;
     return result;
   }
 
   *#executeTxn(request: TxnRequest, path: TxnPath): Steps<TxnResult> {
-    const { backend } = this.#write.store;
     const results: OpResult[] = [];
     let nested = 0;
     for (const op of opsOf(request, path)) {
-      if (this.#weight >= this.#slice.keys || backend.waitedMs - this.#waitedMs > WAIT_MS_MAX) {
+      if (this.#budget.isSpent) {
         yield;
-        this.#weight = 0;
-        this.#waitedMs = backend.waitedMs;
+        this.#budget.restart();
       }
       if (op.requestPut !== undefined) results.push(this.#put(op.requestPut));
       else if (op.requestTxn === undefined) results.push(yield* this.#executeOnRange(op));
@@ -73,7 +68,7 @@ export class StagedTxn {
   }
 
   #put(request: PutRequest): OpResult {
-    this.#weight += replacedWeight(this.#write.store, request);
+    this.#budget.weight += replacedWeight(this.#write.store, request);
     return stagePutOp(this.#write, request, this.#respond);
   }
 

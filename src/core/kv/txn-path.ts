@@ -3,10 +3,10 @@
  * be on ranges of a million keys, so the path is found in slices; what is written meanwhile makes no difference, but that state must not be compacted.
  */
 import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
-import { WAIT_MS_MAX } from "../mvcc/backend.ts";
 import type { Steps } from "../mvcc/staged-write.ts";
 import type { Store } from "../mvcc/store.ts";
 import { Condition } from "./compare.ts";
+import { StepBudget } from "./step-budget.ts";
 
 /** Keys looked at between two looks at what is left of a slice. Few: the value of each may have to come from a slow disk. */
 const KEYS_AT_ONCE = 16;
@@ -22,11 +22,15 @@ export function opsOf(request: TxnRequest, path: TxnPath): readonly RequestOp[] 
 }
 
 /** All operations on the path, nested transactions flattened. */
-export function flatOps(request: TxnRequest, path: TxnPath, into: RequestOp[] = []): RequestOp[] {
+export function flatOps(request: TxnRequest, path: TxnPath): readonly RequestOp[] {
+  return path.nested.length === 0 ? opsOf(request, path) : appendOps(request, path, []);
+}
+
+function appendOps(request: TxnRequest, path: TxnPath, into: RequestOp[]): RequestOp[] {
   let nested = 0;
   for (const op of opsOf(request, path)) {
     if (op.requestTxn === undefined) into.push(op);
-    else flatOps(op.requestTxn, path.nested[nested++]!, into);
+    else appendOps(op.requestTxn, path.nested[nested++]!, into);
   }
   return into;
 }
@@ -47,10 +51,7 @@ export class TxnPathFinder {
   readonly #keysPerStep: number;
   readonly #atRevision: number;
   readonly #steps: Steps<TxnPath>;
-  /** Of what this step has looked at. */
-  #weight: number;
-  /** What the disk had been waited for when the step began. */
-  #waitedMs: number;
+  readonly #budget: StepBudget;
 
   constructor(store: Store, request: TxnRequest, keysPerStep: number) {
     this.conditions = 0;
@@ -58,20 +59,14 @@ export class TxnPathFinder {
     this.#keysPerStep = keysPerStep;
     this.#atRevision = store.revision;
     this.#steps = this.#pathOf(request);
-    this.#weight = 0;
-    this.#waitedMs = 0;
+    this.#budget = new StepBudget(store.backend, keysPerStep);
   }
 
   /** Undefined when there is more to look at. Not to be called again after it has given the path. */
   step(): TxnPath | undefined {
-    this.#weight = 0;
-    this.#waitedMs = this.#store.backend.waitedMs;
+    this.#budget.restart();
     const { done, value } = this.#steps.next();
     return done ? value : undefined;
-  }
-
-  get #isStepOver(): boolean {
-    return this.#weight >= this.#keysPerStep || this.#store.backend.waitedMs - this.#waitedMs > WAIT_MS_MAX;
   }
 
   *#pathOf(request: TxnRequest): Steps<TxnPath> {
@@ -82,16 +77,16 @@ export class TxnPathFinder {
       this.conditions++;
       const keys = compare.rangeEnd.length === 0 ? 1 : Math.min(KEYS_AT_ONCE, this.#keysPerStep);
       do {
-        if (this.#isStepOver) yield;
+        if (this.#budget.isSpent) yield;
         succeeded = condition.holds(keys);
-        this.#weight += Math.max(keys, condition.weight);
+        this.#budget.weight += Math.max(keys, condition.weight);
       } while (succeeded === undefined);
     }
     const nested: TxnPath[] = [];
     for (const { requestTxn } of succeeded ? request.success : request.failure) {
       if (requestTxn === undefined) continue;
-      if (this.#isStepOver) yield;
-      this.#weight++;
+      if (this.#budget.isSpent) yield;
+      this.#budget.weight++;
       nested.push(yield* this.#pathOf(requestTxn));
     }
     return { succeeded, nested };
