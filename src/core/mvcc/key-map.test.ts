@@ -4,12 +4,15 @@ import fc from "../../../test/support/fast-check.ts";
 import { KeyMap, shardOf } from "./key-map.ts";
 
 test("a KeyMap holds what a Map holds", () => {
-  const changes = fc.array(fc.record({ key: fc.nat(30), value: fc.option(fc.nat()) }), { size: "medium" });
+  const changes = fc.array(fc.record({ key: fc.nat(230), value: fc.option(fc.nat()) }), {
+    maxLength: 500,
+    size: "medium",
+  });
   fc.assert(
     fc.property(changes, (all) => {
       const [map, twin] = [new KeyMap<number>(), new Map<string, number>()];
       for (const { key, value } of all) {
-        const name = `/key/${key}`.padStart(key % 2 === 0 ? 0 : 20_000);
+        const name = `/key/${key}`.padStart(key <= 200 ? 0 : 20_000);
         assert.equal(map.get(name), twin.get(name));
         for (const each of [map, twin]) {
           if (value === null) each.delete(name);
