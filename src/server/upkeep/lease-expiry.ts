@@ -2,7 +2,8 @@
  * Expiry of leases on the leader, and their checkpoints: both through raft (etcd server/etcdserver/server.go, revokeExpiredLeases).
  *
  * DIVERGES: what one leader found is proposed in its own term or not at all. etcd passes it on to the next leader, which may have renewed the lease. And only while
- * the lease is that one: whoever revokes it and grants the ID again would lose the new one, and its keys.
+ * the lease is that one: whoever revokes it and grants the ID again would lose the new one, and its keys. That is judged by what is applied: a revocation and a
+ * grant that still wait in the log are not seen.
  */
 import { idHex } from "../../base/bytes.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
