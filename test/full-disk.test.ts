@@ -4,14 +4,16 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
-import { existsSync, rmSync, statfsSync, symlinkSync } from "node:fs";
+import { existsSync, rmSync, statfsSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { type Etcd, startEtcd } from "../src/server/index.ts";
+import { SEGMENT_BYTES } from "../src/storage/wal/wal-options.ts";
 import { http1 } from "./support/http-client.ts";
 import { repository } from "./support/repository.ts";
 import { fill, smallFileSystem } from "./support/small-file-system.ts";
+import { until } from "./support/until.ts";
 
 const text64 = (text: string): string => Buffer.from(text).toString("base64");
 
@@ -49,6 +51,10 @@ async function told(etcd: Etcd): Promise<unknown> {
   };
 }
 
+function isNextSegmentReserved({ dataDir }: Etcd): boolean {
+  return statSync(join(dataDir, "member/wal/0.tmp"), { throwIfNoEntry: false })?.size === SEGMENT_BYTES;
+}
+
 // Two segments of the log are reserved, 64 MB each.
 const disk = smallFileSystem(160);
 const SKIP = typeof disk === "string" ? disk : false;
@@ -65,6 +71,8 @@ test("a disk that fills while running refuses writes with NOSPACE, reads go on, 
     let written = 0;
     try {
       for (; written < 60; written++) assert.equal((await put(etcd, written)).status, 200);
+      // A reservation that runs into the ballast fails and frees what it had taken: the disk would not stay full.
+      await until(() => isNextSegmentReserved(etcd), "the next segment of the log is reserved");
       fill(ballast);
       assert.ok(statfsSync(disk.path).bavail * 4096 < 65536, "the disk is full");
       let refusal: Answer | undefined;
