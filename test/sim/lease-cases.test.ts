@@ -1,8 +1,8 @@
 /** Leases while leadership changes or stands still: none ends early, and none is renewed by a member that leads no more. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { LeaseGrantRequest } from "../../src/proto/generated/rpc.ts";
+import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
+import { LeaseGrantRequest, LeaseRevokeRequest } from "../../src/proto/generated/rpc.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, grant } from "./serving-cluster.ts";
@@ -144,4 +144,66 @@ test("a lease granted by two quick disks is renewed by a leader whose own is slo
     assert.ok(!leader.running!.member.state.lessor.has(77n), "the leader has not written it yet");
     assert.equal(await cluster.await(leases.renew(77n, undefined), 2000, "a renewal"), 60);
   }
+});
+
+for (const [revoker, grantAfterMs] of [
+  ["its owner", 4500],
+  ["its expiry", 6000],
+] as const) {
+  test(`a lease that ${revoker} revoked stays when it is granted again while the disks stand still`, async () => {
+    const { cluster, leader } = await clusterOf(3, 1);
+    const { proposer, state } = leader.running!.member;
+    await grant(cluster, leader, 77n, 5);
+    await cluster.run(4500);
+    for (const node of cluster.nodes) {
+      node.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 5000 });
+      cluster.blameDisk(node);
+    }
+    await cluster.run(grantAfterMs - 4500);
+    const revocation = LeaseRevokeRequest.encode({ id: 77n });
+    const revoked = revoker === "its owner" ? proposer.request(RequestField.LeaseRevoke, revocation) : undefined;
+    const granted = proposer.request(RequestField.LeaseGrant, LeaseGrantRequest.encode({ id: 77n, ttl: 60 }));
+    await cluster.await(Promise.all([revoked, granted]), 7000, "the second grant");
+    await cluster.run(5000);
+    assert.equal(state.lessor.lookup(77n)?.ttlSeconds, 60);
+  });
+}
+
+for (const way of ["the leader", "a follower"]) {
+  test(`a lease stays that is granted again through ${way} in the turn in which its expiry is proposed`, async (t) => {
+    const { cluster, leader } = await clusterOf(3, 1);
+    const { node, proposer, state } = leader.running!.member;
+    await grant(cluster, leader, 77n, 5);
+    const requests = [
+      [RequestField.LeaseRevoke, LeaseRevokeRequest.encode({ id: 77n })],
+      [RequestField.LeaseGrant, LeaseGrantRequest.encode({ id: 77n, ttl: 60 })],
+    ] as const;
+    t.mock.method(proposer, "propose", (...expiry: Parameters<typeof proposer.propose>) => {
+      t.mock.restoreAll();
+      for (const [field, request] of requests) {
+        if (way === "the leader") proposer.propose(field, request, undefined, { settle: () => undefined });
+        // What followers send enters the log at once.
+        else node.propose(encodeRaftRequest(field, request, 0n));
+      }
+      proposer.propose(...expiry);
+    });
+    await cluster.run(10_000);
+    assert.equal(state.lessor.lookup(77n)?.ttlSeconds, 60);
+  });
+}
+
+test("a lease expires though others keep asking for its ID", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  const { metrics, proposer } = leader.running!.member;
+  await grant(cluster, leader, 77n, 5);
+  for (const node of cluster.nodes) {
+    node.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 200, times: 1000 });
+    cluster.blameDisk(node);
+  }
+  const request = LeaseGrantRequest.encode({ id: 77n, ttl: 60 });
+  for (let ms = 0; ms < 7000; ms += 50) {
+    proposer.propose(RequestField.LeaseGrant, request, undefined, { settle: () => undefined });
+    await cluster.run(50);
+  }
+  assert.equal(metrics.leasesExpired, 1);
 });

@@ -39,6 +39,7 @@ import {
   LOCAL_APPLY_THREAD,
   type Message,
   MessageType,
+  NO_LIMIT,
   NONE,
   newEntry,
   newMessage,
@@ -126,6 +127,14 @@ export class RawNode {
    */
   get pendingSnapshotIndex(): number {
     return snapshotIndex(this.#raft.log.unstable.snapshot);
+  }
+
+  /** The entries behind `index` that the log still has, also those that are neither durable nor committed. */
+  entriesAfter(index: number): readonly Entry[] {
+    const { log } = this.#raft;
+    const entries = log.entries(Math.max(index + 1, log.firstIndex()), NO_LIMIT);
+    assert(Array.isArray(entries), "the log has the entries from its first index on");
+    return entries;
   }
 
   /** Whom this member follows right now, also when no Ready has told of it yet; NONE: nobody. */

@@ -21,6 +21,8 @@ export interface PendingRequest {
   readonly abandoned?: boolean;
   /** Once it is cancelled the request is not proposed late either. One that was proposed is still answered: the caller may have to clean up. */
   readonly call?: AskingCall | undefined;
+  /** Enters the log ahead of this member's other waiting proposals: right behind what the log held when `call` was last looked at. */
+  readonly goesFirst?: boolean;
   /** Where the request came from, for the log. */
   readonly remoteAddress?: string | undefined;
   /** Hears when it is proposed and when its result is there. */

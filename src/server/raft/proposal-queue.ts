@@ -34,8 +34,10 @@ export class ProposalQueue {
     return this.#proposals.length === 0 && this.#changes.length === 0 && this.#held.isEmpty;
   }
 
-  add(data: Uint8Array, suffix: number): void {
-    this.#proposals.push({ entry: newEntry(data), suffix });
+  add(data: Uint8Array, suffix: number, goesFirst: boolean): void {
+    const proposal = { entry: newEntry(data), suffix };
+    if (goesFirst) this.#proposals.unshift(proposal);
+    else this.#proposals.push(proposal);
   }
 
   addConfChange(change: ConfChange, suffix: number): void {
@@ -92,7 +94,10 @@ export class ProposalQueue {
   }
 
   #forgetUnwanted(): void {
-    this.#proposals = this.#proposals.filter((p) => !this.#owner.cancelIfUnwanted(p.suffix));
+    const waiting = this.#proposals;
+    // A request that ends here may propose the next one.
+    this.#proposals = [];
+    for (const proposal of waiting) if (!this.#owner.cancelIfUnwanted(proposal.suffix)) this.#proposals.push(proposal);
   }
 
   clear(): void {

@@ -77,7 +77,7 @@ export class Proposer {
     }
     this.#pending.add(suffix, this.#clock.now(), waiting, field);
     waiting.span?.event("Send raft proposal");
-    this.#driver.propose(data, suffix);
+    this.#driver.propose(data, suffix, waiting.goesFirst);
   }
 
   #lagRefusal(field: RequestField): EtcdError | undefined {

@@ -121,8 +121,8 @@ export class RaftDriver {
   }
 
   /** Queues a proposal for the end of this turn; it waits while there is no leader, none that is certain, and while the leadership is handed over. */
-  propose(data: Uint8Array, suffix: number): void {
-    this.#proposals.add(data, suffix);
+  propose(data: Uint8Array, suffix: number, goesFirst = false): void {
+    this.#proposals.add(data, suffix, goesFirst);
     this.schedule();
   }
 

@@ -25,7 +25,10 @@ function leader(): Parts {
   const member = {
     isLeader: true,
     clock: { now: () => 0 },
-    node: { basicStatus: () => ({ hardState: { term: 1 }, softState: { raftState: StateType.StateLeader } }) },
+    node: {
+      basicStatus: () => ({ hardState: { term: 1 }, softState: { raftState: StateType.StateLeader } }),
+      entriesAfter: () => [],
+    },
     state: {
       lessor: { tick: () => parts.expired, lookup, checkpoints: { due: () => [] } },
       auth: { rootInfo: () => undefined },

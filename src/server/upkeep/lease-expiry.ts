@@ -2,8 +2,8 @@
  * Expiry of leases on the leader, and their checkpoints: both through raft (etcd server/etcdserver/server.go, revokeExpiredLeases).
  *
  * DIVERGES: what one leader found is proposed in its own term or not at all. etcd passes it on to the next leader, which may have renewed the lease. And only while
- * the lease is that one: whoever revokes it and grants the ID again would lose the new one, and its keys. That is judged by what is applied: a revocation and a
- * grant that still wait in the log are not seen.
+ * the lease is that one: whoever revokes it and grants the ID again would lose the new one, and its keys. That is judged when the revocation enters
+ * the log, by what is applied and by the entries before it.
  */
 import { idHex } from "../../base/bytes.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
@@ -11,11 +11,19 @@ import { StateType } from "../../core/raft/state-type.ts";
 import { LeaseCheckpointRequest, LeaseRevokeRequest } from "../../proto/generated/rpc.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { PendingRequest } from "../raft/pending-requests.ts";
+import { PendingRegrants } from "./pending-regrants.ts";
 
 /** How often to look. */
 export const LEASE_TICK_MS = 500;
 /** Of the leases that one look found. Those found later do not wait for them: the lessor would name them again only after 3 s. */
 const REVOKES_IN_FLIGHT_MAX = 16;
+
+/** The expired leases that one look found. */
+interface Round {
+  readonly term: number;
+  readonly queue: bigint[];
+  readonly regrants: PendingRegrants;
+}
 
 export class LeaseExpiry {
   readonly #member: MemberHost;
@@ -36,7 +44,7 @@ export class LeaseExpiry {
       const checkpoints = state.lessor.checkpoints.due(now);
       if (checkpoints.length === 0) return;
       const request = LeaseCheckpointRequest.encode({ checkpoints });
-      const pending = this.#inTerm(term, () => undefined);
+      const pending = this.#inTerm(term, { settle: () => undefined });
       proposer.propose(RequestField.LeaseCheckpoint, request, this.#member.state.auth.rootInfo(), pending);
     }
   }
@@ -48,14 +56,13 @@ export class LeaseExpiry {
   }
 
   /** A request that is no longer wanted once the term is over. */
-  #inTerm(term: number, settle: PendingRequest["settle"], span?: PendingRequest["span"]): PendingRequest {
+  #inTerm(term: number, request: PendingRequest): PendingRequest {
     const isOver = (): boolean => this.#termLed !== term;
     return {
       get abandoned() {
         return isOver();
       },
-      settle,
-      span,
+      ...request,
     };
   }
 
@@ -67,30 +74,42 @@ export class LeaseExpiry {
       });
       return;
     }
-    const queue = ids.slice();
-    for (let i = 0; i < REVOKES_IN_FLIGHT_MAX; i++) this.#revokeNext(queue, term);
+    const round = { term, queue: ids.slice(), regrants: new PendingRegrants(this.#member.node) };
+    for (let i = 0; i < REVOKES_IN_FLIGHT_MAX; i++) this.#revokeNext(round);
   }
 
-  #revokeNext(queue: bigint[], term: number): void {
-    const { clock, logger, metrics, proposer, isStopping, state } = this.#member;
-    let id = queue.pop();
-    while (id !== undefined && state.lessor.lookup(id)?.expired(clock.now()) !== true) id = queue.pop();
-    if (id === undefined || isStopping || this.#termLed !== term) return;
-    const span = this.#member.tracer?.root("lease_revoke", ["id", id]);
-    const pending = this.#inTerm(
-      term,
-      (_response, error) => {
+  /** Whether a revocation at the end of the log would hit no other lease than the expired one. */
+  #isDue(id: bigint, { regrants }: Round): boolean {
+    const { appliedIndex, clock, state } = this.#member;
+    return state.lessor.lookup(id)?.expired(clock.now()) === true && !regrants.has(id, appliedIndex);
+  }
+
+  #revokeNext(round: Round): void {
+    const { logger, metrics, proposer, isStopping, state, tracer } = this.#member;
+    if (isStopping || this.#termLed !== round.term) return;
+    let id = round.queue.pop();
+    while (id !== undefined && !this.#isDue(id, round)) id = round.queue.pop();
+    if (id === undefined) return;
+    const span = tracer?.root("lease_revoke", ["id", id]);
+    const isDue = (): boolean => this.#isDue(id, round);
+    const pending = this.#inTerm(round.term, {
+      span,
+      goesFirst: true,
+      call: {
+        get cancelled() {
+          return !isDue();
+        },
+      },
+      settle: (_response, error) => {
         span?.end();
         if (error === undefined) metrics.leasesExpired++;
-        else if (error.kind !== "LeaseNotFound") {
+        else if (error.kind !== "LeaseNotFound" && error.kind !== "Canceled") {
           const lease = BigInt.asUintN(64, id).toString(16).padStart(16, "0");
           logger.warn("failed to revoke lease", { "lease-id": lease, error: error.message });
         }
-        this.#revokeNext(queue, term);
+        this.#revokeNext(round);
       },
-      span,
-    );
-    const request = LeaseRevokeRequest.encode({ id });
-    proposer.propose(RequestField.LeaseRevoke, request, this.#member.state.auth.rootInfo(), pending);
+    });
+    proposer.propose(RequestField.LeaseRevoke, LeaseRevokeRequest.encode({ id }), state.auth.rootInfo(), pending);
   }
 }
