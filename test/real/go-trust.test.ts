@@ -12,6 +12,7 @@ import {
   keyUsage,
   OddCertificate,
   ONLY_ELSEWHERE,
+  offered,
   subjectKeyId,
   UNKNOWN_CRITICAL,
 } from "../support/odd-certificates.ts";
@@ -79,7 +80,7 @@ test(`nothing is trusted that Go refuses, and nearly all that it trusts (seed ${
       "client",
       { wallNow: Date.now },
     );
-    if (!opinion(chain.map(({ raw }) => raw))) continue;
+    if (!opinion(offered(chain))) continue;
     trusted++;
     if (theirs[at]!.includes(GAVE_UP)) unjudged++;
     else assert.equal(theirs[at], "true", lines[at]);

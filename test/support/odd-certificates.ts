@@ -1,18 +1,11 @@
 /** Certificates with any extensions, as people make them with openssl(1): those of `certificate-authority.ts` are always well made. */
 import { createPublicKey, type KeyObject, sign } from "node:crypto";
 import { utf8 } from "../../src/base/bytes.ts";
-import { derName } from "../../src/server/tls/certificate-builder.ts";
-import {
-  DerTag,
-  der,
-  derBitString,
-  derInteger,
-  derObjectId,
-  derSequence,
-  derTime,
-  pemText,
-} from "../../src/server/tls/der.ts";
+import { DerTag, der, derBitString, derInteger, derObjectId, derSequence } from "../../src/codec/der.ts";
+import type { OfferedChain } from "../../src/net/transport/socket/second-opinion.ts";
+import { derName, derTime } from "../../src/server/tls/certificate-builder.ts";
 import { newEcKey } from "../../src/server/tls/ec-key.ts";
+import { pemText } from "../../src/server/tls/pem-blocks.ts";
 
 const DAY_MS = 86_400_000;
 const TRUE = der(DerTag.Boolean, Uint8Array.of(0xff));
@@ -65,6 +58,8 @@ export interface OddOptions {
   /** From and to which day it is valid; today is 0. */
   readonly days?: readonly [number, number] | undefined;
   readonly digest?: "sha1" | "sha256" | undefined;
+  /** These are written as they are, in place of well-made ones. */
+  readonly encoded?: Partial<Record<"serial" | "subject" | "keyInfo", Uint8Array>> | undefined;
 }
 
 export class OddCertificate {
@@ -77,16 +72,16 @@ export class OddCertificate {
 
   constructor(name: string, options: OddOptions = {}) {
     const { extensions = [], privateKey = newEcKey("P-256"), days = [-1, 9], digest = "sha256" } = options;
-    const { issuer = { name, privateKey } } = options;
+    const { issuer = { name, privateKey }, encoded = {} } = options;
     const algorithm = derSequence(derObjectId(digest === "sha1" ? "1.2.840.10045.4.1" : "1.2.840.10045.4.3.2"));
     const tbs = derSequence(
       ...(extensions === null ? [] : [der(0xa0, derInteger(Uint8Array.of(2)))]),
-      derInteger(Uint8Array.of(1)),
+      encoded.serial ?? derInteger(Uint8Array.of(1)),
       algorithm,
       derName({ commonName: issuer.name }),
       derSequence(...days.map((day) => derTime(Date.now() + day * DAY_MS))),
-      derName({ commonName: name }),
-      createPublicKey(privateKey).export({ type: "spki", format: "der" }),
+      encoded.subject ?? derName({ commonName: name }),
+      encoded.keyInfo ?? createPublicKey(privateKey).export({ type: "spki", format: "der" }),
       ...(extensions?.length ? [der(0xa3, derSequence(...extensions))] : []),
     );
     this.name = name;
@@ -95,4 +90,9 @@ export class OddCertificate {
     this.cert = pemText("CERTIFICATE", this.raw);
     this.key = privateKey.export({ type: "pkcs8", format: "pem" }).toString();
   }
+}
+
+/** As a peer sends them, its own first. */
+export function offered([leaf, ...issuers]: readonly { readonly raw: Uint8Array }[]): OfferedChain {
+  return { raw: leaf?.raw ?? new Uint8Array(0), issuers: () => issuers };
 }

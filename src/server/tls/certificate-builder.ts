@@ -9,7 +9,7 @@
 import { createPublicKey, type KeyObject, sign } from "node:crypto";
 import { isIP } from "node:net";
 import { utf8 } from "../../base/bytes.ts";
-import { DerTag, der, derBitString, derInteger, derObjectId, derSequence, derTime } from "./der.ts";
+import { DerTag, der, derBitString, derInteger, derObjectId, derSequence } from "../../codec/der.ts";
 
 export interface CertificateName {
   readonly organization?: string;
@@ -119,4 +119,15 @@ function ipv6Bytes(text: string): Uint8Array {
 
 function quadGroups([a = 0, b = 0, c = 0, d = 0]: readonly number[]): string {
   return `${(a * 256 + b).toString(16)}:${(c * 256 + d).toString(16)}`;
+}
+
+/** Seconds precision; UTCTime until 2049 as RFC 5280 (4.1.2.5) asks. */
+export function derTime(epochMs: number): Uint8Array {
+  const digits = new Date(epochMs)
+    .toISOString()
+    .replace(/\.\d+Z$/, "Z")
+    .replaceAll(/[-:T]/g, "");
+  return Number(digits.slice(0, 4)) < 2050
+    ? der(DerTag.UtcTime, utf8(digits.slice(2)))
+    : der(DerTag.GeneralizedTime, utf8(digits));
 }

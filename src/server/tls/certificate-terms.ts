@@ -7,7 +7,7 @@
  * ```
  */
 import { type KeyObject, X509Certificate } from "node:crypto";
-import { type DerElement, DerTag, derObjectId, readDer } from "./der.ts";
+import { type DerElement, DerTag, derObjectId, readDer } from "../../codec/der.ts";
 
 export interface CertificateTerms {
   readonly certificate: X509Certificate;
@@ -24,7 +24,7 @@ export interface CertificateTerms {
   readonly isAuthority: boolean;
   /** How many more authorities may follow it in a chain. */
   readonly pathLength: number;
-  /** Dotted IDs of its extended key usage; undefined without one. */
+  /** The IDs of its extended key usage, as {@link idOf} gives them; undefined without one. */
   readonly purposes: readonly string[] | undefined;
 }
 
@@ -33,7 +33,7 @@ function hex(bytes: Uint8Array): string {
 }
 
 /** The contents of an object identifier, in hex. */
-function idOf(dotted: string): string {
+export function idOf(dotted: string): string {
   return hex(derObjectId(dotted).subarray(2));
 }
 
@@ -76,6 +76,8 @@ function termsOf(certificate: X509Certificate): CertificateTerms {
   const usage = extensions.get(KEY_USAGE);
   // Behind the count of unused bits.
   const maySign = usage === undefined || (contentsOf(readDer(usage)?.[0], DerTag.BitString)[1]! & KEY_CERT_SIGN) !== 0;
+  // Not `certificate.keyUsage`: a long ID there ends the process.
+  const purposes = extensions.get(EXTENDED_KEY_USAGE);
   return {
     certificate,
     key: certificate.publicKey,
@@ -86,7 +88,7 @@ function termsOf(certificate: X509Certificate): CertificateTerms {
     isVersion1,
     isAuthority: isMarked && maySign,
     pathLength: basic[1] === undefined ? Number.POSITIVE_INFINITY : countIn(basic[1]),
-    purposes: extensions.has(EXTENDED_KEY_USAGE) ? (certificate.keyUsage ?? []) : undefined,
+    purposes: purposes && sequenceIn(purposes).map((id) => hex(contentsOf(id, DerTag.ObjectId))),
   };
 }
 

@@ -1,23 +1,30 @@
 /** Certificates that OpenSSL refuses, between a listener and those who dial it. Random chains are compared with Go in `test/real/go-trust.test.ts`. */
 import assert from "node:assert/strict";
 import { createPrivateKey, generateKeyPairSync } from "node:crypto";
+import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { connect, createServer, TLSSocket } from "node:tls";
+import { closedSocket } from "../../../test/support/closed-socket.ts";
 import {
   authorityKeyId,
   basicConstraints,
   extendedKeyUsage,
+  extension,
   FOR_LOCALHOST,
   keyUsage,
   OddCertificate,
   type OddOptions,
   ONLY_ELSEWHERE,
+  offered,
   subjectKeyId,
   UNKNOWN_CRITICAL,
 } from "../../../test/support/odd-certificates.ts";
 import { hostUrl } from "../../base/go-url.ts";
+import { DerTag, der, derBitString, derObjectId, derSequence } from "../../codec/der.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeRandom } from "../../io/node/random.ts";
@@ -134,7 +141,55 @@ test("neither side takes a certificate of another authority, or of one that was 
   const { secondOpinion } = trusted.dialPeers();
   writeFileSync(trusted.trustedCaFile, root.cert);
   assert.deepEqual(await bothWays(), [false, false, false, false]);
-  assert.equal(secondOpinion!([leaf(nextRoot).raw]), false);
+  assert.equal(secondOpinion!(offered([leaf(nextRoot)])), false);
+});
+
+const crossSigned = authority("cross", { issuer: root });
+const CIRCLE = [crossSigned, authority("root", { issuer: crossSigned, privateKey: root.privateKey })];
+const P256 = derSequence(derObjectId("1.2.840.10045.2.1"), derObjectId("1.2.840.10045.3.1.7"));
+const atInfinity = authority("far", { encoded: { keyInfo: derSequence(P256, derBitString(Uint8Array.of(0))) } });
+const LONG_PURPOSE = extension("2.5.29.37", derSequence(derObjectId(`1.2${".99999".repeat(300)}`)));
+const NO_TEXT = derSequence(der(DerTag.Set, derSequence(derObjectId("2.5.4.3"), derSequence())));
+
+/** Some version of Node aborts or hangs when it is asked about each of these. */
+const HOSTILE: Readonly<Record<string, Party>> = {
+  "an issuer whose key is the point at infinity": { trusts: [root], shows: [leaf(atInfinity), atInfinity] },
+  "a very long purpose": { trusts: [root], shows: [leaf(undefined, { extensions: [LONG_PURPOSE] })] },
+  "a name that is no text": { trusts: [root], shows: [leaf(nextRoot, { encoded: { subject: NO_TEXT } })] },
+  "the name of an authority in a circle": { trusts: CIRCLE, shows: [leaf(nextRoot)] },
+};
+
+for (const [what, { trusts, shows }] of Object.entries(HOSTILE))
+  test(`both sides refuse a stranger with ${what}, and go on`, async (t) => {
+    const tls = tlsOf(t, { trusts, shows: [leaf(root)] });
+    const port = await serve(t, tls);
+    const stranger = { cert: pemOf(shows), key: shows[0]!.key, ciphers: "DEFAULT@SECLEVEL=0" };
+    const client = connect({ ...stranger, port, host: "127.0.0.1", rejectUnauthorized: false });
+    client.on("error", () => undefined).write("GET / HTTP/1.0\r\n\r\n");
+    await closedSocket(client.resume());
+    assert.equal(client.bytesRead, 0);
+    const server = createServer(stranger, (socket) =>
+      socket
+        .on("error", () => undefined)
+        .end("HTTP/1.0 200 OK\r\n\r\n")
+        .resume(),
+    );
+    t.after(() => server.close());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    assert.deepEqual(await connects((server.address() as AddressInfo).port, tls), [false, false]);
+    assert.deepEqual(await connects(port, tls), [true, true]);
+  });
+
+test("issuers that are not needed are not read: Node would never free them", async (t) => {
+  const { mock } = t.mock.method(TLSSocket.prototype, "getPeerX509Certificate");
+  for (const shows of [
+    [leaf(middle), middle],
+    [leaf(root, { extensions: ODD }), root],
+  ]) {
+    const tls = tlsOf(t, { trusts: [root], shows });
+    assert.deepEqual(await connects(await serve(t, tls), tls), [true, true]);
+  }
+  assert.equal(mock.callCount(), 0);
 });
 
 /** A leaf below an authority with these options, which stands below the root. */
@@ -180,7 +235,7 @@ const REFUSED: Readonly<Record<string, readonly OddCertificate[]>> = {
 
 test("no second opinion is in favour of what Go refuses, or of what is not understood", () => {
   const opinion = goTrust([root.cert], "client", clock);
-  const isTrusted = (chain: readonly OddCertificate[]): boolean => opinion(chain.map(({ raw }) => raw));
+  const isTrusted = (chain: readonly OddCertificate[]): boolean => opinion(offered(chain));
   assert.ok(isTrusted(below({ extensions: [CA] })) && isTrusted([leaf(bounded), bounded]));
   assert.deepEqual(
     Object.keys(REFUSED).filter((what) => isTrusted(REFUSED[what]!)),
@@ -194,5 +249,18 @@ test("a certificate with any bit changed is refused, and nothing is thrown", () 
   const changed = Array.from({ length: raw.length * 8 }, (_, bit) =>
     raw.with(bit >> 3, raw[bit >> 3]! ^ (1 << (bit & 7))),
   );
-  assert.deepEqual([opinion([raw]), changed.findIndex((bytes) => opinion([bytes]))], [true, -1]);
+  assert.deepEqual(
+    [opinion(offered([{ raw }])), changed.findIndex((bytes) => opinion(offered([{ raw: bytes }])))],
+    [true, -1],
+  );
+});
+
+test("strangers' issuers are read up to a limit, which spares certificates that were trusted or need none", (t) => {
+  const opinion = goTrust([root.cert], "client", clock);
+  const known = offered([leaf(middle), middle]);
+  assert.ok(opinion(known));
+  const issuers = t.mock.fn(() => [{ raw: new Uint8Array(100_000) }]);
+  for (let i = 0; i < 20; i++) assert.ok(!opinion({ raw: leaf(nextRoot).raw, issuers }));
+  assert.equal(issuers.mock.callCount(), 11);
+  assert.ok(opinion(known) && opinion(known) && opinion(offered([leaf(root)])));
 });

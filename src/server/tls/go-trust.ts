@@ -6,16 +6,16 @@
  * Less is: no constraints on names or policies, no RSA below 2048 bits.
  */
 import type { Clock } from "../../io/clock.ts";
-import type { SecondOpinion } from "../../net/transport/socket/second-opinion.ts";
-import { type CertificateTerms, certificateTerms } from "./certificate-terms.ts";
+import { type SecondOpinion, secondOpinionOf } from "../../net/transport/socket/second-opinion.ts";
+import { type CertificateTerms, certificateTerms, idOf } from "./certificate-terms.ts";
 
-const PURPOSE_IDS = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" } as const;
-const ANY_PURPOSE = "2.5.29.37.0";
+const PURPOSE_IDS = { server: idOf("1.3.6.1.5.5.7.3.1"), client: idOf("1.3.6.1.5.5.7.3.2") };
+const ANY_PURPOSE = idOf("2.5.29.37.0");
 const RSA_BITS_MIN = 2048;
 const CURVES: readonly string[] = ["prime256v1", "secp384r1", "secp521r1"];
 
 /** What the other side of a connection is. */
-export type Purpose = keyof typeof PURPOSE_IDS;
+export type Purpose = "server" | "client";
 
 /** An authority that is trusted, and how many more may follow it. */
 interface Issuer {
@@ -32,13 +32,15 @@ export function goTrust(
   clock: Pick<Clock, "wallNow">,
 ): SecondOpinion {
   let trusted: (CertificateTerms | undefined)[] | undefined;
-  return (chain) => {
+  return secondOpinionOf((chain) => {
     const isUsable = (terms: CertificateTerms | undefined): terms is CertificateTerms =>
-      terms !== undefined && isValid(terms, clock.wallNow()) && serves(terms, purpose) && hasStrongKey(terms);
+      terms !== undefined && isValid(terms, clock.wallNow()) && serves(terms, purpose);
     const [leaf, ...offered] = chain.map(certificateTerms);
     trusted ??= authorities.map(certificateTerms);
-    return isUsable(leaf) && descendsFrom(leaf, trusted.filter(isUsable), offered.filter(isUsable));
-  };
+    return (
+      isUsable(leaf) && descendsFrom(leaf, trusted.filter(isUsable).filter(hasStrongKey), offered.filter(isUsable))
+    );
+  });
 }
 
 /** From the trusted ones downwards, so that no key is used before somebody vouches for it. */
@@ -50,10 +52,10 @@ function descendsFrom(leaf: CertificateTerms, roots: CertificateTerms[], offered
   const unproved = new Set(offered.filter(({ isAuthority }) => isAuthority));
   // The list grows while it is read.
   for (const issuer of issuers) {
-    if (hasSigned(issuer, leaf)) return true;
+    if (vouchesFor(issuer, leaf)) return true;
     if (issuer.pathLength === 0) continue;
     for (const next of unproved) {
-      if (!hasSigned(issuer, next)) continue;
+      if (!vouchesFor(issuer, next)) continue;
       unproved.delete(next);
       issuers.push({ terms: next, pathLength: Math.min(issuer.pathLength - 1, next.pathLength), above: issuer });
     }
@@ -61,12 +63,12 @@ function descendsFrom(leaf: CertificateTerms, roots: CertificateTerms[], offered
   return false;
 }
 
-function hasSigned(issuer: Issuer, signed: CertificateTerms): boolean {
+function vouchesFor(issuer: Issuer, signed: CertificateTerms): boolean {
   if (signed.issuer !== issuer.terms.subject || !signed.hasStrongSignature) return false;
   // Go takes a name that comes again with its key for a loop.
   for (let next: Issuer | undefined = issuer; next !== undefined; next = next.above)
     if (next.terms.subject === signed.subject && next.terms.keyInfo === signed.keyInfo) return false;
-  return signed.certificate.verify(issuer.terms.key);
+  return signed.certificate.verify(issuer.terms.key) && hasStrongKey(signed);
 }
 
 function isValid({ certificate }: CertificateTerms, nowMs: number): boolean {
@@ -78,6 +80,7 @@ function serves({ purposes }: CertificateTerms, purpose: Purpose): boolean {
   return purposes === undefined || purposes.includes(PURPOSE_IDS[purpose]) || purposes.includes(ANY_PURPOSE);
 }
 
+/** Only of a key that somebody vouches for: Node aborts at the details of some malformed ones. */
 function hasStrongKey({ key: { asymmetricKeyType, asymmetricKeyDetails } }: CertificateTerms): boolean {
   if (asymmetricKeyType === "rsa") return (asymmetricKeyDetails?.modulusLength ?? 0) >= RSA_BITS_MIN;
   return asymmetricKeyType === "ed25519" || CURVES.includes(asymmetricKeyDetails?.namedCurve ?? "");

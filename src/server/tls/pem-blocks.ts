@@ -45,3 +45,17 @@ export function pemCertificates(pem: string): string[] {
     }
   });
 }
+
+/** The blocks of that label, decoded. One that is cut off or no base64 gives what comes before the flaw. */
+export function pemBlocks(text: string, label: string): Uint8Array[] {
+  const blocks = text.matchAll(new RegExp(`-----BEGIN ${label}-----([\\sA-Za-z0-9+/=]*)`, "g"));
+  return Array.from(blocks, (block) => Buffer.from(block[1]!, "base64"));
+}
+
+export function pemText(label: string, bytes: Uint8Array): string {
+  const lines =
+    Buffer.from(bytes)
+      .toString("base64")
+      .match(/.{1,64}/g) ?? [];
+  return `-----BEGIN ${label}-----\n${lines.join("\n")}\n-----END ${label}-----\n`;
+}

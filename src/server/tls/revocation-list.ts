@@ -7,14 +7,20 @@
  * ```
  *
  * As in etcd (client/pkg/transport, checkCRL) a listed serial is refused whoever issued it, and neither the list's signature nor its dates are
- * looked at: the file is the operator's word. PEM is taken too; etcd takes DER only.
+ * looked at: the file is the operator's word. PEM is taken too, with any number of lists; etcd takes DER only.
  */
-import { DerTag, pemBlock, readDer } from "./der.ts";
+import { DerTag, readDer } from "../../codec/der.ts";
+import { pemBlocks } from "./pem-blocks.ts";
 
 /** Serial numbers in lowercase hex without leading zeros; undefined when the bytes are no revocation list. */
 export function revokedSerials(bytes: Uint8Array): ReadonlySet<string> | undefined {
-  const body = bytes[0] === DerTag.Sequence ? bytes : pemBlock(Buffer.from(bytes).toString("latin1"), "X509 CRL");
-  if (body === undefined) return undefined;
+  if (bytes[0] === DerTag.Sequence) return serialsIn(bytes);
+  const lists = pemBlocks(Buffer.from(bytes).toString("latin1"), "X509 CRL").map(serialsIn);
+  if (lists.length === 0 || !lists.every((list) => list !== undefined)) return undefined;
+  return new Set(lists.flatMap((list) => [...list]));
+}
+
+function serialsIn(body: Uint8Array): Set<string> | undefined {
   const list = readDer(body);
   const parts = list?.length === 1 && list[0]!.tag === DerTag.Sequence ? readDer(list[0]!.contents) : undefined;
   if (parts?.length !== 3 || parts[0]!.tag !== DerTag.Sequence) return undefined;
@@ -33,14 +39,15 @@ export function revokedSerials(bytes: Uint8Array): ReadonlySet<string> | undefin
   for (const entry of revoked) {
     const serial = entry.tag === DerTag.Sequence ? readDer(entry.contents)?.[0] : undefined;
     if (serial?.tag !== DerTag.Integer) return undefined;
-    serials.add(serialKey(Buffer.from(serial.contents).toString("hex")));
+    const unsigned = BigInt(`0x0${Buffer.from(serial.contents).toString("hex")}`);
+    serials.add(BigInt.asIntN(8 * serial.contents.length, unsigned).toString(16));
   }
   return serials;
 }
 
 /** The form in which serial numbers are compared. */
 export function serialKey(hex: string): string {
-  return hex.toLowerCase().replace(/^0+(?=.)/, "");
+  return hex.toLowerCase().replace(/^(-?)0+(?=.)/, "$1");
 }
 
 function isTime(tag: number | undefined): boolean {

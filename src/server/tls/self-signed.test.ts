@@ -7,10 +7,12 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { CertificateAuthority } from "../../../test/support/certificate-authority.ts";
 import { hostUrl } from "../../base/go-url.ts";
+import { derInteger, derObjectId, readDer } from "../../codec/der.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeRandom } from "../../io/node/random.ts";
-import { derInteger, derObjectId, derTime, pemText, readDer } from "./der.ts";
+import { derTime } from "./certificate-builder.ts";
+import { pemText } from "./pem-blocks.ts";
 import { revokedSerials, serialKey } from "./revocation-list.ts";
 import { selfSignedCertificate } from "./self-signed.ts";
 

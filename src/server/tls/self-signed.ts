@@ -10,9 +10,9 @@ import type { Logger } from "../../io/logger.ts";
 import { fileErrorText } from "../../io/node/file-error.ts";
 import type { Random } from "../../io/random.ts";
 import { buildCertificate } from "./certificate-builder.ts";
-import { pemText } from "./der.ts";
 import { newEcKey } from "./ec-key.ts";
 import { TlsFileError } from "./followed-files.ts";
+import { pemText } from "./pem-blocks.ts";
 
 const YEAR_MS = 365 * 24 * 3600 * 1000;
 

@@ -163,6 +163,7 @@ test("a revoked certificate, or one of a revoked authority, is refused on every 
   assert.equal(await ask(port, own(alice)), "nobody");
   assert.equal(await ask(port, own(bob)), undefined);
   assert.equal(await ask(port, throughIntermediate), undefined);
+  assert.equal(await ask(port, { cert: carol.cert + throughIntermediate.cert, key: carol.key }), undefined);
   writeFileSync(crlFile, "no list");
   assert.equal(await ask(port, own(alice)), undefined, "an unreadable list lets nobody in");
   rmSync(crlFile);

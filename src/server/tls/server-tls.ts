@@ -15,7 +15,7 @@ import type { DialTls } from "../../net/transport/socket/second-opinion.ts";
 import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import type { ServerConfig } from "../config.ts";
 import { refuseAddress, refuseNames, SYSTEM_DNS } from "./peer-names.ts";
-import { asksForCertificates, chainOf, dialMaterial, RevokedCertificates, serverMaterial } from "./tls-material.ts";
+import { asksForCertificates, dialMaterial, RevokedCertificates, serverMaterial } from "./tls-material.ts";
 import {
   describeTls,
   hasNoCertificate,
@@ -107,16 +107,20 @@ export function listenerTls(
   if (files.clientCertFile !== "") dialMaterial(settings, outside);
   const asks = asksForCertificates(settings);
   const revoked = new RevokedCertificates(files.crlFile, outside.logger);
+  const checksNames = files.allowedCNs.length > 0 || files.allowedHostnames.length > 0;
+  const checksRevocation = files.crlFile !== "";
   return {
     endpoint: kind,
     material: () => material.current(),
     requestCert: asks,
     rejectUnauthorized: asks,
-    verifyPeer(certificate, remoteHost) {
-      if (certificate === undefined) return undefined;
-      const refusal = refuseNames(certificate, files) ?? revoked.refuse(chainOf(certificate));
+    verifyPeer(chain, remoteHost) {
+      if (chain === undefined) return undefined;
+      // No more of the chain is read than these checks need.
+      let refusal = checksNames ? refuseNames(chain.leaf, files) : undefined;
+      if (checksRevocation) refusal ??= revoked.refuse([chain.leaf]) ?? revoked.refuse(chain.issuers());
       if (refusal !== undefined || !checksAddress) return refusal;
-      return refuseAddress(certificate, remoteHost, SYSTEM_DNS);
+      return refuseAddress(chain.leaf, remoteHost, SYSTEM_DNS);
     },
   };
 }

@@ -192,9 +192,11 @@ export class RevokedCertificates {
   /** The refusal of a certificate, or of one that vouches for it; undefined when none is revoked. */
   refuse(chain: readonly X509Certificate[]): string | undefined {
     if (this.#path === "") return undefined;
-    if (this.#files.changed()) {
+    const changed = this.#files.changed();
+    // What kept it from being read may pass without a change of the file: a want of descriptors, say.
+    if (changed || typeof this.#serials === "string") {
       this.#serials = this.#load();
-      if (typeof this.#serials === "string")
+      if (changed && typeof this.#serials === "string")
         this.#logger.warn("failed to load the certificate revocation list", { error: this.#serials });
     }
     const serials = this.#serials;
@@ -214,14 +216,4 @@ export class RevokedCertificates {
       throw error;
     }
   }
-}
-
-/** The certificate and those that the other side sent, or the store found, above it. */
-export function chainOf(certificate: X509Certificate): X509Certificate[] {
-  const chain: X509Certificate[] = [];
-  for (let next: X509Certificate | undefined = certificate; next !== undefined; next = next.issuerCertificate) {
-    if (chain.some((seen) => seen.fingerprint256 === next?.fingerprint256)) break;
-    chain.push(next);
-  }
-  return chain;
 }

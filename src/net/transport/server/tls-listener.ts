@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import { createServer, type SecureContextOptions, type TLSSocket, type Server as TlsServer } from "node:tls";
 import type { Logger } from "../../../io/logger.ts";
 import { withoutMapping } from "../socket/bind-host.ts";
+import { peerChain } from "../socket/peer-chain.ts";
 import { askIfServerRefuses } from "../socket/second-opinion.ts";
 import { remoteAddressOf } from "../socket/socket-info.ts";
 import { type ListenerTls, TlsContext } from "../socket/tls-context.ts";
@@ -84,7 +85,7 @@ export class TlsListener {
   #onSecured(socket: TLSSocket): void {
     const below = socketBelow(socket);
     if (below !== undefined) this.#unsecured.delete(below);
-    const verdict = this.#tls.verifyPeer?.(socket.getPeerX509Certificate(), withoutMapping(socket.remoteAddress ?? ""));
+    const verdict = this.#tls.verifyPeer?.(peerChain(socket), withoutMapping(socket.remoteAddress ?? ""));
     if (verdict instanceof Promise) {
       verdict.then(
         (refusal) => this.#admit(socket, refusal),

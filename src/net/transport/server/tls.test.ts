@@ -165,8 +165,7 @@ test("a client certificate is asked for, checked, and its name is at hand", asyn
 });
 
 test("a further check can refuse a certificate that the CA vouches for", async () => {
-  const verifyPeer: ListenerTls["verifyPeer"] = (certificate) =>
-    certificate?.subject === "CN=root" ? "revoked" : undefined;
+  const verifyPeer: ListenerTls["verifyPeer"] = (chain) => (chain?.leaf.subject === "CN=root" ? "revoked" : undefined);
   const server = await listen({ requestCert: true, verifyPeer });
   await assert.rejects(dial(server.port, CLIENT), /closed by the peer after the TLS handshake/);
   const channel = await dial(server.port, { ca: CA_CERTIFICATE });

@@ -7,10 +7,18 @@
  */
 import type { ClientRequest } from "node:http";
 import type { Socket } from "node:net";
-import type { ConnectionOptions, DetailedPeerCertificate, Server, TLSSocket } from "node:tls";
+import type { ConnectionOptions, Server, TLSSocket } from "node:tls";
+import { latin1 } from "../../../base/bytes.ts";
+import { newPeerChain } from "./peer-chain.ts";
 
-/** Whether to trust the first of these certificates (DER). The others are offered as its issuers. Does not throw. */
-export type SecondOpinion = (chain: readonly Uint8Array[]) => boolean;
+/** A certificate and those that are offered as its issuers, in DER. See `PeerChain`. */
+export interface OfferedChain {
+  readonly raw: Uint8Array;
+  issuers(): readonly { readonly raw: Uint8Array }[];
+}
+
+/** Whether to trust the certificate. Does not throw. */
+export type SecondOpinion = (chain: OfferedChain) => boolean;
 
 /** Beside the options of node:tls, which passes it over. */
 export interface WithSecondOpinion {
@@ -25,7 +33,30 @@ interface VerifiedHandle {
 }
 
 /** More are not looked at. */
-const CHAIN_LENGTH_MAX = 8;
+const ISSUERS_MAX = 7;
+/** A thousand usual certificates. The memory that they take is several times their size. */
+const REFUSED_ISSUER_BYTES_MAX = 1 << 20;
+
+/**
+ * The opinion of a verifier of lists, whose first certificate is the peer's. Issuers that are read may never be freed. So they are read only if the
+ * certificate needs them, and once strangers have sent too many, only for certificates that were trusted before.
+ */
+export function secondOpinionOf(isTrusted: (chain: readonly Uint8Array[]) => boolean): SecondOpinion {
+  const trustedBefore = new Set<string>();
+  let refusedBytes = 0;
+  return (chain) => {
+    if (isTrusted([chain.raw])) return true;
+    const leaf = latin1(chain.raw);
+    if (!trustedBefore.delete(leaf) && refusedBytes > REFUSED_ISSUER_BYTES_MAX) return false;
+    const issuers = chain.issuers().map(({ raw }) => raw);
+    if (issuers.length > 0 && isTrusted([chain.raw, ...issuers.slice(0, ISSUERS_MAX)])) {
+      trustedBefore.add(leaf);
+      return true;
+    }
+    for (const { length } of issuers) refusedBytes += length;
+    return false;
+  };
+}
 
 /** For a socket whose handshake is not over; nothing happens to one without TLS. */
 export function askIfRefused(socket: Socket, opinion: SecondOpinion | undefined): void {
@@ -35,7 +66,11 @@ export function askIfRefused(socket: Socket, opinion: SecondOpinion | undefined)
     if (!handle) return;
     // A renegotiation may bring other certificates.
     if (Object.hasOwn(handle, "verifyError")) delete handle.verifyError;
-    if (handle.verifyError?.() && opinion(offeredChain(socket as TLSSocket))) handle.verifyError = () => null;
+    const chain = newPeerChain(socket as TLSSocket);
+    if (chain === undefined) return;
+    // Node asks this of a trusted server to check its name. Its own answer walks the issuers, and is empty once they were read.
+    Object.assign(socket, { getPeerCertificate: () => chain.leaf.toLegacyObject() });
+    if (handle.verifyError?.() && opinion(chain)) handle.verifyError = () => null;
   });
 }
 
@@ -55,12 +90,4 @@ export function askIfServerRefuses(server: Server, opinion: SecondOpinion): void
     prepared.add(socket);
     askIfRefused(socket, opinion);
   });
-}
-
-function offeredChain(socket: TLSSocket): Uint8Array[] {
-  const chain = new Set<Uint8Array>();
-  // Without a certificate it is an empty object; a root is its own issuer.
-  let next: Partial<DetailedPeerCertificate> | undefined = socket.getPeerCertificate(true);
-  for (; next?.raw !== undefined && !chain.has(next.raw); next = next.issuerCertificate) chain.add(next.raw);
-  return [...chain].slice(0, CHAIN_LENGTH_MAX);
 }

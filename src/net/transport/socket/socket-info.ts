@@ -5,6 +5,7 @@ import { TLSSocket } from "node:tls";
 import { joinHostPort } from "../../../base/go-address.ts";
 import { withoutMapping } from "./bind-host.ts";
 import type { ConnectionInfo } from "./connection-info.ts";
+import { peerChain } from "./peer-chain.ts";
 
 export function socketInfo(socket: Socket): ConnectionInfo {
   return {
@@ -24,12 +25,12 @@ function addressText(address: string | undefined, port: number | undefined): str
 }
 
 function tlsInfo(socket: TLSSocket): NonNullable<ConnectionInfo["tls"]> {
-  const certificate = socket.getPeerX509Certificate();
+  const chain = peerChain(socket);
   let name: string | undefined;
   return {
-    // Looked for when somebody asks: it takes 75 us, and only users who are known by their certificates need it.
+    // Looked for when somebody asks: the certificate has to be parsed, and only users who are known by their certificates need it.
     get peerCommonName(): string {
-      name ??= certificate === undefined ? "" : commonName(certificate);
+      name ??= chain === undefined ? "" : commonName(chain.leaf);
       return name;
     },
     authorized: socket.authorized,

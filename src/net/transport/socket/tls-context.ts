@@ -1,6 +1,7 @@
 /** The TLS side of a listener: what is presented, what is asked of clients, and how the files behind it are followed without a restart. */
-import { constants, type X509Certificate } from "node:crypto";
+import { constants } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";
+import type { PeerChain } from "./peer-chain.ts";
 import type { WithSecondOpinion } from "./second-opinion.ts";
 
 export type TlsMaterial = SecureContextOptions & WithSecondOpinion;
@@ -20,10 +21,7 @@ export interface ListenerTls {
    * is the peer's IP address (empty on Unix sockets). Nothing is read from the connection until a promised answer is there.
    */
   readonly verifyPeer?:
-    | ((
-        certificate: X509Certificate | undefined,
-        remoteHost: string,
-      ) => string | undefined | Promise<string | undefined>)
+    | ((chain: PeerChain | undefined, remoteHost: string) => string | undefined | Promise<string | undefined>)
     | undefined;
   /** For the log: who connects here. */
   readonly endpoint?: "client" | "peer" | undefined;

@@ -1,12 +1,11 @@
 /**
- * The little of ASN.1's DER (X.690) that certificates and revocation lists need.
+ * The little of ASN.1's DER (X.690) that certificates, revocation lists and TLS sessions need.
  *
  * ```
  * element = tag (1 byte: class, constructed bit, number < 31) | length | contents
  * length  = 0..127 in one byte, or 0x80+n followed by n bytes, most significant first
  * ```
  */
-import { utf8 } from "../../base/bytes.ts";
 
 export const DerTag = {
   Boolean: 0x01,
@@ -103,29 +102,4 @@ export function derObjectId(dotted: string): Uint8Array {
 /** Whole bytes as a bit string. */
 export function derBitString(bytes: Uint8Array, unusedBits = 0): Uint8Array {
   return der(DerTag.BitString, Uint8Array.of(unusedBits), bytes);
-}
-
-/** Seconds precision; UTCTime until 2049 as RFC 5280 (4.1.2.5) asks. */
-export function derTime(epochMs: number): Uint8Array {
-  const digits = new Date(epochMs)
-    .toISOString()
-    .replace(/\.\d+Z$/, "Z")
-    .replaceAll(/[-:T]/g, "");
-  return Number(digits.slice(0, 4)) < 2050
-    ? der(DerTag.UtcTime, utf8(digits.slice(2)))
-    : der(DerTag.GeneralizedTime, utf8(digits));
-}
-
-/** The first PEM block of that label, decoded; undefined without one. */
-export function pemBlock(text: string, label: string): Uint8Array | undefined {
-  const found = new RegExp(`-----BEGIN ${label}-----([\\sA-Za-z0-9+/=]*)-----END ${label}-----`).exec(text);
-  return found === null ? undefined : Buffer.from(found[1]!, "base64");
-}
-
-export function pemText(label: string, bytes: Uint8Array): string {
-  const lines =
-    Buffer.from(bytes)
-      .toString("base64")
-      .match(/.{1,64}/g) ?? [];
-  return `-----BEGIN ${label}-----\n${lines.join("\n")}\n-----END ${label}-----\n`;
 }
