@@ -6,6 +6,9 @@
  */
 import { CACHE_BYTES_MAX } from "../storage/bolt/backend-options.ts";
 
+/** What an entry of the log takes in memory beside its data: its object, its view and their places in lists. */
+export const ENTRY_OVERHEAD_BYTES = 256;
+
 /** All in bytes. */
 export interface MemoryBudget {
   /** Pages of the database. */

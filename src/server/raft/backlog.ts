@@ -1,11 +1,17 @@
 /**
  * The bytes of entries that a member has taken and not yet applied. A follower whose disk is slower than the others' holds them all in memory: beyond a bound it
- * passes over further ones, as if the network had lost them, and its leader sends them again (Raft paper, section 5.3).
+ * passes over further ones, as if the network had lost them, and its leader sends them again (Raft paper, section 5.3). A leader beyond the bound
+ * lets proposals wait: its followers answer their clients without it, so nothing else would slow them down.
  *
  * DIVERGES: etcd's follower takes what its leader sends (ADR 0045). Heartbeats and votes are never passed over.
  */
 import { payloadsSize } from "../../core/raft/entry-size.ts";
 import type { Entry } from "../../core/raft/types.ts";
+import { ENTRY_OVERHEAD_BYTES } from "../memory-budget.ts";
+
+function heldBytes(entries: readonly Entry[]): number {
+  return payloadsSize(entries) + entries.length * ENTRY_OVERHEAD_BYTES;
+}
 
 export class Backlog {
   readonly #bytesMax: number;
@@ -21,12 +27,12 @@ export class Backlog {
 
   /** These go to the log. */
   taken(entries: readonly Entry[]): void {
-    this.#bytes += payloadsSize(entries);
+    this.#bytes += heldBytes(entries);
   }
 
   /** After a start, these were never taken. */
   applied(entries: readonly Entry[]): void {
-    this.#bytes = Math.max(0, this.#bytes - payloadsSize(entries));
+    this.#bytes = Math.max(0, this.#bytes - heldBytes(entries));
   }
 
   /**

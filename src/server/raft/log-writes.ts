@@ -1,13 +1,16 @@
 /**
  * What raft wants made durable: entries, hard states and received snapshots go to the log in order, and raft's answers (votes, append responses) leave
  * only after everything that they vouch for is durable.
+ *
+ * They do not wait for a durable snapshot to be installed, which a start would do as well. With a large database that takes so long that a leader which heard
+ * nothing would cut its log, and send one snapshot after the other.
  */
-import { settlement } from "../../base/settlement.ts";
 import {
   type Entry,
   type HardState,
   isEmptySnapshot,
   type Message,
+  MessageType,
   NONE,
   type Snapshot,
 } from "../../core/raft/types.ts";
@@ -45,6 +48,14 @@ export interface LogWritesOwner {
   failed(error: unknown): void;
 }
 
+/** What the log tells raft once a snapshot is installed. Raft must hear of that before it hears of entries behind it. */
+interface Installation {
+  /** The newest one vouches for all before it. */
+  newestAnswer: Message | undefined;
+}
+
+const isLogAnswer = ({ type }: Message): boolean => type === MessageType.MsgStorageAppendResp;
+
 export class LogWrites {
   readonly #log: RaftLogWriter;
   readonly #clock: Clock;
@@ -59,8 +70,8 @@ export class LogWrites {
   #lastWrite: Promise<unknown>;
   /** A received snapshot on its way to the disk: what follows it in the log waits for it. */
   #snapshotWrite: Promise<void> | undefined;
-  /** The same until raft knows that the snapshot is installed: it must hear of that before it hears of entries behind it. */
-  #snapshotInstalled: Promise<void> | undefined;
+  /** Of the newest durable snapshot, until it is installed. */
+  #installation: Installation | undefined;
 
   constructor(
     options: { log: RaftLogWriter; clock: Clock; hardState: HardState; consumer: LogConsumer },
@@ -76,7 +87,7 @@ export class LogWrites {
     this.#progressMs = 0;
     this.#lastWrite = Promise.resolve();
     this.#snapshotWrite = undefined;
-    this.#snapshotInstalled = undefined;
+    this.#installation = undefined;
   }
 
   get isWriting(): boolean {
@@ -108,13 +119,12 @@ export class LogWrites {
       return;
     }
     const isCommitOnly = !mustSync && hardState !== undefined;
-    const installed = this.#snapshotInstalled;
     const write =
       snapshot === undefined ? this.#append(hardState, entries) : this.#saveWithSnapshot(snapshot, hardState, entries);
-    if (write === undefined && this.#writing === 0 && installed === undefined) {
+    if (write === undefined && this.#writing === 0) {
       // Everything is durable already: raft goes on in this turn.
       this.#consumer.appended(entries, undefined, hardState);
-      this.#owner.deliver(responses, isCommitOnly);
+      this.#answer(responses, isCommitOnly);
       return;
     }
     if (this.#writing++ === 0) this.#progressMs = this.#clock.now();
@@ -122,20 +132,14 @@ export class LogWrites {
     // behind a later one that became durable with it.
     const saved = this.#writing === 1 && write !== undefined ? write : Promise.all([this.#lastWrite, write]);
     this.#lastWrite = saved;
-    const whenInstalled = snapshot === undefined ? undefined : this.#awaitInstallation();
     saved.then(
       () => {
         this.#writing--;
         this.#progressMs = this.#clock.now();
         if (this.#stopped) return;
         this.#consumer.appended(entries, snapshot, hardState);
-        if (snapshot !== undefined) {
-          this.#consumer.applySnapshot(snapshot, () => {
-            this.#owner.deliver(responses, false);
-            whenInstalled?.();
-          });
-        } else if (installed === undefined) this.#owner.deliver(responses, isCommitOnly);
-        else void installed.then(() => this.#owner.deliver(responses, false));
+        if (snapshot === undefined) this.#answer(responses, isCommitOnly);
+        else this.#install(snapshot, responses);
       },
       (error: unknown) => {
         this.#writing--;
@@ -144,14 +148,29 @@ export class LogWrites {
     );
   }
 
-  /** Returns what is to be called once raft knows of the installation. */
-  #awaitInstallation(): () => void {
-    const { promise: installed, resolve } = settlement();
-    this.#snapshotInstalled = installed;
-    return () => {
-      if (this.#snapshotInstalled === installed) this.#snapshotInstalled = undefined;
-      resolve();
-    };
+  #answer(responses: readonly Message[], isCommitOnly: boolean): void {
+    const installation = this.#installation;
+    if (installation === undefined) this.#owner.deliver(responses, isCommitOnly);
+    else {
+      installation.newestAnswer = responses.find(isLogAnswer) ?? installation.newestAnswer;
+      this.#answerOthers(responses);
+    }
+  }
+
+  #answerOthers(responses: readonly Message[]): void {
+    const others = responses.filter((response) => !isLogAnswer(response));
+    this.#owner.deliver(others, false);
+  }
+
+  #install(snapshot: Snapshot, responses: readonly Message[]): void {
+    const installation: Installation = { newestAnswer: undefined };
+    this.#installation = installation;
+    this.#answerOthers(responses);
+    this.#consumer.applySnapshot(snapshot, () => {
+      if (this.#installation === installation) this.#installation = undefined;
+      this.#owner.deliver(responses.filter(isLogAnswer), false);
+      if (installation.newestAnswer !== undefined) this.#owner.deliver([installation.newestAnswer], false);
+    });
   }
 
   #append(hardState: HardState | undefined, entries: readonly Entry[]): Promise<void> | undefined {

@@ -78,7 +78,7 @@ export class RaftDriver {
     transport: RaftTransport;
     consumer: RaftConsumer;
     hardState: HardState;
-    /** Bytes of entries that are not applied, beyond which a follower takes no more. */
+    /** Bytes of entries that are not applied, beyond which a member takes no more. */
     backlogBytes: number;
   }) {
     this.#id = options.id;
@@ -226,10 +226,11 @@ export class RaftDriver {
 
   /**
    * Raft drops proposals otherwise, or loses them to a newer leader. Raft may have lost its leader in this turn, or found one of which the consumer has
-   * yet to hear: it cannot know then whether that one is still there.
+   * yet to hear: it cannot know then whether that one is still there. A leader with too much to apply has no memory for them.
    */
   get #takesProposals(): boolean {
     const { leader, isTransferring } = this.#node;
+    if (leader === this.#id && this.#backlog.refuses()) return false;
     return leader !== NONE && leader === this.#leader && !isTransferring && !this.#consumer.isInDoubt();
   }
 
@@ -274,7 +275,7 @@ export class RaftDriver {
     this.#consumer.applyEntries(message.entries, () => {
       this.#backlog.applied(message.entries);
       this.#deliver(message.responses);
-      // A change of the membership may have waited for this.
+      // A change of the membership may have waited for this, or proposals for a shorter backlog.
       if (!this.#proposals.isEmpty) this.schedule();
     });
   }

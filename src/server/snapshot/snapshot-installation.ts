@@ -31,11 +31,13 @@ export class SnapshotInstaller {
   readonly #parts: InstallerParts;
   /** The newest installation, and all before. */
   #installed: Promise<void>;
+  #newest: Snapshot | undefined;
 
   constructor(member: MemberHost, parts: InstallerParts) {
     this.#member = member;
     this.#parts = parts;
     this.#installed = Promise.resolve();
+    this.#newest = undefined;
   }
 
   /** Resolves when no snapshot is being installed; never rejects. */
@@ -43,11 +45,15 @@ export class SnapshotInstaller {
     return this.#installed;
   }
 
-  /** In its turn: what was committed before may still be applied, and an earlier snapshot, of another leader perhaps, still be installed. */
+  /**
+   * In its turn: what was committed before may still be applied, and an earlier snapshot, of another leader perhaps, still be installed. One that a newer one
+   * has overtaken by then is done without more: raft has nothing applied while that one is pending.
+   */
   install(snapshot: Snapshot, done: () => void): void {
+    this.#newest = snapshot;
     this.#parts.loop.apply([], () => {
       this.#installed = this.#installed
-        .then(() => installSnapshot(this.#member, snapshot, this.#parts))
+        .then(() => (snapshot === this.#newest ? installSnapshot(this.#member, snapshot, this.#parts) : undefined))
         .then(done, (error: unknown) => this.#member.fail(error));
     });
   }

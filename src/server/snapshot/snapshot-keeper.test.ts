@@ -6,6 +6,7 @@ import { type ConfState, EntryType, MessageType, newMessage, type Snapshot } fro
 import { FileError } from "../../io/file-system.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import type { MemberHost } from "../member-host.ts";
+import { ENTRY_OVERHEAD_BYTES } from "../memory-budget.ts";
 import { SnapshotKeeper } from "./snapshot-keeper.ts";
 
 /** How many of 3000 applied entries are still in memory for a member of such a cluster; `largeFrom`: the first of them that is not of a single byte. */
@@ -68,7 +69,7 @@ test("a follower that was given a snapshot has the entries behind it for a while
       snapshotCount: 10_000,
       snapshotCatchupEntries: 10,
       snapshotReleaseMs: 30_000,
-      catchupAfterSnapshotBytes: 500,
+      catchupAfterSnapshotBytes: 500 * (1 + ENTRY_OVERHEAD_BYTES),
     },
     confState: { voters: [1n, 2n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false },
     logger: SILENT_LOGGER,

@@ -16,6 +16,7 @@ import { type Entry, type Message, NO_LIMIT, type Snapshot, snapshotIndex } from
 import { SNAPSHOT_PIECE_BYTES } from "../../storage/bolt/snapshot.ts";
 import { loadConsistentIndex } from "../apply/consistent-index.ts";
 import type { MemberHost } from "../member-host.ts";
+import { ENTRY_OVERHEAD_BYTES } from "../memory-budget.ts";
 
 /** Applied entries between compactions of raft's log in memory, and their bytes. */
 const MEMORY_COMPACTION_ENTRIES = 100;
@@ -36,7 +37,7 @@ export class SnapshotKeeper {
   /** Of the entries that were applied since the last snapshot on disk; a start applies them again. */
   #bytesBehind: number;
   #memoryIndex: number;
-  /** Lengths of the applied entries in memory, the newest last; their sum; and the part that was applied since the last compaction. */
+  /** What each applied entry takes in memory, the newest last; the sum; and the data that was applied since the last compaction. */
   #lengths: number[];
   #keptBytes: number;
   #newBytes: number;
@@ -98,8 +99,8 @@ export class SnapshotKeeper {
     // Counted here, not where the log is written: a slow database may be far behind the log.
     for (const { data } of entries) {
       this.#bytesBehind += data.length;
-      this.#lengths.push(data.length);
-      this.#keptBytes += data.length;
+      this.#lengths.push(data.length + ENTRY_OVERHEAD_BYTES);
+      this.#keptBytes += data.length + ENTRY_OVERHEAD_BYTES;
       this.#newBytes += data.length;
     }
     const isLong = this.#bytesBehind > config.snapshotBytes;
