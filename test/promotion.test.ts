@@ -7,6 +7,15 @@ import { DialError } from "../src/net/peer/dialer.ts";
 import { NO_PEER_REQUESTS, type PeerRequests } from "../src/server/peer-transport.ts";
 import { MemberClusterServer } from "../src/server/services/cluster-server.ts";
 import { LocalCluster } from "./support/local-cluster.ts";
+import { until } from "./support/until.ts";
+
+/** As the leader sees it. The log is so short that one entry less is "not in sync". */
+function haveEqualLogs({ members }: LocalCluster): boolean {
+  const leader = members.map(({ server }) => server!.running.member).find(({ isLeader }) => isLeader);
+  const matches = new Set<number>();
+  leader?.node.withProgress(({ match }) => matches.add(match));
+  return matches.size === 1;
+}
 
 test("a voter that never started is refused for its log, one that runs for being a voter", {
   timeout: 60_000,
@@ -14,6 +23,7 @@ test("a voter that never started is refused for its log, one that runs for being
   const cluster = await LocalCluster.start(3, { strictReconfigCheck: false });
   const client = new EtcdClient({ endpoints: cluster.members.map((member) => member.clientUrl) });
   try {
+    await until(() => haveEqualLogs(cluster));
     const running = (await client.cluster.members())[0]!;
     await assert.rejects(client.cluster.promote(running.id), /can only promote a learner member$/);
     const added = await client.cluster.add(["http://127.0.0.1:1"]);

@@ -27,6 +27,8 @@ async function memberIn(t: TestContext) {
     rmSync(folder, { recursive: true });
   });
   await client.put("before", "acknowledged");
+  // Else the member may prepare this next segment while its directory is removed, or before it has noticed another one.
+  await until(() => existsSync(join(dataDir, "member/wal/0.tmp")));
   const statusOf = async (path: string): Promise<number> => (await http1(etcd.clientUrl + path)).status;
   const untilHealth = (status: number): Promise<void> => until(async () => (await statusOf("/health")) === status);
   return { folder, dataDir, client, stop, statusOf, untilHealth };
@@ -66,8 +68,6 @@ test("a member leaves alone the directory that has taken the place of its own", 
   const other = await memberIn(t);
   await other.stop();
   const { folder, dataDir, client, stop, untilHealth } = await memberIn(t);
-  // Else the member may prepare this next segment before it has noticed.
-  await until(() => existsSync(join(dataDir, "member/wal/0.tmp")));
   const before = checksums(other.dataDir);
   renameSync(dataDir, join(folder, "old"));
   renameSync(other.dataDir, dataDir);

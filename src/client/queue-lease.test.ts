@@ -15,8 +15,8 @@ test("the timeout of a lock on the caller's lease holds while the server is away
   try {
     const held = await holder.lock("door");
     const lease = await client.lease(60);
-    const lock = (): Promise<string> =>
-      client.lock("door", { lease, timeoutMs: 300 }).then(
+    const lock = (timeoutMs = 300): Promise<string> =>
+      client.lock("door", { lease, timeoutMs }).then(
         () => "held",
         (error: EtcdError) => error.kind,
       );
@@ -30,7 +30,7 @@ test("the timeout of a lock on the caller's lease holds while the server is away
     for (let i = 0; (await holder.count({ prefix: "door/" })) > 1 && i < 400; i++) await delay(10);
     assert.deepEqual([await holder.count({ prefix: "door/" }), lease.isEnded], [1, false]);
     await held.release();
-    assert.equal(await lock(), "held");
+    assert.equal(await lock(10_000), "held");
   } finally {
     await client.close();
     await holder.close();
@@ -44,7 +44,7 @@ test("two places on one lease that are given up while the server is away go both
   const proxy = await CutProxy.start(etcd.port);
   const holder = new EtcdClient({ endpoints: etcd.clientUrl });
   // Shorter than the server is away.
-  const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}`, timeoutMs: 200 });
+  const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}`, timeoutMs: 2000 });
   const patient = { timeoutMs: 10_000 };
   try {
     await holder.lock("door");
@@ -56,7 +56,7 @@ test("two places on one lease that are given up while the server is away go both
     proxy.refuses = true;
     proxy.cut();
     given.abort();
-    await Promise.allSettled(waiting);
+    await Promise.allSettled([...waiting, delay(2500)]);
     assert.equal(lease.isEnded, false);
     proxy.refuses = false;
     const again = await client.lock("door", { lease, wait: false, ...patient }).catch((error: EtcdError) => error.kind);

@@ -138,8 +138,7 @@ test("a watch goes on with a new token when a server that was started again has 
   const stream = new WatchStream(connection);
   const told: string[] = [];
   try {
-    watchInto(stream, "k", told);
-    await delay(100);
+    watchInto(stream, "k", told, 2);
     await client.put("k", "before");
     await until(() => told.length === 1);
     await etcd.close();
