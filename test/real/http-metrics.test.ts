@@ -44,11 +44,12 @@ async function load(base: string, snapshot: string): Promise<void> {
     // Not synchronously: one of the servers lives in this process.
     await new Promise<void>((resolve) => {
       const child = spawn(reference("etcdctl")!, ["--endpoints", base, ...words], {
-        stdio: ["pipe", "ignore", "ignore"],
+        stdio: ["pipe", "pipe", "ignore"],
       });
       child.once("exit", () => resolve());
       child.stdin.end(input);
-      if (words[0] === "watch") setTimeout(() => child.kill(), 500);
+      if (words[0] === "watch") child.stdout.once("data", () => child.kill());
+      child.stdout.resume();
     });
   };
   for (let i = 0; i < 3; i++) await ctl(undefined, "put", `k${i}`, "v");

@@ -131,3 +131,12 @@ test("random reads and writes agree with a list that is searched from end to end
     assert.equal(answer(cache, asked), expected, `step ${step}`);
   }
 });
+
+test("a token may lose its permission: what it read at an old revision is given for a second too", () => {
+  const clock = new HandClock();
+  const cache = new RangeCache(clock);
+  cache.add(read("a", "", 5), "token", utf8("x"));
+  assert.equal(answer(cache, read("a", "", 5), "token"), "x");
+  clock.advance(1000);
+  assert.equal(answer(cache, read("a", "", 5), "token"), undefined);
+});

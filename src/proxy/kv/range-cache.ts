@@ -92,7 +92,8 @@ export class RangeCache {
     this.#drop(this.#entries.get(id));
     const bytes = reply.length + id.length;
     if (bytes > this.#bytesMax) return;
-    const endMs = isCurrent ? this.#clock.now() + CURRENT_MS_MAX : Number.POSITIVE_INFINITY;
+    // A token may lose its permission.
+    const endMs = isCurrent || token !== "" ? this.#clock.now() + CURRENT_MS_MAX : Number.POSITIVE_INFINITY;
     const entry: Entry = { id, isCurrent, start, end, reply, endMs, bytes };
     this.#entries.set(id, entry);
     this.#bytes += bytes;

@@ -17,3 +17,10 @@ test("of writes long ago it is only known that there were some", () => {
   for (let revision = 1; revision <= 5000; revision++) writes.note("a", "a\0", revision);
   assert.deepEqual([writes.isBehind("b", "b\0", 2000), writes.isBehind("b", "b\0", 4000)], [true, false]);
 });
+
+test("of a write to very long keys only the revision is kept, however many older writes are forgotten later", () => {
+  const writes = new RecentWrites();
+  writes.note("a".repeat(100_000), "b", 9000);
+  for (let revision = 1; revision <= 5000; revision++) writes.note("a", "a\0", revision);
+  assert.deepEqual([writes.isBehind("x", "y", 8999), writes.isBehind("x", "y", 9000)], [true, false]);
+});

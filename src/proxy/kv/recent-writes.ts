@@ -12,6 +12,8 @@ interface Write {
 
 /** As many at least are known one by one. */
 const WRITES_MIN = 1000;
+/** Of both ends together. Clients choose the lengths, and 2000 keys of a megabyte would fill the heap. */
+const KEY_BYTES_MAX = 8192;
 
 export class RecentWrites {
   /** Their revisions ascend. */
@@ -25,12 +27,20 @@ export class RecentWrites {
   }
 
   note(start: string, end: string, revision: number): void {
+    if (start.length + end.length > KEY_BYTES_MAX) {
+      this.#forget(revision);
+      return;
+    }
     const writes = this.#writes;
     // Answers may come in another order.
     let at = writes.length;
     while (at > 0 && writes[at - 1]!.revision > revision) at--;
     writes.splice(at, 0, { start, end, revision });
-    if (writes.length > 2 * WRITES_MIN) this.#forgottenRevision = writes.splice(0, WRITES_MIN).at(-1)!.revision;
+    if (writes.length > 2 * WRITES_MIN) this.#forget(writes.splice(0, WRITES_MIN).at(-1)!.revision);
+  }
+
+  #forget(revision: number): void {
+    this.#forgottenRevision = Math.max(this.#forgottenRevision, revision);
   }
 
   /** Whether the store may have lacked a write to the range when it was at this revision. */

@@ -42,6 +42,13 @@ const NO_WATCH_ID = -1;
 const DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 /** What may wait for one client. */
 const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
+/** DIVERGES from etcd, whose Canceled ends the client's watches for good. With this code they go on behind what was sent (ADR 0040). */
+const TOO_FAR_BEHIND = {
+  code: GrpcCode.Unavailable,
+  message: "grpcproxy: too many watch responses wait for this client",
+};
+/** Of both ends of a range. Members take messages of 512 KiB at least, and end the stream that all watches of a token share at one that is too large. */
+const KEY_BYTES_MAX = 256 * 1024;
 /** Between two attempts to ask a cluster that is away. */
 const RETRY_MS = 100;
 const NO_HEADER: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
@@ -170,8 +177,9 @@ class WatchProxyStream implements ClientStream {
     this.#send({ header: watch.lastHeader, watchId: id, canceled: true });
   }
 
-  /** Why the client may not read the range; undefined when it may. A cluster that is away refuses nothing: it is asked again. */
+  /** Why the client may not watch the range; undefined when it may. A cluster that is away refuses nothing: it is asked again. */
   async #refusal({ key, rangeEnd }: WatchCreateRequest): Promise<string | undefined> {
+    if (key.length + rangeEnd.length > KEY_BYTES_MAX) return ETCD_ERRORS.RequestTooLarge.message;
     const all = key.length === 0;
     const request = RangeRequest.create({
       key: all ? Uint8Array.of(0) : key,
@@ -210,7 +218,7 @@ class WatchProxyStream implements ClientStream {
     this.#call.send(...parts);
     if (this.#call.bufferedBytes <= BUFFERED_BYTES_MAX) return;
     this.#logger.error("failed to put a watch response on the watcher's proxy stream channel,err is timeout");
-    this.fail({ code: GrpcCode.Canceled, message: "context canceled" });
+    this.fail(TOO_FAR_BEHIND);
   }
 
   #close(): void {
