@@ -293,16 +293,27 @@ test("a follower whose log or database stands still takes a bounded amount of en
   }
 });
 
-test("a leader whose database is behind takes a bounded amount of its followers' proposals, and the rest later", async () => {
+test("a leader whose database is behind takes a bounded amount of its followers' proposals, and the rest later", async (t) => {
   const { cluster, leader } = await clusterOf(3, 1, { catchupBytes: 200_000, backendBatchBytes: 20_000 });
   const follower = cluster.nodes.find((node) => node !== leader)!;
   const { member } = leader.running!;
   leader.disk.inject({ operations: ["datasync"], path: "snap/db", stallMs: 5000 });
   cluster.blameDisk(leader);
+  // As when nobody takes over.
+  t.mock.method(member, "transferLeader", () => undefined);
   let heldMax = 0;
   for (let i = 0; i < 90; i++) {
     await cluster.await(requestPut(follower, "key", 10_000), 5000, "a put");
     heldMax = Math.max(heldMax, member.node.basicStatus().hardState.commit - member.appliedIndex);
   }
   assert.ok(heldMax >= 15 && heldMax <= 25, `${heldMax} entries waited`);
+});
+
+test("a leader whose database stands still hands over before the proposals that it holds are given up", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, { catchupBytes: 200_000, backendBatchBytes: 20_000 });
+  const follower = cluster.nodes.find((node) => node !== leader)!;
+  leader.disk.inject({ operations: ["datasync"], path: "snap/db", stallMs: 20_000 });
+  cluster.blameDisk(leader);
+  for (let i = 0; i < 90; i++) await cluster.await(requestPut(follower, "key", 10_000), 2000, "a put");
+  assert.notEqual(cluster.leader, leader);
 });

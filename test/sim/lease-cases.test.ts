@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
-import { LeaseGrantRequest, LeaseRevokeRequest } from "../../src/proto/generated/rpc.ts";
+import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
+import { AuthWorld } from "./auth-clients.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, grant } from "./serving-cluster.ts";
@@ -192,16 +193,22 @@ for (const way of ["the leader", "a follower"]) {
   });
 }
 
-test("a lease expires though others keep asking for its ID", async () => {
+test("a lease expires though others keep asking in vain to revoke it and to have its ID", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const { metrics, proposer } = leader.running!.member;
   await grant(cluster, leader, 77n, 5);
+  const key = PutRequest.encode({ key: Uint8Array.of(1), lease: 77n });
+  await cluster.await(proposer.request(RequestField.Put, key), 1000, "a put");
+  await cluster.await(new AuthWorld(cluster, cluster.random.fork()).setUp(), 4000, "the users");
   for (const node of cluster.nodes) {
     node.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 200, times: 1000 });
     cluster.blameDisk(node);
   }
   const request = LeaseGrantRequest.encode({ id: 77n, ttl: 60 });
-  for (let ms = 0; ms < 7000; ms += 50) {
+  for (let ms = 0; ms < 10_000; ms += 50) {
+    proposer.propose(RequestField.LeaseRevoke, LeaseRevokeRequest.encode({ id: 77n }), undefined, {
+      settle: () => undefined,
+    });
     proposer.propose(RequestField.LeaseGrant, request, undefined, { settle: () => undefined });
     await cluster.run(50);
   }

@@ -7,7 +7,7 @@ import { put } from "./serving-cluster.ts";
 const INSTALLATION_MS = 8000;
 
 async function installingFollower(seed: number): ReturnType<typeof laggingFollower> {
-  const { cluster, leader, follower } = await laggingFollower(seed);
+  const { cluster, leader, follower } = await laggingFollower(seed, { catchupBytes: 200_000 });
   follower.disk.inject({ operations: ["read"], path: "snap/db", stallMs: INSTALLATION_MS });
   while (follower.running!.member.metrics.snapshotApplyInProgress === 0) await cluster.run(1);
   return { cluster, leader, follower };
@@ -53,4 +53,16 @@ test("of the snapshots that come meanwhile it installs the newest only", async (
   await put(cluster, leader, "key", "behind all");
   await checkSame(cluster, leader, follower);
   assert.equal(mock.callCount(), 2);
+});
+
+test("entries that a second snapshot has replaced leave their room to those behind it", async (t) => {
+  const { cluster, leader, follower } = await installingFollower(1);
+  const { mock } = t.mock.method(leader.running!.member.peers, "sendSnapshot");
+  await put(cluster, leader, "key", "v".repeat(250_000));
+  for (let ms = 0; ms < INSTALLATION_MS; ms += 100) {
+    await put(cluster, leader, "key", `${ms}`);
+    await cluster.run(100);
+  }
+  await checkSame(cluster, leader, follower);
+  assert.equal(mock.callCount(), 1);
 });

@@ -9,7 +9,8 @@ import { payloadsSize } from "../../core/raft/entry-size.ts";
 import type { Entry } from "../../core/raft/types.ts";
 import { ENTRY_OVERHEAD_BYTES } from "../memory-budget.ts";
 
-function heldBytes(entries: readonly Entry[]): number {
+/** What these take in memory, about. */
+export function heldBytes(entries: readonly Entry[]): number {
   return payloadsSize(entries) + entries.length * ENTRY_OVERHEAD_BYTES;
 }
 
@@ -30,13 +31,18 @@ export class Backlog {
     this.#bytes += heldBytes(entries);
   }
 
+  /** A snapshot has taken the place of all that was taken. */
+  replaced(): void {
+    this.#bytes = 0;
+  }
+
   /** After a start, these were never taken. */
   applied(entries: readonly Entry[]): void {
     this.#bytes = Math.max(0, this.#bytes - heldBytes(entries));
   }
 
   /**
-   * Whether further entries are to be passed over. Never while the member has nothing to do: what is counted then was replaced by other entries or a snapshot,
+   * Whether further entries are to be passed over. Never while the member has nothing to do: what is counted then was replaced by other entries,
    * or is not committed, and may become so only through the next ones.
    */
   refuses(): boolean {

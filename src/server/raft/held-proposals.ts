@@ -6,17 +6,29 @@
  * Each goes on at most once: a proposal is never doubled by it.
  */
 import type { Message } from "../../core/raft/types.ts";
+import { heldBytes } from "./backlog.ts";
 
-/** More than the others can have under way in a transfer: beyond it they are dropped as raft does. */
-const MESSAGES_MAX = 1000;
+/** What a message takes in memory beside its entries, about. */
+const MESSAGE_BYTES = 256;
 /** Whoever proposed has given up by then (etcd's request timeout without the elections). */
 const AGE_MS_MAX = 5000;
 
-export class HeldProposals {
-  #held: { readonly message: Message; readonly sinceMs: number }[];
+interface Held {
+  readonly message: Message;
+  readonly sinceMs: number;
+  readonly bytes: number;
+}
 
-  constructor() {
+export class HeldProposals {
+  readonly #bytesMax: number;
+  #held: Held[];
+  #bytes: number;
+
+  /** Beyond `bytesMax` further ones are dropped, as raft does. */
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
     this.#held = [];
+    this.#bytes = 0;
   }
 
   get isEmpty(): boolean {
@@ -24,17 +36,25 @@ export class HeldProposals {
   }
 
   add(message: Message, nowMs: number): void {
-    if (this.#held.length < MESSAGES_MAX) this.#held.push({ message, sinceMs: nowMs });
+    if (this.#bytes > this.#bytesMax) return;
+    const bytes = MESSAGE_BYTES + heldBytes(message.entries);
+    this.#held.push({ message, sinceMs: nowMs, bytes });
+    this.#bytes += bytes;
   }
 
   /** Time passes: without a leader nobody takes them, and they may be large. */
   forgetOld(nowMs: number): void {
-    if (!this.isEmpty) this.#held = this.#held.filter(({ sinceMs }) => nowMs - sinceMs <= AGE_MS_MAX);
+    if (!this.isEmpty) this.#keep(({ sinceMs }) => nowMs - sinceMs <= AGE_MS_MAX);
   }
 
   /** Offers all that are worth going on, oldest first. Those that `take` does not take (it returns false) are kept. */
   release(nowMs: number, take: (message: Message) => boolean): void {
     this.forgetOld(nowMs);
-    if (!this.isEmpty) this.#held = this.#held.filter(({ message }) => !take(message));
+    if (!this.isEmpty) this.#keep(({ message }) => !take(message));
+  }
+
+  #keep(isKept: (held: Held) => boolean): void {
+    this.#held = this.#held.filter(isKept);
+    this.#bytes = this.#held.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 }

@@ -131,7 +131,7 @@ export class MemberRaft {
     const isInTime = this.leadership.tick();
     this.driver.tick();
     // After a pause of the whole process what the disk ended meanwhile was not heard of yet.
-    if (isInTime) this.#unwritable.tick(this.driver.writeStallMs());
+    if (isInTime) this.#unwritable.tick(this.driver.writeStallMs(), this.driver.isBacklogFull);
     this.proposer.tick((startMs) => this.leadership.timeoutError(startMs));
     const nowMs = this.#member.clock.now();
     this.reads.tick(nowMs);

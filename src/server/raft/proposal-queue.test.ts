@@ -12,14 +12,18 @@ test("a request that is cancelled may propose another: none is lost or submitted
     },
   };
   const unwanted = new Set([2]);
-  const queue = new ProposalQueue(node as unknown as RawNode, {
-    cancelIfUnwanted(suffix): boolean {
-      if (!unwanted.delete(suffix)) return false;
-      queue.add(Uint8Array.of(4), 4, true);
-      return true;
+  const queue = new ProposalQueue(
+    node as unknown as RawNode,
+    {
+      cancelIfUnwanted(suffix): boolean {
+        if (!unwanted.delete(suffix)) return false;
+        queue.add(Uint8Array.of(4), 4, true);
+        return true;
+      },
+      dropped: () => assert.fail("raft takes all"),
     },
-    dropped: () => assert.fail("raft takes all"),
-  });
+    0,
+  );
   for (const suffix of [1, 2, 3]) queue.add(Uint8Array.of(suffix), suffix, false);
   queue.submit(0);
   assert.deepEqual(submitted, [4, 1, 3]);

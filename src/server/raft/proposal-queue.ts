@@ -22,12 +22,13 @@ export class ProposalQueue {
   /** Of other members. */
   readonly #held: HeldProposals;
 
-  constructor(node: RawNode, owner: ProposalOwner) {
+  /** `heldBytesMax`: of the proposals of other members. */
+  constructor(node: RawNode, owner: ProposalOwner, heldBytesMax: number) {
     this.#node = node;
     this.#owner = owner;
     this.#proposals = [];
     this.#changes = [];
-    this.#held = new HeldProposals();
+    this.#held = new HeldProposals(heldBytesMax);
   }
 
   get isEmpty(): boolean {

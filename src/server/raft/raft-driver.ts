@@ -15,6 +15,7 @@ import {
   type ConfState,
   type Entry,
   type HardState,
+  isEmptySnapshot,
   LOCAL_APPEND_THREAD,
   LOCAL_APPLY_THREAD,
   type Message,
@@ -95,7 +96,7 @@ export class RaftDriver {
     });
     this.#transport = options.transport;
     this.#consumer = options.consumer;
-    this.#proposals = new ProposalQueue(options.node, options.consumer);
+    this.#proposals = new ProposalQueue(options.node, options.consumer, options.backlogBytes / 2);
     this.#outbox = new RaftOutbox();
     this.#splitVote = new SplitVote(options.node);
     this.#scheduled = false;
@@ -118,6 +119,11 @@ export class RaftDriver {
   /** For how long the disk has not ended a write that it was given, milliseconds. */
   writeStallMs(): number {
     return this.#writes.stallMs();
+  }
+
+  /** So much waits to be applied that no more is taken. */
+  get isBacklogFull(): boolean {
+    return this.#backlog.refuses();
   }
 
   /** Queues a proposal for the end of this turn; it waits while there is no leader, none that is certain, and while the leadership is handed over. */
@@ -144,7 +150,7 @@ export class RaftDriver {
       this.#proposals.hold(message, this.#clock.now());
       return;
     }
-    if (message.type === MessageType.MsgApp && message.entries.length > 0 && this.#backlog.refuses()) return;
+    if (message.type === MessageType.MsgApp && message.entries.length > 0 && this.isBacklogFull) return;
     // What a peer sends can break an invariant, when this member lost its log say. Whoever called cannot stop the member.
     try {
       this.#node.step(message);
@@ -230,7 +236,7 @@ export class RaftDriver {
    */
   get #takesProposals(): boolean {
     const { leader, isTransferring } = this.#node;
-    if (leader === this.#id && this.#backlog.refuses()) return false;
+    if (leader === this.#id && this.isBacklogFull) return false;
     return leader !== NONE && leader === this.#leader && !isTransferring && !this.#consumer.isInDoubt();
   }
 
@@ -266,6 +272,7 @@ export class RaftDriver {
   }
 
   #append(message: Message): void {
+    if (!isEmptySnapshot(message.snapshot)) this.#backlog.replaced();
     this.#backlog.taken(message.entries);
     this.#writes.append(message);
   }

@@ -2,7 +2,7 @@
  * A leader whose disk takes no writes hands its leadership over: it can neither make durable nor apply what it proposes, and its clients wait.
  * DIVERGES: etcd's leader stays, as heartbeats need no disk (ADR 0032).
  *
- * The database may be on another disk than the log. It is given more time: a commit writes much more, and nobody waits for it at first.
+ * The database may be on another disk than the log. It is given more time: a commit writes much more, and nobody waits for it until the backlog is full.
  *
  * Each voter is asked once until the disk is well again, or others have led for a minute, so that members on one full disk do not pass the leadership round.
  * While a write of the log stands still only those are asked that have written more, either all that they were sent or something since the last
@@ -39,16 +39,17 @@ export class UnwritableLeader {
   }
 
   /** To be called at every tick of raft. `writeStallMs`: for how long the disk has not ended a write of the log. */
-  tick(writeStallMs: number): void {
+  tick(writeStallMs: number, isBacklogFull: boolean): void {
     const member = this.#member;
     const commitStallMs = member.state.backend.stallMs();
     this.#tellStall("log", writeStallMs);
     this.#tellStall("database", commitStallMs);
     const { heartbeatIntervalMs, electionTicks } = member.config;
     this.#followedMs = member.isLeader ? 0 : this.#followedMs + heartbeatIntervalMs;
-    const isLogStalled = writeStallMs >= electionTicks * heartbeatIntervalMs;
+    const electionTimeoutMs = electionTicks * heartbeatIntervalMs;
+    const isLogStalled = writeStallMs >= electionTimeoutMs;
     const refusesWrites = member.outOfSpace || member.misplacement !== undefined;
-    const isDatabaseStalled = commitStallMs >= requestTimeoutMs(member.config);
+    const isDatabaseStalled = commitStallMs >= (isBacklogFull ? electionTimeoutMs : requestTimeoutMs(member.config));
     if (!(isLogStalled || isDatabaseStalled || refusesWrites) || this.#followedMs > FORGET_TRIED_MS) {
       this.#tried.clear();
       this.#written.clear();

@@ -7,6 +7,7 @@
  */
 import { idHex } from "../../base/bytes.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
+import type { Lease } from "../../core/lease/lease.ts";
 import { StateType } from "../../core/raft/state-type.ts";
 import { LeaseCheckpointRequest, LeaseRevokeRequest } from "../../proto/generated/rpc.ts";
 import type { MemberHost } from "../member-host.ts";
@@ -27,9 +28,12 @@ interface Round {
 
 export class LeaseExpiry {
   readonly #member: MemberHost;
+  /** Expired leases that wait for the grant at this place of the log. */
+  readonly #spared: WeakMap<Lease, { readonly term: number; readonly index: number }>;
 
   constructor(member: MemberHost) {
     this.#member = member;
+    this.#spared = new WeakMap();
   }
 
   tick(): void {
@@ -78,10 +82,17 @@ export class LeaseExpiry {
     for (let i = 0; i < REVOKES_IN_FLIGHT_MAX; i++) this.#revokeNext(round);
   }
 
-  /** Whether a revocation at the end of the log would hit no other lease than the expired one. */
-  #isDue(id: bigint, { regrants }: Round): boolean {
+  /** Whether the lease has expired, and need not wait for entries that would replace it. */
+  #isDue(id: bigint, { regrants, term }: Round): boolean {
     const { appliedIndex, clock, state } = this.#member;
-    return state.lessor.lookup(id)?.expired(clock.now()) === true && !regrants.has(id, appliedIndex);
+    const lease = state.lessor.lookup(id);
+    if (lease?.expired(clock.now()) !== true) return false;
+    const spared = this.#spared.get(lease);
+    // Once: if it outlives those entries they were refused, and whoever sent them could keep it alive with more.
+    if (spared?.term === term) return appliedIndex >= spared.index;
+    const index = regrants.indexOf(id, appliedIndex);
+    if (index !== undefined) this.#spared.set(lease, { term, index });
+    return index === undefined;
   }
 
   #revokeNext(round: Round): void {

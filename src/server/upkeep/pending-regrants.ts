@@ -2,7 +2,7 @@
  * Leases that a leader's log revokes and then grants again, in entries that are not applied yet. A revocation behind those would hit the new lease.
  *
  * Each entry is read once and nothing is forgotten, so an instance serves one round of expiry within one term. It may name a lease whose revocation or
- * grant will be refused: that one expires in a later round.
+ * grant will be refused.
  */
 import { RaftRequestReader, RequestField } from "../../core/apply/raft-request.ts";
 import type { RawNode } from "../../core/raft/raw-node.ts";
@@ -13,33 +13,33 @@ export class PendingRegrants {
   readonly #node: RawNode;
   readonly #reader: RaftRequestReader;
   readonly #revoked: Set<bigint>;
-  readonly #regranted: Set<bigint>;
+  readonly #grantIndexes: Map<bigint, number>;
   #lastReadIndex: number;
 
   constructor(node: RawNode) {
     this.#node = node;
     this.#reader = new RaftRequestReader();
     this.#revoked = new Set();
-    this.#regranted = new Set();
+    this.#grantIndexes = new Map();
     this.#lastReadIndex = 0;
   }
 
-  /** Looks at the log from behind `appliedIndex` to its present end. */
-  has(id: bigint, appliedIndex: number): boolean {
+  /** The index of the newest such grant, if there is one. Looks at the log from behind `appliedIndex` to its present end. */
+  indexOf(id: bigint, appliedIndex: number): number | undefined {
     for (const { index, type, data } of this.#node.entriesAfter(Math.max(appliedIndex, this.#lastReadIndex))) {
-      if (type === EntryType.EntryNormal) this.#read(data);
+      if (type === EntryType.EntryNormal) this.#read(data, index);
       this.#lastReadIndex = index;
     }
-    return this.#regranted.has(id);
+    return this.#grantIndexes.get(id);
   }
 
-  #read(payload: Uint8Array): void {
+  #read(payload: Uint8Array, index: number): void {
     this.#reader.read(payload);
     const { field, start, end } = this.#reader;
     if (field === RequestField.LeaseRevoke) this.#revoked.add(LeaseRevokeRequest.decode(payload, start, end).id);
     else if (field === RequestField.LeaseGrant) {
       const { id } = LeaseGrantRequest.decode(payload, start, end);
-      if (this.#revoked.has(id)) this.#regranted.add(id);
+      if (this.#revoked.has(id)) this.#grantIndexes.set(id, index);
     }
   }
 }
