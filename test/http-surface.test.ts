@@ -302,6 +302,16 @@ test("a request for another protocol is served as a plain one", async () => {
   assert.equal(JSON.parse(answer.body).etcdserver, "3.7.1");
 });
 
+test("a request for another protocol keeps its body, as curl --http2 sends it", { timeout: 20_000 }, async (t) => {
+  const etcd = await startEtcd();
+  t.after(() => etcd.close());
+  const body = '{"key":"YQ=="}';
+  for (const framing of [{ "content-length": `${body.length}` }, { "transfer-encoding": "chunked" }]) {
+    const headers = { connection: "Upgrade", upgrade: "h2c", ...framing };
+    assert.equal((await http1(`${etcd.clientUrl}/v3/kv/put`, { headers, body })).status, 200);
+  }
+});
+
 test("health checks with their parts; metrics addresses serve metrics and health alone", async () => {
   const port = await freePort();
   const urls = parseUrlList([`http://127.0.0.1:${port}`]);

@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { HandClock } from "../../../test/support/fake-call.ts";
 import { utf8 } from "../../base/bytes.ts";
+import type { Clock } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
@@ -27,7 +29,7 @@ class StuckSocket extends Duplex {
   }
 }
 
-function opened(): { socket: StuckSocket; exchange: HttpExchange } {
+function opened(version = "13", clock: Clock = new NodeClock()): { socket: StuckSocket; exchange: HttpExchange } {
   const rules = {
     cors: [],
     hostWhitelist: [],
@@ -39,7 +41,7 @@ function opened(): { socket: StuckSocket; exchange: HttpExchange } {
   const headers: Record<string, string> = {
     connection: "Upgrade",
     upgrade: "websocket",
-    "sec-websocket-version": "13",
+    "sec-websocket-version": version,
     "sec-websocket-key": "AAAAAAAAAAAAAAAAAAAAAA==",
   };
   let exchange: HttpExchange | undefined;
@@ -48,7 +50,7 @@ function opened(): { socket: StuckSocket; exchange: HttpExchange } {
     gateway: (given) => {
       exchange = given;
     },
-    clock: new NodeClock(),
+    clock,
     logger: SILENT_LOGGER,
     messageBytesMax: 1000,
   });
@@ -106,4 +108,26 @@ test("a flood of empty frames is read over several turns", async () => {
   let turns = 0;
   for (; socket.readableLength > 0 && turns < 100; turns++) await nextTurn();
   assert.ok(turns >= 10 && turns < 100, `${turns} turns`);
+});
+
+test("the connection of a refused handshake closes with its client, also behind bytes that nobody wants", async () => {
+  const clock = new HandClock();
+  const { socket } = opened("12", clock);
+  socket.goOn();
+  socket.push("x");
+  socket.push(null);
+  await nextTurn();
+  assert.deepEqual([socket.destroyed, clock.timers], [true, 0]);
+});
+
+test("a client that does not close when all was sent loses its connection", async () => {
+  const clock = new HandClock();
+  const { socket, exchange } = opened("13", clock);
+  exchange.end();
+  clock.advance(60_000);
+  assert.equal(socket.destroyed, false);
+  socket.goOn();
+  await nextTurn();
+  clock.advance(60_000);
+  assert.equal(socket.destroyed, true);
 });

@@ -13,6 +13,7 @@ import { Drained } from "../../net/transport/http/drained.ts";
 import { ClientGoneError, type HttpExchange, type HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { UpgradeHandler, UpgradeRequest } from "../../net/transport/http/upgrade.ts";
 import type { ConnectionInfo } from "../../net/transport/socket/connection-info.ts";
+import { closeWithin } from "../../net/transport/socket/lingering-close.ts";
 import { type AccessControl, rewritten } from "./access-control.ts";
 import { CloseCode, closeFrame, FrameReader, frame, Opcode } from "./websocket-frames.ts";
 import { LineFramer } from "./websocket-lines.ts";
@@ -24,6 +25,8 @@ const NEWLINE = Uint8Array.of(10);
 const QUEUE_MAX = 64;
 /** A read of so many bytes may be thousands of frames: the next one waits for another turn. */
 const FULL_READ_BYTES = 16_384;
+/** For the client to close, once everything was sent. */
+const CLOSE_TIMEOUT_MS = 30_000;
 
 export interface WebSocketOptions {
   readonly access: AccessControl;
@@ -43,6 +46,8 @@ export function webSocketGateway(options: WebSocketOptions): UpgradeHandler {
       return false;
     // The plain request is refused in the same words.
     if (options.access.refusal(request) !== undefined) return false;
+    // A socket that is not read does not notice that its client has closed.
+    request.socket.once("finish", () => closeWithin(request.socket.resume(), CLOSE_TIMEOUT_MS, options.clock));
     const key = request.header("sec-websocket-key") ?? "";
     if (request.header("sec-websocket-version") !== "13" || !/^[A-Za-z0-9+/]{22}==$/.test(key)) {
       request.socket.end(

@@ -45,7 +45,7 @@ export class Http1Server {
     this.#responses = new WeakMap();
     this.#unanswered = new WeakMap();
     this.#draining = false;
-    const { limits } = options;
+    const { limits, upgrade } = options;
     this.#server = createServer(
       {
         headersTimeout: Math.min(limits.http1HeaderTimeoutMs, limits.http1RequestTimeoutMs || Number.POSITIVE_INFINITY),
@@ -53,11 +53,13 @@ export class Http1Server {
         connectionsCheckingInterval: Math.min(CHECK_INTERVAL_MS, limits.http1HeaderTimeoutMs),
         maxHeaderSize: limits.headerListBytesMax,
         keepAliveTimeout: IDLE_TIMEOUT_MS,
+        // Node 26 takes the body of an upgrade out of the socket, so that it could not be read again. Node 20 neither does that nor knows this option.
+        // Where it declines, Node drops what was pipelined behind that body in the same read.
+        ...{ shouldUpgradeCallback: (request: IncomingMessage) => upgrade !== undefined && !hasBody(request) },
       },
       (request, response) => this.#onRequest(request, response),
     );
     this.#server.on("clientError", (error: ClientError, socket) => this.#onClientError(error, socket));
-    const { upgrade } = options;
     if (upgrade !== undefined)
       this.#server.on("upgrade", (request: IncomingMessage, socket: Socket, first: Uint8Array) =>
         this.#onUpgrade(upgrade, request, socket, first),
@@ -166,6 +168,10 @@ export class Http1Server {
 
 interface ReadSocket extends Socket {
   readonly _handle?: { readonly reading: boolean; readStart(): void; readStop(): void } | null;
+}
+
+function hasBody({ headers }: IncomingMessage): boolean {
+  return headers["transfer-encoding"] !== undefined || Number(headers["content-length"]) > 0;
 }
 
 /** The head of a request without its wish for another protocol, to be read again. */

@@ -9,6 +9,7 @@ import type { Socket } from "node:net";
 import { latin1Bytes } from "../../../base/bytes.ts";
 import { ResponseReader } from "../../../codec/http1/response-reader.ts";
 import type { Clock } from "../../../io/clock.ts";
+import { closeWithin } from "../socket/lingering-close.ts";
 import { InputBuffer } from "../socket/socket-input.ts";
 import { ClientGoneError } from "./http-exchange.ts";
 
@@ -46,8 +47,7 @@ export function takeUpload(socket: Socket, first: Uint8Array, path: string, cloc
   response.on("finish", () => {
     body.discard();
     socket.end();
-    const timer = clock.setTimer(CLOSE_TIMEOUT_MS, () => socket.destroy());
-    socket.on("close", () => timer.cancel());
+    closeWithin(socket, CLOSE_TIMEOUT_MS, clock);
   });
   return { request, response, pieces: body };
 }
