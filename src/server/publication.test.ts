@@ -1,25 +1,27 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimulatedClock } from "../../test/sim/clock.ts";
+import { HandClock } from "../../test/support/fake-call.ts";
+import { etcdError } from "../base/etcd-error.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
 import type { MemberHost } from "./member-host.ts";
 import { publish } from "./publication.ts";
+
+const MEMBER = {
+  config: { name: "m1", advertiseClientUrls: [], heartbeatIntervalMs: 100, electionTicks: 10 },
+  memberId: 1n,
+  clusterId: 2n,
+  logger: SILENT_LOGGER,
+  isStopping: false,
+  state: {},
+};
 
 test("a member whose publication lies in the snapshot that it is given publishes itself again at once", async () => {
   const clock = new SimulatedClock();
   const onApplied = new Set<(index: number) => void>();
   const answers: (() => void)[] = [];
-  const host = {
-    clock,
-    config: { name: "m1", advertiseClientUrls: [], heartbeatIntervalMs: 100, electionTicks: 10 },
-    memberId: 1n,
-    clusterId: 2n,
-    logger: SILENT_LOGGER,
-    isStopping: false,
-    onApplied,
-    state: {},
-    proposer: { request: () => new Promise<void>((resolve) => answers.push(resolve)) },
-  };
+  const request = () => new Promise<void>((resolve) => answers.push(resolve));
+  const host = { ...MEMBER, clock, onApplied, proposer: { request } };
   const applied = async (): Promise<void> => {
     for (const listener of onApplied) listener(1);
     await new Promise(setImmediate);
@@ -33,4 +35,14 @@ test("a member whose publication lies in the snapshot that it is given publishes
   answers[1]!();
   assert.equal(await published, true);
   assert.equal(onApplied.size, 0);
+});
+
+test("a member that is refused at once, as while it installs a snapshot, says so no more often than one that times out", async (t) => {
+  const clock = new HandClock();
+  const warn = t.mock.fn();
+  const request = () => Promise.reject(etcdError("RequestTooManyRequests"));
+  const host = { ...MEMBER, clock, onApplied: new Set(), logger: { warn }, proposer: { request } };
+  void publish(host as unknown as MemberHost);
+  for (; clock.now() < 10_000; clock.advance(50)) await new Promise(setImmediate);
+  assert.equal(warn.mock.callCount(), 2);
 });

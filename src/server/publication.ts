@@ -31,6 +31,7 @@ export async function publish(
     "local-member-id": idHex(memberId),
     "local-member-attributes": `{Name:${name} ClientURLs:[${advertiseClientUrls.join(" ")}]}`,
   };
+  let quietUntilMs = Number.NEGATIVE_INFINITY;
   while (!member.isStopping) {
     const replaced = whenStateIsReplaced(member);
     try {
@@ -38,11 +39,14 @@ export async function publish(
       if (await Promise.race([proposed, replaced.promise])) break;
     } catch (error) {
       if (member.isStopping) return false;
-      logger.warn("failed to publish local member to cluster through raft", {
-        ...told,
-        "publish-timeout": timeout,
-        error: reasonOf(error),
-      });
+      if (clock.now() >= quietUntilMs) {
+        quietUntilMs = clock.now() + requestTimeoutMs(config);
+        logger.warn("failed to publish local member to cluster through raft", {
+          ...told,
+          "publish-timeout": timeout,
+          error: reasonOf(error),
+        });
+      }
       await sleep(clock, RETRY_MS);
     } finally {
       replaced.forget();
