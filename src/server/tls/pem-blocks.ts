@@ -46,10 +46,12 @@ export function pemCertificates(pem: string): string[] {
   });
 }
 
-/** The blocks of that label, decoded. One that is cut off or no base64 gives what comes before the flaw. */
+/** The blocks of that label, decoded. One that is cut off or no base64 is empty. */
 export function pemBlocks(text: string, label: string): Uint8Array[] {
-  const blocks = text.matchAll(new RegExp(`-----BEGIN ${label}-----([\\sA-Za-z0-9+/=]*)`, "g"));
-  return Array.from(blocks, (block) => Buffer.from(block[1]!, "base64"));
+  const blocks = text.matchAll(
+    new RegExp(`-----BEGIN ${label}-----(?:([\\sA-Za-z0-9+/=]*)-----END ${label}-----)?`, "g"),
+  );
+  return Array.from(blocks, (block) => Buffer.from(block[1] ?? "", "base64"));
 }
 
 export function pemText(label: string, bytes: Uint8Array): string {

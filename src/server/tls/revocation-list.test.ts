@@ -23,6 +23,7 @@ test("all lists of a PEM file count, and a broken one makes it unusable", () => 
   const pem = ["01", "02"].map((hex) => pemText("X509 CRL", listOf(integer(hex)))).join("");
   assert.deepEqual(revokedSerials(utf8(pem)), new Set(["1", "2"]));
   assert.equal(revokedSerials(utf8(pem.slice(0, -35))), undefined);
+  assert.equal(revokedSerials(utf8(pem.slice(0, pem.indexOf("-----END")))), undefined);
 });
 
 test("a serial number is found whatever its sign", () => {

@@ -36,7 +36,7 @@ export class PeerChain {
     this.#issuers = undefined;
   }
 
-  /** The same, parsed. Its fields are safe to read once somebody vouches for it. */
+  /** The same, parsed. Its fields must not be read before an authority vouches for it. */
   get leaf(): X509Certificate {
     this.#leaf ??= new (process.getBuiltinModule("node:crypto").X509Certificate)(this.raw);
     return this.#leaf;
@@ -54,7 +54,7 @@ export class PeerChain {
 
 /** Of a socket whose handshake is over; undefined if no certificate was sent. */
 export function peerChain(socket: TLSSocket): PeerChain | undefined {
-  return (socket as SocketWithChain)[CHAIN] ?? newPeerChain(socket);
+  return Object.hasOwn(socket, CHAIN) ? (socket as SocketWithChain)[CHAIN] : newPeerChain(socket);
 }
 
 /** The same, without regard to an earlier handshake on this socket. */
