@@ -19,7 +19,7 @@ export interface MemoryBudget {
   readonly snapshotBytes: number;
   /** What may wait for all clients that do not read their watches. */
   readonly watchTotalBytes: number;
-  /** Applied entries that stay in memory for followers. One that is further behind is given the database. A follower holds as much that is not applied. */
+  /** Applied entries that stay in memory for followers. One that is further behind is given the database. A member holds as much that is not applied, and half as much of others' proposals. */
   readonly catchupBytes: number;
   /** The same while a follower is given the database, and for `snapshotReleaseMs` after that. */
   readonly catchupAfterSnapshotBytes: number;

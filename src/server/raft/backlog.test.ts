@@ -39,3 +39,9 @@ test("many small entries count for more than their data", () => {
   backlog.taken(Array.from({ length: 1000 }, () => newEntry(new Uint8Array(30))));
   assert.equal(backlog.refuses(), true);
 });
+
+test("one byte beyond the bound is too much", () => {
+  const backlog = new Backlog(99_999, () => true);
+  backlog.taken(entries(100));
+  assert.equal(backlog.refuses(), true);
+});

@@ -2,7 +2,7 @@
  * What raft wants made durable: entries, hard states and received snapshots go to the log in order, and raft's answers (votes, append responses) leave
  * only after everything that they vouch for is durable.
  *
- * They do not wait for a durable snapshot to be installed, which a start would do as well. With a large database that takes so long that a leader which heard
+ * They do not wait for a durable snapshot to be installed: after a crash, the next start installs it. A large database takes so long that a leader which heard
  * nothing would cut its log, and send one snapshot after the other.
  */
 import {

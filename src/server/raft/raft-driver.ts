@@ -126,7 +126,7 @@ export class RaftDriver {
     return this.#backlog.refuses();
   }
 
-  /** Queues a proposal for the end of this turn; it waits while there is no leader, none that is certain, and while the leadership is handed over. */
+  /** Queues a proposal for the end of this turn; it waits while there is no leader, none that is certain, while the leadership is handed over, and while this leader's backlog is full. */
   propose(data: Uint8Array, suffix: number, goesFirst = false): void {
     this.#proposals.add(data, suffix, goesFirst);
     this.schedule();

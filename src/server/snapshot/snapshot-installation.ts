@@ -47,7 +47,7 @@ export class SnapshotInstaller {
 
   /**
    * In its turn: what was committed before may still be applied, and an earlier snapshot, of another leader perhaps, still be installed. One that a newer one
-   * has overtaken by then is done without more: raft has nothing applied while that one is pending.
+   * has overtaken by then is skipped: raft hands out no entries to apply while the newer one is pending.
    */
   install(snapshot: Snapshot, done: () => void): void {
     this.#newest = snapshot;
