@@ -312,6 +312,18 @@ test("a request for another protocol keeps its body, as curl --http2 sends it", 
   }
 });
 
+test("what is pipelined behind a request for another protocol is served too", { timeout: 20_000 }, async (t) => {
+  const etcd = await startEtcd();
+  t.after(() => etcd.close());
+  const socket = connect(Number(new URL(etcd.clientUrl).port), "127.0.0.1");
+  t.after(() => socket.destroy());
+  const put = (headers: string): string =>
+    `POST /v3/kv/put HTTP/1.1\r\nHost: a\r\n${headers}\r\nContent-Length: 14\r\n\r\n{"key":"YQ=="}`;
+  socket.write(put("Connection: Upgrade\r\nUpgrade: h2c").repeat(2) + put("Connection: close"));
+  const answers = (await socket.toArray()).join("");
+  assert.deepEqual(answers.match(/(?<="revision":")\d+/g), ["2", "3", "4"]);
+});
+
 test("health checks with their parts; metrics addresses serve metrics and health alone", async () => {
   const port = await freePort();
   const urls = parseUrlList([`http://127.0.0.1:${port}`]);

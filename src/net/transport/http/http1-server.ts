@@ -53,12 +53,10 @@ export class Http1Server {
         connectionsCheckingInterval: Math.min(CHECK_INTERVAL_MS, limits.http1HeaderTimeoutMs),
         maxHeaderSize: limits.headerListBytesMax,
         keepAliveTimeout: IDLE_TIMEOUT_MS,
-        // Node 26 takes the body of an upgrade out of the socket, so that it could not be read again. Node 20 neither does that nor knows this option.
-        // Where it declines, Node drops what was pipelined behind that body in the same read.
-        ...{ shouldUpgradeCallback: (request: IncomingMessage) => upgrade !== undefined && !hasBody(request) },
       },
       (request, response) => this.#onRequest(request, response),
     );
+    this.#server.on("connection", leaveUpgradeBodies);
     this.#server.on("clientError", (error: ClientError, socket) => this.#onClientError(error, socket));
     if (upgrade !== undefined)
       this.#server.on("upgrade", (request: IncomingMessage, socket: Socket, first: Uint8Array) =>
@@ -170,8 +168,24 @@ interface ReadSocket extends Socket {
   readonly _handle?: { readonly reading: boolean; readStart(): void; readStop(): void } | null;
 }
 
-function hasBody({ headers }: IncomingMessage): boolean {
-  return headers["transfer-encoding"] !== undefined || Number(headers["content-length"]) > 0;
+interface ParsedSocket extends Socket {
+  readonly parser?: { onIncoming(request: { readonly upgrade: boolean }, keepAlive: boolean): number } | null;
+}
+
+/** Tells llhttp that a message ends with its head, and that what follows is another protocol's. */
+const ENDS_WITH_HEAD = 2;
+
+/**
+ * Leaves the body of an upgrade in the socket, from where it is read again if the upgrade is declined. Node 26 takes it out. Its
+ * `shouldUpgradeCallback` is no way around that: it loses the requests behind one that it declines.
+ */
+function leaveUpgradeBodies({ parser }: ParsedSocket): void {
+  if (!parser) return;
+  const onIncoming = parser.onIncoming.bind(parser);
+  parser.onIncoming = (request, keepAlive) => {
+    const next = onIncoming(request, keepAlive);
+    return request.upgrade ? ENDS_WITH_HEAD : next;
+  };
 }
 
 /** The head of a request without its wish for another protocol, to be read again. */
