@@ -14,8 +14,13 @@ export const DerTag = {
   OctetString: 0x04,
   ObjectId: 0x06,
   Utf8String: 0x0c,
+  NumericString: 0x12,
+  PrintableString: 0x13,
+  TeletexString: 0x14,
+  Ia5String: 0x16,
   UtcTime: 0x17,
   GeneralizedTime: 0x18,
+  BmpString: 0x1e,
   Sequence: 0x30,
   Set: 0x31,
 } as const;

@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConnectionOptions } from "node:tls";
 import { hostUrl } from "../../base/go-url.ts";
+import { commonName } from "../../codec/subject-name.ts";
 import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import type { TlsConfig } from "../../server/config.ts";
 import { NO_TLS } from "../../server/default-config.ts";
@@ -105,10 +106,8 @@ export function clusterTls(flags: FlagSet, outside: TlsOutside): ClusterTls | un
 
 /** The cluster would take the name for a user, and every client of the proxy for that one. */
 function requireNoCommonName(certFile: string): void {
-  const subject: unknown = new X509Certificate(readFileSync(certFile)).toLegacyObject().subject?.CN;
-  const name = Array.isArray(subject) ? subject.at(-1) : subject;
-  if (typeof name === "string" && name !== "")
-    throw new TlsSettingsError(`cert has non empty Common Name (${name}): ${certFile}`);
+  const name = commonName(new X509Certificate(readFileSync(certFile)).raw);
+  if (name !== "") throw new TlsSettingsError(`cert has non empty Common Name (${name}): ${certFile}`);
 }
 
 function requireReadable(paths: readonly string[]): void {

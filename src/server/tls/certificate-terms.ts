@@ -51,6 +51,10 @@ const STRONG_SIGNATURES = [
   "1.3.101.112",
 ].map(idOf);
 
+const EC_KEY = idOf("1.2.840.10045.2.1");
+/** The first byte of a point with both coordinates (RFC 5480, 2.2). */
+const UNCOMPRESSED = 0x04;
+
 const VERSION_TAG = 0xa0;
 const EXTENSIONS_TAG = 0xa3;
 /** In the first byte of a key usage. */
@@ -71,6 +75,7 @@ function termsOf(certificate: X509Certificate): CertificateTerms {
   const [, algorithm, issuer, , subject, keyInfo, ...rest] = fields.slice(isVersion1 ? 0 : 1);
   const extensions = extensionsIn(rest.find(({ tag }) => tag === EXTENSIONS_TAG));
   if (isVersion1 && extensions.size > 0) throw new Error("extensions in version 1");
+  requireWholePoint(keyInfo);
   const basic = extensions.has(BASIC_CONSTRAINTS) ? sequenceIn(extensions.get(BASIC_CONSTRAINTS)!) : [];
   const isMarked = basic[0]?.tag === DerTag.Boolean && hex(basic[0].contents) === "ff";
   const usage = extensions.get(KEY_USAGE);
@@ -90,6 +95,13 @@ function termsOf(certificate: X509Certificate): CertificateTerms {
     pathLength: basic[1] === undefined ? Number.POSITIVE_INFINITY : countIn(basic[1]),
     purposes: purposes && sequenceIn(purposes).map((id) => hex(contentsOf(id, DerTag.ObjectId))),
   };
+}
+
+/** Go reads no other form of an EC key, and Node aborts at the details of the point at infinity. */
+function requireWholePoint(keyInfo: DerElement | undefined): void {
+  const [algorithm, key] = partsOf(keyInfo);
+  const isPoint = hex(contentsOf(partsOf(algorithm)[0], DerTag.ObjectId)) === EC_KEY;
+  if (isPoint && contentsOf(key, DerTag.BitString)[1] !== UNCOMPRESSED) throw new Error("no uncompressed point");
 }
 
 /** Their values by ID. */

@@ -73,7 +73,10 @@ function tlsOf(t: TestContext, { trusts, shows }: Party): ServerTls & { readonly
 }
 
 async function serve(t: TestContext, tls: ServerTls): Promise<number> {
-  const transport = new Transport({ ...outside, http: (exchange) => exchange.respond(200, {}, "") });
+  const transport = new Transport({
+    ...outside,
+    http: (exchange) => exchange.respond(200, {}, exchange.connection.tls!.peerCommonName),
+  });
   t.after(() => {
     transport.destroy();
     return transport.close(100);
@@ -147,13 +150,19 @@ test("neither side takes a certificate of another authority, or of one that was 
 const crossSigned = authority("cross", { issuer: root });
 const CIRCLE = [crossSigned, authority("root", { issuer: crossSigned, privateKey: root.privateKey })];
 const P256 = derSequence(derObjectId("1.2.840.10045.2.1"), derObjectId("1.2.840.10045.3.1.7"));
-const atInfinity = authority("far", { encoded: { keyInfo: derSequence(P256, derBitString(Uint8Array.of(0))) } });
-const LONG_PURPOSE = extension("2.5.29.37", derSequence(derObjectId(`1.2${".99999".repeat(300)}`)));
+const AT_INFINITY = { keyInfo: derSequence(P256, derBitString(Uint8Array.of(0))) };
+const atInfinity = authority("far", { encoded: AT_INFINITY });
+const signedAtInfinity = authority("far", { issuer: root, encoded: AT_INFINITY });
+const LONG_PURPOSE = extension(
+  "2.5.29.37",
+  derSequence(...[`1.2${".99999".repeat(300)}`, "2.5.29.37.0"].map(derObjectId)),
+);
 const NO_TEXT = derSequence(der(DerTag.Set, derSequence(derObjectId("2.5.4.3"), derSequence())));
 
 /** Some version of Node aborts or hangs when it is asked about each of these. */
 const HOSTILE: Readonly<Record<string, Party>> = {
   "an issuer whose key is the point at infinity": { trusts: [root], shows: [leaf(atInfinity), atInfinity] },
+  "such an issuer that the authority has signed": { trusts: [root], shows: [leaf(signedAtInfinity), signedAtInfinity] },
   "a very long purpose": { trusts: [root], shows: [leaf(undefined, { extensions: [LONG_PURPOSE] })] },
   "a name that is no text": { trusts: [root], shows: [leaf(nextRoot, { encoded: { subject: NO_TEXT } })] },
   "the name of an authority in a circle": { trusts: CIRCLE, shows: [leaf(nextRoot)] },
@@ -178,6 +187,15 @@ for (const [what, { trusts, shows }] of Object.entries(HOSTILE))
     await once(server.listen(0, "127.0.0.1"), "listening");
     assert.deepEqual(await connects((server.address() as AddressInfo).port, tls), [false, false]);
     assert.deepEqual(await connects(port, tls), [true, true]);
+  });
+
+for (const [what, options] of Object.entries({
+  "a very long purpose": { extensions: [LONG_PURPOSE] },
+  "a name that is no text": { encoded: { subject: NO_TEXT } },
+}))
+  test(`both sides outlive a trusted certificate with ${what}`, async (t) => {
+    const tls = tlsOf(t, { trusts: [root], shows: [leaf(root, options)] });
+    assert.deepEqual(await connects(await serve(t, tls), tls), [true, true]);
   });
 
 test("issuers that are not needed are not read: Node would never free them", async (t) => {

@@ -81,7 +81,8 @@ function serves({ purposes }: CertificateTerms, purpose: Purpose): boolean {
 }
 
 /** Only of a key that somebody vouches for: Node aborts at the details of some malformed ones. */
-function hasStrongKey({ key: { asymmetricKeyType, asymmetricKeyDetails } }: CertificateTerms): boolean {
-  if (asymmetricKeyType === "rsa") return (asymmetricKeyDetails?.modulusLength ?? 0) >= RSA_BITS_MIN;
-  return asymmetricKeyType === "ed25519" || CURVES.includes(asymmetricKeyDetails?.namedCurve ?? "");
+function hasStrongKey({ key }: CertificateTerms): boolean {
+  if (key.asymmetricKeyType === "rsa") return (key.asymmetricKeyDetails?.modulusLength ?? 0) >= RSA_BITS_MIN;
+  if (key.asymmetricKeyType === "ec") return CURVES.includes(key.asymmetricKeyDetails?.namedCurve ?? "");
+  return key.asymmetricKeyType === "ed25519";
 }

@@ -1,9 +1,9 @@
 /** Which names a certificate must carry (etcd client/pkg/transport: AllowedCNs, AllowedHostnames, checkCertSAN). */
 import type { X509Certificate } from "node:crypto";
 import { reasonOf } from "../../base/failure-reason.ts";
+import { commonName } from "../../codec/subject-name.ts";
 import { alternativeNames, hostMismatch, matchesHost } from "../../net/transport/socket/certificate-names.ts";
 import { hostAddresses, hostNames } from "../../net/transport/socket/host-lookup.ts";
-import { commonName } from "../../net/transport/socket/socket-info.ts";
 
 /** What is asked of DNS; tests answer themselves. */
 export interface Dns {
@@ -28,7 +28,7 @@ export function refuseNames(
   const isAllowed =
     allowedHostnames.length > 0
       ? allowedHostnames.some((host) => matchesHost(alternativeNames(certificate.subjectAltName), host))
-      : allowedCNs.length === 0 || allowedCNs.includes(commonName(certificate));
+      : allowedCNs.length === 0 || allowedCNs.includes(commonName(certificate.raw));
   return isAllowed ? undefined : "client certificate authentication failed";
 }
 

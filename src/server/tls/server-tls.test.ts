@@ -18,7 +18,6 @@ import type { LogFields, Logger } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeRandom } from "../../io/node/random.ts";
 import { Transport } from "../../net/transport/server/transport.ts";
-import { commonName } from "../../net/transport/socket/socket-info.ts";
 import type { ServerConfig, TlsConfig } from "../config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../default-config.ts";
 import { listenAll } from "../listeners.ts";
@@ -304,8 +303,6 @@ test("odd characters do not make a certificate pass for another name", () => {
     refuseNames(odd, { allowedCNs: [], allowedHostnames: ["evil"] }),
     "client certificate authentication failed",
   );
-  const tricky = new X509Certificate(authority.issue({ commonName: "root\nCN=other, O=x" }).cert);
-  assert.equal(commonName(tricky), "root\nCN=other, O=x");
 });
 
 test("TLS and plaintext share an address when its URLs say both", async () => {

@@ -9,7 +9,8 @@ import type { ClientRequest } from "node:http";
 import type { Socket } from "node:net";
 import type { ConnectionOptions, Server, TLSSocket } from "node:tls";
 import { latin1 } from "../../../base/bytes.ts";
-import { newPeerChain } from "./peer-chain.ts";
+import { commonName } from "../../../codec/subject-name.ts";
+import { newPeerChain, type PeerChain } from "./peer-chain.ts";
 
 /** A certificate and those that are offered as its issuers, in DER. See `PeerChain`. */
 export interface OfferedChain {
@@ -69,9 +70,14 @@ export function askIfRefused(socket: Socket, opinion: SecondOpinion | undefined)
     const chain = newPeerChain(socket as TLSSocket);
     if (chain === undefined) return;
     // Node asks this of a trusted server to check its name. Its own answer walks the issuers, and is empty once they were read.
-    Object.assign(socket, { getPeerCertificate: () => chain.leaf.toLegacyObject() });
+    Object.assign(socket, { getPeerCertificate: () => namesOf(chain) });
     if (handle.verifyError?.() && opinion(chain)) handle.verifyError = () => null;
   });
+}
+
+/** The part of Node's description of a certificate that a check of its name reads. */
+function namesOf({ raw, leaf }: PeerChain): object {
+  return { raw, subject: { CN: commonName(raw) }, subjectaltname: leaf.subjectAltName };
 }
 
 /** As {@link askIfRefused}, for the connection that a request makes. One that is used again has had its handshake. */

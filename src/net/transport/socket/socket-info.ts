@@ -1,8 +1,8 @@
 /** What an accepted socket tells of its connection. */
-import type { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { joinHostPort } from "../../../base/go-address.ts";
+import { commonName } from "../../../codec/subject-name.ts";
 import { withoutMapping } from "./bind-host.ts";
 import type { ConnectionInfo } from "./connection-info.ts";
 import { peerChain } from "./peer-chain.ts";
@@ -30,15 +30,9 @@ function tlsInfo(socket: TLSSocket): NonNullable<ConnectionInfo["tls"]> {
   return {
     // Looked for when somebody asks: the certificate has to be parsed, and only users who are known by their certificates need it.
     get peerCommonName(): string {
-      name ??= chain === undefined ? "" : commonName(chain.leaf);
+      name ??= chain === undefined ? "" : commonName(chain.raw);
       return name;
     },
     authorized: socket.authorized,
   };
-}
-
-/** The subject's common name: the last one when there are several, as Go keeps it; empty without one. */
-export function commonName(certificate: X509Certificate): string {
-  const names: string | string[] | undefined = certificate.toLegacyObject().subject?.CN;
-  return (Array.isArray(names) ? names.at(-1) : names) ?? "";
 }

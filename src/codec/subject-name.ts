@@ -1,0 +1,50 @@
+/**
+ * The common name of a certificate's subject (RFC 5280, 4.1.2.6). Node tells it only with a description of all fields, and some of those end the
+ * process (ADR 0048).
+ *
+ * ```
+ * certificate = SEQ { SEQ { [0] version (absent in version 1), serial, algorithm, issuer, validity, subject, ... }, ... }
+ * subject     = SEQ OF SET OF SEQ { id, value }
+ * ```
+ */
+import { latin1, utf8TextStrict } from "../base/bytes.ts";
+import { type DerElement, DerTag, derObjectId, readDer } from "./der.ts";
+
+const COMMON_NAME_ID = latin1(derObjectId("2.5.4.3").subarray(2));
+
+/** Of a certificate in DER. The last one if there are several, as Go keeps it. Empty if there is none, or if it is no text. */
+export function commonName(certificate: Uint8Array): string {
+  const fields = partsOf(partsOf(readDer(certificate)?.[0])[0]);
+  const subject = fields[fields[0]?.tag === DerTag.Integer ? 4 : 5];
+  const attributes = partsOf(subject).flatMap(partsOf).map(partsOf);
+  const value = attributes.findLast(([id]) => id !== undefined && latin1(id.contents) === COMMON_NAME_ID)?.[1];
+  return value === undefined ? "" : textOf(value);
+}
+
+function partsOf(element: DerElement | undefined): DerElement[] {
+  return (element && readDer(element.contents)) ?? [];
+}
+
+/** Of the kinds of strings that Go takes in names. */
+function textOf({ tag, contents }: DerElement): string {
+  switch (tag) {
+    case DerTag.Utf8String:
+      return utf8TextStrict(contents) ?? "";
+    case DerTag.NumericString:
+    case DerTag.PrintableString:
+    case DerTag.TeletexString:
+    case DerTag.Ia5String:
+      return latin1(contents);
+    case DerTag.BmpString:
+      return contents.length % 2 === 0 ? utf16Text(contents) : "";
+    default:
+      return "";
+  }
+}
+
+/** The high byte comes first. */
+function utf16Text(bytes: Uint8Array): string {
+  let text = "";
+  for (let i = 0; i < bytes.length; i += 2) text += String.fromCharCode((bytes[i]! << 8) | bytes[i + 1]!);
+  return text;
+}
