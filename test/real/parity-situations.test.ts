@@ -79,8 +79,7 @@ situation("locks and elections", [], async (calls) => {
   await calls.ask(Lock.lock, { name, lease: 7n });
   await calls.ask(Lock.lock, { name, lease: 7n });
   await calls.ask(Lock.lock, { name, lease: 8n }, SOON);
-  // Who gave up leaves the line behind its answer.
-  await delay(300);
+  await calls.untilDeleted(utf8("lock/8"));
   await calls.ask(KV.range, ALL);
   await calls.ask(Lock.lock, { name, lease: 99n });
   await calls.ask(Lock.lock, { lease: 7n });
@@ -94,7 +93,7 @@ situation("locks and elections", [], async (calls) => {
   const { real } = await calls.ask(Election.campaign, { name: vote, lease: 7n, value: utf8("one") });
   await calls.ask(Election.campaign, { name: vote, lease: 7n, value: utf8("two") });
   await calls.ask(Election.campaign, { name: vote, lease: 8n, value: utf8("three") }, SOON);
-  await delay(300);
+  await calls.untilDeleted(utf8("vote/8"));
   await calls.ask(Election.campaign, { name: vote, lease: 99n });
   await calls.ask(Election.leader, { name: vote });
   const leader = real?.leader;

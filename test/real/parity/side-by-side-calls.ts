@@ -1,6 +1,8 @@
 /** A chosen sequence of calls to both members of a pair; what they answer differently is gathered, and told together at the end. */
 import { isDeepStrictEqual } from "node:util";
+import { KVService } from "../../../src/proto/generated/rpc.ts";
 import type { Fields, MethodInfo } from "../../../src/proto/message-codec.ts";
+import { until } from "../../support/until.ts";
 import { comparableGrpc } from "./comparable-answers.ts";
 import { enveloped, type GrpcAnswer, type Headers } from "./grpc-wire.ts";
 import type { Twin, Twins } from "./twins.ts";
@@ -35,6 +37,17 @@ export class SideBySideCalls {
     const first = (answer: GrpcAnswer): R | undefined =>
       answer.messages.length === 0 ? undefined : method.response.decode(answer.messages[0]!);
     return { real: first(real), ours: first(ours) };
+  }
+
+  /** On both members. A caller that gives up waiting for a lock loses its key only after its answer. */
+  async untilDeleted(key: Uint8Array): Promise<void> {
+    const { path, request, response } = KVService.range;
+    const bytes = enveloped(request.encode({ key }));
+    const isDeleted = async (twin: Twin): Promise<boolean> => {
+      const { messages } = await twin.wire.call(path, bytes, PATIENCE_MS, this.headers(twin));
+      return response.decode(messages[0]!).count === 0;
+    };
+    await this.twins.both((twin) => until(() => isDeleted(twin)));
   }
 
   note(what: string, parts: readonly string[]): void {
