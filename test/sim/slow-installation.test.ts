@@ -1,14 +1,15 @@
 /** A follower that takes long to open the database of a snapshot, while others go on writing. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { databaseFileName } from "../../src/codec/snap/snapshot-file.ts";
 import { checkSame, fallBehind, laggingFollower } from "./lagging-follower.ts";
 import { put } from "./serving-cluster.ts";
 
 const INSTALLATION_MS = 8000;
 
-async function installingFollower(seed: number): ReturnType<typeof laggingFollower> {
+async function installingFollower(seed: number, stallMs = INSTALLATION_MS): ReturnType<typeof laggingFollower> {
   const { cluster, leader, follower } = await laggingFollower(seed, { catchupBytes: 200_000 });
-  follower.disk.inject({ operations: ["read"], path: "snap/db", stallMs: INSTALLATION_MS });
+  follower.disk.inject({ operations: ["read"], path: "snap/db", stallMs });
   while (follower.running!.member.metrics.snapshotApplyInProgress === 0) await cluster.run(1);
   return { cluster, leader, follower };
 }
@@ -39,8 +40,8 @@ test("it counts for the quorum meanwhile, and what it has confirmed outlasts a p
   }
 });
 
-test("of the snapshots that come meanwhile it installs the newest only", async (t) => {
-  const { cluster, leader, follower } = await installingFollower(1);
+test("of the snapshots that come meanwhile it keeps and installs the newest only", async (t) => {
+  const { cluster, leader, follower } = await installingFollower(1, 2 * INSTALLATION_MS);
   const { hub, node } = follower.running!.member;
   const { mock } = t.mock.method(hub, "restore");
   for (let i = 0; i < 2; i++) {
@@ -49,6 +50,12 @@ test("of the snapshots that come meanwhile it installs the newest only", async (
     await fallBehind(cluster, leader, follower);
     assert.ok(await cluster.runUntil(() => node.pendingSnapshotIndex > before, 5000));
   }
+  await cluster.run(200);
+  const names = await cluster.await(follower.disk.list("data/member/snap"), 1000, "the list of files");
+  assert.deepEqual(
+    names.filter((name) => name.endsWith(".snap.db")),
+    [databaseFileName(node.pendingSnapshotIndex)],
+  );
   assert.equal(mock.callCount(), 0, "the first one is still being installed");
   await put(cluster, leader, "key", "behind all");
   await checkSame(cluster, leader, follower);

@@ -50,6 +50,11 @@ export class ReceivedDatabases {
     return receipt;
   }
 
+  /** That of the snapshot with this index, if it is there. Rejects with FileError. */
+  remove(index: number): Promise<void> {
+    return this.#parts.snapshotter.releaseDatabases((found) => found === index);
+  }
+
   async #save(index: number, chunks: AsyncIterable<Uint8Array>): Promise<number> {
     const { snapshotter, wal, commitIndex, makeRoom } = this.#parts;
     // Such as that of a leader that was deposed while it sent it.

@@ -112,7 +112,7 @@ export class SnapshotFiles {
 
   /**
    * Removes files beyond the limits. DIVERGES: etcd leaves as many received databases as snapshots. Here they go when more is applied than
-   * they hold: one that waits for a slow disk is still to be installed, however many have come behind it.
+   * they hold: an installation that waits for a slow disk still needs its own, however many have come behind it.
    */
   async purge(appliedIndex: number): Promise<void> {
     const { maxSnapshots, maxWals } = this.#limits;

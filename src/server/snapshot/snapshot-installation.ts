@@ -31,13 +31,14 @@ export class SnapshotInstaller {
   readonly #parts: InstallerParts;
   /** The newest installation, and all before. */
   #installed: Promise<void>;
-  #newest: Snapshot | undefined;
+  /** The newest snapshot, until its installation begins. */
+  #waiting: Snapshot | undefined;
 
   constructor(member: MemberHost, parts: InstallerParts) {
     this.#member = member;
     this.#parts = parts;
     this.#installed = Promise.resolve();
-    this.#newest = undefined;
+    this.#waiting = undefined;
   }
 
   /** Resolves when no snapshot is being installed; never rejects. */
@@ -50,12 +51,28 @@ export class SnapshotInstaller {
    * has overtaken by then is skipped: raft hands out no entries to apply while the newer one is pending.
    */
   install(snapshot: Snapshot, done: () => void): void {
-    this.#newest = snapshot;
+    if (this.#waiting !== undefined) this.#discard(this.#waiting);
+    this.#waiting = snapshot;
     this.#parts.loop.apply([], () => {
       this.#installed = this.#installed
-        .then(() => (snapshot === this.#newest ? installSnapshot(this.#member, snapshot, this.#parts) : undefined))
+        .then(() => this.#begin(snapshot))
         .then(done, (error: unknown) => this.#member.fail(error));
     });
+  }
+
+  async #begin(snapshot: Snapshot): Promise<void> {
+    if (snapshot !== this.#waiting) return;
+    this.#waiting = undefined;
+    await installSnapshot(this.#member, snapshot, this.#parts);
+  }
+
+  /** At once, or databases would fill the disk of a member that hangs. A start takes the newer snapshot, which is durable. */
+  #discard({ metadata }: Snapshot): void {
+    const { snapshotFiles, logger } = this.#member;
+    const removed = snapshotFiles.databases
+      .remove(metadata!.index)
+      .catch((error: unknown) => logger.warn("failed to remove orphaned .snap.db file", { error: String(error) }));
+    this.#installed = this.#installed.then(() => removed);
   }
 }
 
