@@ -22,16 +22,15 @@ test("a linearizable read fills the cache for the serializable one", () => {
   assert.equal(cache.size, 1);
 });
 
-test("what somebody else may have changed is given for a second; what was at an old revision stays", () => {
+test("what somebody else may have changed is given for a second", () => {
   const clock = new HandClock();
   const cache = new RangeCache(clock);
-  for (const request of [read("a"), read("a", "", 5)]) cache.add(request, "", utf8("x"));
+  cache.add(read("a"), "", utf8("x"));
   clock.advance(999);
   assert.equal(answer(cache, read("a")), "x");
   clock.advance(1);
   assert.equal(answer(cache, read("a")), undefined);
-  assert.equal(answer(cache, read("a", "", 5)), "x");
-  assert.equal(cache.size, 1);
+  assert.equal(cache.size, 0);
 });
 
 test("who has another token does not get the reply", () => {
@@ -132,11 +131,13 @@ test("random reads and writes agree with a list that is searched from end to end
   }
 });
 
-test("a token may lose its permission: what it read at an old revision is given for a second too", () => {
+test("a caller with or without a token may lose its permission: what it read at an old revision is given for a second too", () => {
   const clock = new HandClock();
   const cache = new RangeCache(clock);
-  cache.add(read("a", "", 5), "token", utf8("x"));
-  assert.equal(answer(cache, read("a", "", 5), "token"), "x");
-  clock.advance(1000);
-  assert.equal(answer(cache, read("a", "", 5), "token"), undefined);
+  for (const token of ["token", ""]) {
+    cache.add(read("a", "", 5), token, utf8("x"));
+    assert.equal(answer(cache, read("a", "", 5), token), "x");
+    clock.advance(1000);
+    assert.equal(answer(cache, read("a", "", 5), token), undefined);
+  }
 });

@@ -2,8 +2,8 @@
  * Replies to reads, kept for serializable ones that ask the same again (etcd server/proxy/grpcproxy/cache). A write through this proxy drops what it
  * touches; writes that go elsewhere are not seen until the reply has had its time. The least recently used go first, by count and by bytes.
  *
- * DIVERGES from etcd: replies at the newest revision are given for a second, not for ever; they belong to the token they were given to, and are kept after
- * a compaction too; ranges without an end are dropped by writes like others (ADR 0040).
+ * DIVERGES from etcd: replies are given for a second, not for ever; they belong to the token they were given to; those at the newest revision are kept
+ * after a compaction too; ranges without an end are dropped by writes like others (ADR 0040).
  */
 import { endOfRange, latin1 } from "../../base/bytes.ts";
 import { IntervalTree } from "../../core/watch/interval-tree.ts";
@@ -36,7 +36,7 @@ export type CacheAnswer = Uint8Array | "compacted" | undefined;
 const ENTRIES_MAX = 2048;
 const BYTES_MAX = 256 * 1024 * 1024;
 /** Enough for clients that ask in a tight loop, whom the cache is there for. Leases end, other proxies write: nobody tells this one. */
-const CURRENT_MS_MAX = 1000;
+const AGE_MS_MAX = 1000;
 
 export class RangeCache {
   /** In the order of their use. */
@@ -92,8 +92,8 @@ export class RangeCache {
     this.#drop(this.#entries.get(id));
     const bytes = reply.length + id.length;
     if (bytes > this.#bytesMax) return;
-    // A token may lose its permission.
-    const endMs = isCurrent || token !== "" ? this.#clock.now() + CURRENT_MS_MAX : Number.POSITIVE_INFINITY;
+    // Of an old revision too: a caller may lose its permission.
+    const endMs = this.#clock.now() + AGE_MS_MAX;
     const entry: Entry = { id, isCurrent, start, end, reply, endMs, bytes };
     this.#entries.set(id, entry);
     this.#bytes += bytes;

@@ -1,5 +1,5 @@
 /**
- * The keys that this proxy owns, with their present values. While a write of ours to an owned key is under way its readers wait.
+ * The keys that this proxy owns, with their present values. While a write of ours to an owned key is under way it is read from the cluster.
  */
 import { KeyValue } from "../../proto/generated/kv.ts";
 import { type PutRequest, type RangeRequest, RangeResponse, type ResponseHeader } from "../../proto/generated/rpc.ts";
@@ -16,7 +16,6 @@ export interface OwnedKey {
   kv: KeyValue | undefined;
   /** Writes of ours that are under way. */
   writers: number;
-  waiting: (() => void)[];
 }
 
 export class LeaseCache {
@@ -31,22 +30,17 @@ export class LeaseCache {
   }
 
   add(key: string, token: string, header: ResponseHeader, kv: KeyValue | undefined): OwnedKey {
-    const owned: OwnedKey = { key, revision: header.revision, token, header, kv, writers: 0, waiting: [] };
-    this.evict(key);
+    const owned: OwnedKey = { key, revision: header.revision, token, header, kv, writers: 0 };
     this.#owned.set(key, owned);
     return owned;
   }
 
-  /** Callers that wait for a write go on, and find the key no longer owned. */
   evict(key: string): void {
-    const owned = this.#owned.get(key);
-    if (owned === undefined) return;
     this.#owned.delete(key);
-    wake(owned);
   }
 
   clear(): void {
-    for (const key of [...this.#owned.keys()]) this.evict(key);
+    this.#owned.clear();
   }
 
   /** Owned keys in [start, end). */
@@ -61,13 +55,6 @@ export function lock(owned: OwnedKey): void {
 
 export function unlock(owned: OwnedKey): void {
   owned.writers--;
-  if (owned.writers === 0) wake(owned);
-}
-
-function wake(owned: OwnedKey): void {
-  const { waiting } = owned;
-  owned.waiting = [];
-  for (const go of waiting) go();
 }
 
 /**
@@ -85,14 +72,6 @@ export function noteWrite(owned: OwnedKey, header: ResponseHeader, put: PutReque
     version: (owned.kv?.version ?? 0) + 1,
   });
   return true;
-}
-
-/** Resolves when no write of ours to the key is under way. */
-export function settled(owned: OwnedKey): Promise<void> {
-  if (owned.writers === 0) return Promise.resolve();
-  return new Promise((resolve) => {
-    owned.waiting.push(resolve);
-  });
 }
 
 /** The answer to a read of one key. */

@@ -10,10 +10,9 @@
  * ```
  *
  * A value is given from memory only to the token that it was read with, and only while the lease certainly lives. Writes in transactions and of keys
- * with leases give the key up: what it is then is not known here. So do deletions.
+ * with leases give the key up: what it is then is not known here. So do deletions, and puts with another token.
  */
-import { END_OF_KEYS, endOfRange, latin1, latin1Bytes, prefixRangeEnd, utf8, utf8Text } from "../../base/bytes.ts";
-import { sleep } from "../../io/clock.ts";
+import { END_OF_KEYS, endOfRange, latin1, latin1Bytes, prefixRangeEnd, utf8 } from "../../base/bytes.ts";
 import type { KeyValue } from "../../proto/generated/kv.ts";
 import {
   type CompactionRequest,
@@ -32,7 +31,7 @@ import type { CallScope } from "../call-scope.ts";
 import { KeyNamespace } from "../kv/key-namespace.ts";
 import type { KvLayer } from "../kv/kv-layer.ts";
 import { OWN_SCOPE } from "../upstream.ts";
-import { answerFrom, LeaseCache, lock, noteWrite, type OwnedKey, settled, unlock } from "./lease-cache.ts";
+import { answerFrom, LeaseCache, lock, noteWrite, type OwnedKey, unlock } from "./lease-cache.ts";
 import { createdAt, createdBefore, type KeyRange, noLease, writesOf } from "./leasing-requests.ts";
 import { LeasingSession, type LeasingSessionOptions, REVOKE } from "./leasing-session.ts";
 import { untilDeleted } from "./until-deleted.ts";
@@ -50,7 +49,6 @@ const BACKOFF_MS = 2000;
 const BACKOFF_GROWTH_MAX = 16;
 /** Leasing keys that are asked for together. One after the other, the first would be owned again before the last is free. */
 const REVOKED_AT_ONCE = 100;
-const RESCIND_RETRY_MS = 100;
 
 /** A read that is about to own a key. */
 interface Attempt {
@@ -96,22 +94,22 @@ export class LeasingKv implements KvLayer {
 
   async range(request: RangeRequest, scope: CallScope): Promise<RangeResponse> {
     const isPlain = request.rangeEnd.length === 0 && request.revision === 0 && request.key.length > 0;
-    if (!isPlain || this.#session.leaseId === undefined) return this.#below.range(request, scope);
+    const { leaseId } = this.#session;
+    if (!isPlain || leaseId === undefined) return this.#below.range(request, scope);
     const key = latin1(request.key);
     const owned = this.#cache.get(key);
-    if (owned !== undefined && owned.token === scope.token) {
-      await settled(owned);
-      if (this.#cache.get(key) === owned && this.#session.leaseId !== undefined) return answerFrom(owned, request);
-    }
+    if (owned?.token === scope.token && owned.writers === 0) return answerFrom(owned, request);
     if (owned !== undefined || request.serializable || !this.#mayAcquire(key)) return this.#below.range(request, scope);
-    return (await this.#acquire(key, request, scope)) ?? this.#below.range(request, scope);
+    return (await this.#acquire(key, leaseId, request, scope)) ?? this.#below.range(request, scope);
   }
 
   async put(request: PutRequest, scope: CallScope): Promise<PutResponse> {
     const operation = RequestOp.create({ requestPut: request });
     const { reply, owned } = await this.#write([operation], [operation], scope);
     const isKnown = request.lease === 0n && !request.ignoreLease && !request.ignoreValue;
-    for (const each of owned) if (!isKnown || !noteWrite(each, reply.header!, request)) void this.#giveUpOwn(each);
+    for (const each of owned)
+      if (!isKnown || each.token !== scope.token || !noteWrite(each, reply.header!, request))
+        void this.#giveUpOwn(each);
     for (const each of owned) unlock(each);
     return { ...reply.responses[0]!.responsePut!, header: reply.header };
   }
@@ -144,8 +142,12 @@ export class LeasingKv implements KvLayer {
   }
 
   /** The answer, and the key is ours from now on; undefined when it cannot be had. */
-  async #acquire(key: string, request: RangeRequest, scope: CallScope): Promise<RangeResponse | undefined> {
-    const leaseId = this.#session.leaseId!;
+  async #acquire(
+    key: string,
+    leaseId: bigint,
+    request: RangeRequest,
+    scope: CallScope,
+  ): Promise<RangeResponse | undefined> {
     const leasingKey = this.#leasing.key(request.key);
     const read = RequestOp.create({ requestRange: RangeRequest.create({ key: request.key }) });
     const attempt: Attempt = { revokedRevision: 0 };
@@ -177,7 +179,7 @@ export class LeasingKv implements KvLayer {
     const isLeftOver = reply.responses[1]!.responseRange?.kvs[0]?.lease === leaseId;
     if (isLeftOver && this.#cache.get(key) === undefined && !this.#attempts.has(key))
       void this.#giveUp(key, header.revision);
-    const once: OwnedKey = { key, revision: 0, token: scope.token, header, kv, writers: 0, waiting: [] };
+    const once: OwnedKey = { key, revision: 0, token: scope.token, header, kv, writers: 0 };
     return answerFrom(once, request);
   }
 
@@ -243,25 +245,22 @@ export class LeasingKv implements KvLayer {
       await this.#giveUp(key, kv.modRevision);
       return;
     }
-    let revision = kv.modRevision;
-    if (utf8Text(kv.value) !== REVOKE) {
-      const ask = PutRequest.create({ key: kv.key, value: utf8(REVOKE), ignoreLease: true });
-      const reply = await this.#below.txn(
-        TxnRequest.create({
-          compare: [createdAt(kv.key, kv.createRevision)],
-          success: [RequestOp.create({ requestPut: ask })],
-        }),
-        scope,
-      );
-      if (!reply.succeeded) return;
-      revision = reply.header!.revision;
-    }
-    await untilDeleted(this.#options.start, kv.key, revision, scope);
+    // Also if it was asked before: that revision may be compacted.
+    const ask = PutRequest.create({ key: kv.key, value: utf8(REVOKE), ignoreLease: true });
+    const reply = await this.#below.txn(
+      TxnRequest.create({
+        compare: [createdAt(kv.key, kv.createRevision)],
+        success: [RequestOp.create({ requestPut: ask })],
+      }),
+      scope,
+    );
+    if (reply.succeeded) await untilDeleted(this.#options.start, kv.key, reply.header!.revision, scope);
   }
 
   /** Forgets the value and deletes the leasing key that was there at the revision. */
   async #giveUp(key: string, revision: number): Promise<void> {
-    for (const attempt of this.#attempts.get(key) ?? []) attempt.revokedRevision = revision;
+    for (const attempt of this.#attempts.get(key) ?? [])
+      attempt.revokedRevision = Math.max(attempt.revokedRevision, revision);
     this.#cache.evict(key);
     this.#noteGivenUp(key);
     const leasingKey = this.#leasing.key(latin1Bytes(key));
@@ -269,16 +268,7 @@ export class LeasingKv implements KvLayer {
       compare: [createdBefore({ key: leasingKey, rangeEnd: new Uint8Array(0) }, revision + 1)],
       success: [RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key: leasingKey }) })],
     });
-    while (!this.#options.client.isClosed) {
-      try {
-        await this.#below.txn(request, OWN_SCOPE);
-        return;
-      } catch {
-        // Until it succeeds, or the leasing key goes with the lease.
-        await sleep(this.#options.clock, RESCIND_RETRY_MS);
-        if (this.#session.leaseId === undefined) return;
-      }
-    }
+    await this.#session.insist(() => this.#below.txn(request, OWN_SCOPE));
   }
 
   #giveUpOwn(owned: OwnedKey): Promise<void> {

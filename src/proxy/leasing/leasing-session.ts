@@ -4,12 +4,14 @@
  */
 import { latin1, prefixRangeEnd, utf8Text } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/failure-reason.ts";
+import { GrpcCode } from "../../base/grpc-code.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import type { Lease } from "../../client/lease.ts";
 import { type Clock, sleep } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { EventType } from "../../proto/generated/kv.ts";
 import type { KeyNamespace } from "../kv/key-namespace.ts";
+import { statusOf } from "../upstream.ts";
 import type { StartWatch } from "../watch/watch-broadcast.ts";
 
 export interface LeasingSessionOptions {
@@ -34,7 +36,11 @@ export interface LeasingEvents {
 /** The value of a leasing key that its owner is to give up. */
 export const REVOKE = "REVOKE";
 
+/** Between two sessions, and between two attempts of a request. */
 const RETRY_MS = 1000;
+const REPEAT_MS = 100;
+/** What a cluster with authentication answers the proxy's own requests. */
+const FORBIDDEN: readonly GrpcCode[] = [GrpcCode.InvalidArgument, GrpcCode.PermissionDenied, GrpcCode.Unauthenticated];
 
 export class LeasingSession {
   readonly #options: LeasingSessionOptions;
@@ -64,11 +70,32 @@ export class LeasingSession {
         if (client.isClosed) return;
         logger.warn("leasing session failed", { error: reasonOf(error) });
       }
+      const lease = this.#lease;
       this.#watching = false;
       this.#lease = undefined;
       this.#events.onLost();
+      // A new leader gives it all its time again, and writes of its keys would wait that long.
+      if (lease !== undefined && !lease.isEnded) await this.insist(() => lease.revoke());
       if (client.isClosed) return;
       await sleep(clock, RETRY_MS);
+    }
+  }
+
+  /**
+   * Repeats a request that frees leasing keys, until it succeeds, is forbidden, or the session ends. A lease that is only uncertain is no reason to stop:
+   * it may outlive the outage. Never rejects.
+   */
+  async insist(request: () => Promise<unknown>): Promise<void> {
+    const { client, clock } = this.#options;
+    const lease = this.#lease;
+    while (!client.isClosed && this.#lease === lease) {
+      try {
+        await request();
+        return;
+      } catch (error) {
+        await sleep(clock, REPEAT_MS);
+        if (FORBIDDEN.includes(statusOf(error).code)) return;
+      }
     }
   }
 
@@ -93,7 +120,6 @@ export class LeasingSession {
       );
       const end = (error: Error | undefined): void => {
         watch.cancel();
-        if (!lease.isEnded) lease.revoke().catch(() => undefined);
         if (error === undefined) resolve();
         else reject(error);
       };

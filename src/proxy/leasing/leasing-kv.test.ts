@@ -1,0 +1,147 @@
+/** The leasing layer above a cluster that is played by hand: late answers, and outages. `test/leasing-proxy.test.ts` has it above a member. */
+import assert from "node:assert/strict";
+import { EventEmitter } from "node:events";
+import { type TestContext, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { HandClock } from "../../../test/support/fake-call.ts";
+import { utf8, utf8Text } from "../../base/bytes.ts";
+import { GrpcCode } from "../../base/grpc-code.ts";
+import type { EtcdClient } from "../../client/etcd-client.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { Event, KeyValue } from "../../proto/generated/kv.ts";
+import * as rpc from "../../proto/generated/rpc.ts";
+import { CallScope } from "../call-scope.ts";
+import type { KvLayer } from "../kv/kv-layer.ts";
+import { localError } from "../upstream.ts";
+import type { UpstreamListener } from "../watch/upstream-watches.ts";
+import { LeasingKv } from "./leasing-kv.ts";
+import { REVOKE } from "./leasing-session.ts";
+
+const KEY = utf8("k");
+const OWN_LEASE = 5n;
+const NO_LEADER = localError(GrpcCode.Unavailable, "etcdserver: no leader");
+const NO_USER = localError(GrpcCode.InvalidArgument, "etcdserver: user name is empty");
+const PUT = rpc.PutRequest.create({ key: KEY, value: utf8("put") });
+
+const scope = (token = ""): CallScope => new CallScope({ token, requireLeader: false });
+const stored = (value: string): KeyValue => KeyValue.create({ key: KEY, value: utf8(value) });
+const revoked = (modRevision: number, lease = OWN_LEASE): KeyValue =>
+  KeyValue.create({ key: utf8("lk/k"), value: utf8(REVOKE), lease, modRevision });
+
+async function leasing(t: TestContext) {
+  const clock = new HandClock();
+  const txns: { resolve(reply: rpc.TxnResponse): void; reject(error: Error): void }[] = [];
+  const watches: { readonly startRevision: number; readonly listener: UpstreamListener }[] = [];
+  const lease = Object.assign(new EventEmitter(), {
+    id: OWN_LEASE,
+    isCertain: true,
+    revoke: t.mock.fn(async () => {}),
+  });
+  const below: Pick<KvLayer, "range" | "txn"> = {
+    range: async () => rpc.RangeResponse.create({ kvs: [stored("of the cluster")] }),
+    txn: () => new Promise((resolve, reject) => txns.push({ resolve, reject })),
+  };
+  const kv = new LeasingKv({
+    below: below as KvLayer,
+    client: { isClosed: false, lease: async () => lease } as unknown as EtcdClient,
+    start: ({ startRevision }, listener) => {
+      watches.push({ startRevision, listener });
+      return { cancel: () => undefined };
+    },
+    clock,
+    logger: SILENT_LOGGER,
+    prefix: "lk/",
+  });
+  void kv.run();
+  await nextTurn();
+  const { listener } = watches[0]!;
+  listener.onResponse(rpc.WatchResponse.create({ created: true }));
+  const played = {
+    kv,
+    lease,
+    txns,
+    watches,
+    read: async () => utf8Text((await kv.range(rpc.RangeRequest.create({ key: KEY }), scope())).kvs[0]!.value),
+    /** To the transaction with this number. With `inTheWay`, a leasing key, its conditions fail. */
+    answer(number: number, revision: number, inTheWay?: KeyValue): Promise<void> {
+      const responseRange = rpc.RangeResponse.create({ kvs: [inTheWay ?? stored("owned")] });
+      const responses = [rpc.ResponseOp.create({ responseRange }), rpc.ResponseOp.create({})];
+      const header = rpc.ResponseHeader.create({ revision });
+      txns[number]!.resolve(rpc.TxnResponse.create({ header, responses, succeeded: inTheWay === undefined }));
+      return nextTurn();
+    },
+    async own(): Promise<void> {
+      await Promise.all([played.read(), played.answer(0, 10)]);
+      assert.equal(await played.read(), "owned");
+    },
+    revoke: (revision: number) =>
+      listener.onResponse(rpc.WatchResponse.create({ events: [Event.create({ kv: revoked(revision) })] })),
+    async wait(): Promise<void> {
+      await nextTurn();
+      clock.advance(3000);
+      await nextTurn();
+    },
+  };
+  return played;
+}
+
+test("a key that was asked for during its read is not owned, though an older write ends in between", async (t) => {
+  const proxy = await leasing(t);
+  await proxy.own();
+  void proxy.kv.deleteRange(rpc.DeleteRangeRequest.create({ key: KEY }), scope());
+  proxy.revoke(12);
+  await proxy.wait();
+  void proxy.read();
+  proxy.revoke(21);
+  await proxy.answer(1, 11);
+  await proxy.answer(3, 20);
+  assert.equal(await proxy.read(), "of the cluster");
+});
+
+test("reads do not wait for the owner's writes, which may never all have ended", async (t) => {
+  const proxy = await leasing(t);
+  await proxy.own();
+  void proxy.kv.put(PUT, scope());
+  assert.equal(await Promise.race([proxy.read(), nextTurn()]), "of the cluster");
+  await proxy.answer(1, 11);
+  assert.equal(await proxy.read(), "put");
+});
+
+test("what one token has written is not given from memory to another", async (t) => {
+  const proxy = await leasing(t);
+  await proxy.own();
+  await Promise.all([proxy.kv.put(PUT, scope("root")), proxy.answer(1, 11)]);
+  assert.equal(await proxy.read(), "of the cluster");
+});
+
+test("a leasing key is deleted after an outage that its lease may outlive, unless that is forbidden", async (t) => {
+  const proxy = await leasing(t);
+  proxy.revoke(12);
+  proxy.lease.isCertain = false;
+  for (const error of [NO_LEADER, NO_USER]) {
+    proxy.txns.at(-1)!.reject(error);
+    await proxy.wait();
+    assert.equal(proxy.txns.length, 2);
+  }
+});
+
+test("the lease of a lost session is revoked when there is a leader again, unless that is forbidden", async (t) => {
+  for (const [error, attempts] of [
+    [NO_LEADER, 2],
+    [NO_USER, 1],
+  ] as const) {
+    const proxy = await leasing(t);
+    proxy.lease.revoke.mock.mockImplementationOnce(() => Promise.reject(error));
+    proxy.watches[0]!.listener.onRefused(NO_LEADER);
+    for (let i = 0; i < 3; i++) await proxy.wait();
+    assert.deepEqual([proxy.lease.revoke.mock.callCount(), proxy.watches.length], [attempts, 2]);
+  }
+});
+
+test("a write waits for an owner from now on: the revision at which that was first asked may be compacted", async (t) => {
+  const proxy = await leasing(t);
+  void proxy.kv.put(PUT, scope());
+  await proxy.answer(0, 100, revoked(7, 6n));
+  await proxy.answer(proxy.txns.length - 1, 101);
+  assert.equal(proxy.watches[1]!.startRevision, 102);
+});
