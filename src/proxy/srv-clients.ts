@@ -3,12 +3,12 @@
  * (etcd client/pkg/srv, server/etcdmain/util.go). Unless insecure discovery is allowed, only those remain whose certificate proves the domain.
  */
 
-import { getServers, resolveSrv } from "node:dns/promises";
+import { getServers } from "node:dns/promises";
 import { readFileSync } from "node:fs";
 import { connect } from "node:tls";
 import { joinHostPort, splitHostPort } from "../base/go-address.ts";
 import type { Logger } from "../io/logger.ts";
-import { lookupFaultText, withHostLookup } from "../net/transport/socket/host-lookup.ts";
+import { lookupFaultText, srvRecords, withHostLookup } from "../net/transport/socket/host-lookup.ts";
 import { systemAuthorities } from "../server/tls/system-authorities.ts";
 import type { SrvRecord } from "./gateway/endpoint-picker.ts";
 
@@ -40,7 +40,7 @@ const VALIDATION_TIMEOUT_MS = 5000;
 export async function srvClients(
   domain: string,
   serviceName: string,
-  resolve: ResolveSrv = resolveSrv,
+  resolve: ResolveSrv = srvRecords,
 ): Promise<SrvClients> {
   const suffix = serviceName === "" ? "" : `-${serviceName}`;
   const problems: string[] = [];
@@ -124,7 +124,7 @@ function insecurity(endpoint: string, { domain, trustedCaFile }: DiscoveryOption
   }
   return new Promise((done) => {
     const options = {
-      host: parts.host.replace(/\.$/, ""),
+      host: parts.host,
       port: Number(parts.port),
       servername: domain,
       timeout: VALIDATION_TIMEOUT_MS,

@@ -1,8 +1,7 @@
 /** What the sub-commands `gateway` and `grpc-proxy` take from the process; tests give their own. */
-import { resolveSrv } from "node:dns/promises";
 import type { Clock } from "../../io/clock.ts";
 import type { Random } from "../../io/random.ts";
-import { hostAddresses } from "../../net/transport/socket/host-lookup.ts";
+import { hostAddresses, srvRecords } from "../../net/transport/socket/host-lookup.ts";
 import type { ResolveSrv } from "../../proxy/srv-clients.ts";
 import type { LogLevel } from "../../server/config.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
@@ -25,9 +24,9 @@ export interface ProxySurroundings {
 export const MACHINE_NAMES: Pick<ProxySurroundings, "lookupHost" | "resolveSrv"> = {
   lookupHost: async (host) => {
     if (host === "") throw new Error("no such host");
-    return hostAddresses(host.replace(/\.$/, ""));
+    return hostAddresses(host);
   },
-  resolveSrv,
+  resolveSrv: srvRecords,
 };
 
 /** Whoever started the proxy may wait for this. */

@@ -171,14 +171,14 @@ export class TcpGateway {
   }
 }
 
-/** As Go resolves them: localhost is IPv4, the dot at the end of a full domain name is no part of it. */
+/** As Go resolves them: localhost is IPv4, also as a full name. */
 function dialHost(target: string): string {
-  return ipv4Localhost(target.replace(/\.$/, ""));
+  return ipv4Localhost(target === "localhost." ? "localhost" : target);
 }
 
 /** Host and port to listen on, of a text that {@link splitHostPort} takes; undefined when the port is no number. */
 export function listenTarget(address: string): { readonly host: string; readonly port: number } | undefined {
   const parts = splitHostPort(address);
   if (!parts.ok || !/^\d*$/.test(parts.port) || Number(parts.port) > 65535) return undefined;
-  return { host: dialHost(parts.host), port: Number(parts.port) };
+  return { host: ipv4Localhost(parts.host.replace(/\.$/, "")), port: Number(parts.port) };
 }

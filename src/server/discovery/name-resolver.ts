@@ -1,8 +1,7 @@
 /** What DNS discovery asks of the resolver of the machine; tests give their own. */
-import { resolveSrv } from "node:dns/promises";
 import { isIPv6 } from "node:net";
 import { shortestSpelling } from "../../net/transport/socket/bind-host.ts";
-import { hostAddresses, lookupFaultText } from "../../net/transport/socket/host-lookup.ts";
+import { hostAddresses, lookupFaultText, srvRecords } from "../../net/transport/socket/host-lookup.ts";
 
 export interface SrvTarget {
   /** Without the dot at its end. */
@@ -24,7 +23,7 @@ export class NameError extends Error {
 
 export const MACHINE_RESOLVER: NameResolver = {
   srv: async (name) => {
-    const found = await asked(name, resolveSrv(name));
+    const found = await asked(name, srvRecords(name));
     return found
       .sort((a, b) => a.priority - b.priority)
       .map((record) => ({ host: record.name.replace(/\.$/, ""), port: record.port }));

@@ -14,5 +14,5 @@ test("endpointAddress() reads hosts, schemes and sockets", () => {
   }
   assert.equal(endpointAddress("HTTPS://h:1").tls, "always");
   const full = endpointAddress("https://etcd-0.example.:2379");
-  assert.deepEqual(full.target, { host: "etcd-0.example", port: 2379 }, "as /etc/hosts has it");
+  assert.deepEqual(full.target, { host: "etcd-0.example.", port: 2379 }, "no search domain is put behind it");
 });

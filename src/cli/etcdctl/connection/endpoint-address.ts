@@ -28,7 +28,6 @@ function hostPort(text: string): { host: string; port: number } | undefined {
   if (match === null) return undefined;
   const port = Number(match[3]);
   if (port > 65535) return undefined;
-  // DNS SRV gives full names with their dot, and /etc/hosts knows them without. Go finds them there too, unless they are of one part.
-  const host = match[1] ?? match[2]!.replace(/(\..*)\.$/, "$1");
+  const host = match[1] ?? match[2]!;
   return { host: host === "" ? "127.0.0.1" : host, port };
 }

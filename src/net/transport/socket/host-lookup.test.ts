@@ -110,3 +110,21 @@ test("a socket that is given up takes its questions with it", async (t) => {
   await assert.rejects(questions.mock.calls[0]!.result!, { code: "ECANCELLED" });
   assert.equal(questions.mock.callCount(), 1);
 });
+
+test("IPv4 addresses are given although the question for IPv6 gets no answer", async (t) => {
+  const { resolver } = await behindSilentServer(t);
+  t.mock.method(resolver, "resolve4", async () => ["10.0.0.4"]);
+  const questions = t.mock.method(resolver, "resolve6");
+  assert.deepEqual(await new HostLookup().find("a"), [{ address: "10.0.0.4", family: 4 }]);
+  await assert.rejects(questions.mock.calls[0]!.result!, { code: "ECANCELLED" });
+});
+
+test("the system is asked for a full name with its dot, unless the hosts file has it without", async (t) => {
+  const known = sources({}, { "/etc/hosts": "10.0.0.1 both dotted.\nfd00::1 both dotted." });
+  const { mock } = t.mock.method(known, "system");
+  for (const host of ["both.", "dotted.", "unknown."]) await new HostLookup(known).find(host);
+  assert.deepEqual(
+    mock.calls.map((call) => call.arguments[0]),
+    ["both", "dotted.", "unknown."],
+  );
+});

@@ -4,17 +4,24 @@
  * Node asks getaddrinfo(3) on its thread pool: two at a time, in a queue, and nothing calls one off, not even the end of the process. So the hosts file
  * is read and DNS is asked from the event loop, as etcd's Go does. The system decides what those two leave open.
  */
-import type { LookupAddress, LookupOptions, ResolverOptions } from "node:dns";
+import type { LookupAddress, LookupOptions, ResolverOptions, SrvRecord } from "node:dns";
 import type { Resolver } from "node:dns/promises";
 import type { EventEmitter } from "node:events";
 import { isIP, type LookupFunction } from "node:net";
-import { asksFilesThenDns, listedAddresses, listedNames, resolverPatience, searchedNames } from "./name-files.ts";
+import {
+  asksFilesThenDns,
+  listedAddresses,
+  listedNames,
+  resolverPatience,
+  searchedNames,
+  spelledAsListed,
+} from "./name-files.ts";
 
 /** Where names come from; tests give their own. */
 export interface NameSources {
   /** The text of /etc/hosts, /etc/resolv.conf or /etc/nsswitch.conf; undefined where the system does not go by it. */
   file(path: string): Promise<string | undefined>;
-  resolver(options: ResolverOptions): Pick<Resolver, "resolve4" | "resolve6" | "reverse" | "cancel">;
+  resolver(options: ResolverOptions): Pick<Resolver, "resolve4" | "resolve6" | "resolveSrv" | "reverse" | "cancel">;
   /** getaddrinfo(3). */
   system(host: string, options: LookupOptions): Promise<LookupAddress[]>;
 }
@@ -59,10 +66,15 @@ export class HostLookup {
 
   /** At least one address. Rejects as `dns.lookup` does; with the code ETIMEOUT when no name server answers, and ECANCELLED. */
   async find(host: string, options: LookupOptions = {}): Promise<LookupAddress[]> {
-    const addresses = isIP(host) === 0 ? await this.#known(host) : [host];
+    if (isIP(host) !== 0) return [{ address: host, family: isIP(host) }];
+    // As the target of an SRV record it says that there is no such service (RFC 2782).
+    if (host === ".") throw lookupError(host, "ENOTFOUND");
+    const [hosts = "", resolvConf, nsswitchConf = ""] = await nameFiles(this.#sources);
+    const addresses = host !== "" && asksFilesThenDns(nsswitchConf) ? await this.#known(host, hosts, resolvConf) : [];
     const found = addresses.map((address) => ({ address, family: isIP(address) }));
     // It has other sources than these two, and knows whether IPv4 or IPv6 comes first here.
-    if (new Set(found.map(({ family }) => family)).size !== 1) return this.#sources.system(host, options);
+    if (new Set(found.map(({ family }) => family)).size !== 1)
+      return this.#sources.system(spelledAsListed(hosts, host), options);
     return found;
   }
 
@@ -72,9 +84,7 @@ export class HostLookup {
     this.#resolver?.cancel();
   }
 
-  async #known(host: string): Promise<string[]> {
-    const [hosts = "", resolvConf, nsswitchConf = ""] = await nameFiles(this.#sources);
-    if (host === "" || !asksFilesThenDns(nsswitchConf)) return [];
+  async #known(host: string, hosts: string, resolvConf: string | undefined): Promise<string[]> {
     const listed = listedAddresses(hosts, host);
     if (listed.length > 0 || resolvConf === undefined) return listed;
     const resolver = this.#sources.resolver(resolverPatience(resolvConf));
@@ -82,7 +92,7 @@ export class HostLookup {
     this.#resolver = resolver;
     for (const name of searchedNames(resolvConf, host)) {
       if (this.#isCancelled) break;
-      const answers = await Promise.allSettled([resolver.resolve4(name), resolver.resolve6(name)]);
+      const answers = await bothFamilies(resolver, name);
       const found = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : []));
       if (found.length > 0) return found;
       hasTimedOut ||= answers.some(isTimeout);
@@ -91,6 +101,23 @@ export class HostLookup {
     if (hasTimedOut) throw lookupError(host, "ETIMEOUT");
     return [];
   }
+}
+
+/** Some firewalls drop questions for IPv6. Their answer has so long after one with IPv4 addresses. */
+const IPV6_DELAY_MS = 500;
+
+async function bothFamilies(
+  resolver: ReturnType<NameSources["resolver"]>,
+  name: string,
+): Promise<PromiseSettledResult<string[]>[]> {
+  let timer: NodeJS.Timeout | undefined;
+  const ipv4 = resolver.resolve4(name).then((found) => {
+    if (found.length > 0) timer = setTimeout(() => resolver.cancel(), IPV6_DELAY_MS);
+    return found;
+  });
+  const answers = await Promise.allSettled([ipv4, resolver.resolve6(name)]);
+  clearTimeout(timer);
+  return answers;
 }
 
 function nameFiles(sources: NameSources): Promise<(string | undefined)[]> {
@@ -143,4 +170,20 @@ export async function hostNames(address: string, sources: NameSources = MACHINE_
   const [hosts = "", resolvConf = ""] = await nameFiles(sources);
   const listed = listedNames(hosts, address);
   return listed.length > 0 ? listed : sources.resolver(resolverPatience(resolvConf)).reverse(address);
+}
+
+/** At least one record, of the first name along the search list that has any. Rejects with the code of Node's that the name itself failed with. */
+export async function srvRecords(name: string): Promise<SrvRecord[]> {
+  const resolvConf = (await MACHINE_SOURCES.file("/etc/resolv.conf")) ?? "";
+  const resolver = MACHINE_SOURCES.resolver(resolverPatience(resolvConf));
+  let failure: unknown = lookupError(name, "ENODATA");
+  for (const searched of searchedNames(resolvConf, name)) {
+    try {
+      const found = await resolver.resolveSrv(searched);
+      if (found.length > 0) return found;
+    } catch (error) {
+      if (name.startsWith(searched)) failure = error;
+    }
+  }
+  throw failure;
 }

@@ -20,6 +20,13 @@ export function listedAddresses(hosts: string, name: string): string[] {
   return [...new Set(found.map(([address]) => address!).filter((address) => isIP(address) !== 0))];
 }
 
+/** A full name loses its dot if the hosts file has it without: glibc would not find it there. */
+export function spelledAsListed(hosts: string, name: string): string {
+  const bare = withoutRoot(name);
+  const isListed = bare !== name && linesOf(hosts.toLowerCase()).some((words) => words.includes(bare.toLowerCase()));
+  return isListed ? bare : name;
+}
+
 /** The names that a hosts file has for an address, in its order. */
 export function listedNames(hosts: string, address: string): string[] {
   const wanted = shortestSpelling(address);
