@@ -319,7 +319,9 @@ test("what is pipelined behind a request for another protocol is served too", { 
   t.after(() => socket.destroy());
   const put = (headers: string): string =>
     `POST /v3/kv/put HTTP/1.1\r\nHost: a\r\n${headers}\r\nContent-Length: 14\r\n\r\n{"key":"YQ=="}`;
-  socket.write(put("Connection: Upgrade\r\nUpgrade: h2c").repeat(2) + put("Connection: close"));
+  socket.write(
+    put("Connection: Upgrade\r\nUpgrade: h2c").repeat(2) + put("Connection: Upgrade, close\r\nUpgrade: h2c"),
+  );
   const answers = (await socket.toArray()).join("");
   assert.deepEqual(answers.match(/(?<="revision":")\d+/g), ["2", "3", "4"]);
 });

@@ -193,7 +193,7 @@ function plainHead(request: IncomingMessage): Uint8Array {
   let head = `${request.method} ${request.url} HTTP/${request.httpVersion}\r\n`;
   const { rawHeaders } = request;
   for (let i = 0; i < rawHeaders.length; i += 2) {
-    if (/^(upgrade|connection|http2-settings)$/i.test(rawHeaders[i]!)) continue;
+    if (/^(upgrade|http2-settings)$/i.test(rawHeaders[i]!)) continue;
     head += `${rawHeaders[i]}: ${rawHeaders[i + 1]}\r\n`;
   }
   return Buffer.from(`${head}\r\n`, "latin1");
