@@ -29,6 +29,10 @@ test("each kind of string reads as OpenSSL reads it", () => {
   }
 });
 
+test("a string of UTF-16 may end with a zero, as in Go", () => {
+  assert.equal(commonName(withSubject([name(der(DerTag.BmpString, Uint8Array.of(0, 0x61, 0, 0)))])), "a");
+});
+
 test("the last common name counts, also if it shares its set", () => {
   assert.equal(commonName(withSubject([name(text("a"))], [ORGANIZATION, name(text("b"))], [ORGANIZATION])), "b");
 });
@@ -41,6 +45,9 @@ test("a name that is missing or malformed is empty", () => {
   for (const raw of [
     withSubject(),
     withSubject([ORGANIZATION]),
+    // Of indefinite length, which OpenSSL reads.
+    withSubject([name(text("root"))], [Uint8Array.of(0x30, 0x80, ...name(text("guest")).subarray(2), 0, 0)]),
+    withSubject([name(text("root"))], [name(Uint8Array.of(0x2c, 0x80, ...text("guest"), 0, 0))]),
     withSubject([name(text("root"))], [name(derSequence())]),
     withSubject([name(der(DerTag.Utf8String, Uint8Array.of(0x61, 0xff)))]),
     withSubject([name(der(DerTag.BmpString, Uint8Array.of(0, 0x61, 0)))]),

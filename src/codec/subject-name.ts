@@ -12,12 +12,15 @@ import { type DerElement, DerTag, derObjectId, readDer } from "./der.ts";
 
 const COMMON_NAME_ID = latin1(derObjectId("2.5.4.3").subarray(2));
 
-/** Of a certificate in DER. The last one if there are several, as Go keeps it. Empty if there is none, or if it is no text. */
+/** Of a certificate in DER. The last one if there are several, as Go keeps it. Empty if there is none, or if the subject is malformed. */
 export function commonName(certificate: Uint8Array): string {
   const fields = partsOf(partsOf(readDer(certificate)?.[0])[0]);
   const subject = fields[fields[0]?.tag === DerTag.Integer ? 4 : 5];
-  const attributes = partsOf(subject).flatMap(partsOf).map(partsOf);
-  const value = attributes.findLast(([id]) => id !== undefined && latin1(id.contents) === COMMON_NAME_ID)?.[1];
+  const sets = partsOf(subject).map(({ contents }) => readDer(contents));
+  const attributes = sets.flat().map(partsOf);
+  // What cannot be read may be a later name.
+  if (attributes.some(({ length }) => length !== 2)) return "";
+  const value = attributes.findLast(([id]) => latin1(id!.contents) === COMMON_NAME_ID)?.[1];
   return value === undefined ? "" : textOf(value);
 }
 
@@ -42,9 +45,9 @@ function textOf({ tag, contents }: DerElement): string {
   }
 }
 
-/** The high byte comes first. */
+/** The high byte comes first. A zero at the end is no part of it. */
 function utf16Text(bytes: Uint8Array): string {
   let text = "";
   for (let i = 0; i < bytes.length; i += 2) text += String.fromCharCode((bytes[i]! << 8) | bytes[i + 1]!);
-  return text;
+  return text.endsWith("\0") ? text.slice(0, -1) : text;
 }

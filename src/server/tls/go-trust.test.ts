@@ -1,6 +1,6 @@
 /** Certificates that OpenSSL refuses, between a listener and those who dial it. Random chains are compared with Go in `test/real/go-trust.test.ts`. */
 import assert from "node:assert/strict";
-import { createPrivateKey, generateKeyPairSync } from "node:crypto";
+import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
@@ -34,6 +34,7 @@ import { Transport } from "../../net/transport/server/transport.ts";
 import { DEFAULT_SERVER_CONFIG } from "../default-config.ts";
 import { listenAll } from "../listeners.ts";
 import { goTrust } from "./go-trust.ts";
+import { refuseNames } from "./peer-names.ts";
 import { prepareTls, type ServerTls } from "./server-tls.ts";
 
 const clock = new NodeClock();
@@ -197,6 +198,13 @@ for (const [what, options] of Object.entries({
     const tls = tlsOf(t, { trusts: [root], shows: [leaf(root, options)] });
     assert.deepEqual(await connects(await serve(t, tls), tls), [true, true]);
   });
+
+test("alternative names that Node cannot print stand for no host", async (t) => {
+  const nameless = new OddCertificate("member", { issuer: root, extensions: [extension("2.5.29.17", derSequence())] });
+  const tls = tlsOf(t, { trusts: [root], shows: [nameless] });
+  assert.deepEqual(await connects(await serve(t, tls), tls), [false, false]);
+  assert.ok(refuseNames(new X509Certificate(nameless.raw), { allowedCNs: [], allowedHostnames: ["localhost"] }));
+});
 
 test("issuers that are not needed are not read: Node would never free them", async (t) => {
   const { mock } = t.mock.method(TLSSocket.prototype, "getPeerX509Certificate");

@@ -2,7 +2,12 @@
 import type { X509Certificate } from "node:crypto";
 import { reasonOf } from "../../base/failure-reason.ts";
 import { commonName } from "../../codec/subject-name.ts";
-import { alternativeNames, hostMismatch, matchesHost } from "../../net/transport/socket/certificate-names.ts";
+import {
+  alternativeNames,
+  hostMismatch,
+  matchesHost,
+  printedNames,
+} from "../../net/transport/socket/certificate-names.ts";
 import { hostAddresses, hostNames } from "../../net/transport/socket/host-lookup.ts";
 
 /** What is asked of DNS; tests answer themselves. */
@@ -27,14 +32,14 @@ export function refuseNames(
   // At most one of the two is set: `requireConsistent` in server-tls.ts refuses both.
   const isAllowed =
     allowedHostnames.length > 0
-      ? allowedHostnames.some((host) => matchesHost(alternativeNames(certificate.subjectAltName), host))
+      ? allowedHostnames.some((host) => matchesHost(alternativeNames(printedNames(certificate)), host))
       : allowedCNs.length === 0 || allowedCNs.includes(commonName(certificate.raw));
   return isAllowed ? undefined : "client certificate authentication failed";
 }
 
 /**
  * Whether a peer connects from a host that its certificate names: by IP entries, else by what DNS says of the names. A certificate without
- * alternative names passes. Resolves to the refusal.
+ * alternative names passes. Resolves to the refusal; rejects if Node cannot print the names.
  */
 export async function refuseAddress(
   certificate: X509Certificate,

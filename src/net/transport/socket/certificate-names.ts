@@ -3,6 +3,7 @@
  * name; IP addresses against IP entries only. OpenSSL and Node refuse some that etcd's clusters use: a wildcard before a single label (`*.etcd`, for the
  * pods of a Kubernetes service), and one that stands for a label with an underscore.
  */
+import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { shortestSpelling, withoutMapping } from "./bind-host.ts";
 
@@ -13,6 +14,15 @@ export interface AlternativeNames {
 
 /** Labels of letters, digits, underscores and hyphens, which no label begins with. */
 const HOST_NAME = /^\w[\w-]*(\.\w[\w-]*)*$/;
+
+/** Its `subjectAltName`. Node from version 22 on throws at names that it cannot print: those stand for no host. */
+export function printedNames(certificate: X509Certificate): string | undefined {
+  try {
+    return certificate.subjectAltName;
+  } catch {
+    return undefined;
+  }
+}
 
 /** From a certificate's `subjectAltName`, as Node prints it. */
 export function alternativeNames(subjectAltName: string | undefined): AlternativeNames {

@@ -10,6 +10,7 @@ import type { Socket } from "node:net";
 import type { ConnectionOptions, Server, TLSSocket } from "node:tls";
 import { latin1 } from "../../../base/bytes.ts";
 import { commonName } from "../../../codec/subject-name.ts";
+import { printedNames } from "./certificate-names.ts";
 import { newPeerChain, type PeerChain } from "./peer-chain.ts";
 
 /** A certificate and those that are offered as its issuers, in DER. See `PeerChain`. */
@@ -77,7 +78,7 @@ export function askIfRefused(socket: Socket, opinion: SecondOpinion | undefined)
 
 /** The part of Node's description of a certificate that a check of its name reads. */
 function namesOf({ raw, leaf }: PeerChain): object {
-  return { raw, subject: { CN: commonName(raw) }, subjectaltname: leaf.subjectAltName };
+  return { raw, subject: { CN: commonName(raw) }, subjectaltname: printedNames(leaf) };
 }
 
 /** As {@link askIfRefused}, for the connection that a request makes. One that is used again has had its handshake. */
