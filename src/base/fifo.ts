@@ -13,6 +13,11 @@ export class Fifo<Item> {
     return this.#newer.length + this.#older.length;
   }
 
+  /** The item that `shift` would take. */
+  peek(): Item | undefined {
+    return this.#older.length > 0 ? this.#older.at(-1) : this.#newer[0];
+  }
+
   push(item: Item): void {
     this.#newer.push(item);
   }

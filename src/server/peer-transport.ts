@@ -48,6 +48,8 @@ export interface PeerRequests {
   /** Renews a lease on the leader; resolves to the TTL. Rejects with EtcdError LeaseNotFound, or any error when it could not be asked. */
   renewLease(peerUrls: readonly string[], id: bigint): Promise<number>;
   leaseTimeToLive(peerUrls: readonly string[], id: bigint, keys: boolean): Promise<LeaseTime>;
+  /** A TTL or NOT_RENEWED for each; undefined if the leader knows no such request. Rejects when it could not be asked. */
+  renewLeases(peerUrls: readonly string[], ids: readonly bigint[]): Promise<readonly number[] | undefined>;
   /** The members as the leader tells them. `token`: of the user who asks. */
   promoteMember(peerUrls: readonly string[], id: bigint, token?: string): Promise<readonly Member[]>;
   /** What `/version` says; undefined when nobody answers. */
@@ -58,6 +60,7 @@ export interface PeerRequests {
 
 export const NO_PEER_REQUESTS: PeerRequests = {
   renewLease: () => Promise.reject(new Error("no peers")),
+  renewLeases: () => Promise.reject(new Error("no peers")),
   leaseTimeToLive: () => Promise.reject(new Error("no peers")),
   promoteMember: () => Promise.reject(new Error("no peers")),
   versions: () => Promise.resolve(undefined),

@@ -198,6 +198,10 @@ describe("a peer URL", { skip: missing("etcd", "etcdctl"), timeout: 120_000 }, (
       const [, id] = /lease ([0-9a-f]+) granted/.exec(etcdctl(url, "lease", "grant", "100"))!;
       etcdctl(url, "put", "leased", "1", `--lease=${id}`);
       assert.equal(await requests.renewLease(urls, BigInt(`0x${id}`)), 100);
+      assert.deepEqual(
+        await requests.renewLeases(urls, [4n, BigInt(`0x${id}`)]),
+        kind === "real" ? undefined : [0, 100],
+      );
       const told = await requests.leaseTimeToLive(urls, BigInt(`0x${id}`), true);
       assert.deepEqual([told.grantedTTL, Buffer.from(told.keys).toString()], [100, "*\x06leased"]);
       assert.ok(told.ttl > 90 && told.ttl <= 100);

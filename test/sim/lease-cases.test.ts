@@ -8,10 +8,11 @@ import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, grant } from "./serving-cluster.ts";
 
-/** What a renewal at this member answers within 100 ms. */
+/** What a renewal at this member answers within 100 ms, alone or in a batch. */
 async function renewedAtOnce(cluster: SimulatedCluster, { running }: SimulatedNode): Promise<number | undefined> {
   let renewed: number | undefined;
-  running!.leases.renew(77n, undefined).then(
+  const { leases } = running!;
+  Promise.any([leases.renew(77n, undefined), leases.renewBatch([77n]).then(([ttlSeconds]) => ttlSeconds)]).then(
     (ttlSeconds) => {
       renewed = ttlSeconds;
     },
@@ -213,4 +214,20 @@ test("a lease expires though others keep asking in vain to revoke it and to have
     await cluster.run(50);
   }
   assert.equal(metrics.leasesExpired, 1);
+});
+
+test("a follower keeps a hundred leases alive with one request at a time, and learns of one that is gone", async (t) => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  const { leases } = cluster.nodes.find((node) => node !== leader)!.running!;
+  const ids = Array.from({ length: 100 }, (_, i) => BigInt(i + 1));
+  for (const id of ids) await grant(cluster, leader, id, 10);
+  const batches = t.mock.method(leader.running!.leases, "renewBatch").mock;
+  const singles = t.mock.method(leader.running!.leases, "renewForPeer").mock;
+  for (let round = 1; round <= 5; round++) {
+    const gone = assert.rejects(leases.renew(999n, undefined), { kind: "LeaseNotFound" });
+    const renewals = Promise.all(ids.map((id) => leases.renew(id, undefined)));
+    const [ttls] = await cluster.await(Promise.all([renewals, gone]), 1000, "the renewals");
+    assert.deepEqual([new Set(ttls), batches.callCount(), singles.callCount()], [new Set([10]), round, round]);
+    await cluster.run(5000);
+  }
 });

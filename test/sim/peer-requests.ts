@@ -27,6 +27,10 @@ export class SimulatedRequests implements PeerRequests {
     return this.#ask(peerUrls, (peer) => peer.renewLease(id));
   }
 
+  renewLeases(peerUrls: readonly string[], ids: readonly bigint[]): ReturnType<PeerRequests["renewLeases"]> {
+    return this.#ask(peerUrls, (peer) => peer.renewLeases(ids));
+  }
+
   leaseTimeToLive(peerUrls: readonly string[], id: bigint, keys: boolean): ReturnType<PeerRequests["leaseTimeToLive"]> {
     return this.#ask(peerUrls, (peer) => peer.leaseTimeToLive(id, keys));
   }

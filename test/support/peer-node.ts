@@ -62,6 +62,11 @@ export class RememberingServer implements PeerServer {
     this.#refuse();
     return true;
   }
+  async renewLeases(ids: readonly bigint[]): Promise<number[]> {
+    this.#refuse();
+    return ids.map((id) => (id < 0n ? 0 : Number(id)));
+  }
+
   async renewLease(_id: bigint): Promise<number> {
     this.#refuse();
     return 60;

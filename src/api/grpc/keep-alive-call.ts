@@ -1,22 +1,36 @@
 /**
- * One stream of LeaseKeepAlive. Its requests are answered one after another, in order: one for an expired lease holds up those behind it until the
- * lease is revoked, as in etcd.
+ * One stream of LeaseKeepAlive. Its requests are answered in order: one for an expired lease holds up the answers behind it until the lease is revoked, as
+ * in etcd. DIVERGES: different leases are renewed side by side, or a follower would renew one for each round trip to the leader (ADR 0051).
  */
 import type { EtcdError } from "../../base/etcd-error.ts";
 import { Fifo } from "../../base/fifo.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
-import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../../proto/generated/rpc.ts";
+import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, type ResponseHeader } from "../../proto/generated/rpc.ts";
 import type { CallGate } from "./call-gate.ts";
-import type { LeaseServer } from "./lease-server.ts";
+import type { LeaseServer, RenewSettle } from "./lease-server.ts";
 import { malformedMessage } from "./malformed-message.ts";
 import type { OpenStreams } from "./open-streams.ts";
 import { decoded } from "./received-message.ts";
 
 /** Requests that wait before the stream stops receiving. */
 const WAITING_MAX = 256;
-/** Of those that waited. A client that did not read for a while has left tens of thousands. */
-const RENEWALS_PER_TURN = 256;
+/** A request takes two. A client that did not read for a while has left tens of thousands of requests. */
+const STEPS_PER_TURN = 512;
+/** Renewals that have begun and are not answered. */
+const BEGUN_MAX = 128;
+/** Clients count a TTL from its arrival. A lease whose answer has waited longer for its turn is renewed again. */
+const HELD_MS_MAX = 250;
+
+interface Renewal {
+  readonly id: bigint;
+  /** Made before the renewal: its revision must not be later than a revocation that the renewal did not see. */
+  readonly header: ResponseHeader;
+  /** The TTL in seconds, 0 of a lease that is gone, or what ends the stream. Undefined while it is under way. */
+  outcome: number | EtcdError | undefined;
+  /** Clock time of a TTL that could not be sent at once. */
+  heldSinceMs: number | undefined;
+}
 
 export class KeepAliveCall {
   readonly #gate: CallGate;
@@ -24,6 +38,9 @@ export class KeepAliveCall {
   readonly #call: ServerCall;
   readonly #streams: OpenStreams;
   readonly #waiting: Fifo<bigint>;
+  /** In the order of their requests, each of another lease. */
+  readonly #begun: Renewal[];
+  /** Steps are being taken, or will be in the next turn. */
   #busy: boolean;
   #halfClosed: boolean;
   #ended: boolean;
@@ -36,6 +53,7 @@ export class KeepAliveCall {
     this.#call = call;
     this.#streams = streams;
     this.#waiting = new Fifo();
+    this.#begun = [];
     this.#busy = false;
     this.#halfClosed = false;
     this.#ended = false;
@@ -72,57 +90,76 @@ export class KeepAliveCall {
     this.#next();
   }
 
-  /** Answers requests until one has to wait. A loop, not a recursion: most are settled at once. */
+  /** Answers and begins renewals until all have to wait. A loop, not a recursion: most are settled at once. */
   #next(): void {
-    for (let left = RENEWALS_PER_TURN; !this.#busy && !this.#blocked && !this.#ended; left--) {
-      const id = this.#waiting.shift();
-      if (id === undefined) {
-        if (this.#halfClosed) {
-          this.#end();
-          this.#call.end();
-        } else if (this.#receivingPaused) {
-          this.#receivingPaused = false;
-          this.#call.resumeReceiving();
-        }
-        return;
-      }
-      this.#busy = true;
-      if (left > 0) this.#renew(id);
-      else
-        this.#server.nextTurn(() => {
-          if (this.#ended) return;
-          this.#renew(id);
-          this.#next();
-        });
+    if (this.#busy) return;
+    this.#busy = true;
+    for (let left = STEPS_PER_TURN; left > 0; left--) {
+      const isOpen = !this.#blocked && !this.#ended;
+      if (isOpen && (this.#answerFirst() || this.#beginNext())) continue;
+      this.#busy = false;
+      if (isOpen && this.#waiting.length === 0) this.#onAllBegun();
+      return;
+    }
+    this.#server.nextTurn(() => {
+      this.#busy = false;
+      this.#next();
+    });
+  }
+
+  #onAllBegun(): void {
+    if (this.#halfClosed && this.#begun.length === 0) {
+      this.#end();
+      this.#call.end();
+    } else if (this.#receivingPaused) {
+      this.#receivingPaused = false;
+      this.#call.resumeReceiving();
     }
   }
 
-  #renew(id: bigint): void {
-    // The header is made before the renewal: its revision must not be later than a revocation that the renewal did not see.
-    const header = this.#server.header();
-    let atOnce = true;
-    const done = (): void => {
-      this.#busy = false;
-      if (!atOnce) this.#next();
+  /** False if there is no outcome yet. */
+  #answerFirst(): boolean {
+    const first = this.#begun[0];
+    if (first?.outcome === undefined) return false;
+    const { header, id, outcome } = first;
+    if (typeof outcome !== "number") this.fail(outcome);
+    else if (this.#isStale(first)) {
+      for (const renewal of this.#begun) if (this.#isStale(renewal)) this.#renew(renewal);
+    } else {
+      this.#begun.shift();
+      if (!this.#call.send(LeaseKeepAliveResponse.encode({ header, id, ttl: outcome }))) this.#blocked = true;
+    }
+    return true;
+  }
+
+  #isStale({ heldSinceMs }: Renewal): boolean {
+    return heldSinceMs !== undefined && this.#server.now() - heldSinceMs > HELD_MS_MAX;
+  }
+
+  /** False if it has to wait. Clients repeat a request until it is answered: nothing is gained by sending the copies on. */
+  #beginNext(): boolean {
+    const id = this.#waiting.peek();
+    if (id === undefined || this.#begun.length >= BEGUN_MAX || this.#begun.some((each) => each.id === id)) return false;
+    this.#waiting.shift();
+    const renewal: Renewal = { id, header: this.#server.header(), outcome: undefined, heldSinceMs: undefined };
+    this.#begun.push(renewal);
+    this.#renew(renewal);
+    return true;
+  }
+
+  #renew(renewal: Renewal): void {
+    renewal.outcome = undefined;
+    renewal.heldSinceMs = undefined;
+    const settle: RenewSettle = (ttlSeconds, error) => {
+      renewal.outcome = error?.kind === "LeaseNotFound" ? 0 : (error ?? ttlSeconds);
+      if (error === undefined && (renewal !== this.#begun[0] || this.#blocked))
+        renewal.heldSinceMs = this.#server.now();
+      this.#next();
     };
     this.#gate.identify(this.#call, (identity, refusal) => {
-      if (this.#ended) return;
-      if (refusal !== undefined) {
-        this.fail(refusal);
-        return;
-      }
-      this.#server.leaseRenew(id, identity, this.#call, (ttl, error) => {
-        if (this.#ended) return;
-        if (error !== undefined && error.kind !== "LeaseNotFound") {
-          this.fail(error);
-          return;
-        }
-        const response = LeaseKeepAliveResponse.encode({ header, id, ttl: error === undefined ? ttl : 0 });
-        if (!this.#call.send(response)) this.#blocked = true;
-        done();
-      });
+      if (refusal !== undefined) settle(0, refusal);
+      else if (!this.#ended) this.#server.leaseRenew(renewal.id, identity, this.#call, settle);
     });
-    atOnce = false;
   }
 
   fail(error: EtcdError): void {

@@ -36,6 +36,8 @@ export interface LeaseServer {
   ): Promise<LeaseTime>;
   /** All but the header of a LeaseLeasesResponse. The caller must be allowed to read all attached keys. */
   leaseLeases(identity: AuthInfo | undefined, call: ServerCall): Promise<Uint8Array>;
+  /** Milliseconds of a monotonic clock. */
+  now(): number;
   nextTurn(callback: () => void): void;
 }
 

@@ -21,6 +21,7 @@ class World {
   readonly gate = new OpenGate();
   readonly streams = new OpenStreams();
   revision = 1;
+  nowMs = 0;
   /** Asked for. */
   readonly turns: (() => void)[] = [];
   readonly renewals: { id: bigint; settle: RenewSettle }[] = [];
@@ -40,6 +41,7 @@ class World {
         ? Promise.resolve({ id, ttl: 9, grantedTTL: 10, keys: EMPTY_BYTES })
         : Promise.reject(etcdError(id === 8n ? "LeaderChanged" : "LeaseNotFound")),
     leaseLeases: () => Promise.reject(etcdError("PermissionDenied")),
+    now: () => this.nowMs,
     nextTurn: (callback) => void this.turns.push(callback),
   };
 
@@ -108,16 +110,48 @@ test("keepalives are answered in order, each with the header of its start; a mis
   assert.deepEqual(replies(call), ["1:60@1", "2:0@1"]);
   w.ttl = undefined;
   renew(call, 3n);
-  renew(call, 4n);
+  renew(call, 3n);
   w.revision = 5;
   call.onHalfClose!();
   assert.deepEqual(replies(call), []);
   assert.equal(w.renewals.length, 1);
   w.renewals.shift()!.settle(-1, etcdError("LeaseNotFound"));
   w.renewals.shift()!.settle(7, undefined);
-  assert.deepEqual(replies(call), ["3:0@1", "4:7@5"]);
+  assert.deepEqual(replies(call), ["3:0@1", "3:7@5"]);
   assert.equal(call.ended, true);
   assert.equal(call.error, undefined);
+});
+
+/** A stream whose renewals wait for the test. */
+function waitingCall(ids: readonly bigint[]): { w: World; call: FakeCall } {
+  const w = new World();
+  w.ttl = undefined;
+  const call = w.keepAlive();
+  for (const id of ids) renew(call, id);
+  return { w, call };
+}
+
+test("different leases of a stream are renewed side by side, up to a limit, and answered in order", () => {
+  const { w, call } = waitingCall(Array.from({ length: 200 }, (_, i) => BigInt(i + 1)));
+  assert.equal(w.renewals.length, 128);
+  w.renewals[1]!.settle(7, undefined);
+  w.renewals[3]!.settle(0, etcdError("PermissionDenied"));
+  assert.deepEqual(replies(call), []);
+  w.renewals[0]!.settle(5, undefined);
+  assert.deepEqual([replies(call), w.renewals.length, call.error], [["1:5@1", "2:7@1"], 130, undefined]);
+  w.renewals[2]!.settle(9, undefined);
+  assert.deepEqual([replies(call), call.error], [["3:9@1"], etcdError("PermissionDenied")]);
+});
+
+test("answers that have waited long behind another are made anew: clients count a TTL from its arrival", () => {
+  const { w, call } = waitingCall([1n, 2n, 3n]);
+  call.onHalfClose!();
+  for (const { settle } of w.renewals.splice(1)) settle(5, undefined);
+  w.nowMs = 6000;
+  w.renewals.shift()!.settle(60, undefined);
+  assert.deepEqual([replies(call), w.renewals.length, call.ended], [["1:60@1"], 2, false]);
+  for (const { settle } of w.renewals) settle(0, etcdError("LeaseNotFound"));
+  assert.deepEqual([replies(call), call.ended], [["2:0@1", "3:0@1"], true]);
 });
 
 test("thousands of keepalives that waited for the client to read are answered over many turns, in order", () => {

@@ -1,9 +1,10 @@
 /**
  * Leases asked of the leader by other members: `/leases` renews one, `/leases/internal` tells its time to live. Bodies are protobuf
- * (etcd server/lease/leasehttp/http.go).
+ * (etcd server/lease/leasehttp/http.go). `/leases/batch` is ours, and renews many (`codec/lease-batch.ts`).
  */
 import { EtcdError } from "../../base/etcd-error.ts";
 import { reasonOf } from "../../base/failure-reason.ts";
+import { decodeLeaseBatch, encodeLeaseBatch, LEASE_BATCH_PATH } from "../../codec/lease-batch.ts";
 import { encodeInternalLeaseTime } from "../../core/lease/lease-time.ts";
 import { LeaseInternalRequest } from "../../proto/generated/lease.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../../proto/generated/rpc.ts";
@@ -14,14 +15,28 @@ import type { PeerServer } from "./peer-server.ts";
 
 const REQUEST_BYTES_MAX = 64 * 1024;
 
+interface Endpoint {
+  answer(server: PeerServer, body: Uint8Array): Promise<Uint8Array>;
+  readonly contentType: string;
+  /** Of refusals that have none of their own. */
+  readonly refusalStatus: number;
+}
+
+const ENDPOINTS: ReadonlyMap<string, Endpoint> = new Map([
+  ["/leases", { answer: renew, contentType: "application/protobuf", refusalStatus: 400 }],
+  ["/leases/internal", { answer: timeToLive, contentType: "application/protobuf", refusalStatus: 500 }],
+  [LEASE_BATCH_PATH, { answer: renewBatch, contentType: "application/octet-stream", refusalStatus: 503 }],
+]);
+
 /** False when the path is none of these. */
 export async function serveLeases(exchange: HttpExchange, server: PeerServer): Promise<boolean> {
-  if (exchange.path !== "/leases" && exchange.path !== "/leases/internal") return false;
-  await serve(exchange, server);
+  const endpoint = ENDPOINTS.get(exchange.path);
+  if (endpoint === undefined) return false;
+  await serve(exchange, server, endpoint);
   return true;
 }
 
-async function serve(exchange: HttpExchange, server: PeerServer): Promise<void> {
+async function serve(exchange: HttpExchange, server: PeerServer, endpoint: Endpoint): Promise<void> {
   if (exchange.method !== "POST") {
     httpError(exchange, 405, "Method Not Allowed");
     return;
@@ -34,19 +49,24 @@ async function serve(exchange: HttpExchange, server: PeerServer): Promise<void> 
     else httpError(exchange, 400, "error reading body");
     return;
   }
-  const isRenewal = exchange.path === "/leases";
   try {
-    const reply = isRenewal ? await renew(server, body) : await timeToLive(server, body);
-    exchange.respond(200, { "content-type": "application/protobuf" }, reply);
+    const reply = await endpoint.answer(server, body);
+    exchange.respond(200, { "content-type": endpoint.contentType }, reply);
   } catch (error) {
     if (error instanceof ProtoError) httpError(exchange, 400, "error unmarshalling request");
-    else answerRefusal(exchange, error, isRenewal ? 400 : 500);
+    else answerRefusal(exchange, error, endpoint.refusalStatus);
   }
 }
 
 async function renew(server: PeerServer, body: Uint8Array): Promise<Uint8Array> {
   const { id } = LeaseKeepAliveRequest.decode(body);
   return LeaseKeepAliveResponse.encode({ id, ttl: await server.renewLease(id) });
+}
+
+async function renewBatch(server: PeerServer, body: Uint8Array): Promise<Uint8Array> {
+  const ids = decodeLeaseBatch(body);
+  if (ids === undefined) throw new ProtoError("no list of IDs");
+  return encodeLeaseBatch((await server.renewLeases(ids)).map(BigInt));
 }
 
 async function timeToLive(server: PeerServer, body: Uint8Array): Promise<Uint8Array> {

@@ -217,6 +217,16 @@ test("leases are refused with etcd's status and words", async () => {
 const requests = (logger: Logger = SILENT_LOGGER): PeerRequests =>
   new PeerRequests({ dialer: node.dialer, clock: new NodeClock(), logger, timeoutMs: 5000 });
 
+test("a batch of renewals is answered; a member that refuses it is told from one that knows none", async () => {
+  assert.deepEqual(await requests().renewLeases([node.url], [9n, -(2n ** 63n), 9_000_000_000n]), [9, 0, 9e9]);
+  assert.equal(await requests().renewLeases([`${node.url}/elsewhere`], [9n]), undefined);
+  assert.deepEqual(await statusAndBody("POST", "/leases/batch", {}, "short"), [400, "error unmarshalling request\n"]);
+  for (const kind of ["NotPrimaryLessor", "TimeoutWaitAppliedIndex"] as const) {
+    node.server.refusal = etcdError(kind);
+    await assert.rejects(requests().renewLeases([node.url], [9n]), { name: "PeerResponseError" });
+  }
+});
+
 test("questions to a member are answered, from the first of its URLs that is reached", async () => {
   const urls = ["http://127.0.0.1:9", node.url];
   const asking = requests();

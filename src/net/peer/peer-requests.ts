@@ -6,6 +6,7 @@
 import { isJsonObject, type ParsedJson, parseBigJson } from "../../base/big-json.ts";
 import { idHex, utf8, utf8Text } from "../../base/bytes.ts";
 import { etcdError } from "../../base/etcd-error.ts";
+import { decodeLeaseBatch, encodeLeaseBatch, LEASE_BATCH_PATH } from "../../codec/lease-batch.ts";
 import { decodeInternalLeaseTime, type LeaseTime } from "../../core/lease/lease-time.ts";
 import { type Member, parseIdHex, parseMembers } from "../../core/membership/member.ts";
 import type { MemberVersions } from "../../core/version/version-monitor.ts";
@@ -144,6 +145,21 @@ export class PeerRequests {
     const reply = decodeInternalLeaseTime(body);
     if (reply?.id !== id) throw new PeerResponseError(200, "lease: TTL id mismatch");
     return reply;
+  }
+
+  /** What `PeerServer.renewLeases` gives on the leader; undefined if that, or a proxy before it, knows no such request. Rejects when it could not be asked. */
+  renewLeases(urls: readonly string[], ids: readonly bigint[]): Promise<readonly number[] | undefined> {
+    return this.#firstOf(urls, async (url) => {
+      const { status, body } = await this.#ask({
+        method: "POST",
+        url: url + LEASE_BATCH_PATH,
+        headers: {},
+        body: encodeLeaseBatch(ids),
+      });
+      if (status === 408 || status === 503) throw new PeerResponseError(status, utf8Text(body).trimEnd());
+      const ttls = status === 200 ? decodeLeaseBatch(body) : undefined;
+      return ttls?.length === ids.length ? ttls.map(Number) : undefined;
+    });
   }
 
   /**

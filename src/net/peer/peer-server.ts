@@ -29,6 +29,8 @@ export interface PeerServer {
   renewLease(id: bigint): Promise<number>;
   /** Likewise. */
   leaseTimeToLive(id: bigint, keys: boolean): Promise<LeaseTime>;
+  /** Renews those that need not be waited for: a TTL or NOT_RENEWED for each. Rejects with EtcdError: TimeoutWaitAppliedIndex, NotPrimaryLessor. */
+  renewLeases(ids: readonly bigint[]): Promise<readonly number[]>;
 }
 
 /** What `/version` says beside the version of the program. */

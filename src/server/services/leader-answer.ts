@@ -12,7 +12,8 @@ export interface LeaderRequest<T> {
   readonly here: () => Promise<T | undefined>;
   /** Throws when the caller may not ask, which can change while there is no leader. */
   readonly check: () => void;
-  readonly ask: (peerUrls: readonly string[]) => Promise<T>;
+  /** Undefined: it had to wait, and by then `isWanted` was false. */
+  readonly ask: (peerUrls: readonly string[], isWanted: () => boolean) => Promise<T | undefined>;
 }
 
 /** The answer of whoever leads. One who gives none is asked again, or its successor. */
@@ -22,11 +23,12 @@ export async function answerOfLeader<T>(member: MemberHost, { here, check, ask }
     let answer: T | undefined;
     if (member.isLeader) answer = await here();
     else {
-      const { peerURLs } = await waitForLeader(member, endMs);
+      const { id, peerURLs } = await waitForLeader(member, endMs);
       // Elected meanwhile.
       if (member.isLeader) continue;
       check();
-      answer = await unlessReplaced(member, () => ask(peerURLs));
+      const isWanted = (): boolean => member.leader === id && !member.isStopping && member.clock.now() < endMs;
+      answer = await unlessReplaced(member, () => ask(peerURLs, isWanted));
     }
     if (answer !== undefined) return answer;
     if (member.clock.now() >= endMs) throw etcdError("Timeout");

@@ -3,6 +3,7 @@ import type { LeaseServer, RenewSettle } from "../../api/grpc/lease-server.ts";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { EtcdError, etcdError, textError, throwRefusal } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
+import { NOT_RENEWED } from "../../codec/lease-batch.ts";
 import { LEASE_COST_BYTES } from "../../core/apply/quota-cost.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
@@ -25,6 +26,7 @@ import { whenApplied } from "../apply/when-applied.ts";
 import type { Member } from "../member.ts";
 import type { PeerRequests } from "../peer-transport.ts";
 import type { AskingCall } from "../raft/pending-requests.ts";
+import { ForwardedRenewals } from "./forwarded-renewals.ts";
 import { answerOfLeader } from "./leader-answer.ts";
 
 const APPLY_WAIT_MS = 1000;
@@ -40,11 +42,14 @@ export class MemberLeaseServer implements LeaseServer {
   readonly #member: Member;
   readonly #peerRequests: PeerRequests;
   readonly #attachedKeys: AttachedKeys;
+  /** To the leader that was asked last. */
+  #forwarded: ForwardedRenewals | undefined;
 
   constructor(member: Member, peerRequests: PeerRequests) {
     this.#member = member;
     this.#peerRequests = peerRequests;
     this.#attachedKeys = (lease) => member.state.lessor.lookup(lease)?.keys;
+    this.#forwarded = undefined;
   }
 
   header(): ResponseHeader {
@@ -137,11 +142,28 @@ export class MemberLeaseServer implements LeaseServer {
     return this.#renew(id, () => undefined);
   }
 
+  /** Likewise, as `PeerServer.renewLeases`. */
+  async renewBatch(ids: readonly bigint[]): Promise<number[]> {
+    const member = this.#member;
+    if (!member.config.features.FastLeaseKeepAlive) await this.#waitApplied();
+    const leads = member.isLeader && (await member.leadership.confirm());
+    const { lessor } = member.state;
+    if (!leads || !lessor.isPrimary) throw etcdError("NotPrimaryLessor");
+    return ids.map((id) => {
+      const renewed = lessor.renew(id, member.clock.now());
+      return renewed.kind === "renewed" ? renewed.ttlSeconds : NOT_RENEWED;
+    });
+  }
+
   #renew(id: bigint, check: () => void): Promise<number> {
     return answerOfLeader(this.#member, {
       here: async () => ((await this.#member.leadership.confirm()) ? await this.#renewHere(id, check) : undefined),
       check,
-      ask: (peerUrls) => this.#peerRequests.renewLease(peerUrls, id),
+      ask: (peerUrls, isWanted) => {
+        if (this.#forwarded?.peerUrls.join() !== peerUrls.join())
+          this.#forwarded = new ForwardedRenewals(peerUrls, this.#peerRequests, this.#member.clock);
+        return this.#forwarded.renew(id, isWanted);
+      },
     });
   }
 
@@ -239,6 +261,10 @@ export class MemberLeaseServer implements LeaseServer {
           ? await inTurns(member.clock, encodeLeaseKeys(member.state.lessor.visibleKeys(lease)))
           : EMPTY_BYTES,
     };
+  }
+
+  now(): number {
+    return this.#member.clock.now();
   }
 
   nextTurn(callback: () => void): void {

@@ -32,6 +32,7 @@ export function peerServer(running: () => RunningMember): PeerServer {
       if (!member.isLeader) throw etcdError("NotPrimaryLessor");
       return leases.renewForPeer(id);
     },
+    renewLeases: (ids) => running().leases.renewBatch(ids),
     leaseTimeToLive: (id, keys) => {
       const { member, leases } = running();
       if (!member.isLeader) throw etcdError("NotPrimaryLessor");
