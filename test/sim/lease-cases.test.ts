@@ -6,6 +6,7 @@ import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from "../../src/pro
 import { AuthWorld } from "./auth-clients.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
+import { SimulatedRequests } from "./peer-requests.ts";
 import { clusterOf, grant } from "./serving-cluster.ts";
 
 /** What a renewal at this member answers within 100 ms, alone or in a batch. */
@@ -230,4 +231,21 @@ test("a follower keeps a hundred leases alive with one request at a time, and le
     assert.deepEqual([new Set(ttls), batches.callCount(), singles.callCount()], [new Set([10]), round, round]);
     await cluster.run(5000);
   }
+});
+
+test("renewals that pile up before a leader that stands still go to the next one only, and make room again", async (t) => {
+  // On a busy machine each look at the clock may take milliseconds.
+  const { cluster, leader } = await clusterOf(3, 1, {}, { busy: false });
+  const { leases } = cluster.nodes.find((node) => node !== leader)!.running!;
+  await grant(cluster, leader, 77n, 60);
+  const { mock } = t.mock.method(SimulatedRequests.prototype, "renewLeases");
+  const sentToOld = (): number =>
+    mock.calls.filter((call) => call.arguments[0].join() === leader.peerUrls.join()).length;
+  leader.process.stop();
+  const renewals = Promise.all(Array.from({ length: 10_000 }, () => leases.renew(77n, undefined)));
+  assert.equal(leases.hasRoomForRenewals(), false);
+  await cluster.await(renewals, 5000, "the renewals");
+  const sent = sentToOld();
+  await cluster.run(10_000);
+  assert.deepEqual([leases.hasRoomForRenewals(), sentToOld()], [true, sent]);
 });

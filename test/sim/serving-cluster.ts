@@ -11,8 +11,9 @@ export async function clusterOf(
   members: number,
   seed: number,
   config: Partial<MemberConfig> = {},
+  { busy = true }: { readonly busy?: boolean } = {},
 ): Promise<{ cluster: SimulatedCluster; leader: SimulatedNode }> {
-  const cluster = new SimulatedCluster({ seed, members, config, busy: true });
+  const cluster = new SimulatedCluster({ seed, members, config, busy });
   cluster.startAll();
   const ready = (): boolean => cluster.alive.length === members && cluster.leader?.running?.member.isPublished === true;
   assert.ok(await cluster.runUntil(ready, 10_000));

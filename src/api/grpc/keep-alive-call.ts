@@ -30,6 +30,7 @@ interface Renewal {
   outcome: number | EtcdError | undefined;
   /** Clock time of a TTL that could not be sent at once. */
   heldSinceMs: number | undefined;
+  attempts: number;
 }
 
 export class KeepAliveCall {
@@ -42,6 +43,8 @@ export class KeepAliveCall {
   readonly #begun: Renewal[];
   /** Steps are being taken, or will be in the next turn. */
   #busy: boolean;
+  /** Renewals whose caller is being identified, or was refused. No other begins meanwhile: a bad token is verified and logged once. */
+  #unidentified: number;
   #halfClosed: boolean;
   #ended: boolean;
   #blocked: boolean;
@@ -55,6 +58,7 @@ export class KeepAliveCall {
     this.#waiting = new Fifo();
     this.#begun = [];
     this.#busy = false;
+    this.#unidentified = 0;
     this.#halfClosed = false;
     this.#ended = false;
     this.#blocked = false;
@@ -124,7 +128,9 @@ export class KeepAliveCall {
     const { header, id, outcome } = first;
     if (typeof outcome !== "number") this.fail(outcome);
     else if (this.#isStale(first)) {
-      for (const renewal of this.#begun) if (this.#isStale(renewal)) this.#renew(renewal);
+      // The others go along once: with every slow one they would multiply the load of a leader that is slow already.
+      for (const each of this.#begun)
+        if (each === first || (each.attempts === 1 && this.#isStale(each))) this.#renew(each);
     } else {
       this.#begun.shift();
       if (!this.#call.send(LeaseKeepAliveResponse.encode({ header, id, ttl: outcome }))) this.#blocked = true;
@@ -136,18 +142,31 @@ export class KeepAliveCall {
     return heldSinceMs !== undefined && this.#server.now() - heldSinceMs > HELD_MS_MAX;
   }
 
-  /** False if it has to wait. Clients repeat a request until it is answered: nothing is gained by sending the copies on. */
+  /** False if it has to wait. */
   #beginNext(): boolean {
     const id = this.#waiting.peek();
-    if (id === undefined || this.#begun.length >= BEGUN_MAX || this.#begun.some((each) => each.id === id)) return false;
+    if (id === undefined || (this.#begun.length > 0 && !this.#mayBeginBeside(id))) return false;
     this.#waiting.shift();
-    const renewal: Renewal = { id, header: this.#server.header(), outcome: undefined, heldSinceMs: undefined };
+    const renewal: Renewal = {
+      id,
+      header: this.#server.header(),
+      outcome: undefined,
+      heldSinceMs: undefined,
+      attempts: 0,
+    };
     this.#begun.push(renewal);
     this.#renew(renewal);
     return true;
   }
 
+  #mayBeginBeside(id: bigint): boolean {
+    if (this.#begun.length >= BEGUN_MAX || this.#unidentified > 0 || !this.#server.hasRoomForRenewals()) return false;
+    // Clients repeat a request until it is answered: nothing is gained by sending the copies on.
+    return this.#begun.every((each) => each.id !== id);
+  }
+
   #renew(renewal: Renewal): void {
+    renewal.attempts++;
     renewal.outcome = undefined;
     renewal.heldSinceMs = undefined;
     const settle: RenewSettle = (ttlSeconds, error) => {
@@ -156,9 +175,14 @@ export class KeepAliveCall {
         renewal.heldSinceMs = this.#server.now();
       this.#next();
     };
+    this.#unidentified++;
     this.#gate.identify(this.#call, (identity, refusal) => {
       if (refusal !== undefined) settle(0, refusal);
-      else if (!this.#ended) this.#server.leaseRenew(renewal.id, identity, this.#call, settle);
+      else if (!this.#ended) {
+        this.#unidentified--;
+        this.#server.leaseRenew(renewal.id, identity, this.#call, settle);
+        this.#next();
+      }
     });
   }
 

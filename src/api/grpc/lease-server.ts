@@ -28,6 +28,8 @@ export interface LeaseServer {
    * at once where nothing is to be waited for.
    */
   leaseRenew(id: bigint, identity: AuthInfo | undefined, call: ServerCall, settle: RenewSettle): void;
+  /** False while so many wait that a stream is to begin only one at a time. */
+  hasRoomForRenewals(): boolean;
   /** On the leader or from it; with `keys` the caller must be allowed to read them. Rejects with LeaseNotFound. */
   leaseTimeToLive(
     request: LeaseTimeToLiveRequest,

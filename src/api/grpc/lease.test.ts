@@ -41,6 +41,7 @@ class World {
         ? Promise.resolve({ id, ttl: 9, grantedTTL: 10, keys: EMPTY_BYTES })
         : Promise.reject(etcdError(id === 8n ? "LeaderChanged" : "LeaseNotFound")),
     leaseLeases: () => Promise.reject(etcdError("PermissionDenied")),
+    hasRoomForRenewals: () => this.renewals.length < 1000,
     now: () => this.nowMs,
     nextTurn: (callback) => void this.turns.push(callback),
   };
@@ -152,6 +153,48 @@ test("answers that have waited long behind another are made anew: clients count 
   assert.deepEqual([replies(call), w.renewals.length, call.ended], [["1:60@1"], 2, false]);
   for (const { settle } of w.renewals) settle(0, etcdError("LeaseNotFound"));
   assert.deepEqual([replies(call), call.ended], [["2:0@1", "3:0@1"], true]);
+});
+
+test("so is one that has waited long for the client to read", () => {
+  const { w, call } = waitingCall([1n, 2n]);
+  call.room = 1;
+  for (const { settle } of w.renewals.splice(0)) settle(5, undefined);
+  w.nowMs = 6000;
+  call.drain(1000);
+  assert.deepEqual([replies(call), w.renewals.length], [["1:5@1"], 1]);
+});
+
+const HUNDRED = Array.from({ length: 100 }, (_, i) => BigInt(i + 1));
+
+test("a request takes three renewals at most, though each answer waits for a slow one", () => {
+  const { w, call } = waitingCall(HUNDRED);
+  let renewals = 0;
+  while (w.renewals.length > 0) {
+    const [slow, ...fast] = w.renewals.splice(0);
+    renewals += 1 + fast.length;
+    for (const { settle } of fast) settle(5, undefined);
+    w.nowMs += 300;
+    slow!.settle(5, undefined);
+  }
+  assert.deepEqual([call.sent.length, renewals], [100, 100 + 99 + 98]);
+});
+
+test("a member with many renewals under way takes one at a time from each stream", () => {
+  const { w } = waitingCall([]);
+  for (const call of HUNDRED.map(() => w.keepAlive())) for (const id of HUNDRED) renew(call, id);
+  assert.equal(w.renewals.length, 1000 + 90);
+});
+
+test("callers are identified one after the other; nothing is renewed behind a refusal or a cancel", (t) => {
+  for (const refusal of [etcdError("InvalidAuthToken"), undefined]) {
+    const { w, call } = waitingCall([]);
+    const { mock } = t.mock.method(w.gate, "identify", () => undefined);
+    for (const id of HUNDRED) renew(call, id);
+    mock.calls[0]!.arguments[1]!(undefined, undefined);
+    if (refusal === undefined) call.cancel();
+    mock.calls[1]!.arguments[1]!(undefined, refusal);
+    assert.deepEqual([mock.callCount(), w.renewals.length], [2, 1]);
+  }
 });
 
 test("thousands of keepalives that waited for the client to read are answered over many turns, in order", () => {

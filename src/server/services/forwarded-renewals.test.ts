@@ -60,28 +60,34 @@ test("renewals gather while four batches are under way; those that nobody wants 
   assert.deepEqual(outcomes, ["1 Error: lost", "6 undefined"]);
 });
 
-test("requests without an answer make room after a second, and their late answers count", async () => {
+test("requests without an answer do not hold up others for long, and their late answers count", async () => {
   const { clock, batches, outcomes, renew } = follower();
   for (const id of MANY.slice(0, 5)) await renew([id]);
-  clock.advance(1000);
+  clock.advance(250);
   await nextTurn();
   for (const { resolve } of batches) resolve([10]);
   await nextTurn();
   assert.deepEqual([outcomes.length, clock.timers], [5, 0]);
 });
 
-test("a leader that knows no batches gets a limited number of single requests, and a batch again after a minute", async () => {
+test("a leader that knows no batches gets single requests on slowly more connections, and a batch again after a minute", async () => {
   const { clock, batches, singles, outcomes, renew } = follower();
   await renew(MANY);
   for (const { resolve } of batches) resolve(undefined);
   await nextTurn();
   await renew([601n]);
-  assert.deepEqual([batches.map(({ ids }) => ids.length), singles.length], [[512, 88], 256]);
+  assert.deepEqual([batches.map(({ ids }) => ids.length), singles.length], [[512, 88], 16]);
+  for (let more = 1; more < 300; more++) {
+    clock.advance(50);
+    await nextTurn();
+    assert.equal(singles.length, Math.min(16 + more, 256));
+  }
   for (const { resolve } of singles) {
     resolve(10);
     await nextTurn();
   }
   assert.equal(outcomes.length, 601);
+  assert.equal(clock.timers, 0);
   clock.advance(60_000);
   await renew([1n]);
   assert.equal(batches.length, 3);

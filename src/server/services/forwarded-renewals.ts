@@ -5,14 +5,22 @@
 
 import { Fifo } from "../../base/fifo.ts";
 import { BATCH_LEASES_MAX, NOT_RENEWED } from "../../codec/lease-batch.ts";
-import type { Clock } from "../../io/clock.ts";
+import type { Clock, Timer } from "../../io/clock.ts";
 import type { PeerRequests } from "../peer-transport.ts";
 
-/** Requests under way, each on a connection. Several batches, so that a lost packet or a long way does not hold up all renewals. */
-const BATCHES_MAX = 4;
-const SINGLES_MAX = 256;
-/** A request that takes longer no longer counts: its connection may be dead, or its lease wait for a revocation. */
-const COUNTED_MS = 1000;
+/** How requests are made. Each that is under way takes a connection, and hundreds of TLS handshakes at once would take longer than leases live. */
+interface Pace {
+  /** In one request. */
+  readonly renewalsMax: number;
+  readonly requestsAtOnce: number;
+  /** While renewals wait, one more request begins so often: the leader may be far away, or a connection dead. */
+  readonly growthMs: number;
+}
+
+const BATCHES: Pace = { renewalsMax: BATCH_LEASES_MAX, requestsAtOnce: 4, growthMs: 250 };
+const SINGLES: Pace = { renewalsMax: 1, requestsAtOnce: 16, growthMs: 50 };
+/** Of each kind. */
+const REQUESTS_MAX = 256;
 /** A leader that knew no batches is asked again after so long: its program may have been replaced. */
 const WITHOUT_BATCHES_MS = 60_000;
 
@@ -37,8 +45,8 @@ export class ForwardedRenewals {
     this.peerUrls = peerUrls;
     this.#requests = requests;
     this.#clock = clock;
-    this.#batches = new RequestQueue(clock, BATCHES_MAX, BATCH_LEASES_MAX, (batch) => this.#sendBatch(batch));
-    this.#singles = new RequestQueue(clock, SINGLES_MAX, 1, async ([only]) =>
+    this.#batches = new RequestQueue(clock, BATCHES, (batch) => this.#sendBatch(batch));
+    this.#singles = new RequestQueue(clock, SINGLES, async ([only]) =>
       only!.settle(await requests.renewLease(peerUrls, only!.id)),
     );
     this.#withoutBatchesUntilMs = Number.NEGATIVE_INFINITY;
@@ -65,58 +73,53 @@ export class ForwardedRenewals {
 /** Renewals that wait for one of a limited number of requests. If a request fails, so do its renewals. */
 class RequestQueue {
   readonly #clock: Clock;
-  readonly #renewalsMax: number;
+  readonly #pace: Pace;
   readonly #send: (renewals: readonly Renewal[]) => Promise<void>;
   readonly #waiting: Fifo<Renewal>;
-  #freeRequests: number;
+  #requests: number;
+  #growth: Timer | undefined;
 
-  constructor(
-    clock: Clock,
-    requestsMax: number,
-    renewalsMax: number,
-    send: (renewals: readonly Renewal[]) => Promise<void>,
-  ) {
+  constructor(clock: Clock, pace: Pace, send: (renewals: readonly Renewal[]) => Promise<void>) {
     this.#clock = clock;
-    this.#renewalsMax = renewalsMax;
+    this.#pace = pace;
     this.#send = send;
     this.#waiting = new Fifo();
-    this.#freeRequests = requestsMax;
+    this.#requests = 0;
+    this.#growth = undefined;
   }
 
   add(renewal: Renewal): void {
     this.#waiting.push(renewal);
-    if (this.#freeRequests > 0) void this.#sendAll();
+    if (this.#requests < this.#pace.requestsAtOnce) void this.#sendAll();
+    else this.#growth ??= this.#clock.setRepeating(this.#pace.growthMs, () => void this.#sendAll());
   }
 
+  /** One request after the other, until nothing waits. */
   async #sendAll(): Promise<void> {
-    this.#freeRequests--;
+    if (this.#requests >= REQUESTS_MAX) return;
+    this.#requests++;
     // Those that were read with this one are about to be added.
     await Promise.resolve();
-    for (let taken = this.#take(); taken.length > 0; taken = this.#take()) await this.#request(taken);
-    this.#freeRequests++;
-  }
-
-  /** Resolves when it no longer counts. */
-  #request(renewals: readonly Renewal[]): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#clock.setTimer(COUNTED_MS, resolve);
-      const end = (): void => {
-        timer.cancel();
-        resolve();
-      };
-      this.#send(renewals).then(end, (error: unknown) => {
-        for (const { reject } of renewals) reject(error);
-        end();
-      });
-    });
+    for (let taken = this.#take(); taken.length > 0; taken = this.#take()) {
+      try {
+        await this.#send(taken);
+      } catch (error) {
+        for (const { reject } of taken) reject(error);
+      }
+    }
+    this.#requests--;
   }
 
   #take(): Renewal[] {
     const taken: Renewal[] = [];
-    while (taken.length < this.#renewalsMax && this.#waiting.length > 0) {
+    while (taken.length < this.#pace.renewalsMax && this.#waiting.length > 0) {
       const renewal = this.#waiting.shift()!;
       if (renewal.isWanted()) taken.push(renewal);
       else renewal.settle(undefined);
+    }
+    if (this.#waiting.length === 0) {
+      this.#growth?.cancel();
+      this.#growth = undefined;
     }
     return taken;
   }

@@ -30,6 +30,8 @@ import { ForwardedRenewals } from "./forwarded-renewals.ts";
 import { answerOfLeader } from "./leader-answer.ts";
 
 const APPLY_WAIT_MS = 1000;
+/** Each takes some kilobytes, and looks for a leader again and again while there is none. */
+const WAITING_RENEWALS_MAX = 4096;
 /** Of a list: a few milliseconds. */
 const LEASES_PER_SLICE = 5000;
 /** Permission checks in one turn, for each key that a write handles in one: a check costs a tenth as much. */
@@ -44,12 +46,14 @@ export class MemberLeaseServer implements LeaseServer {
   readonly #attachedKeys: AttachedKeys;
   /** To the leader that was asked last. */
   #forwarded: ForwardedRenewals | undefined;
+  #waitingRenewals: number;
 
   constructor(member: Member, peerRequests: PeerRequests) {
     this.#member = member;
     this.#peerRequests = peerRequests;
     this.#attachedKeys = (lease) => member.state.lessor.lookup(lease)?.keys;
     this.#forwarded = undefined;
+    this.#waitingRenewals = 0;
   }
 
   header(): ResponseHeader {
@@ -134,7 +138,12 @@ export class MemberLeaseServer implements LeaseServer {
 
   /** Renews here when this member leads, else asks the leader. Rejects with EtcdError. */
   renew(id: bigint, identity: AuthInfo | undefined): Promise<number> {
-    return this.#renew(id, () => this.#checkRenew(id, identity));
+    this.#waitingRenewals++;
+    return this.#renew(id, () => this.#checkRenew(id, identity)).finally(() => this.#waitingRenewals--);
+  }
+
+  hasRoomForRenewals(): boolean {
+    return this.#waitingRenewals < WAITING_RENEWALS_MAX;
   }
 
   /** For another member, which has checked its caller. */
