@@ -18,7 +18,7 @@ export function commonName(certificate: Uint8Array): string {
   const subject = fields[fields[0]?.tag === DerTag.Integer ? 4 : 5];
   const sets = partsOf(subject).map(({ contents }) => readDer(contents));
   const attributes = sets.flat().map(partsOf);
-  // What cannot be read may be a later name.
+  // What cannot be read may be a later name. A set of that kind is here as one attribute without parts.
   if (attributes.some(({ length }) => length !== 2)) return "";
   const value = attributes.findLast(([id]) => latin1(id!.contents) === COMMON_NAME_ID)?.[1];
   return value === undefined ? "" : textOf(value);

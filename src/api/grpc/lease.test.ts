@@ -155,7 +155,7 @@ test("answers that have waited long behind another are made anew: clients count 
   assert.deepEqual([replies(call), call.ended], [["2:0@1", "3:0@1"], true]);
 });
 
-test("so is one that has waited long for the client to read", () => {
+test("an answer that has waited long for the client to read is made anew", () => {
   const { w, call } = waitingCall([1n, 2n]);
   call.room = 1;
   for (const { settle } of w.renewals.splice(0)) settle(5, undefined);

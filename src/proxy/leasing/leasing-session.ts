@@ -36,9 +36,8 @@ export interface LeasingEvents {
 /** The value of a leasing key that its owner is to give up. */
 export const REVOKE = "REVOKE";
 
-/** Between two sessions, and between two attempts of a request. */
-const RETRY_MS = 1000;
-const REPEAT_MS = 100;
+const SESSION_RETRY_MS = 1000;
+const REQUEST_RETRY_MS = 100;
 /** What a cluster with authentication answers the proxy's own requests. */
 const FORBIDDEN: readonly GrpcCode[] = [GrpcCode.InvalidArgument, GrpcCode.PermissionDenied, GrpcCode.Unauthenticated];
 
@@ -77,7 +76,7 @@ export class LeasingSession {
       // A new leader gives it all its time again, and writes of its keys would wait that long.
       if (lease !== undefined && !lease.isEnded) await this.insist(() => lease.revoke());
       if (client.isClosed) return;
-      await sleep(clock, RETRY_MS);
+      await sleep(clock, SESSION_RETRY_MS);
     }
   }
 
@@ -93,7 +92,7 @@ export class LeasingSession {
         await request();
         return;
       } catch (error) {
-        await sleep(clock, REPEAT_MS);
+        await sleep(clock, REQUEST_RETRY_MS);
         if (FORBIDDEN.includes(statusOf(error).code)) return;
       }
     }

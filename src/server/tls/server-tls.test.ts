@@ -14,6 +14,7 @@ import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { CertificateAuthority, type TestCertificate } from "../../../test/support/certificate-authority.ts";
 import { closedSocket } from "../../../test/support/closed-socket.ts";
 import { hostUrl, parseGoUrl } from "../../base/go-url.ts";
+import { commonName } from "../../codec/subject-name.ts";
 import type { LogFields, Logger } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeRandom } from "../../io/node/random.ts";
@@ -303,6 +304,8 @@ test("odd characters do not make a certificate pass for another name", () => {
     refuseNames(odd, { allowedCNs: [], allowedHostnames: ["evil"] }),
     "client certificate authentication failed",
   );
+  const tricky = new X509Certificate(authority.issue({ commonName: "root\nCN=other, O=x" }).cert);
+  assert.equal(commonName(tricky.raw), "root\nCN=other, O=x");
 });
 
 test("TLS and plaintext share an address when its URLs say both", async () => {

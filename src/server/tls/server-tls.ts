@@ -10,12 +10,7 @@ import { X509Certificate } from "node:crypto";
 import { checkServerIdentity } from "node:tls";
 import { goQuote } from "../../base/go-quote.ts";
 import { isSecure } from "../../base/go-url.ts";
-import {
-  alternativeNames,
-  hostMismatch,
-  matchesHost,
-  printedNames,
-} from "../../net/transport/socket/certificate-names.ts";
+import { alternativeNames, hostMismatch, matchesHost } from "../../net/transport/socket/certificate-names.ts";
 import type { DialTls } from "../../net/transport/socket/second-opinion.ts";
 import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import type { ServerConfig } from "../config.ts";
@@ -147,7 +142,7 @@ export function dialTls(settings: TlsSettings, outside: TlsOutside): () => DialT
       if (presented.raw === undefined) return checkServerIdentity(host, presented);
       const certificate = new X509Certificate(presented.raw);
       const name = serverName === "" ? host : serverName;
-      const listed = alternativeNames(printedNames(certificate));
+      const listed = alternativeNames(presented.subjectaltname);
       if (!matchesHost(listed, name)) return new Error(hostMismatch(listed, name));
       // DIVERGES from etcd, which asks the list only about those who connect: a revoked member is not dialed either (ADR 0020).
       const refusal = refuseNames(certificate, files) ?? revoked.refuse([certificate]);

@@ -1,5 +1,5 @@
 /**
- * The addresses of a host, found so that a name without an answer holds up no other (ADR 0046).
+ * The addresses of a host, the names of an address and SRV records, found so that a name without an answer holds up no other (ADR 0046).
  *
  * Node asks getaddrinfo(3) on its thread pool: two at a time, in a queue, and nothing calls one off, not even the end of the process. So the hosts file
  * is read and DNS is asked from the event loop, as etcd's Go does. The system decides what those two leave open.
@@ -182,6 +182,7 @@ export async function srvRecords(name: string): Promise<SrvRecord[]> {
       const found = await resolver.resolveSrv(searched);
       if (found.length > 0) return found;
     } catch (error) {
+      // The name itself, perhaps without its dot: all others are longer.
       if (name.startsWith(searched)) failure = error;
     }
   }
