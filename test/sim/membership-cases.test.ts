@@ -108,6 +108,25 @@ test("who is left of two leads again after a power failure, though the database 
   }
 });
 
+test("who is left of two leads again after a power failure at the moment when anybody hears of the removal", async () => {
+  for (let seed = 1; seed <= 12; seed++) {
+    const { cluster, leader } = await clusterOf(2, seed);
+    await cluster.run(6000);
+    const other = cluster.nodes.find((node) => node !== leader)!;
+    const { memberId, state } = other.running!.member;
+    cluster.toBeRemoved.add(other);
+    let isAnswered = false;
+    void leader.running!.cluster.removeMember(memberId).then(() => (isAnswered = true));
+    const isKnown = (): boolean => isAnswered || state.cluster.isRemoved(memberId);
+    for (let step = 0; step < 10_000 && !isKnown(); step++) await cluster.run(0.1);
+    assert.ok(isKnown());
+    cluster.crash(leader, true);
+    cluster.crash(other, false);
+    cluster.start(leader);
+    assert.ok(await cluster.runUntil(() => leader.running?.member.isLeader === true, 5000), `seed ${seed}`);
+  }
+});
+
 test("a member goes on with voters that its database calls learners, as etcd 3.5.16 leaves them when they were promoted", async () => {
   const { cluster, leader } = await clusterOf(3, 1, { features: { ...CONFIG.features, InitialCorruptCheck: false } });
   const { memberId, state } = leader.running!.member;

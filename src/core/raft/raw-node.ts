@@ -142,6 +142,11 @@ export class RawNode {
     return this.#raft.lead;
   }
 
+  /** In the configuration that is applied; of a joint one, in its incoming half. */
+  get voterCount(): number {
+    return this.#raft.tracker.voterCount;
+  }
+
   /** This member leads and hands its leadership over: it takes no proposals until that has ended either way. */
   get isTransferring(): boolean {
     return this.#raft.leadTransferee !== NONE;

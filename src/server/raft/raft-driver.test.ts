@@ -49,7 +49,7 @@ function driverOf(node: RawNode, log: RaftLogWriter, done: string[]) {
     clock: { now: () => 0, nextTurn: (callback: () => void) => void turns.push(callback) } as unknown as Clock,
     hardState: { term: 1, vote: 0n, commit: 0 },
     backlogBytes: 1 << 20,
-    log,
+    log: { ...log, sync: () => assert.fail("no change of the membership") },
     transport: { send: (messages) => void done.push(`send ${messages.length}`) },
     consumer: {
       turn: () => undefined,

@@ -6,6 +6,7 @@
  * Invariants:
  * - What raft lets us say only after a write (votes, append responses) leaves only after that write is durable.
  * - Committed entries are applied once, in order, and only those that are durable here (raft holds back the rest).
+ * - The leader of two voters neither applies nor tells of a change of the membership before its commit index is durable.
  * - Nothing of raft is called from inside raft: callbacks are scheduled through `schedule`.
  */
 import { assert } from "../../base/assert.ts";
@@ -24,6 +25,7 @@ import {
 } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
 import { Backlog } from "./backlog.ts";
+import { CommitBarrier } from "./commit-barrier.ts";
 import { type LogConsumer, LogWrites, type RaftLogWriter } from "./log-writes.ts";
 import { type ProposalOwner, ProposalQueue } from "./proposal-queue.ts";
 import { RaftOutbox } from "./raft-outbox.ts";
@@ -62,6 +64,7 @@ export class RaftDriver {
   readonly #proposals: ProposalQueue;
   readonly #outbox: RaftOutbox;
   readonly #splitVote: SplitVote;
+  readonly #barrier: CommitBarrier;
   #scheduled: boolean;
   /** In `onTurn`, which looks at raft again before it ends. */
   #turning: boolean;
@@ -75,7 +78,7 @@ export class RaftDriver {
     id: bigint;
     node: RawNode;
     clock: Clock;
-    log: RaftLogWriter;
+    log: RaftLogWriter & { sync(): Promise<void> };
     transport: RaftTransport;
     consumer: RaftConsumer;
     hardState: HardState;
@@ -99,6 +102,16 @@ export class RaftDriver {
     this.#proposals = new ProposalQueue(options.node, options.consumer, options.backlogBytes / 2);
     this.#outbox = new RaftOutbox();
     this.#splitVote = new SplitVote(options.node);
+    this.#barrier = new CommitBarrier(options, {
+      sync: () => (this.#stopped ? Promise.resolve() : options.log.sync()),
+      opened: (toApply) => {
+        this.#sendOutbox();
+        for (const message of toApply) if (!this.#stopped) this.#apply(message);
+      },
+      failed: (error) => {
+        if (!this.#stopped) this.#fail(error);
+      },
+    });
     this.#scheduled = false;
     this.#turning = false;
     this.#stopped = false;
@@ -257,16 +270,19 @@ export class RaftDriver {
       if (message.to === LOCAL_APPEND_THREAD || message.to === LOCAL_APPLY_THREAD) work.push(message);
       else this.#outbox.add(message);
     }
+    if (ready.hardState !== undefined) this.#barrier.hardStateChanged();
     // First, as the others' disks are further away than ours, and applying takes its time.
     this.#sendOutbox();
     for (const message of work) {
       if (message.to === LOCAL_APPEND_THREAD) this.#append(message);
+      else if (this.#barrier.isClosed) this.#barrier.hold(message);
       else this.#apply(message);
     }
     return work.some(({ to }) => to === LOCAL_APPLY_THREAD);
   }
 
   #sendOutbox(): void {
+    if (this.#barrier.isClosed) return;
     const messages = this.#outbox.take();
     if (messages.length > 0 && !this.#stopped) this.#transport.send(messages);
   }

@@ -70,6 +70,11 @@ export class ProgressTracker {
     return this.#incoming.length === 1 && this.#outgoing.length === 0 && this.#incoming[0]!.id === id;
   }
 
+  /** Of the incoming configuration. */
+  get voterCount(): number {
+    return this.#incoming.length;
+  }
+
   /** Highest index that a quorum has. */
   committed(): number {
     const incoming = this.#matchOf(this.#incoming);
