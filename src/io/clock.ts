@@ -23,6 +23,18 @@ export interface Timer {
 /** The platform's own, also when a test of the program that we are part of puts a fake one in its place later. */
 export const queueMicrotask: typeof globalThis.queueMicrotask = globalThis.queueMicrotask;
 
+/** The same time and timers, with turns of somebody's own. */
+export function withTurns(clock: Clock, nextTurn: Clock["nextTurn"]): Clock {
+  return {
+    now: () => clock.now(),
+    wallNow: () => clock.wallNow(),
+    ioEvents: () => clock.ioEvents(),
+    setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
+    setRepeating: (periodMs, callback) => clock.setRepeating(periodMs, callback),
+    nextTurn,
+  };
+}
+
 /** Lets other work of the loop run: a long job awaits this between slices. */
 export function yieldTurn(clock: Clock): Promise<void> {
   return new Promise((resolve) => clock.nextTurn(resolve));

@@ -6,6 +6,7 @@ import { idHex } from "../base/bytes.ts";
 import { urlTexts } from "../base/go-url.ts";
 import { settlement } from "../base/settlement.ts";
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
+import { AcceptingTurns } from "../io/accepting-turns.ts";
 import { memoryLimit } from "../io/node/memory-usage.ts";
 import { ServingStatus } from "../proto/generated/health.ts";
 import { walExists } from "../storage/wal/wal-reader.ts";
@@ -56,8 +57,16 @@ export async function startEtcdServer(settings: ServerConfig, outside: Outside):
   const { promise: ended, resolve: onEnd } = settlement<Error>();
   const peers = createPeers({ ...outside, config, dialer: peerDialer(config, outside, tls.dialPeers) });
   const tracing = startTracing(config.tracing, outside, process.env);
-  const running = await runMember(config, outside, { network: peers.network, tracer: tracing?.tracer, onEnd });
-  const transports = createTransports(running, peers.attach(running), connectionsMax);
+  const turns = new AcceptingTurns(outside.clock);
+  const running = await runMember(
+    config,
+    { ...outside, clock: turns.clock },
+    { network: peers.network, tracer: tracing?.tracer, onEnd },
+  );
+  const transports = createTransports(running, peers.attach(running), {
+    connectionsMax,
+    onAccepted: () => turns.accepted(),
+  });
   const server = new EtcdServer({ running, ended, transports, tls, tracing });
   try {
     await server.open();

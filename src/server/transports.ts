@@ -24,8 +24,15 @@ export interface Transports {
   readonly peer: Transport;
 }
 
-/** Nothing listens yet. `connectionsMax`: of clients, on all their addresses together. */
-export function createTransports(running: RunningMember, peers: PeerNetwork, connectionsMax: number): Transports {
+interface ClientConnections {
+  /** On all their addresses together. */
+  readonly connectionsMax: number;
+  readonly onAccepted: () => void;
+}
+
+/** Nothing listens yet. */
+export function createTransports(running: RunningMember, peers: PeerNetwork, clients: ClientConnections): Transports {
+  const { connectionsMax, onAccepted } = clients;
   const { clock, config, logger, tracer } = running.member;
   const messageBytesMax = config.maxRequestBytes + MESSAGE_OVERHEAD_BYTES;
   const keepalive = {
@@ -45,6 +52,7 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, con
     logger,
     keepalive,
     metrics,
+    onAccepted,
     limits: { ...limits, connectionsMax, http1RequestTimeoutMs: CLIENT_REQUEST_TIMEOUT_MS },
   };
   const splitHttp = config.listenClientHttpUrls.length > 0;

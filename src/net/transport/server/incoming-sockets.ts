@@ -37,6 +37,8 @@ const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 
 
 /** Takes over sockets with the bytes that have arrived. */
 export interface SocketTaker {
+  /** One more has come, whose protocol is not known yet. */
+  connected(): void;
   acceptHttp1(socket: Socket, first: Uint8Array): void;
   acceptHttp2(socket: Socket, first: Uint8Array): void;
 }
@@ -149,6 +151,7 @@ export class IncomingSockets {
   }
 
   #track(socket: Socket): void {
+    this.#taker.connected();
     this.#sockets.add(socket);
     this.#metrics.connections++;
     this.#metrics.connectionsTotal++;

@@ -54,6 +54,8 @@ export interface TransportOptions {
   readonly metrics?: TransportMetrics | undefined;
   /** Begins the spans of gRPC calls. */
   readonly tracer?: Tracer | undefined;
+  /** Called for each new connection, before it has sent anything. */
+  readonly onAccepted?: (() => void) | undefined;
   /** What plain connections are read through. */
   readonly input?: InputBuffer | undefined;
 }
@@ -81,6 +83,7 @@ export class Transport {
     this.#incoming = new IncomingSockets(
       { clock: options.clock, logger: options.logger, limits: this.#limits, metrics: this.metrics },
       {
+        connected: () => options.onAccepted?.(),
         acceptHttp1: (socket, first) => this.#acceptHttp1(socket, first),
         acceptHttp2: (socket, first) => this.#acceptHttp2(socket, first),
       },

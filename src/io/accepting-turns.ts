@@ -1,0 +1,74 @@
+/**
+ * Makes room for many clients that connect to a busy process at once, as after the loss of another member. Node accepts one connection in each turn of its
+ * loop, however many wait: with turns of 20 ms, the last of a thousand would be served after 20 s.
+ *
+ * So after a long turn, and for as long as each turn brings a connection, work for the end of a turn is put off for a few milliseconds. The turns in
+ * between are short. The work keeps its order, and at least half of the time.
+ */
+import { type Clock, withTurns } from "./clock.ts";
+
+/** Shorter turns accept connections about as fast as they can be set up. */
+const LONG_TURN_MS = 1;
+const PAUSE_MS_MAX = 8;
+
+export class AcceptingTurns {
+  /** For all work that is to make room. */
+  readonly clock: Clock;
+  readonly #loop: Clock;
+  #isWatching: boolean;
+  #hasAccepted: boolean;
+  /** Undefined: nothing is put off. */
+  #putOff: (() => void)[] | undefined;
+
+  constructor(loop: Clock) {
+    this.#loop = loop;
+    this.#isWatching = false;
+    this.#hasAccepted = false;
+    this.#putOff = undefined;
+    this.clock = withTurns(loop, (callback) => {
+      if (this.#putOff === undefined) loop.nextTurn(callback);
+      else this.#putOff.push(callback);
+    });
+  }
+
+  /** This turn has brought a connection. */
+  accepted(): void {
+    this.#hasAccepted = true;
+    if (this.#isWatching) return;
+    this.#isWatching = true;
+    // A single connection delays nothing.
+    this.#afterAcceptingTurn(() => this.#work());
+  }
+
+  #work(): void {
+    const beganMs = this.#loop.now();
+    this.#release();
+    this.#afterAcceptingTurn(() => {
+      const nowMs = this.#loop.now();
+      const turnMs = nowMs - beganMs;
+      if (turnMs < LONG_TURN_MS && this.#putOff === undefined) return this.#work();
+      this.#putOff ??= [];
+      this.#pauseUntil(nowMs + Math.min(turnMs, PAUSE_MS_MAX));
+    });
+  }
+
+  #pauseUntil(endMs: number): void {
+    if (this.#loop.now() >= endMs) this.#work();
+    else this.#afterAcceptingTurn(() => this.#pauseUntil(endMs));
+  }
+
+  /** Goes on at the end of the coming turn, unless no connection has come by then. */
+  #afterAcceptingTurn(goOn: () => void): void {
+    this.#loop.nextTurn(() => {
+      this.#isWatching = this.#hasAccepted;
+      this.#hasAccepted = false;
+      if (this.#isWatching) return goOn();
+      this.#release();
+      this.#putOff = undefined;
+    });
+  }
+
+  #release(): void {
+    for (const callback of this.#putOff?.splice(0) ?? []) this.#loop.nextTurn(callback);
+  }
+}
