@@ -172,7 +172,9 @@ class NodeExchange implements Dialed {
       }
       this.#request = opened;
       opened.on("error", fail);
-      opened.on("close", () => fail(new DialError("the connection ended without a response")));
+      opened.on("close", () => {
+        if (!answered) fail(new DialError("the connection ended without a response"));
+      });
       opened.on("socket", (socket: Socket) =>
         limitConnecting(socket, opened.host, options, (reason) => this.abort(reason)),
       );

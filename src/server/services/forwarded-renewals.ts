@@ -3,42 +3,27 @@
  * together go together (ADR 0051). One goes alone if the leader cannot renew it at once, or knows no batches.
  */
 
-import { Fifo } from "../../base/fifo.ts";
 import { BATCH_LEASES_MAX, NOT_RENEWED } from "../../codec/lease-batch.ts";
-import type { Clock, Timer } from "../../io/clock.ts";
+import type { Clock } from "../../io/clock.ts";
 import type { PeerRequests } from "../peer-transport.ts";
+import { type Pace, type Question, RequestQueue, SINGLES } from "./request-queue.ts";
 
-/** How requests are made. Each that is under way takes a connection, and hundreds of TLS handshakes at once would take longer than leases live. */
-interface Pace {
-  /** In one request. */
-  readonly renewalsMax: number;
-  readonly requestsAtOnce: number;
-  /** While renewals wait, one more request begins so often: the leader may be far away, or a connection dead. */
-  readonly growthMs: number;
-}
-
-const BATCHES: Pace = { renewalsMax: BATCH_LEASES_MAX, requestsAtOnce: 4, growthMs: 250 };
-const SINGLES: Pace = { renewalsMax: 1, requestsAtOnce: 16, growthMs: 50 };
-/** Of each kind. */
-const REQUESTS_MAX = 256;
+const BATCHES: Pace = { questionsMax: BATCH_LEASES_MAX, requestsAtOnce: 4, growthMs: 250 };
 /** A leader that knew no batches is asked again after so long: its program may have been replaced. */
 const WITHOUT_BATCHES_MS = 60_000;
 
 type LeaseRequests = Pick<PeerRequests, "renewLease" | "renewLeases">;
 
-interface Renewal {
+interface Renewal extends Question<number> {
   readonly id: bigint;
-  readonly isWanted: () => boolean;
-  readonly settle: (ttlSeconds: number | undefined) => void;
-  readonly reject: (error: unknown) => void;
 }
 
 export class ForwardedRenewals {
   readonly peerUrls: readonly string[];
   readonly #requests: LeaseRequests;
   readonly #clock: Clock;
-  readonly #batches: RequestQueue;
-  readonly #singles: RequestQueue;
+  readonly #batches: RequestQueue<Renewal>;
+  readonly #singles: RequestQueue<Renewal>;
   #withoutBatchesUntilMs: number;
 
   constructor(peerUrls: readonly string[], requests: LeaseRequests, clock: Clock) {
@@ -67,60 +52,5 @@ export class ForwardedRenewals {
       if (ttlSeconds === NOT_RENEWED) this.#singles.add(renewal);
       else renewal.settle(ttlSeconds);
     }
-  }
-}
-
-/** Renewals that wait for one of a limited number of requests. If a request fails, so do its renewals. */
-class RequestQueue {
-  readonly #clock: Clock;
-  readonly #pace: Pace;
-  readonly #send: (renewals: readonly Renewal[]) => Promise<void>;
-  readonly #waiting: Fifo<Renewal>;
-  #requests: number;
-  #growth: Timer | undefined;
-
-  constructor(clock: Clock, pace: Pace, send: (renewals: readonly Renewal[]) => Promise<void>) {
-    this.#clock = clock;
-    this.#pace = pace;
-    this.#send = send;
-    this.#waiting = new Fifo();
-    this.#requests = 0;
-    this.#growth = undefined;
-  }
-
-  add(renewal: Renewal): void {
-    this.#waiting.push(renewal);
-    if (this.#requests < this.#pace.requestsAtOnce) void this.#sendAll();
-    else this.#growth ??= this.#clock.setRepeating(this.#pace.growthMs, () => void this.#sendAll());
-  }
-
-  /** One request after the other, until nothing waits. */
-  async #sendAll(): Promise<void> {
-    if (this.#requests >= REQUESTS_MAX) return;
-    this.#requests++;
-    // Those that were read with this one are about to be added.
-    await Promise.resolve();
-    for (let taken = this.#take(); taken.length > 0; taken = this.#take()) {
-      try {
-        await this.#send(taken);
-      } catch (error) {
-        for (const { reject } of taken) reject(error);
-      }
-    }
-    this.#requests--;
-  }
-
-  #take(): Renewal[] {
-    const taken: Renewal[] = [];
-    while (taken.length < this.#pace.renewalsMax && this.#waiting.length > 0) {
-      const renewal = this.#waiting.shift()!;
-      if (renewal.isWanted()) taken.push(renewal);
-      else renewal.settle(undefined);
-    }
-    if (this.#waiting.length === 0) {
-      this.#growth?.cancel();
-      this.#growth = undefined;
-    }
-    return taken;
   }
 }

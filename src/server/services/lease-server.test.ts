@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { HandClock } from "../../../test/support/fake-call.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
@@ -68,4 +69,26 @@ test("a long deletion detaches its keys step by step, and their lease names them
   write.finish();
   assert.equal(detached.callCount(), 0);
   assert.deepEqual(await named(), ["stays"]);
+});
+
+test("a follower that is asked for the time of many leases does not open a connection for each", async () => {
+  let [open, mostOpen] = [0, 0];
+  const leaseTimeToLive = async (_urls: unknown, id: bigint) => {
+    mostOpen = Math.max(mostOpen, ++open);
+    await new Promise((resolve) => setImmediate(resolve));
+    open--;
+    return { id, ttl: 1, grantedTTL: 2, keys: EMPTY_BYTES };
+  };
+  const member = {
+    clock: new HandClock(),
+    config: { electionTicks: 10, heartbeatIntervalMs: 100 },
+    leader: 2n,
+    onLeaderChange: new Set(),
+    state: { cluster: { member: (id: bigint) => ({ id, peerURLs: ["http://leader:2380"] }) } },
+  };
+  const server = new MemberLeaseServer(member as unknown as Member, { ...NO_PEER_REQUESTS, leaseTimeToLive });
+  const ids = Array.from({ length: 1000 }, (_, i) => BigInt(i + 1));
+  const answered = await Promise.all(ids.map(async (id) => (await server.timeToLive({ id, keys: false })).id));
+  assert.deepEqual(answered, ids);
+  assert.equal(mostOpen, 16);
 });

@@ -28,6 +28,7 @@ import type { PeerRequests } from "../peer-transport.ts";
 import type { AskingCall } from "../raft/pending-requests.ts";
 import { ForwardedRenewals } from "./forwarded-renewals.ts";
 import { answerOfLeader } from "./leader-answer.ts";
+import { type Question, RequestQueue, SINGLES } from "./request-queue.ts";
 
 const APPLY_WAIT_MS = 1000;
 /** Each takes some kilobytes, and looks for a leader again and again while there is none. */
@@ -40,12 +41,18 @@ const CHECKS_PER_KEY = 10;
 /** A call, or what stands for one: which trace it belongs to, and whether anybody still waits. */
 export type LeaseCall = Pick<ServerCall, "span"> & AskingCall;
 
+/** What waits to be asked of one leader. Requests that hang at its predecessor hold up none of it. */
+interface Forwarded {
+  readonly renewals: ForwardedRenewals;
+  readonly times: RequestQueue<Question<LeaseTime> & { readonly request: LeaseTimeToLiveRequest }>;
+}
+
 export class MemberLeaseServer implements LeaseServer {
   readonly #member: Member;
   readonly #peerRequests: PeerRequests;
   readonly #attachedKeys: AttachedKeys;
   /** To the leader that was asked last. */
-  #forwarded: ForwardedRenewals | undefined;
+  #forwarded: Forwarded | undefined;
   #waitingRenewals: number;
 
   constructor(member: Member, peerRequests: PeerRequests) {
@@ -168,12 +175,21 @@ export class MemberLeaseServer implements LeaseServer {
     return answerOfLeader(this.#member, {
       here: async () => ((await this.#member.leadership.confirm()) ? await this.#renewHere(id, check) : undefined),
       check,
-      ask: (peerUrls, isWanted) => {
-        if (this.#forwarded?.peerUrls.join() !== peerUrls.join())
-          this.#forwarded = new ForwardedRenewals(peerUrls, this.#peerRequests, this.#member.clock);
-        return this.#forwarded.renew(id, isWanted);
-      },
+      ask: (peerUrls, isWanted) => this.#forwardedTo(peerUrls).renewals.renew(id, isWanted),
     });
+  }
+
+  #forwardedTo(peerUrls: readonly string[]): Forwarded {
+    if (this.#forwarded?.renewals.peerUrls.join() === peerUrls.join()) return this.#forwarded;
+    const { clock } = this.#member;
+    this.#forwarded = {
+      renewals: new ForwardedRenewals(peerUrls, this.#peerRequests, clock),
+      times: new RequestQueue(clock, SINGLES, async ([only]) => {
+        const { request, settle } = only!;
+        settle(await this.#peerRequests.leaseTimeToLive(peerUrls, request.id, request.keys));
+      }),
+    };
+    return this.#forwarded;
   }
 
   #checkRenew(id: bigint, identity: AuthInfo | undefined): void {
@@ -250,7 +266,10 @@ export class MemberLeaseServer implements LeaseServer {
     return answerOfLeader(this.#member, {
       here: () => this.#timeToLiveHere(request),
       check: () => undefined,
-      ask: (peerUrls) => this.#peerRequests.leaseTimeToLive(peerUrls, request.id, request.keys),
+      ask: (peerUrls, isWanted) =>
+        new Promise<LeaseTime | undefined>((settle, reject) =>
+          this.#forwardedTo(peerUrls).times.add({ request, isWanted, settle, reject }),
+        ),
     });
   }
 
