@@ -25,3 +25,17 @@ test("pieces beyond the time of a turn are done in later ones, in order", () => 
   nextTurn();
   assert.equal(budget.isSpent, false);
 });
+
+test("with a minimum, pieces get half of what the rest of a turn takes, up to 4 ms", () => {
+  const { clock, nextTurn, pass } = steppedClock();
+  const budget = new TurnBudget(clock, 1);
+  for (let i = 0; i < 100; i++) budget.run(() => pass(0.5));
+  nextTurn();
+  const taken = [0, 4, 100, 0].map((othersMs) => {
+    pass(othersMs);
+    const begunMs = clock.now();
+    nextTurn();
+    return clock.now() - begunMs;
+  });
+  assert.deepEqual(taken, [1, 2, 4, 1]);
+});

@@ -4,17 +4,27 @@
  */
 import type { Clock } from "./clock.ts";
 
-const TURN_MS = 4;
+const TURN_MS_MAX = 4;
+/** Of what all other work took since the last turn's pieces. */
+const BUSY_SHARE = 1 / 2;
 
 export class TurnBudget {
   readonly #clock: Clock;
+  readonly #turnMsMin: number;
+  #turnMs: number;
+  /** When the last turn's pieces were done. */
+  #endedMs: number;
   #spentMs: number;
   /** Pieces for later turns, in order. */
   #waiting: (() => void)[];
   #isTurnNoted: boolean;
 
-  constructor(clock: Clock) {
+  /** With `turnMsMin`, the pieces get only so much of turns in which little else is done. */
+  constructor(clock: Clock, turnMsMin: number = TURN_MS_MAX) {
     this.#clock = clock;
+    this.#turnMsMin = turnMsMin;
+    this.#turnMs = TURN_MS_MAX;
+    this.#endedMs = Number.NEGATIVE_INFINITY;
     this.#spentMs = 0;
     this.#waiting = [];
     this.#isTurnNoted = false;
@@ -28,13 +38,24 @@ export class TurnBudget {
 
   /** The next piece is to be given to {@link wait}. */
   get isSpent(): boolean {
-    return this.#spentMs >= TURN_MS || this.#waiting.length > 0;
+    return this.#spentMs >= this.#turnMs || this.#waiting.length > 0;
   }
 
   /** Does a piece in a later turn, behind those that wait already. */
   wait(piece: () => void): void {
     this.#waiting.push(piece);
     this.#noteTurn();
+  }
+
+  /** Does a piece at once or in a later turn, and spends what it takes. */
+  run(piece: () => void): void {
+    const timed = (): void => {
+      const begunMs = this.#clock.now();
+      piece();
+      this.spend(this.#clock.now() - begunMs);
+    };
+    if (this.isSpent) this.wait(timed);
+    else timed();
   }
 
   #noteTurn(): void {
@@ -46,9 +67,12 @@ export class TurnBudget {
   readonly #begin = (): void => {
     this.#isTurnNoted = false;
     this.#spentMs = 0;
+    const shareMs = (this.#clock.now() - this.#endedMs) * BUSY_SHARE;
+    this.#turnMs = Math.min(TURN_MS_MAX, Math.max(this.#turnMsMin, shareMs));
     const waiting = this.#waiting;
     let done = 0;
-    while (done < waiting.length && this.#spentMs < TURN_MS) waiting[done++]!();
+    while (done < waiting.length && this.#spentMs < this.#turnMs) waiting[done++]!();
+    this.#endedMs = this.#clock.now();
     this.#waiting = waiting.slice(done);
     if (this.#waiting.length > 0) this.#noteTurn();
   };

@@ -51,8 +51,8 @@ export class KvReads {
   #serve(read: TimedRead, isSerializable: boolean, answer: (identity: AuthInfo | undefined) => void): void {
     const { call, span } = read;
     const serve = this.#whenReady(call, span, (error) => this.#fail(read, error), answer);
-    if (isSerializable) this.#server.waitTurn(serve);
-    else this.#server.waitRead(serve, call);
+    if (isSerializable) this.#server.waitTurn(serve, read.request);
+    else this.#server.waitRead(serve, call, read.request);
   }
 
   /** What follows the wait of a read. The caller is identified only then: users and roles may have changed during the wait, and older credentials would be refused. */
@@ -158,7 +158,7 @@ export class KvReads {
       this.#server.rangeStream(request, call).then(() => span?.end(), fail);
     });
     if (request.serializable) serve(undefined);
-    else this.#server.waitRead(serve, call);
+    else this.#server.waitRead(serve, call, request);
   }
 
   /** An admitted and checked transaction of ranges alone. */

@@ -15,6 +15,7 @@ import { opsOf, type TxnPathFinder } from "./txn-path.ts";
 type Branch = LargeTxn | EtcdError;
 
 export class ConditionalTxn implements LargeAnswer {
+  readonly isFromIndex: boolean = false;
   readonly #store: Store;
   readonly #request: TxnRequest;
   readonly #finder: TxnPathFinder;

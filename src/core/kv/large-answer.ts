@@ -11,6 +11,8 @@ export interface HeaderField {
 export interface LargeAnswer {
   /** The revision that is read, the oldest of them when there are several. */
   readonly atRevision: number;
+  /** The key index has all of it: the reader is not used, and need not be pinned. */
+  readonly isFromIndex: boolean;
   /** The last piece was returned. */
   readonly isWritten: boolean;
   /** One slice of preparation; true when the answer can be written. The reader must be pinned after construction. */

@@ -22,10 +22,10 @@ const KVS_TAG = 0x12;
 export class LargeRangeHits implements HitSink {
   /** Keys of the range, those included that the request filters out. */
   found: number;
+  /** The index has all that goes out. */
+  readonly isFromIndex: boolean;
   readonly #store: Store;
   readonly #request: RangeRequest;
-  /** The index has all that goes out. */
-  readonly #keysFromIndex: boolean;
   readonly #needsDetails: boolean;
   readonly #mains: Column;
   readonly #subs: Column;
@@ -42,8 +42,8 @@ export class LargeRangeHits implements HitSink {
     this.found = 0;
     this.#store = store;
     this.#request = request;
-    this.#keysFromIndex = request.keysOnly && request.sortTarget !== SortTarget.VALUE;
-    this.#needsDetails = this.#keysFromIndex || isSorted(request);
+    this.isFromIndex = request.keysOnly && request.sortTarget !== SortTarget.VALUE;
+    this.#needsDetails = this.isFromIndex || isSorted(request);
     this.#mains = new Column(64, store.rangeMemory);
     this.#subs = new Column(32, store.rangeMemory);
     this.#sizes = new Column(32, store.rangeMemory);
@@ -64,12 +64,12 @@ export class LargeRangeHits implements HitSink {
     this.found++;
     if (!passesFilters(this.#request, found.main, found.created)) return;
     this.#mains.push(found.main);
-    if (!this.#keysFromIndex) this.#subs.push(found.sub);
+    if (!this.isFromIndex) this.#subs.push(found.sub);
     if (this.#needsDetails) {
       this.#createds.push(found.created);
       this.#versions.push(found.version);
     }
-    if (this.#keysFromIndex) {
+    if (this.isFromIndex) {
       this.#keys.push(entry.key);
       this.#sizes.push(keyValueSize(entry.key.length, found.created, found.main, found.version, 0, 0n));
     } else {
@@ -129,7 +129,7 @@ export class LargeRangeHits implements HitSink {
   put(reader: KeyReader, i: number, into: Uint8Array, end: number): void {
     const size = this.#sizes.get(i);
     let at: number;
-    if (this.#keysFromIndex) {
+    if (this.isFromIndex) {
       const key = this.#keys.get(i)!;
       at = putKeyOnly(into, end, key, this.#createds.get(i), this.#mains.get(i), this.#versions.get(i));
       assert(end - at === size, "a key has the size that was computed");

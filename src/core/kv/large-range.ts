@@ -88,6 +88,10 @@ export class LargeRange implements LargeAnswer {
     store.hold(atRevision);
   }
 
+  get isFromIndex(): boolean {
+    return this.#request.countOnly || this.#hits.isFromIndex;
+  }
+
   /** One slice of preparation; true when the response can be written. */
   prepare(reader: KeyReader): boolean {
     switch (this.#phase) {

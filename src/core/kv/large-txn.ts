@@ -19,6 +19,7 @@ import { refuseResponse } from "./response-limit.ts";
 const REVISION_HEADER: HeaderField = { size: revisionHeaderSize, put: putRevisionHeader };
 
 export class LargeTxn implements LargeAnswer {
+  readonly isFromIndex: boolean = false;
   readonly atRevision: number;
   readonly #revision: number;
   readonly #succeeded: boolean;

@@ -3,7 +3,9 @@ import { test } from "node:test";
 import { FakeCall, OpenGate } from "../../../test/support/fake-call.ts";
 import { NoLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { steppedClock } from "../../../test/support/stepped-clock.ts";
 import { kvMethods } from "../../api/grpc/kv.ts";
+import type { TimedRead } from "../../api/grpc/kv-server.ts";
 import { latin1, utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { BackendQuota } from "../../core/apply/quota-cost.ts";
@@ -15,8 +17,9 @@ import type { Bucket } from "../../core/mvcc/backend.ts";
 import { Store } from "../../core/mvcc/store.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import type { UnaryMethod } from "../../net/transport/grpc/server-call.ts";
-import { PutRequest, RangeRequest, RangeResponse } from "../../proto/generated/rpc.ts";
+import { PutRequest, RangeRequest, RangeResponse, TxnRequest } from "../../proto/generated/rpc.ts";
 import type { Member } from "../member.ts";
+import { MemberMetrics } from "../monitoring/member-metrics.ts";
 import { MemberKvServer } from "./kv-server.ts";
 
 test("near the quota a put counts by its key and value alone, and one that has no room raises the alarm once and logs it", () => {
@@ -135,4 +138,55 @@ test("the pieces of a long list take a few milliseconds each on a slow disk, and
   const longestMs = Math.max(...pieces.map(({ endMs }, i) => endMs - (pieces[i - 1]?.endMs ?? 0)));
   assert.ok(longestMs <= 10, `${longestMs} ms`);
   assert.ok(pieces.some(({ bytes }) => bytes >= PIECE_BYTES));
+});
+
+/** With the keys k1000 to k3999. */
+function filledStore(): Store {
+  const store = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
+  store.beginWrite();
+  for (let i = 1000; i < 4000; i++) store.put(`k${i}`, utf8(`k${i}`), utf8("value"), 0n);
+  store.endWrite();
+  return store;
+}
+
+const ALL = { key: utf8("k"), rangeEnd: utf8("l") };
+
+test("reads of a few keys overtake the lists that wait, within a budget of their own", () => {
+  const { clock, nextTurn, pass } = steppedClock();
+  const slowRequests = { limits: { applyMs: 100, unaryMs: 100 } };
+  const member = { clock, config: {}, metrics: new MemberMetrics(), slowRequests, state: { store: filledStore() } };
+  const server = new MemberKvServer(member as unknown as Member);
+  const served: string[] = [];
+  const read = (name: string, request: RangeRequest | TxnRequest, ms = 0): void =>
+    server.waitTurn(() => {
+      const timed = { type: "Range", request, startMs: clock.now(), executedMs: clock.now() } as TimedRead;
+      pass(ms);
+      served.push(name);
+      server.observe(timed, new Uint8Array(0), undefined);
+    }, request);
+  const one = RangeRequest.create({ key: utf8("k1000") });
+  const txnOf = (requestRange: Partial<RangeRequest>): TxnRequest =>
+    TxnRequest.decode(TxnRequest.encode({ failure: [{ requestRange }] }));
+  read("list", RangeRequest.create(ALL), 4);
+  read("page", RangeRequest.create({ ...ALL, limit: 500 }));
+  read("first of a filter", RangeRequest.create({ ...ALL, limit: 1, minModRevision: 2 }));
+  read("txn with a list", txnOf(ALL));
+  read("first", RangeRequest.create({ ...ALL, limit: 1 }));
+  read("small prefix", RangeRequest.create({ key: utf8("k200"), rangeEnd: utf8("k201") }));
+  read("txn with a get", txnOf(one));
+  read("slow get", one, 4);
+  read("get", one);
+  assert.deepEqual(served.splice(0), ["list", "first", "small prefix", "txn with a get", "slow get"]);
+  nextTurn();
+  assert.deepEqual(served, ["page", "first of a filter", "txn with a list", "get"]);
+});
+
+test("a long list of keys alone needs nothing of the database, and so waits for no commit", async () => {
+  const store = filledStore();
+  const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }, 1);
+  const member = { clock: new NodeClock(), header, config: {}, state: { store, backend: {} } };
+  const { large } = planRange(store, RangeRequest.create({ ...ALL, keysOnly: true }));
+  const call = new FakeCall();
+  await new MemberKvServer(member as unknown as Member).streamLarge(large!, call);
+  assert.equal(RangeResponse.decode(call.sent[0]!).kvs.length, 3000);
 });

@@ -6,6 +6,7 @@ import { KEY_VALUE_OVERHEAD_BYTES, putCostBytes, txnCostBytes } from "../../core
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { type AuthInfo, NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
 import { refuseRange, refuseTxn } from "../../core/auth/request-permission.ts";
+import { readsFewKeys } from "../../core/kv/few-keys.ts";
 import type { LargeAnswer } from "../../core/kv/large-answer.ts";
 import { PIECE_BYTES } from "../../core/kv/large-range.ts";
 import { PiecePace } from "../../core/kv/piece-pace.ts";
@@ -26,6 +27,8 @@ import type { AskingCall } from "../raft/pending-requests.ts";
 const COMPACTION_POLL_MS = 5;
 /** Quicker reads are not counted: for single keys the count would cost more than it brings. */
 const NOTED_MS = 0.05;
+/** Of a turn that has little else to do: a write takes several turns, and waits for the lists of each. */
+const READS_MS_MIN = 1;
 /** Half a slice, so that the last piece of a slice does not double it. */
 const PIECE_MS = 0.5;
 /** How long a slow client may hold an old transaction. Meanwhile its pages are not used again, so the file grows by all of them that are replaced. */
@@ -36,11 +39,14 @@ export class MemberKvServer implements KvServer {
   readonly #member: Member;
   /** For reads that are answered at once. They do not wait behind the pieces of long ones. */
   readonly #reads: TurnBudget;
+  /** For reads of a few keys, while that is spent. */
+  readonly #overtaking: TurnBudget;
   readonly #longReads: LongJobs;
 
   constructor(member: Member) {
     this.#member = member;
-    this.#reads = new TurnBudget(member.clock);
+    this.#reads = new TurnBudget(member.clock, READS_MS_MIN);
+    this.#overtaking = new TurnBudget(member.clock);
     this.#longReads = new LongJobs(member.clock);
     this.txnOpsMax = member.config.maxTxnOps;
   }
@@ -57,17 +63,18 @@ export class MemberKvServer implements KvServer {
     this.#member.proposer.propose(field, request, identity, waiting);
   }
 
-  waitRead(waiter: (error: EtcdError | undefined) => void, call: ServerCall): void {
-    this.#member.reads.add((error) => this.#inTurn(waiter, error), call);
+  waitRead(waiter: (error: EtcdError | undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void {
+    this.#member.reads.add((error) => this.#inTurn(waiter, error, request), call);
   }
 
-  waitTurn(waiter: (error: undefined) => void): void {
-    this.#inTurn(waiter, undefined);
+  waitTurn(waiter: (error: undefined) => void, request: RangeRequest | TxnRequest): void {
+    this.#inTurn(waiter, undefined, request);
   }
 
-  #inTurn<E>(waiter: (error: E) => void, error: E): void {
-    if (this.#reads.isSpent) this.#reads.wait(() => waiter(error));
-    else waiter(error);
+  #inTurn<E>(waiter: (error: E) => void, error: E, request: RangeRequest | TxnRequest): void {
+    if (!this.#reads.isSpent) waiter(error);
+    else if (readsFewKeys(this.store, request)) this.#overtaking.run(() => waiter(error));
+    else this.#reads.wait(() => waiter(error));
   }
 
   /** For reads that the member makes itself: of a thousand clients that wait for one lock, each makes it look at the whole queue. */
@@ -132,8 +139,9 @@ export class MemberKvServer implements KvServer {
     let reader: PinnedReader | undefined;
     let pinned: Timer | undefined;
     try {
-      reader = await state.backend.pinWithBuffers();
-      const pages = reader;
+      // Pinning may have to wait for a commit.
+      if (!large.isFromIndex) reader = await state.backend.pinWithBuffers();
+      const pages = reader ?? state.backend;
       await this.#longReads.repeat(() => call.cancelled || large.prepare(pages));
       if (call.cancelled) return;
       pinned = clock.setTimer(PINNED_MS_MAX, () => {
@@ -175,7 +183,7 @@ export class MemberKvServer implements KvServer {
    */
   #unpinned(large: LargeAnswer): BackendReader {
     const { store, backend } = this.#member.state;
-    if (large.atRevision < store.compactRevision) throw etcdError("Compacted");
+    if (!large.isFromIndex && large.atRevision < store.compactRevision) throw etcdError("Compacted");
     return backend;
   }
 

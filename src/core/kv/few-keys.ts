@@ -1,0 +1,31 @@
+/** Whether a read is about a few keys only: a guess of some microseconds, for the order in which reads are served. */
+import { latin1 } from "../../base/bytes.ts";
+import type { RangeRequest, TxnRequest } from "../../proto/generated/rpc.ts";
+import { CountCursor } from "../mvcc/ordered-keys.ts";
+import type { Store } from "../mvcc/store.ts";
+import { fetchLimit } from "./range.ts";
+
+const FEW = 32;
+/** Of the index, that a guess may look at. */
+const ENTRIES_MAX = 4 * FEW;
+
+/** Of a range, or a transaction of ranges alone. The keys that exist now count, whichever revision is asked for. */
+export function readsFewKeys(store: Store, request: RangeRequest | TxnRequest): boolean {
+  if ("key" in request) return keysOf(store, request) <= FEW;
+  const { compare, success, failure } = request;
+  if (compare.some(({ rangeEnd }) => rangeEnd.length > 0)) return false;
+  let keys = compare.length;
+  for (const { requestRange } of [...success, ...failure]) {
+    if (requestRange === undefined || keys > FEW) return false;
+    keys += Math.max(1, keysOf(store, requestRange));
+  }
+  return keys <= FEW;
+}
+
+function keysOf(store: Store, request: RangeRequest): number {
+  if (request.rangeEnd.length === 0) return 1;
+  const limit = fetchLimit(request);
+  if (limit > 0 && limit <= FEW) return limit;
+  const cursor = new CountCursor(latin1(request.key), latin1(request.rangeEnd), store.revision);
+  return store.index.countSome(cursor, ENTRIES_MAX) ? cursor.count : Number.POSITIVE_INFINITY;
+}
