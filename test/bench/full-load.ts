@@ -6,13 +6,12 @@
  * Each job begins after 300,000 puts to a new member. Prints its seconds, and the puts per second and the longest wait of one more writer meanwhile.
  * With an empty --etcd, ours alone. Needs dist/ (npm run build) and etcd's `benchmark`. Linux.
  */
-import { spawn } from "node:child_process";
 import { rmSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { utf8 } from "../../src/base/bytes.ts";
 import * as rpc from "../../src/proto/generated/rpc.ts";
-import { killAll, REAL_ETCD, type Server, sleep, start, work } from "./measured-server.ts";
+import { killAll, REAL_ETCD, type Server, sleep, start, startLoad, work } from "./measured-server.ts";
 import { call } from "./single-requests.ts";
 
 const { values: options, positionals } = parseArgs({
@@ -57,8 +56,7 @@ async function measure(
   job: Job,
 ): Promise<string> {
   const server = await start(name, command, 23690);
-  const flags = [...load.flags, `--endpoints=127.0.0.1:${server.port}`, "--key-space-size=10000", "--total=10000000"];
-  const writers = spawn(join(dirname(REAL_ETCD), "benchmark"), flags, { stdio: "ignore" });
+  startLoad(server, [...load.flags, "--key-space-size=10000"]);
   const put = async (): Promise<number> =>
     rpc.PutResponse.decode(await call(server, "KV/Put", rpc.PutRequest.encode({ key: OWN_KEY }))).header!.revision;
   try {
@@ -80,7 +78,6 @@ async function measure(
     const thousands = ((revision - first) * load.putsPerRevision) / (performance.now() - beganMs);
     return `${name} ${outcome || "unfinished"}, ${thousands.toFixed(0)}k puts/s, waits ${longestMs.toFixed(0)} ms`;
   } finally {
-    writers.kill("SIGKILL");
     await killAll();
     rmSync(join(work, name), { recursive: true });
   }

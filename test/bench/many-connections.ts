@@ -6,15 +6,14 @@
  * Prints the seconds until each of 1000 new clients has read a key, and the revisions per second meanwhile.
  * Needs dist/ (npm run build) and etcd's `benchmark`. Linux.
  */
-import { spawn } from "node:child_process";
 import { rmSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { utf8 } from "../../src/base/bytes.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
 import { PutRequest, PutResponse, RangeRequest } from "../../src/proto/generated/rpc.ts";
-import { killAll, REAL_ETCD, sleep, start, work } from "./measured-server.ts";
+import { killAll, REAL_ETCD, sleep, start, startLoad, work } from "./measured-server.ts";
 import { call } from "./single-requests.ts";
 
 const { values: options } = parseArgs({
@@ -40,8 +39,7 @@ async function connectAndRead(port: number): Promise<void> {
 
 async function measure(command: readonly string[], flags: readonly string[]): Promise<string> {
   const server = await start("member", command, 23700);
-  const all = [...flags, `--endpoints=127.0.0.1:${server.port}`, "--total=10000000"];
-  const load = spawn(join(dirname(REAL_ETCD), "benchmark"), all, { stdio: "ignore" });
+  startLoad(server, flags);
   try {
     await sleep(2000);
     const put = async (): Promise<number> =>
@@ -53,7 +51,6 @@ async function measure(command: readonly string[], flags: readonly string[]): Pr
     const rate = (((await put()) - first - 1) * 1000) / (performance.now() - beganMs);
     return `${seconds.toFixed(1)} s, ${rate.toFixed(0)}/s`;
   } finally {
-    load.kill("SIGKILL");
     await killAll();
     rmSync(join(work, "member"), { recursive: true });
   }

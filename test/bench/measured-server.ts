@@ -5,7 +5,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
 import { TxnRequest } from "../../src/proto/generated/rpc.ts";
@@ -71,7 +71,7 @@ export interface Server {
 
 const running: Set<ChildProcess> = new Set();
 
-/** Kills all servers that were started here; resolves when they have ended. */
+/** Kills all servers and loads that were started here; resolves when they have ended. */
 export async function killAll(): Promise<void> {
   for (const child of running) child.kill("SIGKILL");
   await Promise.all([...running].map((child) => once(child, "exit")));
@@ -124,6 +124,14 @@ export async function start(name: string, command: readonly string[], port: numb
   const dial = (): Promise<GrpcChannel> =>
     GrpcChannel.dial({ clock, address: { host: "127.0.0.1", port }, limits: { messageBytesMax: 2 ** 31 - 1 } });
   return { name, child, channel: await dial(), port };
+}
+
+/** etcd's `benchmark` with these arguments, until {@link killAll}. */
+export function startLoad({ port }: Server, flags: readonly string[]): void {
+  const all = [...flags, `--endpoints=127.0.0.1:${port}`, "--total=10000000"];
+  const child = spawn(join(dirname(REAL_ETCD), "benchmark"), all, { stdio: "ignore" });
+  running.add(child);
+  child.once("exit", () => running.delete(child));
 }
 
 /** Puts so many keys, a hundred in each transaction. */
