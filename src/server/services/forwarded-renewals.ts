@@ -6,9 +6,10 @@
 import { BATCH_LEASES_MAX, NOT_RENEWED } from "../../codec/lease-batch.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { PeerRequests } from "../peer-transport.ts";
-import { type Pace, type Question, RequestQueue, SINGLES } from "./request-queue.ts";
+import { type Pace, type Question, RequestQueue } from "./request-queue.ts";
 
 const BATCHES: Pace = { questionsMax: BATCH_LEASES_MAX, requestsAtOnce: 4, growthMs: 250 };
+const SINGLES: Pace = { questionsMax: 1, requestsAtOnce: 16, growthMs: 50 };
 /** A leader that knew no batches is asked again after so long: its program may have been replaced. */
 const WITHOUT_BATCHES_MS = 60_000;
 

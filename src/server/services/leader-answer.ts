@@ -4,6 +4,7 @@ import type { Member as ClusterMember } from "../../core/membership/member.ts";
 import { sleep } from "../../io/clock.ts";
 import { requestTimeoutMs } from "../member-config.ts";
 import type { MemberHost } from "../member-host.ts";
+import type { AskingCall } from "../raft/pending-requests.ts";
 
 const RETRY_MS = 50;
 
@@ -12,12 +13,14 @@ export interface LeaderRequest<T> {
   readonly here: () => Promise<T | undefined>;
   /** Throws when the caller may not ask, which can change while there is no leader. */
   readonly check: () => void;
+  /** Once it is cancelled, nobody is asked any more. */
+  readonly call?: AskingCall | undefined;
   /** Undefined: it had to wait, and by then `isWanted` was false. */
   readonly ask: (peerUrls: readonly string[], isWanted: () => boolean) => Promise<T | undefined>;
 }
 
 /** The answer of whoever leads. One who gives none is asked again, or its successor. */
-export async function answerOfLeader<T>(member: MemberHost, { here, check, ask }: LeaderRequest<T>): Promise<T> {
+export async function answerOfLeader<T>(member: MemberHost, { here, check, call, ask }: LeaderRequest<T>): Promise<T> {
   const endMs = member.clock.now() + requestTimeoutMs(member.config);
   while (!member.isStopping) {
     let answer: T | undefined;
@@ -27,10 +30,12 @@ export async function answerOfLeader<T>(member: MemberHost, { here, check, ask }
       // Elected meanwhile.
       if (member.isLeader) continue;
       check();
-      const isWanted = (): boolean => member.leader === id && !member.isStopping && member.clock.now() < endMs;
+      const isWanted = (): boolean =>
+        !call?.cancelled && member.leader === id && !member.isStopping && member.clock.now() < endMs;
       answer = await unlessReplaced(member, () => ask(peerURLs, isWanted));
     }
     if (answer !== undefined) return answer;
+    if (call?.cancelled) throw etcdError("Canceled");
     if (member.clock.now() >= endMs) throw etcdError("Timeout");
     await sleep(member.clock, RETRY_MS);
   }

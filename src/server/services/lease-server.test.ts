@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
+import { settlement } from "../../base/settlement.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { decodeLeaseKeys } from "../../core/lease/lease-time.ts";
 import { Lessor } from "../../core/lease/lessor.ts";
@@ -71,24 +73,52 @@ test("a long deletion detaches its keys step by step, and their lease names them
   assert.deepEqual(await named(), ["stays"]);
 });
 
-test("a follower that is asked for the time of many leases does not open a connection for each", async () => {
-  let [open, mostOpen] = [0, 0];
+/** Its leader answers when the test lets it. */
+function follower() {
+  const clock = new HandClock();
+  const asked: bigint[] = [];
+  const answering = settlement();
   const leaseTimeToLive = async (_urls: unknown, id: bigint) => {
-    mostOpen = Math.max(mostOpen, ++open);
-    await new Promise((resolve) => setImmediate(resolve));
-    open--;
+    asked.push(id);
+    await answering.promise;
     return { id, ttl: 1, grantedTTL: 2, keys: EMPTY_BYTES };
   };
   const member = {
-    clock: new HandClock(),
+    clock,
     config: { electionTicks: 10, heartbeatIntervalMs: 100 },
     leader: 2n,
     onLeaderChange: new Set(),
-    state: { cluster: { member: (id: bigint) => ({ id, peerURLs: ["http://leader:2380"] }) } },
+    state: { auth: {}, cluster: { member: (id: bigint) => ({ id, peerURLs: ["http://leader:2380"] }) } },
   };
   const server = new MemberLeaseServer(member as unknown as Member, { ...NO_PEER_REQUESTS, leaseTimeToLive });
+  const call = { cancelled: false };
   const ids = Array.from({ length: 1000 }, (_, i) => BigInt(i + 1));
-  const answered = await Promise.all(ids.map(async (id) => (await server.timeToLive({ id, keys: false })).id));
-  assert.deepEqual(answered, ids);
-  assert.equal(mostOpen, 16);
+  const answers = Promise.all(
+    ids.map(async (id) => (await server.leaseTimeToLive({ id, keys: false }, undefined, call)).id),
+  );
+  const pass = async (ms: number): Promise<void> => {
+    await nextTurn();
+    for (let passed = 0; passed < ms; passed++) clock.advance(1);
+    await nextTurn();
+  };
+  return { asked, answering, answers, call, ids, pass };
+}
+
+test("a follower asks for the times of many leases on a few connections, and on more if they do not keep up", async () => {
+  const { asked, answering, answers, ids, pass } = follower();
+  await pass(0);
+  assert.equal(asked.length, 16);
+  await pass(500);
+  assert.ok(asked.length > 100, `${asked.length} requests`);
+  answering.resolve();
+  assert.deepEqual(await answers, ids);
+});
+
+test("it does not ask for callers that have left while they waited", async () => {
+  const { asked, answering, answers, call, pass } = follower();
+  await pass(0);
+  call.cancelled = true;
+  answering.resolve();
+  await Promise.all([assert.rejects(answers, { kind: "Canceled" }), pass(50)]);
+  assert.equal(asked.length, 16);
 });

@@ -27,8 +27,8 @@ import type { Member } from "../member.ts";
 import type { PeerRequests } from "../peer-transport.ts";
 import type { AskingCall } from "../raft/pending-requests.ts";
 import { ForwardedRenewals } from "./forwarded-renewals.ts";
+import { ForwardedTimes } from "./forwarded-times.ts";
 import { answerOfLeader } from "./leader-answer.ts";
-import { type Question, RequestQueue, SINGLES } from "./request-queue.ts";
 
 const APPLY_WAIT_MS = 1000;
 /** Each takes some kilobytes, and looks for a leader again and again while there is none. */
@@ -44,7 +44,7 @@ export type LeaseCall = Pick<ServerCall, "span"> & AskingCall;
 /** What waits to be asked of one leader. Requests that hang at its predecessor hold up none of it. */
 interface Forwarded {
   readonly renewals: ForwardedRenewals;
-  readonly times: RequestQueue<Question<LeaseTime> & { readonly request: LeaseTimeToLiveRequest }>;
+  readonly times: ForwardedTimes;
 }
 
 export class MemberLeaseServer implements LeaseServer {
@@ -184,10 +184,7 @@ export class MemberLeaseServer implements LeaseServer {
     const { clock } = this.#member;
     this.#forwarded = {
       renewals: new ForwardedRenewals(peerUrls, this.#peerRequests, clock),
-      times: new RequestQueue(clock, SINGLES, async ([only]) => {
-        const { request, settle } = only!;
-        settle(await this.#peerRequests.leaseTimeToLive(peerUrls, request.id, request.keys));
-      }),
+      times: new ForwardedTimes(peerUrls, this.#peerRequests, clock),
     };
     return this.#forwarded;
   }
@@ -247,11 +244,15 @@ export class MemberLeaseServer implements LeaseServer {
     });
   }
 
-  async leaseTimeToLive(request: LeaseTimeToLiveRequest, identity: AuthInfo | undefined): Promise<LeaseTime> {
+  async leaseTimeToLive(
+    request: LeaseTimeToLiveRequest,
+    identity: AuthInfo | undefined,
+    call?: AskingCall,
+  ): Promise<LeaseTime> {
     const { auth } = this.#member.state;
     const { revision } = auth;
     if (request.keys) await this.#checkRead([request.id], identity);
-    const response = await this.timeToLive(request);
+    const response = await this.timeToLive(request, call);
     if (request.keys && auth.enabled) {
       this.#refuseChanged(revision);
       // DIVERGES: etcd's answer may name keys that were attached after it had checked, or that this member has yet to hear of (ADR 0020).
@@ -262,14 +263,12 @@ export class MemberLeaseServer implements LeaseServer {
   }
 
   /** Rejects with LeaseNotFound. Permissions were checked. */
-  timeToLive(request: LeaseTimeToLiveRequest): Promise<LeaseTime> {
+  timeToLive(request: LeaseTimeToLiveRequest, call?: AskingCall): Promise<LeaseTime> {
     return answerOfLeader(this.#member, {
       here: () => this.#timeToLiveHere(request),
       check: () => undefined,
-      ask: (peerUrls, isWanted) =>
-        new Promise<LeaseTime | undefined>((settle, reject) =>
-          this.#forwardedTo(peerUrls).times.add({ request, isWanted, settle, reject }),
-        ),
+      call,
+      ask: (peerUrls, isWanted) => this.#forwardedTo(peerUrls).times.ask(request, isWanted),
     });
   }
 

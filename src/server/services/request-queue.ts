@@ -11,7 +11,6 @@ export interface Pace {
   readonly growthMs: number;
 }
 
-export const SINGLES: Pace = { questionsMax: 1, requestsAtOnce: 16, growthMs: 50 };
 /** Of each queue. */
 const REQUESTS_MAX = 256;
 
