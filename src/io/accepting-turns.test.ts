@@ -5,14 +5,14 @@ import { AcceptingTurns } from "./accepting-turns.ts";
 
 const ACCEPT_MS = 0.25;
 
-/** A loop with work that never ends, and takes so long in each of its turns. */
-function busyLoop(workMs: number) {
+/** A loop with work that never ends, and takes so long in each of its turns but the first two. */
+function busyLoop(workMs: number, firstWorkMs = workMs) {
   const { clock, pass, nextTurn } = steppedClock();
   const turns = new AcceptingTurns(clock);
   const workedAt: number[] = [];
   const work = (): void => {
     workedAt.push(clock.now());
-    pass(workMs);
+    pass(workedAt.length <= 2 ? firstWorkMs : workMs);
     turns.clock.nextTurn(work);
   };
   turns.clock.nextTurn(work);
@@ -34,13 +34,13 @@ test("a thousand connections do not wait for a thousand long turns, and the work
 });
 
 test("under a flood of connections, the work is put off for about as long as it takes", () => {
-  const { accept, clock, workedAt } = busyLoop(2);
+  const { accept, clock, workedAt } = busyLoop(4);
   accept(1000);
-  assert.ok((workedAt.length * 2) / clock.now() > 0.4);
+  assert.ok((workedAt.length * 4) / clock.now() > 0.4);
 });
 
 test("neither short turns nor single connections put anything off", () => {
-  const short = busyLoop(0.5);
+  const short = busyLoop(2);
   short.accept(100);
   assert.equal(short.workedAt.length, 100);
   const single = busyLoop(20);
@@ -49,6 +49,12 @@ test("neither short turns nor single connections put anything off", () => {
     single.nextTurn();
   }
   assert.equal(single.workedAt.length, 100);
+});
+
+test("one long turn does not slow the short ones after it", () => {
+  const { accept, workedAt } = busyLoop(1, 20);
+  accept(1000);
+  assert.ok(workedAt.length > 950, `${workedAt.length} turns`);
 });
 
 test("whenever connections stop coming, all work is done once and in order, and none is put off any more", () => {

@@ -2,13 +2,13 @@
  * Makes room for many clients that connect to a busy process at once, as after the loss of another member. Node accepts one connection in each turn of its
  * loop, however many wait: with turns of 20 ms, the last of a thousand would be served after 20 s.
  *
- * So after a long turn, and for as long as each turn brings a connection, work for the end of a turn is put off for a few milliseconds. The turns in
- * between are short. The work keeps its order, and at least half of the time.
+ * So after a long turn, and for as long as each turn brings a connection, work for the end of a turn is put off for as long as it took, up to 8 ms.
+ * It keeps its order. Timers, and what is done as soon as a socket is read, are not put off.
  */
 import { type Clock, withTurns } from "./clock.ts";
 
-/** Shorter turns accept connections about as fast as they can be set up. */
-const LONG_TURN_MS = 1;
+/** Longer than a slice of long work together with a new connection's first request. */
+const LONG_TURN_MS = 3;
 const PAUSE_MS_MAX = 8;
 
 export class AcceptingTurns {
@@ -46,9 +46,13 @@ export class AcceptingTurns {
     this.#afterAcceptingTurn(() => {
       const nowMs = this.#loop.now();
       const turnMs = nowMs - beganMs;
-      if (turnMs < LONG_TURN_MS && this.#putOff === undefined) return this.#work();
-      this.#putOff ??= [];
-      this.#pauseUntil(nowMs + Math.min(turnMs, PAUSE_MS_MAX));
+      if (turnMs < LONG_TURN_MS) {
+        this.#stopPuttingOff();
+        this.#work();
+      } else {
+        this.#putOff ??= [];
+        this.#pauseUntil(nowMs + Math.min(turnMs, PAUSE_MS_MAX));
+      }
     });
   }
 
@@ -62,10 +66,14 @@ export class AcceptingTurns {
     this.#loop.nextTurn(() => {
       this.#isWatching = this.#hasAccepted;
       this.#hasAccepted = false;
-      if (this.#isWatching) return goOn();
-      this.#release();
-      this.#putOff = undefined;
+      if (this.#isWatching) goOn();
+      else this.#stopPuttingOff();
     });
+  }
+
+  #stopPuttingOff(): void {
+    this.#release();
+    this.#putOff = undefined;
   }
 
   #release(): void {
