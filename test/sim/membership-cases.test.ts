@@ -127,6 +127,34 @@ test("who is left of two leads again after a power failure at the moment when an
   }
 });
 
+/** Two members, of which one is being removed as a member of etcd asks for it. The leader has just committed that, and its log stands still. */
+async function stalledRemoval(whom: "leader" | "follower") {
+  const { cluster, leader } = await clusterOf(2, 1, {}, { busy: false });
+  await cluster.run(1000);
+  const follower = cluster.nodes.find((node) => node !== leader)!;
+  const [leaving, staying] = whom === "leader" ? [leader, follower] : [follower, leader];
+  const commit = (): number => leader.running!.member.node.basicStatus().hardState.commit;
+  const before = commit();
+  cluster.toBeRemoved.add(leaving);
+  const { member } = staying.running!;
+  const removal = member.proposer.changeMembership(removeChange(leaving.running!.member.memberId));
+  await cluster.world.runWhile(() => commit() === before);
+  leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 3000 });
+  return { cluster, member, removal };
+}
+
+test("the leader of two keeps its leadership while it syncs the removal of the other one", async () => {
+  const { cluster, member, removal } = await stalledRemoval("follower");
+  assert.ok(!(await cluster.runUntil(() => !member.isLeader, 2900)));
+  assert.equal(member.state.cluster.members().length, 2);
+  await cluster.await(removal, 1000, "the removal");
+});
+
+test("the leader of two tells of its own removal at once: after a crash it would know of it alone", async () => {
+  const { cluster, removal } = await stalledRemoval("leader");
+  await cluster.await(removal, 200, "the removal");
+});
+
 test("a member goes on with voters that its database calls learners, as etcd 3.5.16 leaves them when they were promoted", async () => {
   const { cluster, leader } = await clusterOf(3, 1, { features: { ...CONFIG.features, InitialCorruptCheck: false } });
   const { memberId, state } = leader.running!.member;

@@ -15,7 +15,7 @@ export interface LargeAnswer {
   readonly isFromIndex: boolean;
   /** The last piece was returned. */
   readonly isWritten: boolean;
-  /** One slice of preparation; true when the answer can be written. The reader must be pinned after construction. */
+  /** One slice of preparation; true when the answer can be written. Unless it is from the index, the reader must be pinned after construction. */
   prepare(reader: BackendReader): boolean;
   /** Bytes of the whole message; known when prepared. The header must not change until the first piece is written. Throws what `refuseResponse` says. */
   messageBytes(header: HeaderField): number;

@@ -2,7 +2,7 @@
  * A range too large for one turn. Prepared in slices: keys from the index, count, values (only for an order by value), order, sizes.
  * Then its RangeResponse is written in pieces, read from a pinned reader. Memory: that of its keys (`large-range-hits.ts`) and one piece.
  *
- * From construction until keys and count are known its revision is held against compactions; the reader must be pinned after construction.
+ * From construction until keys and count are known its revision is held against compactions; a reader for its values must be pinned after construction.
  */
 import { assert } from "../../base/assert.ts";
 import { keyAfter, latin1 } from "../../base/bytes.ts";

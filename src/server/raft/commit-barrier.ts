@@ -1,12 +1,14 @@
 /**
- * Holds back what the leader of two voters says and applies, from the commit of a change of the membership until that commit index is durable.
+ * Holds back what the leader of two voters says and applies, from the commit of the other one's removal until that commit index is durable.
  *
  * Raft lets a commit index be lost, since the next quorum finds it again. But a member that hears of its removal ends: who is left of two, and has
  * forgotten the commit in a crash, would ask for its vote for ever. Of three or more voters, those who are left are a quorum of the old configuration too.
+ * A leader that is removed itself must tell at once, for the same reason.
  */
 import type { RawNode } from "../../core/raft/raw-node.ts";
-import type { Message } from "../../core/raft/types.ts";
+import { ConfChangeType, EntryType, type Message, MessageType } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
+import { ConfChange } from "../../proto/generated/raft.ts";
 
 export interface CommitBarrierOwner {
   /** Makes durable all that the log was given. */
@@ -38,7 +40,7 @@ export class CommitBarrier {
 
   /** Raft is ready with a new hard state, which the log is given in this turn. No message of that Ready has left yet. */
   hardStateChanged(): void {
-    if (this.#isClosed || this.#node.voterCount !== 2 || this.#node.confChangeObstacle !== "unapplied change") return;
+    if (this.#isClosed || !this.#isLeftAlone()) return;
     this.#isClosed = true;
     this.#clock.nextTurn(() => {
       this.#owner.sync().then(
@@ -47,6 +49,24 @@ export class CommitBarrier {
         (error: unknown) => this.#owner.failed(error),
       );
     });
+  }
+
+  /** By a removal that this leader has committed, and not applied yet. */
+  #isLeftAlone(): boolean {
+    const node = this.#node;
+    if (node.voterCount !== 2 || node.confChangeObstacle !== "unapplied change") return false;
+    const { applied, config } = node.status();
+    const other = config.confState().voters.find((id) => id !== node.id);
+    return node.entriesAfter(applied).some(({ type, data }) => {
+      if (type !== EntryType.EntryConfChange) return false;
+      const change = ConfChange.decode(data);
+      return change.type === ConfChangeType.ConfChangeRemoveNode && change.nodeId === other;
+    });
+  }
+
+  /** True for a heartbeat while it is closed. That is to leave without its commit index, so that a slow disk does not cost the leadership. */
+  letsPass(message: Message): boolean {
+    return this.#isClosed && message.type === MessageType.MsgHeartbeat;
   }
 
   /** A MsgStorageApply that came while it is closed. */

@@ -6,7 +6,7 @@
  * Invariants:
  * - What raft lets us say only after a write (votes, append responses) leaves only after that write is durable.
  * - Committed entries are applied once, in order, and only those that are durable here (raft holds back the rest).
- * - The leader of two voters neither applies nor tells of a change of the membership before its commit index is durable.
+ * - The leader of two voters neither applies nor tells of the other one's removal before its commit index is durable.
  * - Nothing of raft is called from inside raft: callbacks are scheduled through `schedule`.
  */
 import { assert } from "../../base/assert.ts";
@@ -265,12 +265,13 @@ export class RaftDriver {
       }
     }
     for (const { requestCtx, index } of ready.readStates) this.#consumer.readState(requestCtx, index);
+    if (ready.hardState !== undefined) this.#barrier.hardStateChanged();
     const work: Message[] = [];
     for (const message of ready.messages) {
       if (message.to === LOCAL_APPEND_THREAD || message.to === LOCAL_APPLY_THREAD) work.push(message);
+      else if (this.#barrier.letsPass(message)) this.#transport.send([{ ...message, commit: 0 }]);
       else this.#outbox.add(message);
     }
-    if (ready.hardState !== undefined) this.#barrier.hardStateChanged();
     // First, as the others' disks are further away than ours, and applying takes its time.
     this.#sendOutbox();
     for (const message of work) {
