@@ -2,7 +2,7 @@
  * The clock of a member. What its turns need of the database they read at once (a put its previous value, watchers what they missed), and nobody above them
  * would catch it when the disk fails: it ends the member here, not the process that the member is in.
  */
-import type { Clock } from "../io/clock.ts";
+import { type Clock, withTurns } from "../io/clock.ts";
 import { FileError } from "../io/file-system.ts";
 import { BoltDamagedError } from "../storage/bolt/errors.ts";
 
@@ -17,11 +17,8 @@ export function readingTurns(clock: Clock, failed: (error: Error) => void): Cloc
     }
   };
   return {
-    now: () => clock.now(),
-    wallNow: () => clock.wallNow(),
-    ioEvents: () => clock.ioEvents(),
+    ...withTurns(clock, (callback) => clock.nextTurn(guarded(callback))),
     setTimer: (delayMs, callback) => clock.setTimer(delayMs, guarded(callback)),
     setRepeating: (periodMs, callback) => clock.setRepeating(periodMs, guarded(callback)),
-    nextTurn: (callback) => clock.nextTurn(guarded(callback)),
   };
 }
