@@ -4,6 +4,7 @@
  *   node --import tsx test/bench/beside-lists.ts [--ours dist/cli/etcd.js]... [--etcd PATH]
  *
  * 32 clients read pages of 500 values of 1 kB. Prints the median milliseconds of each request, and the pages per second before these requests begin.
+ * On two cores the listing clients are the limit for ours: no lists queue up, so it does not show whether small reads overtake them.
  * Needs dist/ (npm run build) and etcd's `benchmark`. Linux.
  */
 import { rmSync } from "node:fs";
