@@ -3,6 +3,7 @@
  * the connection, and peers that get no further.
  */
 import { utf8 } from "../../../base/bytes.ts";
+import { Fifo } from "../../../base/fifo.ts";
 import { goAwayFrame, Http2ErrorCode } from "../../../codec/http2/frame.ts";
 import type { Timer } from "../../../io/clock.ts";
 import type { TurnBudget } from "../../../io/turn-budget.ts";
@@ -20,6 +21,8 @@ const LONG_READ_MS = 2;
 const FULL_READ_BYTES = 16384;
 /** Of a read that makes much work. */
 const PIECE_BYTES = 4096;
+/** So long the pieces of one connection follow each other: enough for a whole read that is part of one large value. */
+const SHARE_MS = 0.25;
 
 export abstract class Http2Connection extends Http2Receiver implements StreamCarrier {
   #closeTimer: Timer | undefined;
@@ -28,6 +31,8 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   readonly #reads: TurnBudget;
   /** The last full read made much work. */
   #isLaborious: boolean;
+  /** Pieces that wait for their turn. Later bytes must not overtake them. */
+  #unread: Fifo<Uint8Array> | undefined;
 
   constructor(options: Http2ConnectionOptions) {
     super(options);
@@ -36,6 +41,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     this.#unfinishedWatch = new UnfinishedWatch(options.limits);
     this.#reads = options.reads;
     this.#isLaborious = false;
+    this.#unread = undefined;
   }
 
   /** The socket is closed; the streams have not been told yet. */
@@ -78,11 +84,15 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
 
   /**
    * Node reads up to 32 times from one socket that has more before it looks at the others: after a read that made much work they are looked at first. Small
-   * reads, of one call say, are not worth the 0.3 us for the time. When many sockets made much work, the others' bytes wait for the next turn, and so do those of
+   * reads, of one call say, are not worth the 0.3 us for the time. When many sockets made much work, the others' larger reads wait for the next turn, and so do those of
    * one whose last full read did: 64 KiB may ask for two thousand watches.
    */
   #receiveInTurn(buffer: Uint8Array, length: number): void {
-    if (this.#reads.isSpent || (this.#isLaborious && length >= FULL_READ_BYTES)) {
+    if (
+      this.#unread !== undefined ||
+      (length > PIECE_BYTES && this.#reads.isSpent) ||
+      (length >= FULL_READ_BYTES && this.#isLaborious)
+    ) {
       this.#receiveLater(buffer.slice(0, length));
       return;
     }
@@ -99,24 +109,36 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     });
   }
 
-  /** In pieces. Nothing more is read meanwhile. */
+  /** In pieces. The socket is paused meanwhile. */
   #receiveLater(chunk: Uint8Array): void {
     this.socket.pause();
-    let tookMs = 0;
-    for (let at = 0; at < chunk.length; at += PIECE_BYTES) {
-      const piece = chunk.subarray(at, at + PIECE_BYTES);
-      this.#reads.wait(() => {
-        if (this.socket.destroyed) return;
-        const begunMs = this.clock.now();
-        this.receive(piece, piece.length);
-        const pieceMs = this.clock.now() - begunMs;
-        this.#reads.spend(pieceMs);
-        tookMs += pieceMs;
-        if (at + PIECE_BYTES < chunk.length) return;
-        this.#isLaborious = tookMs >= LONG_READ_MS;
-        if (!this.readPaused) this.socket.resume();
-      });
+    if (this.#unread === undefined) {
+      this.#unread = new Fifo();
+      this.#receivePieces(this.#unread, 0);
     }
+    for (let at = 0; at < chunk.length; at += PIECE_BYTES) this.#unread.push(chunk.subarray(at, at + PIECE_BYTES));
+  }
+
+  /** Connections take turns, of about the same time each. `earlierMs` is what the pieces before took. */
+  #receivePieces(unread: Fifo<Uint8Array>, earlierMs: number): void {
+    this.#reads.wait(() => {
+      if (this.socket.destroyed) return;
+      const begunMs = this.clock.now();
+      let tookMs = 0;
+      while (unread.length > 0 && tookMs < SHARE_MS && !this.socket.destroyed) {
+        const piece = unread.shift()!;
+        this.receive(piece, piece.length);
+        tookMs = this.clock.now() - begunMs;
+      }
+      this.#reads.spend(tookMs);
+      if (unread.length > 0) {
+        this.#receivePieces(unread, earlierMs + tookMs);
+        return;
+      }
+      this.#unread = undefined;
+      this.#isLaborious = earlierMs + tookMs >= LONG_READ_MS;
+      if (!this.readPaused) this.socket.resume();
+    });
   }
 
   #abortAll(code: number): void {

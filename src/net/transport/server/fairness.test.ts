@@ -88,6 +88,45 @@ test("sockets that all have thousands of calls are read from over many turns, ea
   assert.ok(most < (SOCKETS * CALLS_EACH) / 4, `${most} calls in one turn`);
 });
 
+for (const [bytes, waitsFor, listsMax] of [
+  [0, "a turn or two", 700],
+  [6000, "a piece or two of each socket", 7000],
+] as const) {
+  test(`beside many sockets with thousands of calls, a call of ${bytes} bytes waits for ${waitsFor}`, async () => {
+    // By then each socket has been read from.
+    const ASKED_AT = 2500;
+    let handled = 0;
+    let waitedFor = Number.NaN;
+    const list: GrpcMethod = {
+      kind: "unary",
+      handle(call) {
+        if (++handled === ASKED_AT)
+          quick.send(quick.callHeaders(1, "/test/Quick"), quick.message(1, new Uint8Array(bytes)));
+        for (const end = performance.now() + CALL_MS; performance.now() < end; );
+        call.reply(EMPTY_BYTES);
+      },
+    };
+    const other: GrpcMethod = {
+      kind: "unary",
+      handle(call) {
+        waitedFor = handled - ASKED_AT;
+        call.reply(EMPTY_BYTES);
+      },
+    };
+    const router = new Map([["/test/List", list]]).set("/test/Quick", other);
+    const { transport, port } = await echoTransport({ router });
+    const quick = await RawHttp2.connect(port);
+    const busy = await Promise.all(Array.from({ length: 16 }, () => RawHttp2.connect(port)));
+    const ids = Array.from({ length: 2000 }, (_, i) => 2 * i + 1);
+    for (const client of busy)
+      client.send(...ids.flatMap((id) => [client.callHeaders(id, "/test/List"), client.message(id, EMPTY_BYTES)]));
+    await quick.next((f) => f.streamId === 1);
+    for (const client of [quick, ...busy]) client.destroy();
+    await transport.close(100);
+    assert.ok(waitedFor <= listsMax, `${waitedFor} others were served first`);
+  });
+}
+
 test("requests that come at once over HTTP/1.1 are served one after another, however many they are", async () => {
   // More than is read at once.
   const REQUESTS = 5000;
