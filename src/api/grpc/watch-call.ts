@@ -38,8 +38,8 @@ export interface WatchCalls {
   readonly sendSeconds: WatchSendSeconds;
   /** Field 1 of a response. */
   headerField(revision: number): Uint8Array;
-  /** The call has something to send and is able to. */
-  callReady(call: WatchCall): void;
+  /** The call has something to send and is able to. `isBacklogged`: it has just used up its budget. */
+  callReady(call: WatchCall, isBacklogged: boolean): void;
   callEnded(call: WatchCall): void;
   scheduleCatchUp(): void;
 }
@@ -104,10 +104,10 @@ export class WatchCall implements WatchSignals {
     this.#service.scheduleCatchUp();
   }
 
-  #list(): void {
+  #list(isBacklogged = false): void {
     if (this.#listed || this.#blocked || this.#ended) return;
     this.#listed = true;
-    this.#service.callReady(this);
+    this.#service.callReady(this, isBacklogged);
   }
 
   /**
@@ -124,7 +124,7 @@ export class WatchCall implements WatchSignals {
     run.begin(this.#call);
     while (!this.#blocked && !this.#ended) {
       if (sent.cost >= budget) {
-        this.#list();
+        this.#list(true);
         break;
       }
       if (this.#unsent.length > 0) {

@@ -343,6 +343,42 @@ test("ten thousand watches of one stream are served in turns of a bounded number
   assert.equal(received(call).length, 10_000);
 });
 
+/** Streams with so many watches of a key each, and nothing left to read. */
+function watching(w: World, key: string, { streams, watches }: { streams: number; watches: number }): FakeCall[] {
+  return Array.from({ length: streams }, () => {
+    const call = w.open();
+    for (let i = 0; i < watches; i++) request(call, create({ key: utf8(key) }));
+    w.clock.settle();
+    received(call);
+    return call;
+  });
+}
+
+test("an event is sent in the next turn, although other streams have thousands to send", () => {
+  const w = new World();
+  const busy = watching(w, "busy", { streams: 10, watches: 2000 });
+  const [quiet] = watching(w, "quiet", { streams: 1, watches: 1 });
+  w.put({ key: "busy", value: "1" });
+  w.clock.turn();
+  w.put({ key: "quiet", value: "1" });
+  w.clock.turn();
+  assert.equal(received(quiet!).length, 1);
+  w.clock.settle();
+  for (const call of busy) assert.equal(received(call).length, 2000);
+});
+
+test("a stream with thousands of events gets on, although the others could fill each turn", () => {
+  const w = new World();
+  const [busy] = watching(w, "busy", { streams: 1, watches: 3000 });
+  watching(w, "quiet", { streams: 2000, watches: 1 });
+  w.put({ key: "busy", value: "1" });
+  for (let turn = 0; turn < 8; turn++) {
+    w.put({ key: "quiet", value: "1" });
+    w.clock.turn();
+  }
+  assert.equal(received(busy!).length, 3000);
+});
+
 test("a stream holds its token from the first watch to its end: clients put later watches on it too", () => {
   const w = new World();
   w.gate.identity = { username: "alice", revision: 1 };

@@ -7,6 +7,7 @@
  * A client that half-closes keeps its watches: the stream ends when the client cancels it.
  */
 import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
+import { Fifo } from "../../base/fifo.ts";
 import { Slices } from "../../io/slices.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { CallGate } from "./call-gate.ts";
@@ -24,6 +25,8 @@ export interface LocalStream extends OpenStream {
 
 /** Messages sent per turn of the loop; long ones count as several (see WatchCall.pump). About a millisecond. */
 const MESSAGES_PER_TURN_MAX = 1000;
+/** So many a call may send before it counts as backlogged, however many others are ready. */
+const SHARE_MIN = 100;
 /** Of the slices of one turn, while watchers that are behind are outpaced. Their writers have had as long, or longer. */
 const CATCH_UP_MS_MAX = 6;
 
@@ -35,7 +38,9 @@ export class WatchService implements WatchCalls {
   readonly server: WatchServer;
   readonly #calls: OpenStreams<WatchCall>;
   readonly #local: OpenStreams<LocalStream>;
-  #ready: WatchCall[];
+  readonly #ready: Fifo<WatchCall>;
+  /** Calls that had more to send than their share. Together they get half of a turn, and what the others leave. */
+  readonly #backlogged: Fifo<WatchCall>;
   #flushScheduled: boolean;
   #catchUpScheduled: boolean;
   readonly #catchUpSlices: Slices;
@@ -48,7 +53,8 @@ export class WatchService implements WatchCalls {
     this.server = server;
     this.#calls = new OpenStreams();
     this.#local = new OpenStreams();
-    this.#ready = [];
+    this.#ready = new Fifo();
+    this.#backlogged = new Fifo();
     this.#flushScheduled = false;
     this.#catchUpScheduled = false;
     this.#catchUpSlices = new Slices(server.clock);
@@ -96,21 +102,17 @@ export class WatchService implements WatchCalls {
   /** Sends what is queued. Runs by itself in the next turn; a server may call it right after a round of applying. */
   flush(): void {
     let budget = MESSAGES_PER_TURN_MAX;
-    const ready = this.#ready;
-    this.#ready = [];
-    for (let i = 0; i < ready.length; i++) {
-      if (budget <= 0) {
-        this.#ready = [...ready.slice(i), ...this.#ready];
-        this.#scheduleFlush();
-        return;
-      }
-      budget -= ready[i]!.pump(budget);
-    }
+    const reserved = this.#backlogged.length > 0 ? budget / 2 : 0;
+    for (let left = this.#ready.length; left > 0 && budget > reserved; left--)
+      budget -= this.#ready.shift()!.pump(Math.max(SHARE_MIN, (budget - reserved) / left));
+    budget = Math.max(budget, reserved);
+    for (let left = this.#backlogged.length; left > 0 && budget > 0; left--)
+      budget -= this.#backlogged.shift()!.pump(budget);
+    if (this.#ready.length + this.#backlogged.length > 0) this.#scheduleFlush();
   }
 
-  /** A call has something to send and is able to. */
-  callReady(call: WatchCall): void {
-    this.#ready.push(call);
+  callReady(call: WatchCall, isBacklogged: boolean): void {
+    (isBacklogged ? this.#backlogged : this.#ready).push(call);
     this.#scheduleFlush();
   }
 
