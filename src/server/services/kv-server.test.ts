@@ -190,3 +190,23 @@ test("a long list of keys alone needs nothing of the database, and so waits for 
   await new MemberKvServer(member as unknown as Member).streamLarge(large!, call);
   assert.equal(RangeResponse.decode(call.sent[0]!).kvs.length, 3000);
 });
+
+test("the read of a free lock and a RangeStream of one key do not wait behind long reads", async () => {
+  const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }, 1);
+  const { clock, nextTurn, pass } = steppedClock();
+  const member = { clock, header, config: { maxRequestBytes: 1 << 20 }, state: { store: filledStore() } };
+  const server = new MemberKvServer(member as unknown as Member);
+  for (let i = 0; i < 100; i++) void server.readInTurn(RangeRequest.create(ALL), () => pass(4));
+  const served: string[] = [];
+  void server.readInTurn(RangeRequest.create({ key: utf8("lock/"), rangeEnd: utf8("lock0") }), () =>
+    served.push("lock"),
+  );
+  void server
+    .rangeStream(RangeRequest.create({ key: utf8("k1000") }), new FakeCall())
+    .then(() => served.push("stream"));
+  for (let turn = 0; turn < 10; turn++) {
+    nextTurn();
+    await new Promise(setImmediate);
+  }
+  assert.deepEqual(served, ["lock", "stream"]);
+});

@@ -42,12 +42,15 @@ export class MemberKvServer implements KvServer {
   /** For reads of a few keys, while that is spent. */
   readonly #overtaking: TurnBudget;
   readonly #longReads: LongJobs;
+  /** For RangeStream and the member's own reads, if they are of a few keys. */
+  readonly #shortReads: LongJobs;
 
   constructor(member: Member) {
     this.#member = member;
     this.#reads = new TurnBudget(member.clock, READS_MS_MIN);
     this.#overtaking = new TurnBudget(member.clock);
     this.#longReads = new LongJobs(member.clock);
+    this.#shortReads = new LongJobs(member.clock);
     this.txnOpsMax = member.config.maxTxnOps;
   }
 
@@ -78,8 +81,12 @@ export class MemberKvServer implements KvServer {
   }
 
   /** For reads that the member makes itself: of a thousand clients that wait for one lock, each makes it look at the whole queue. */
-  readInTurn<T>(read: () => T): Promise<T> {
-    return this.#longReads.run(read);
+  readInTurn<T>(request: RangeRequest | TxnRequest, read: () => T): Promise<T> {
+    return this.#jobsFor(request).run(read);
+  }
+
+  #jobsFor(request: RangeRequest | TxnRequest): LongJobs {
+    return readsFewKeys(this.store, request) ? this.#shortReads : this.#longReads;
   }
 
   hasRoomForPut(request: Uint8Array): boolean {
@@ -191,6 +198,7 @@ export class MemberKvServer implements KvServer {
     const { header, config } = this.#member;
     const drain = new DrainSignal(call);
     const stream = new RangeStream(this.store, request, config.maxRequestBytes);
+    const jobs = this.#jobsFor(request);
     const sendChunk = (): boolean => {
       // Without a leader the gate has ended the call, if its client asked for that.
       if (call.finished) return true;
@@ -202,7 +210,7 @@ export class MemberKvServer implements KvServer {
     };
     try {
       while (!stream.isDone && !call.finished) {
-        await this.#longReads.repeat(sendChunk);
+        await jobs.repeat(sendChunk);
         await drain.wait();
       }
       call.end();

@@ -39,7 +39,7 @@ export class MemberLocalKv implements LocalKv {
   async range(request: RangeRequest, identity: AuthInfo | undefined): Promise<RangeResponse> {
     checkRangeRequest(request);
     await this.#member.linearizableRead();
-    return await this.#kv.readInTurn(() => {
+    return await this.#kv.readInTurn(request, () => {
       this.#kv.checkRange(identity, request);
       const response = encodeRangeResponse(executeRange(this.#kv.store, request), this.#kv.header);
       this.#kv.checkIdentityFresh(identity);
@@ -51,7 +51,7 @@ export class MemberLocalKv implements LocalKv {
     checkTxnRequest(request, this.#kv.txnOpsMax);
     if (isTxnReadonly(request)) {
       await this.#member.linearizableRead();
-      return await this.#kv.readInTurn(() => {
+      return await this.#kv.readInTurn(request, () => {
         this.#kv.checkTxn(identity, request);
         const response = executeReadonlyTxn(this.#kv.store, request, this.#kv.header);
         this.#kv.checkIdentityFresh(identity);
