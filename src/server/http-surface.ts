@@ -6,7 +6,7 @@ import { AccessControl } from "../api/http/access-control.ts";
 import { installDebugVars } from "../api/http/debug-vars.ts";
 import { gatewayHandler } from "../api/http/gateway.ts";
 import { HealthPages } from "../api/http/health.ts";
-import { installMetrics, newScrapeCounters } from "../api/http/metrics.ts";
+import { metricsHandler, newScrapeCounters } from "../api/http/metrics.ts";
 import { installProfiles } from "../api/http/profiles.ts";
 import { HttpRouter } from "../api/http/router.ts";
 import { webSocketGateway } from "../api/http/websocket.ts";
@@ -58,9 +58,10 @@ export function httpSurface(
   const source = healthSource(member);
   const client = new HttpRouter();
   const metrics = new HttpRouter();
+  const scrape = metricsHandler(families, scrapes, clock);
   for (const router of [client, metrics]) {
     health.install(router, source);
-    installMetrics(router, families, scrapes);
+    router.on("/metrics", scrape);
   }
   client.on("/version", (exchange) => answerVersion(exchange, member.state.versions()));
   const commandLine = [...process.argv];

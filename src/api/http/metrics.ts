@@ -1,10 +1,12 @@
 /** /metrics: the families of the server and of the process, in Prometheus' text format, compressed for clients that accept it (promhttp). */
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
+import { utf8 } from "../../base/bytes.ts";
+import type { Clock } from "../../io/clock.ts";
+import { Slices } from "../../io/slices.ts";
 import { httpError } from "../../net/transport/http/http-answer.ts";
-import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
+import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { MetricFamilies } from "./metric-families.ts";
-import type { HttpRouter } from "./router.ts";
 
 const compress = promisify(gzip);
 
@@ -19,15 +21,25 @@ export function newScrapeCounters(): ScrapeCounters {
   return { inFlight: 0, total: { 200: 0, 500: 0, 503: 0 } };
 }
 
-export function installMetrics(
-  router: HttpRouter,
-  families: MetricFamilies,
-  counters: ScrapeCounters,
-  path = "/metrics",
-): void {
-  router.on(path, (exchange) => {
+interface Page {
+  readonly text: Uint8Array;
+  compressed?: Promise<Uint8Array>;
+}
+
+/** A page takes milliseconds. All who have asked by the time it is made get the same one, so no figure is older than its request. */
+export function metricsHandler(families: MetricFamilies, counters: ScrapeCounters, clock: Clock): HttpHandler {
+  const slices = new Slices(clock);
+  let awaited: Promise<Page> | undefined;
+  const nextPage = (): Promise<Page> => {
+    awaited ??= slices.next().then(() => {
+      awaited = undefined;
+      return { text: utf8(families.text()) };
+    });
+    return awaited;
+  };
+  return (exchange) => {
     counters.inFlight++;
-    serve(exchange, families).then(
+    serve(exchange, nextPage()).then(
       () => {
         counters.inFlight--;
         counters.total[200]++;
@@ -38,17 +50,18 @@ export function installMetrics(
         httpError(exchange, 500, `An error has occurred while serving metrics:\n\n${String(error)}`);
       },
     );
-  });
+  };
 }
 
-async function serve(exchange: HttpExchange, families: MetricFamilies): Promise<void> {
+async function serve(exchange: HttpExchange, nextPage: Promise<Page>): Promise<void> {
   const headers = { "content-type": "text/plain; version=0.0.4; charset=utf-8; escaping=underscores" };
-  const text = families.text();
+  const page = await nextPage;
   if (!acceptsGzip(exchange.header("accept-encoding") ?? "")) {
-    exchange.respond(200, headers, text);
+    exchange.respond(200, headers, page.text);
     return;
   }
-  exchange.respond(200, { ...headers, "content-encoding": "gzip" }, await compress(text));
+  page.compressed ??= compress(page.text);
+  exchange.respond(200, { ...headers, "content-encoding": "gzip" }, await page.compressed);
 }
 
 function acceptsGzip(accepted: string): boolean {

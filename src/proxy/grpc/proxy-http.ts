@@ -7,7 +7,7 @@ import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
 import { HealthPages } from "../../api/http/health.ts";
 import { MetricFamilies } from "../../api/http/metric-families.ts";
-import { installMetrics, newScrapeCounters } from "../../api/http/metrics.ts";
+import { metricsHandler, newScrapeCounters } from "../../api/http/metrics.ts";
 import { installProfiles } from "../../api/http/profiles.ts";
 import { HttpRouter } from "../../api/http/router.ts";
 import { reasonOf } from "../../base/failure-reason.ts";
@@ -56,9 +56,10 @@ export function proxyHttp(options: ProxyHttpOptions): { readonly client: HttpHan
   const families = proxyFamilies(options);
   const client = new HttpRouter();
   const metrics = new HttpRouter();
+  const scrape = metricsHandler(families, scrapes, clock);
   for (const router of [client, metrics]) {
     router.on("/metrics", (exchange) => passMetrics(exchange, options));
-    installMetrics(router, families, scrapes, "/proxy/metrics");
+    router.on("/proxy/metrics", scrape);
     health.installPage(router, "/health", () => clusterHealth(cluster));
     health.installPage(router, "/proxy/health", () => ownHealth(self, clock));
   }

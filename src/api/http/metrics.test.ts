@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { gunzipSync } from "node:zlib";
+import { NodeClock } from "../../io/node/clock.ts";
+import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
+import { MetricFamilies } from "./metric-families.ts";
+import { metricsHandler, newScrapeCounters } from "./metrics.ts";
+
+/** Scrapes a page with one gauge, and gives the status and the last line. */
+function scraperOf(read: () => number): (encoding?: string) => Promise<string> {
+  const families = new MetricFamilies();
+  families.gauge("pages", "", read);
+  const handle = metricsHandler(families, newScrapeCounters(), new NodeClock());
+  return (encoding) =>
+    new Promise((resolve) => {
+      const respond = (status: number, _headers: unknown, body: Uint8Array): void => {
+        const text = (encoding === "gzip" ? gunzipSync(body) : Buffer.from(body)).toString();
+        resolve(`${status} ${text.trim().split("\n").at(-1)}`);
+      };
+      handle({ header: () => encoding, respond } as unknown as HttpExchange);
+    });
+}
+
+test("scrapers that ask together share a page, and whoever asks later gets a new one", async () => {
+  let pages = 0;
+  const scrape = scraperOf(() => ++pages);
+  const compressed = [scrape("gzip"), scrape("gzip")];
+  assert.equal(await scrape(), "200 pages 1");
+  assert.deepEqual(await Promise.all([...compressed, scrape("gzip")]), ["200 pages 1", "200 pages 1", "200 pages 2"]);
+});
+
+test("a page that cannot be made fails for those who wait for it, and for nobody else", async () => {
+  let pages = 0;
+  const scrape = scraperOf(() => {
+    if (++pages === 1) throw new Error("unreadable");
+    return pages;
+  });
+  assert.deepEqual(await Promise.all([scrape(), scrape()]), ["500 Error: unreadable", "500 Error: unreadable"]);
+  assert.equal(await scrape(), "200 pages 2");
+});
