@@ -3,6 +3,7 @@ const platform = globalThis as unknown as {
   readonly btoa: (text: string) => string;
   Buffer?: {
     allocUnsafeSlow(size: number): { readonly buffer: ArrayBuffer };
+    from(text: string, encoding: "base64"): Uint8Array;
     readonly compare: BytesOrder;
     readonly prototype: { readonly latin1Slice?: TextOfBytes; readonly base64Slice?: TextOfBytes };
   };
@@ -32,3 +33,9 @@ export const base64Slice: TextOfBytes | undefined = platform.Buffer?.prototype.b
 
 /** The same of a text with one character per byte, a good deal slower. */
 export const btoa: (text: string) => string = platform.btoa;
+
+/** The bytes of a text in base64. It checks nothing: what does not belong there is passed over. */
+export function lenientBase64Bytes(text: string): Uint8Array | undefined {
+  const bytes = platform.Buffer?.from(text, "base64");
+  return bytes && new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+}

@@ -1,6 +1,6 @@
 /** Base64 (RFC 4648) both ways, as Go's encoding/base64 does for JSON: writes the standard alphabet with padding, reads either alphabet. */
 import { latin1 } from "../base/bytes.ts";
-import { base64Slice, btoa } from "../base/platform.ts";
+import { base64Slice, btoa, lenientBase64Bytes } from "../base/platform.ts";
 
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 const DECODE: Int8Array = new Int8Array(128).fill(-1);
@@ -8,6 +8,7 @@ for (let i = 0; i < 64; i++) DECODE[ALPHABET.charCodeAt(i)] = i;
 const URL_62 = 45; // -
 const URL_63 = 95; // _
 const PAD = 61; // =
+const NATIVE_LENGTH_MIN = 256;
 
 export function base64(bytes: Uint8Array): string {
   return base64Slice?.call(bytes, 0, bytes.length) ?? btoa(latin1(bytes));
@@ -18,6 +19,12 @@ export function base64(bytes: Uint8Array): string {
  * in full when the text's length is a multiple of four, else be absent; line breaks are passed over.
  */
 export function base64Bytes(text: string): Uint8Array | undefined {
+  // A text that encoding gives back is valid. Both ways in native code are quicker than one way here.
+  const bytes = text.length < NATIVE_LENGTH_MIN ? undefined : lenientBase64Bytes(text);
+  return bytes !== undefined && base64(bytes) === text ? bytes : checkedBytes(text);
+}
+
+function checkedBytes(text: string): Uint8Array | undefined {
   const url = text.includes("-") || text.includes("_");
   const padded = text.length % 4 === 0;
   const out = new Uint8Array(Math.floor((text.length * 3) / 4));

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import fc from "../../test/support/fast-check.ts";
 import { base64, base64Bytes } from "./base64.ts";
 import { HealthCheckResponse, ServingStatus } from "./generated/health.ts";
 import { Compare, PutRequest, RangeRequest, RequestOp, TxnRequest, WatchResponse } from "./generated/rpc.ts";
@@ -38,4 +39,16 @@ test("base64 is Node's, in both alphabets, with full padding or none", () => {
     assert.equal(base64Bytes(text), undefined, text);
   assert.deepEqual(base64Bytes("Y\nQ=="), undefined); // five characters: no padding is wanted then
   assert.deepEqual(base64Bytes("Y\nWFhYQ"), Uint8Array.of(97, 97, 97, 97));
+});
+
+test("the end of a long text in base64 is read, or refused, as it would be alone", () => {
+  fc.assert(
+    fc.property(fc.array(fc.constantFrom(..."AQRw+/-_==\n !Ł".split("")), { maxLength: 8 }), (characters) => {
+      const end = characters.join("");
+      const alone = base64Bytes(end);
+      const expected = alone && Uint8Array.of(...new Uint8Array(300).fill(97), ...alone);
+      assert.deepEqual(base64Bytes("YWFh".repeat(100) + end), expected);
+    }),
+    { numRuns: 3000 },
+  );
 });

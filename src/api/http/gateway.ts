@@ -10,6 +10,7 @@ import { GrpcCode } from "../../base/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
+import { LongJobs } from "../../io/long-jobs.ts";
 import type { Tracer } from "../../net/tracing/tracer.ts";
 import type { GrpcMethod, GrpcRouter } from "../../net/transport/grpc/server-call.ts";
 import { ClientGoneError, type HttpExchange, type HttpHandler } from "../../net/transport/http/http-exchange.ts";
@@ -39,6 +40,8 @@ const JSON_FACTOR = 4;
 
 /** The handler of everything below /v3/. */
 export function gatewayHandler(options: GatewayOptions): HttpHandler {
+  const { clock } = options;
+  const inputs = { bytesMax: options.messageBytesMax * JSON_FACTOR, clock, jobs: new LongJobs(clock) };
   return (exchange) => {
     const route = GATEWAY_ROUTES.get(exchange.path);
     const method = route === undefined ? undefined : options.methods.get(route.path);
@@ -56,8 +59,9 @@ export function gatewayHandler(options: GatewayOptions): HttpHandler {
       refuse(exchange, { code: GrpcCode.InvalidArgument, message: `invalid grpc-timeout: ${timeout}` });
       return;
     }
+    const input = new JsonInput(exchange.bodyStream(), route.request as MessageCodec<object>, inputs);
     // A timeout of zero counts as none, as in grpc-gateway.
-    const request = new GatewayRequest(exchange, route, options, timeoutMs === 0 ? undefined : timeoutMs);
+    const request = new GatewayRequest(exchange, route, input, options, timeoutMs === 0 ? undefined : timeoutMs);
     void request.run(method).catch((error: unknown) => request.broke(error));
   };
 }
@@ -77,17 +81,18 @@ class GatewayRequest {
   readonly #timeoutMs: number | undefined;
   #call: GatewayCall | undefined;
 
-  constructor(exchange: HttpExchange, route: MethodInfo, options: GatewayOptions, timeoutMs: number | undefined) {
+  constructor(
+    exchange: HttpExchange,
+    route: MethodInfo,
+    input: JsonInput,
+    options: GatewayOptions,
+    timeoutMs: number | undefined,
+  ) {
     this.#exchange = exchange;
     this.#route = route;
     this.#options = options;
     this.#timeoutMs = timeoutMs;
-    this.#input = new JsonInput(
-      exchange.bodyStream(),
-      route.request as MessageCodec<object>,
-      options.messageBytesMax * JSON_FACTOR,
-      options.clock,
-    );
+    this.#input = input;
     this.#call = undefined;
   }
 

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as settled } from "node:timers/promises";
+import { steppedClock } from "../../../test/support/stepped-clock.ts";
 import { utf8 } from "../../base/bytes.ts";
+import type { Clock } from "../../io/clock.ts";
+import { LongJobs } from "../../io/long-jobs.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { TxnRequest } from "../../proto/generated/rpc.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
@@ -16,12 +20,12 @@ class CountingClock extends NodeClock {
 }
 
 /** Of a client that waits for an answer after this text. */
-function openStream(text: string, pieceBytes: number, clock: NodeClock): JsonInput {
+function openStream(text: string, pieceBytes: number, clock: Clock, jobs = new LongJobs(clock)): JsonInput {
   const source = (async function* () {
     for (let at = 0; at < text.length; at += pieceBytes) yield utf8(text.slice(at, at + pieceBytes));
     assert.fail("waits for more than was sent");
   })();
-  return new JsonInput(source, TxnRequest as MessageCodec<object>, 1 << 20, clock);
+  return new JsonInput(source, TxnRequest as MessageCodec<object>, { bytesMax: 1 << 20, clock, jobs });
 }
 
 test("a large message of a stream is read as soon as its last piece has come", async () => {
@@ -38,7 +42,7 @@ test("others get their turn while a stream brings very many requests at once", a
   const clock = new CountingClock();
   const input = openStream("{}".repeat(10_000), 65_536, clock);
   for (let i = 0; i < 10_000; i++) assert.equal((await input.next()).kind, "message");
-  assert.ok(clock.turns >= 50, `${clock.turns}`);
+  assert.ok(clock.turns >= 50 && clock.turns < 200, `${clock.turns}`);
 });
 
 test("others get their turn while a request of very many small messages is read", async () => {
@@ -51,7 +55,11 @@ test("others get their turn while a request of very many small messages is read"
     const source = (async function* () {
       yield body;
     })();
-    const input = new JsonInput(source, TxnRequest as MessageCodec<object>, 1 << 20, clock);
+    const input = new JsonInput(source, TxnRequest as MessageCodec<object>, {
+      bytesMax: 1 << 20,
+      clock,
+      jobs: new LongJobs(clock),
+    });
     const read = await input.next();
     assert.ok(read.kind === "message");
     assert.equal(read.bytes.length, 100_000 * bytesEach);
@@ -59,4 +67,27 @@ test("others get their turn while a request of very many small messages is read"
     assert.ok(clock.turns >= 4 + 17, `${clock.turns}`);
     assert.deepEqual(await input.next(), { kind: "end" });
   }
+});
+
+test("large requests share their slices, and a small one does not wait for them", async () => {
+  const { clock, nextTurn } = steppedClock();
+  let nowMs = 0;
+  // Each piece fills a slice.
+  const jobs = new LongJobs({ ...clock, now: () => (nowMs += 10) });
+  let read = 0;
+  const large = JSON.stringify({ compare: [{ key: "AAAA".repeat(10_000) }] });
+  for (let i = 0; i < 20; i++)
+    void openStream(large, 65_536, clock, jobs)
+      .next()
+      .then(() => read++);
+  await settled();
+  assert.equal((await openStream("{}", 2, clock, jobs).next()).kind, "message");
+  assert.equal(read, 0);
+  for (let turn = 0; turn < 100; turn++) {
+    const before: number = read;
+    nextTurn();
+    await settled();
+    assert.ok(read <= before + 1);
+  }
+  assert.equal(read, 20);
 });

@@ -4,15 +4,26 @@
  */
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
+import type { LongJobs } from "../../io/long-jobs.ts";
 import { readJsonMessage } from "../../proto/json-reader.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
-import { JsonScanner } from "./json-scanner.ts";
+import { JsonScanner, type ScanResult } from "./json-scanner.ts";
 
 /** What is looked at in one turn of the loop. */
 const SLICE_BYTES = 65_536;
 /** What each piece and each value counts for, beside its bytes. */
 const OVERHEAD_BYTES = 512;
+/** Work on more than this is a long job. */
+const SHORT_BYTES = 16_384;
+
+export interface JsonInputOptions {
+  /** Of one value. */
+  readonly bytesMax: number;
+  readonly clock: Clock;
+  /** Shared by all inputs: hundreds of large requests hold the event loop no longer than one. */
+  readonly jobs: LongJobs;
+}
 
 export type InputResult =
   | { readonly kind: "message"; readonly bytes: Uint8Array }
@@ -28,6 +39,7 @@ export class JsonInput {
   readonly #codec: MessageCodec<object>;
   readonly #bytesMax: number;
   readonly #clock: Clock;
+  readonly #jobs: LongJobs;
   readonly #scanner: JsonScanner;
   readonly #buffer: GrowingBytes;
   /** Bytes of the buffer that the scanner has seen. */
@@ -36,11 +48,12 @@ export class JsonInput {
   #sliceBytes: number;
   #final: boolean;
 
-  constructor(source: AsyncIterable<Uint8Array>, codec: MessageCodec<object>, bytesMax: number, clock: Clock) {
+  constructor(source: AsyncIterable<Uint8Array>, codec: MessageCodec<object>, options: JsonInputOptions) {
     this.#source = source[Symbol.asyncIterator]();
     this.#codec = codec;
-    this.#bytesMax = bytesMax;
-    this.#clock = clock;
+    this.#bytesMax = options.bytesMax;
+    this.#clock = options.clock;
+    this.#jobs = options.jobs;
     this.#scanner = new JsonScanner();
     this.#buffer = new GrowingBytes();
     this.#scanned = 0;
@@ -52,9 +65,12 @@ export class JsonInput {
     for (;;) {
       if (this.#sliceBytes >= SLICE_BYTES) await this.#nextSlice();
       const { bytes } = this.#buffer;
-      const end = Math.min(bytes.length, this.#scanned + SLICE_BYTES);
+      // Not by what has arrived: that may be thousands of short values.
+      const isLong = this.#scanned >= SHORT_BYTES;
+      const end = Math.min(bytes.length, isLong ? this.#scanned + SLICE_BYTES : SHORT_BYTES);
       const isAll = end === bytes.length;
-      const found = this.#scanner.scan(bytes.subarray(0, end), this.#scanned, this.#final && isAll);
+      const scan = (): ScanResult => this.#scanner.scan(bytes.subarray(0, end), this.#scanned, this.#final && isAll);
+      const found = isLong ? await this.#jobs.run(scan) : scan();
       if (found.kind === "error") return found;
       this.#sliceBytes += OVERHEAD_BYTES + (found.kind === "value" ? found.end : end) - this.#scanned;
       if (found.kind === "value") {
@@ -93,17 +109,19 @@ export class JsonInput {
   }
 
   async #messageOf(value: Uint8Array): Promise<InputResult> {
-    const codec = this.#codec;
-    const reading = readJsonMessage(codec, value);
+    const steps = encodeJson(this.#codec, value);
     try {
       for (;;) {
-        const { done, value: message } = reading.next();
-        if (done) return { kind: "message", bytes: codec.encode(message) };
-        await yieldTurn(this.#clock);
+        const step = value.length > SHORT_BYTES ? await this.#jobs.run(() => steps.next()) : steps.next();
+        if (step.done) return { kind: "message", bytes: step.value };
       }
     } catch (error) {
       if (error instanceof ProtoError) return { kind: "error", reason: error.message };
       throw error;
     }
   }
+}
+
+function* encodeJson(codec: MessageCodec<object>, json: Uint8Array): Generator<void, Uint8Array, void> {
+  return codec.encode(yield* readJsonMessage(codec, json));
 }

@@ -69,6 +69,8 @@ export class JsonScanner {
   /** Continues at `at`; bytes before belong to the value begun. `final`: nothing follows `bytes`. */
   scan(bytes: Uint8Array, at: number, final: boolean): ScanResult {
     for (let i = at; i < bytes.length; i++) {
+      if (this.#state === State.String) i = endOfPlainText(bytes, i);
+      if (i === bytes.length) break;
       const c = bytes[i]!;
       if (this.#start < 0) {
         if (isSpace(c)) continue;
@@ -274,6 +276,16 @@ export class JsonScanner {
         return undefined;
     }
   }
+}
+
+/** Where a string has its next quote, backslash or control character, or else the end of `bytes`. Most of a large request is such text. */
+function endOfPlainText(bytes: Uint8Array, start: number): number {
+  const { length } = bytes;
+  for (let at = start; at < length; at++) {
+    const c = bytes[at]!;
+    if (c === 0x22 || c === 0x5c || c < 0x20) return at;
+  }
+  return length;
 }
 
 function isSpace(c: number): boolean {
