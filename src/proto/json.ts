@@ -5,47 +5,55 @@
  */
 import { unreachable } from "../base/assert.ts";
 import { base64 } from "./base64.ts";
-import type { FieldInfo, JsonObject, JsonValue } from "./message-codec.ts";
+import type { FieldInfo, JsonObject } from "./message-codec.ts";
 
 type Properties = Record<string, unknown>;
 
-export function messageToJson(fields: readonly FieldInfo[], message: object): JsonObject {
-  const out: JsonObject = {};
+/** The text, without white space. Not by `JSON.stringify`: its search for characters to escape in base64 took almost half of a list's time. */
+export function messageJson(fields: readonly FieldInfo[], message: object): string {
+  let members = "";
   for (const field of fields) {
     const value = (message as Properties)[field.property];
-    if (value === undefined) continue;
-    if (field.repeated) {
-      const list = value as readonly unknown[];
-      if (list.length > 0) out[field.name] = list.map((element) => valueToJson(field, element));
-    } else if (field.oneof !== undefined || field.kind === "message" || !isZero(value)) {
-      out[field.name] = valueToJson(field, value);
-    }
+    if (value === undefined || (field.oneof === undefined && isZero(value))) continue;
+    const text = field.repeated ? `[${elementsJson(field, message)}]` : valueJson(field, value);
+    members += `${members === "" ? '"' : ',"'}${field.name}":${text}`;
   }
-  return out;
+  return `{${members}}`;
+}
+
+/** What stands between the brackets of a repeated field. */
+export function elementsJson(field: FieldInfo, message: object): string {
+  let text = "";
+  for (const element of (message as Properties)[field.property] as readonly unknown[])
+    text += (text === "" ? "" : ",") + valueJson(field, element);
+  return text;
+}
+
+/** {@link messageJson} as an object. */
+export function messageToJson(fields: readonly FieldInfo[], message: object): JsonObject {
+  return JSON.parse(messageJson(fields, message)) as JsonObject;
 }
 
 function isZero(value: unknown): boolean {
-  return value instanceof Uint8Array ? value.length === 0 : !value;
+  return value instanceof Uint8Array || Array.isArray(value) ? value.length === 0 : !value;
 }
 
-function valueToJson(field: FieldInfo, value: unknown): JsonValue {
+function valueJson(field: FieldInfo, value: unknown): string {
   switch (field.kind) {
     case "bytes":
-      return base64(value as Uint8Array);
+      return `"${base64(value as Uint8Array)}"`;
     case "string":
-      return value as string;
     case "bool":
-      return value as boolean;
     case "int32":
     case "uint32":
-      return value as number;
+      return JSON.stringify(value);
     case "int64":
     case "uint64":
-      return integerText(value as number | bigint);
+      return `"${integerText(value as number | bigint)}"`;
     case "enum":
-      return field.enum!.nameByValue.get(value as number) ?? (value as number);
+      return JSON.stringify(field.enum!.nameByValue.get(value as number) ?? value);
     case "message":
-      return field.message!().toJson(value as object);
+      return messageJson(field.message!().fields, value as object);
     default:
       return unreachable(field.kind);
   }

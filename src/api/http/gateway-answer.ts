@@ -23,7 +23,7 @@ const ANSWERED: Readonly<Record<string, string>> = {
 export function refuse(exchange: HttpExchange, failure: GatewayFailure): void {
   const headers: Record<string, string> = { "content-type": JSON_TYPE };
   if (failure.code === GrpcCode.Unauthenticated) headers["www-authenticate"] = failure.message;
-  exchange.respond(httpStatusOf(failure.code), headers, JSON.stringify(failureJson(failure)));
+  exchange.respond(httpStatusOf(failure.code), headers, failureJson(failure));
 }
 
 export class GatewayAnswer implements GatewayReceiver {
@@ -158,7 +158,7 @@ export class GatewayAnswer implements GatewayReceiver {
   async #respond(parts: readonly Uint8Array[]): Promise<void> {
     const json = wholeJson(this.#route.response as MessageCodec<object>, parts);
     if (json === undefined) await this.#respondInPieces(ArrivingMessage.of(parts));
-    else this.#exchange.respond(200, this.#answeredHeaders(), JSON.stringify(json));
+    else this.#exchange.respond(200, this.#answeredHeaders(), json);
   }
 
   async #respondInPieces(message: ArrivingMessage): Promise<void> {

@@ -40,16 +40,16 @@ export function httpStatusOf(code: GrpcCode): number {
 }
 
 /** google.rpc.Status; `details` is always empty and left out, as are zero codes and empty messages. */
-export function failureJson(failure: GatewayFailure): JsonObject {
+export function failureJson(failure: GatewayFailure): string {
   const json: JsonObject = {};
   if (failure.code !== GrpcCode.OK) json["code"] = failure.code;
   if (failure.message !== "") json["message"] = failure.message;
-  return json;
+  return JSON.stringify(json);
 }
 
 /** One line of a stream. */
-export function streamLine(name: "result" | "error", json: JsonObject): Uint8Array {
-  return utf8(`${escaped(JSON.stringify({ [name]: json }))}\n`);
+export function streamLine(name: "result" | "error", json: string): Uint8Array {
+  return utf8(`{"${name}":${escaped(json)}}\n`);
 }
 
 /** A line with a large result, as {@link jsonPieces}. */
