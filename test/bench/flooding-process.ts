@@ -1,0 +1,12 @@
+/** Runs the flood that its argument names (floods.ts). Answers each message of its parent with the number of rounds so far. */
+import { FLOODS } from "./floods.ts";
+
+const { clients, connect } = FLOODS[process.argv[2]!]!;
+const rounds = await Promise.all(Array.from({ length: clients }, async () => await connect()));
+let done = 0;
+process.on("message", () => process.send!(done));
+await Promise.all(
+  rounds.map(async (round) => {
+    for (; ; done++) await round();
+  }),
+);
