@@ -5,6 +5,7 @@ import { utf8 } from "../../src/base/bytes.ts";
 import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { AlarmRequest, AlarmType, PutRequest } from "../../src/proto/generated/rpc.ts";
+import { handOverLeadership } from "../../src/server/raft/leadership-transfer.ts";
 import { probeRead } from "../../src/server/services/health-source.ts";
 import { Wal } from "../../src/storage/wal/wal.ts";
 import { readWal } from "../../src/storage/wal/wal-reader.ts";
@@ -41,6 +42,18 @@ test("a leader whose disk stands still hands over also when nobody writes any mo
     cluster.blameDisk(leader);
     await put(cluster, cluster.nodes.find((node) => node !== leader)!, "last", "1");
     assert.ok(await cluster.runUntil(() => cluster.leader !== leader && cluster.leader !== undefined, 3000));
+  }
+});
+
+test("a leader that is about to stop passes over a follower whose disk stands still", async () => {
+  for (const place of [0, 1]) {
+    const { cluster, leader } = await clusterOf(3, 1);
+    const followers = cluster.nodes.filter((node) => node !== leader);
+    followers[place]!.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 20_000 });
+    cluster.blameDisk(followers[place]!);
+    await put(cluster, leader, "key", "1");
+    await cluster.await(handOverLeadership(leader.running!.member), 500, "the transfer");
+    assert.ok(cluster.leader === followers[1 - place]);
   }
 });
 

@@ -1,5 +1,5 @@
 /**
- * Before a graceful stop: a leader of several voters asks the one that has been connected longest to take over, and waits until it has
+ * Before a graceful stop: a leader of several voters asks another one to take over, and waits until it has
  * (etcd TryTransferLeadershipOnShutdown). One that does not take over is left for the next; all together take at most the request timeout.
  */
 import { idHex } from "../../base/bytes.ts";
@@ -15,7 +15,7 @@ export async function handOverLeadership(member: MemberHost): Promise<void> {
   const endMs = clock.now() + requestTimeoutMs(config);
   const tried = new Set<bigint>();
   while (member.isLeader && !member.isStopping && clock.now() < endMs) {
-    const transferee = longestConnected(member, tried);
+    const transferee = successorOf(member, tried);
     if (transferee === NONE) return;
     tried.add(transferee);
     await transferTo(member, transferee, endMs);
@@ -57,15 +57,17 @@ export function logTransfer(member: MemberHost, transferee: bigint): () => void 
   };
 }
 
-/** Of the voters that were not left out, or NONE. */
-export function longestConnected(member: MemberHost, leftOut: ReadonlySet<bigint>): bigint {
-  let transferee = NONE;
-  let longestMs = Number.POSITIVE_INFINITY;
-  for (const { id } of member.state.cluster.votingMembers()) {
-    const since = id === member.memberId || leftOut.has(id) ? undefined : member.peers.activeSinceMs(id);
-    if (since === undefined || since >= longestMs) continue;
-    longestMs = since;
-    transferee = id;
-  }
-  return transferee;
+/**
+ * Of the connected voters that were not left out, the one that lacks the fewest committed entries, and then the one connected longest; or NONE.
+ * DIVERGES: etcd goes by the connection alone, though no write is taken until the transferee has caught up (ADR 0032).
+ */
+export function successorOf(member: MemberHost, leftOut: ReadonlySet<bigint>): bigint {
+  const { commit } = member.node.basicStatus().hardState;
+  const lacking = new Map<bigint, number>();
+  member.node.withProgress(({ id, match }) => lacking.set(id, Math.max(0, commit - match)));
+  const candidates = member.state.cluster.votingMembers().flatMap(({ id }) => {
+    const sinceMs = id === member.memberId || leftOut.has(id) ? undefined : member.peers.activeSinceMs(id);
+    return sinceMs === undefined ? [] : [{ id, sinceMs, lacks: lacking.get(id) ?? commit }];
+  });
+  return candidates.sort((a, b) => a.lacks - b.lacks || a.sinceMs - b.sinceMs)[0]?.id ?? NONE;
 }

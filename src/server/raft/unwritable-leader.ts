@@ -16,7 +16,7 @@ import { ProgressState } from "../../core/raft/tracker/progress.ts";
 import { NONE } from "../../core/raft/types.ts";
 import { requestTimeoutMs } from "../member-config.ts";
 import type { MemberHost } from "../member-host.ts";
-import { longestConnected } from "./leadership-transfer.ts";
+import { successorOf } from "./leadership-transfer.ts";
 
 /** After so long as a follower, a member that is elected again asks all voters anew. */
 const FORGET_TRIED_MS = 60_000;
@@ -57,7 +57,7 @@ export class UnwritableLeader {
     }
     // Raft gives a transfer up after an election timeout; until then another one would only begin it anew.
     if (!member.isLeader || member.node.basicStatus().leadTransferee !== NONE) return;
-    const transferee = longestConnected(member, isLogStalled && !refusesWrites ? this.#leftOut() : this.#tried);
+    const transferee = successorOf(member, isLogStalled && !refusesWrites ? this.#leftOut() : this.#tried);
     if (transferee === NONE) return;
     this.#tried.add(transferee);
     member.logger.warn("the leader's disk takes no writes; handing the leadership over", {

@@ -28,7 +28,7 @@ import type { ResponseHeader } from "../../proto/generated/rpc.ts";
 import type { Member } from "../member.ts";
 import { requestTimeoutMs } from "../member-config.ts";
 import type { PeerRequests } from "../peer-transport.ts";
-import { longestConnected, transferTo } from "../raft/leadership-transfer.ts";
+import { successorOf, transferTo } from "../raft/leadership-transfer.ts";
 import type { AskingCall } from "../raft/pending-requests.ts";
 
 const POLL_MS = 10;
@@ -93,7 +93,7 @@ export class MemberClusterServer implements ClusterServer {
   async #replaceLeader(leader: bigint): Promise<void> {
     const member = this.#member;
     const { clock, config, memberId } = member;
-    const successor = leader === memberId ? longestConnected(member, new Set()) : memberId;
+    const successor = leader === memberId ? successorOf(member, new Set()) : memberId;
     if (successor === NONE) return;
     // Raft gives it up by then.
     await transferTo(member, successor, clock.now() + config.electionTicks * config.heartbeatIntervalMs);
