@@ -50,7 +50,7 @@ export class CatchUpBatch implements EventVisitor {
 
   constructor(source: EventSource, watchers: readonly Watcher[]) {
     this.members = new Set(watchers);
-    this.position = { revision: Number.MAX_SAFE_INTEGER, subRevision: 0 };
+    this.position = { revision: this.#oldestNeeded(), subRevision: 0 };
     this.#source = source;
     this.#index = new WatcherIndex();
     this.#gathering = [];
@@ -64,7 +64,6 @@ export class CatchUpBatch implements EventVisitor {
       watcher.state = WatcherState.CatchingUp;
       watcher.batch = this;
       this.#index.add(watcher, Number.MAX_SAFE_INTEGER);
-      if (watcher.minRevision < this.position.revision) this.position.revision = watcher.minRevision;
     }
   }
 
@@ -100,8 +99,10 @@ export class CatchUpBatch implements EventVisitor {
    */
   slice(revision: number, compactRevision: number, changesMax: number): readonly Watcher[] {
     const { position } = this;
-    if (position.revision < compactRevision) {
-      position.revision = compactRevision;
+    // Those who needed the changes between may have left.
+    const needed = Math.max(compactRevision, this.#oldestNeeded());
+    if (position.revision < needed) {
+      position.revision = needed;
       position.subRevision = 0;
     }
     this.#headerRevision = revision;
@@ -135,6 +136,12 @@ export class CatchUpBatch implements EventVisitor {
         watcher.minRevision = position.revision;
     }
     return this.#leaving;
+  }
+
+  #oldestNeeded(): number {
+    let oldest = Number.MAX_SAFE_INTEGER;
+    for (const { minRevision } of this.members) oldest = Math.min(oldest, minRevision);
+    return oldest;
   }
 
   #queue(watcher: Watcher): void {

@@ -1,6 +1,9 @@
 /**
  * Watchers that are behind the present (etcd's `unsynced`). They wait until their stream has room, and then read the history in slices, up to 512 of
  * them with one scan (`catch-up-batch.ts`). One that reaches the present, or whose history was compacted, is handed back.
+ *
+ * There is one scan at a time for each class of distances from the present: up to 64 revisions, 256, 1024, and so on. So a watch that follows a list does not
+ * wait for those from the far past, and clients that come back one after another from about the same revision gather for the next scan.
  */
 import { BATCH_WATCHERS_MAX, CatchUpBatch } from "./catch-up-batch.ts";
 import type { EventSource } from "./event-source.ts";
@@ -13,10 +16,17 @@ const SLICE_CHANGES_MAX = 500;
 const LOOKS_PER_CHANGE = 2;
 /** One deletion of a million keys is no reason to hurry for long. */
 const OWED_LOOKS_MAX = 100 * SLICE_CHANGES_MAX;
-/** Batches that catch up side by side, so that a watcher a little behind does not wait for one far behind. */
-const BATCHES_MAX = 8;
-/** Watchers whose positions are this close share a batch. */
-const BATCH_REVISIONS_MAX = 10_000;
+const NEAREST_CLASS_REVISIONS = 64;
+const CLASS_FACTOR = 4;
+/** Those who wait move into other classes as the history grows: a scan that writers outpace does not hold them for ever. */
+const SLICES_PER_SEARCH = 16;
+
+/** The largest distance in the class of this one, in revisions. */
+function classOf(distance: number): number {
+  let bound = NEAREST_CLASS_REVISIONS;
+  while (bound < distance) bound *= CLASS_FACTOR;
+  return bound;
+}
 
 export interface UnsyncedWatchersOwner {
   /** There is something to catch up with, where there was nothing before: `catchUp` is to be called. Names one of the streams. */
@@ -34,9 +44,10 @@ export class UnsyncedWatchers {
   readonly #owner: UnsyncedWatchersOwner;
   /** Streams with waiting watchers and room for what they will read. */
   readonly #eligible: Set<WatchStream>;
-  readonly #batches: CatchUpBatch[];
-  #nextBatch: number;
-  #newestFirst: boolean;
+  /** By the class in which they began. The first has the next slice. */
+  readonly #batches: Map<number, CatchUpBatch>;
+  /** Until waiting watchers are searched for new batches. */
+  #slicesLeft: number;
   #signaled: boolean;
   #owedLooks: number;
 
@@ -45,16 +56,15 @@ export class UnsyncedWatchers {
     this.#source = source;
     this.#owner = owner;
     this.#eligible = new Set();
-    this.#batches = [];
-    this.#nextBatch = 0;
-    this.#newestFirst = false;
+    this.#batches = new Map();
+    this.#slicesLeft = 0;
     this.#signaled = false;
     this.#owedLooks = 0;
   }
 
   /** Whether {@link catchUp} has something to do now. */
   get hasWork(): boolean {
-    return this.#batches.length > 0 || this.#eligible.size > 0;
+    return this.#batches.size > 0 || this.#eligible.size > 0;
   }
 
   /** Changes come faster than the slices so far make up for. */
@@ -65,7 +75,7 @@ export class UnsyncedWatchers {
   /** The history has grown by so many changes. */
   historyGrew(changes: number): void {
     if (!this.hasWork) return;
-    const looks = changes * LOOKS_PER_CHANGE * Math.max(1, this.#batches.length);
+    const looks = changes * LOOKS_PER_CHANGE * Math.max(1, this.#batches.size);
     this.#owedLooks = Math.min(OWED_LOOKS_MAX, this.#owedLooks + looks);
   }
 
@@ -88,7 +98,7 @@ export class UnsyncedWatchers {
 
   /** The stream has sent something. */
   shrunk(stream: WatchStream): void {
-    if (stream.waiting.size > 0 && stream.hasRoom) this.#offer(stream);
+    if (stream.waiting.size > 0 && stream.hasRoom && !this.#eligible.has(stream)) this.#offer(stream);
   }
 
   forget(stream: WatchStream): void {
@@ -104,6 +114,7 @@ export class UnsyncedWatchers {
 
   #offer(stream: WatchStream): void {
     this.#eligible.add(stream);
+    this.#slicesLeft = 0;
     if (this.#signaled) return;
     this.#signaled = true;
     this.#owner.catchUpReady(stream);
@@ -111,15 +122,15 @@ export class UnsyncedWatchers {
 
   /** One slice, about `changesMax` stored changes looked at, up to a revision. Returns how many events it queued. */
   catchUp(revision: number, changesMax: number = SLICE_CHANGES_MAX): number {
-    if (this.#batches.length < BATCHES_MAX && this.#eligible.size > 0) this.#formBatch();
+    if (this.#slicesLeft-- === 0) this.#formBatches(revision);
     let queued = 0;
-    const { length } = this.#batches;
-    if (length > 0) {
-      this.#nextBatch = this.#nextBatch >= length ? 0 : this.#nextBatch;
-      const batch = this.#batches[this.#nextBatch]!;
+    const [next] = this.#batches;
+    if (next !== undefined) {
+      const [distanceClass, batch] = next;
       queued = this.#runSlice(batch, revision, changesMax);
-      if (batch.members.size === 0) this.#batches.splice(this.#nextBatch, 1);
-      else this.#nextBatch++;
+      this.#batches.delete(distanceClass);
+      if (batch.members.size > 0) this.#batches.set(distanceClass, batch);
+      else this.#slicesLeft = 0;
     }
     this.#signaled = this.hasWork;
     this.#owedLooks = this.hasWork ? Math.max(0, this.#owedLooks - changesMax) : 0;
@@ -145,45 +156,40 @@ export class UnsyncedWatchers {
     return batch.queuedEvents;
   }
 
-  /** Joins up to 512 waiting watchers whose positions are close; takes turns between those nearest to and farthest from the present. */
-  #formBatch(): void {
-    let oldest = Number.MAX_SAFE_INTEGER;
-    let newest = 0;
+  /** Joins up to 512 waiting watchers for each class that has no batch. */
+  #formBatches(revision: number): void {
+    this.#slicesLeft = SLICES_PER_SEARCH;
+    const chosen = new Map<number, Watcher[]>();
     for (const stream of this.#eligible) {
-      if (!stream.hasRoom) {
-        // Filled since; `shrunk` offers it again.
-        this.#eligible.delete(stream);
-        continue;
-      }
-      for (const { minRevision } of stream.waiting) {
-        if (minRevision < oldest) oldest = minRevision;
-        if (minRevision > newest) newest = minRevision;
-      }
+      if (stream.hasRoom) this.#choose(stream.waiting, revision, chosen);
+      // If it has filled since, `shrunk` offers it again.
+      if (!stream.hasRoom || stream.waiting.size === 0) this.#eligible.delete(stream);
     }
-    const from = this.#newestFirst ? newest - BATCH_REVISIONS_MAX : oldest;
-    const to = this.#newestFirst ? newest : oldest + BATCH_REVISIONS_MAX;
-    this.#newestFirst = !this.#newestFirst;
-    const chosen: Watcher[] = [];
-    for (const stream of this.#eligible) {
-      for (const watcher of stream.waiting) {
-        if (watcher.minRevision < from || watcher.minRevision > to) continue;
-        if (chosen.length === BATCH_WATCHERS_MAX) break;
-        chosen.push(watcher);
-        stream.waiting.delete(watcher);
-      }
-      if (stream.waiting.size === 0) this.#eligible.delete(stream);
+    for (const [distanceClass, watchers] of chosen)
+      this.#batches.set(distanceClass, new CatchUpBatch(this.#source, watchers));
+  }
+
+  #choose(waiting: Set<Watcher>, revision: number, chosen: Map<number, Watcher[]>): void {
+    for (const watcher of waiting) {
+      const distanceClass = classOf(revision - watcher.minRevision);
+      if (this.#batches.has(distanceClass)) continue;
+      const watchers = chosen.get(distanceClass) ?? [];
+      if (watchers.length === BATCH_WATCHERS_MAX) continue;
+      watchers.push(watcher);
+      chosen.set(distanceClass, watchers);
+      waiting.delete(watcher);
     }
-    if (chosen.length > 0) this.#batches.push(new CatchUpBatch(this.#source, chosen));
   }
 
   /** A snapshot has replaced the history: positions in the old one mean nothing now, so all watchers wait again. */
   restart(): void {
-    for (const batch of this.#batches) {
+    for (const batch of this.#batches.values()) {
       for (const watcher of batch.members) {
         batch.remove(watcher);
         this.#wait(watcher);
       }
     }
-    this.#batches.length = 0;
+    this.#batches.clear();
+    this.#slicesLeft = 0;
   }
 }

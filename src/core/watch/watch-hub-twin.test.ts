@@ -29,7 +29,7 @@ const watch = fc.record({
   stream,
   key,
   end: fc.constantFrom(undefined, undefined, "b", "bz", "e", END_OF_KEYS),
-  back: fc.integer({ min: -4, max: 30 }),
+  back: fc.oneof({ weight: 3, arbitrary: fc.integer({ min: -4, max: 30 }) }, fc.nat(300)),
   now: fc.boolean(),
   noPut: fc.nat(5).map((n) => n === 0),
   noDelete: fc.nat(5).map((n) => n === 0),
@@ -187,8 +187,11 @@ test("every watcher sees exactly its changes, in order and whole, whatever reade
       fc.array(step, { minLength: 20, maxLength: 250 }),
       fc.integer({ min: 300, max: 3000 }),
       fc.constantFrom(0, 3, 128),
-      (steps, bound, joinFrom) => {
+      fc.constantFrom(0, 70, 270),
+      (steps, bound, joinFrom, earlier) => {
         const history = new EventHistory();
+        // Only watchers that are far apart catch up side by side.
+        for (let i = 0; i < earlier; i++) history.write([{ key: i % 8 === 0 ? "b" : "A", value: "v" }]);
         const hub = new WatchHub(history, { queuedBytesMax: bound, joinFrom });
         const readers = [0, 1, 2].map(() => new Reader(hub, history));
         const closed: Reader[] = [];
