@@ -10,12 +10,28 @@ import { ClientGoneError, type HttpExchange, headerOf, splitTarget } from "./htt
 const DIRECT_BYTES_MAX = 65536;
 const DONE: Promise<void> = Promise.resolve();
 
-/** Headers under the names that Go writes over HTTP/1.1 (`Content-Type`): scripts search answers for them. */
-function writtenHeaders(headers: Readonly<Record<string, string>>): Record<string, string> {
-  const capitalised = (word: string): string => word.charAt(0).toUpperCase() + word.slice(1);
+/** The name that Go writes over HTTP/1.1 (`Content-Type`): scripts search answers for it. */
+function writtenName(name: string): string {
+  return name.toLowerCase().replace(/(?<=^|-)[a-z]/g, (letter) => letter.toUpperCase());
+}
+
+/** Those of each answer of the gateway. */
+const WRITTEN_NAMES: ReadonlyMap<string, string> = new Map(
+  [
+    "access-control-allow-headers",
+    "access-control-allow-methods",
+    "access-control-allow-origin",
+    "content-length",
+    "content-type",
+    "grpc-metadata-content-type",
+  ].map((name) => [name, writtenName(name)]),
+);
+
+/** Of a name in several groups, the last value counts. */
+function writtenHeaders(...groups: readonly Readonly<Record<string, string>>[]): Record<string, string> {
   const written: Record<string, string> = {};
-  for (const [name, value] of Object.entries(headers))
-    written[name.toLowerCase().split("-").map(capitalised).join("-")] = value;
+  for (const headers of groups)
+    for (const name of Object.keys(headers)) written[WRITTEN_NAMES.get(name) ?? writtenName(name)] = headers[name]!;
   return written;
 }
 
@@ -97,14 +113,14 @@ export class Http1Exchange implements HttpExchange {
     const length = typeof body === "string" ? Buffer.byteLength(body) : body.length;
     const bodyless = status < 200 || status === 204 || status === 304;
     const counted = bodyless ? {} : { "content-length": String(length) };
-    response.writeHead(status, writtenHeaders({ ...counted, ...this.commonHeaders, ...headers }));
+    response.writeHead(status, writtenHeaders(counted, this.commonHeaders, headers));
     if (bodyless) response.end();
     else response.end(body);
   }
 
   start(status: number, headers: Readonly<Record<string, string>>): void {
     if (this.#response.headersSent || this.#response.destroyed) return;
-    this.#response.writeHead(status, writtenHeaders({ ...this.commonHeaders, ...headers }));
+    this.#response.writeHead(status, writtenHeaders(this.commonHeaders, headers));
     this.#response.flushHeaders();
   }
 
