@@ -14,7 +14,7 @@ import { parseArgs } from "node:util";
 import { utf8 } from "../../src/base/bytes.ts";
 import { PutRequest, RangeRequest, WatchRequest } from "../../src/proto/generated/rpc.ts";
 import { cpuSeconds, median } from "./figures.ts";
-import { FLOODS, httpAnswer, KEYS, PORT } from "./floods.ts";
+import { FLOODS, httpAnswer, KEYS, LAST_KEY, PORT, watch } from "./floods.ts";
 import { fill, killAll, REAL_ETCD, readStream, type Server, sleep, start, work } from "./measured-server.ts";
 import { type Action, call } from "./single-requests.ts";
 
@@ -36,22 +36,9 @@ const REQUESTS: Readonly<Record<string, Action>> = {
   "list of 100": (server) =>
     call(server, "KV/Range", RangeRequest.encode({ key: utf8("k100"), rangeEnd: utf8("k101") })),
   put: (server) => call(server, "KV/Put", PutRequest.encode({ key: utf8("own") })),
-  "new watch": createWatch,
+  "new watch": ({ channel }) => watch(channel, [WatchRequest.encode({ createRequest: { key: LAST_KEY } })], 1),
   "/health": () => httpAnswer("/health"),
 };
-
-function createWatch({ channel }: Server): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const watch = channel.open("/etcdserverpb.Watch/Watch", {
-      onMessage: () => {
-        resolve();
-        watch.cancel();
-      },
-      onEnd: ({ code }) => reject(new Error(`Watch ended with code ${code}`)),
-    });
-    watch.send(WatchRequest.encode({ createRequest: { key: utf8("watched") } }));
-  });
-}
 
 async function medianMs(server: Server, request: Action): Promise<string> {
   const times: number[] = [];
@@ -67,6 +54,7 @@ async function measure(command: readonly string[], flood: string): Promise<strin
   const server = await start("member", command, PORT);
   // Neighbours by key are far apart in the database.
   await fill(server, KEYS, (i) => ({ key: utf8(`k${10_000 + ((i * 7919) % KEYS)}`), value: new Uint8Array(1000) }));
+  await call(server, "KV/Put", PutRequest.encode({ key: LAST_KEY }));
   const flooding = fork(new URL("./flooding-process.ts", import.meta.url), [flood]);
   const ended = once(flooding, "exit");
   const sample = async (): Promise<{ rounds: number; cpu: number; seconds: number }> => {
