@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
+import { connect } from "node:net";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { echoTransport } from "../../../test/support/echo-transport.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
 import { MetricFamilies } from "./metric-families.ts";
@@ -37,4 +39,14 @@ test("a page that cannot be made fails for those who wait for it, and for nobody
   });
   assert.deepEqual(await Promise.all([scrape(), scrape()]), ["500 Error: unreadable", "500 Error: unreadable"]);
   assert.equal(await scrape(), "200 pages 2");
+});
+
+test("a script that closes its half of the connection behind the request gets the page", async () => {
+  const http = metricsHandler(new MetricFamilies(), newScrapeCounters(), new NodeClock());
+  const { transport, port } = await echoTransport({ http });
+  const answers: string[] = [];
+  for (let i = 0; i < 10; i++)
+    answers.push((await connect(port, "127.0.0.1").end("GET /metrics HTTP/1.0\r\n\r\n").toArray()).join(""));
+  await transport.close(100);
+  for (const answer of answers) assert.match(answer, /^HTTP\S+ 200/);
 });

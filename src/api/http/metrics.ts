@@ -2,8 +2,7 @@
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { utf8 } from "../../base/bytes.ts";
-import type { Clock } from "../../io/clock.ts";
-import { Slices } from "../../io/slices.ts";
+import { type Clock, yieldTurn } from "../../io/clock.ts";
 import { httpError } from "../../net/transport/http/http-answer.ts";
 import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { MetricFamilies } from "./metric-families.ts";
@@ -28,10 +27,10 @@ interface Page {
 
 /** A page takes milliseconds. All who have asked by the time it is made get the same one, so no figure is older than its request. */
 export function metricsHandler(families: MetricFamilies, counters: ScrapeCounters, clock: Clock): HttpHandler {
-  const slices = new Slices(clock);
   let awaited: Promise<Page> | undefined;
   const nextPage = (): Promise<Page> => {
-    awaited ??= slices.next().then(() => {
+    // No later: node:http would end the connection of a client that has closed its half.
+    awaited ??= yieldTurn(clock).then(() => {
       awaited = undefined;
       return { text: utf8(families.text()) };
     });
