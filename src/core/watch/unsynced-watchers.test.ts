@@ -19,7 +19,7 @@ const SLICE = 100;
 
 class World {
   readonly history = new EventHistory();
-  readonly hub = new WatchHub(this.history);
+  readonly hub = new WatchHub(this.history, { queuedBytesMax: 50_000 });
 
   constructor() {
     this.write(9000);
@@ -30,9 +30,9 @@ class World {
       this.hub.notify(this.history.write([{ key: "other", value: "v" }]), this.history.revision);
   }
 
-  watchFrom(startRevision: number): Watcher {
+  watchFrom(startRevision: number, key = "k"): Watcher {
     const stream = this.hub.openStream({ streamReady() {}, catchUpReady() {} });
-    return this.hub.create(stream, { ...PLAIN, key: "k", startRevision })!;
+    return this.hub.create(stream, { ...PLAIN, key, startRevision })!;
   }
 
   /** Of the whole history, with a slice after each. */
@@ -89,4 +89,23 @@ test("a scan that never reaches the present does not keep a later watcher from b
     w.hub.catchUp(1);
   }
   assert.equal(later.state, WatcherState.CatchingUp);
+});
+
+test("a stream with thousands of watchers takes turns with the others", () => {
+  const w = new World();
+  const { stream } = w.watchFrom(8990);
+  for (let i = 0; i < 5000; i++) w.hub.create(stream, { ...PLAIN, key: "k", startRevision: 8990 });
+  while (w.hub.take(stream) !== undefined);
+  w.assertSynced([w.watchFrom(8990)], 2);
+});
+
+test("a watcher whose queue was full goes on at once, though the scan that it has left still runs", () => {
+  const w = new World();
+  const [reader, other] = [w.watchFrom(2, "other"), w.watchFrom(2)];
+  do w.hub.catchUp(SLICE);
+  while (reader.batch !== undefined);
+  assert.ok(w.history.revision - reader.minRevision > 4096, "it is still in the class of that scan");
+  while (w.hub.take(reader.stream) !== undefined);
+  w.hub.catchUp(SLICE);
+  assert.deepEqual([reader.state, other.state], [WatcherState.CatchingUp, WatcherState.CatchingUp]);
 });

@@ -21,11 +21,11 @@ const CLASS_FACTOR = 4;
 /** Those who wait move into other classes as the history grows: a scan that writers outpace does not hold them for ever. */
 const SLICES_PER_SEARCH = 16;
 
-/** The largest distance in the class of this one, in revisions. */
-function classOf(distance: number): number {
+/** The largest distance in its class, in revisions. Negative for interrupted watchers, which would else wait for a whole scan of others after each full queue. */
+function classOf(watcher: Watcher, revision: number): number {
   let bound = NEAREST_CLASS_REVISIONS;
-  while (bound < distance) bound *= CLASS_FACTOR;
-  return bound;
+  while (bound < revision - watcher.minRevision) bound *= CLASS_FACTOR;
+  return watcher.interrupted ? -bound : bound;
 }
 
 export interface UnsyncedWatchersOwner {
@@ -44,9 +44,13 @@ export class UnsyncedWatchers {
   readonly #owner: UnsyncedWatchersOwner;
   /** Streams with waiting watchers and room for what they will read. */
   readonly #eligible: Set<WatchStream>;
+  /** Those of them that have come since the last slice, or have a new watcher. */
+  readonly #offered: Set<WatchStream>;
   /** By the class in which they began. The first has the next slice. */
   readonly #batches: Map<number, CatchUpBatch>;
-  /** Until waiting watchers are searched for new batches. */
+  /** Classes for whose batch to end somebody waits. */
+  readonly #awaited: Set<number>;
+  /** Until all eligible streams are searched for new batches. */
   #slicesLeft: number;
   #signaled: boolean;
   #owedLooks: number;
@@ -56,7 +60,9 @@ export class UnsyncedWatchers {
     this.#source = source;
     this.#owner = owner;
     this.#eligible = new Set();
+    this.#offered = new Set();
     this.#batches = new Map();
+    this.#awaited = new Set();
     this.#slicesLeft = 0;
     this.#signaled = false;
     this.#owedLooks = 0;
@@ -82,6 +88,7 @@ export class UnsyncedWatchers {
   /** Takes in a watcher that has every change below its `minRevision`. */
   add(watcher: Watcher): void {
     this.count++;
+    watcher.interrupted = false;
     watcher.stream.notCurrent.add(watcher);
     this.#wait(watcher);
   }
@@ -92,7 +99,7 @@ export class UnsyncedWatchers {
     if (batch !== undefined) batch.remove(watcher);
     else {
       stream.waiting.delete(watcher);
-      if (stream.waiting.size === 0) this.#eligible.delete(stream);
+      if (stream.waiting.size === 0) this.forget(stream);
     }
   }
 
@@ -103,6 +110,7 @@ export class UnsyncedWatchers {
 
   forget(stream: WatchStream): void {
     this.#eligible.delete(stream);
+    this.#offered.delete(stream);
   }
 
   #wait(watcher: Watcher): void {
@@ -114,7 +122,7 @@ export class UnsyncedWatchers {
 
   #offer(stream: WatchStream): void {
     this.#eligible.add(stream);
-    this.#slicesLeft = 0;
+    this.#offered.add(stream);
     if (this.#signaled) return;
     this.#signaled = true;
     this.#owner.catchUpReady(stream);
@@ -122,7 +130,9 @@ export class UnsyncedWatchers {
 
   /** One slice, about `changesMax` stored changes looked at, up to a revision. Returns how many events it queued. */
   catchUp(revision: number, changesMax: number = SLICE_CHANGES_MAX): number {
-    if (this.#slicesLeft-- === 0) this.#formBatches(revision);
+    const searchesAll = this.#slicesLeft-- === 0;
+    if (searchesAll) this.#slicesLeft = SLICES_PER_SEARCH;
+    this.#formBatches([...(searchesAll ? this.#eligible : this.#offered)], revision);
     let queued = 0;
     const [next] = this.#batches;
     if (next !== undefined) {
@@ -130,7 +140,7 @@ export class UnsyncedWatchers {
       queued = this.#runSlice(batch, revision, changesMax);
       this.#batches.delete(distanceClass);
       if (batch.members.size > 0) this.#batches.set(distanceClass, batch);
-      else this.#slicesLeft = 0;
+      else if (this.#awaited.delete(distanceClass)) this.#slicesLeft = 0;
     }
     this.#signaled = this.hasWork;
     this.#owedLooks = this.hasWork ? Math.max(0, this.#owedLooks - changesMax) : 0;
@@ -145,7 +155,10 @@ export class UnsyncedWatchers {
       this.#owner.historyGone(watcher, compactRevision);
     }
     if (batch.members.size === 0) return 0;
-    for (const watcher of batch.slice(revision, compactRevision, changesMax)) this.#wait(watcher);
+    for (const watcher of batch.slice(revision, compactRevision, changesMax)) {
+      watcher.interrupted = true;
+      this.#wait(watcher);
+    }
     if (batch.position.revision > revision) {
       for (const watcher of batch.members) {
         batch.remove(watcher);
@@ -157,24 +170,34 @@ export class UnsyncedWatchers {
   }
 
   /** Joins up to 512 waiting watchers for each class that has no batch. */
-  #formBatches(revision: number): void {
-    this.#slicesLeft = SLICES_PER_SEARCH;
+  #formBatches(streams: readonly WatchStream[], revision: number): void {
+    this.#offered.clear();
     const chosen = new Map<number, Watcher[]>();
-    for (const stream of this.#eligible) {
-      if (stream.hasRoom) this.#choose(stream.waiting, revision, chosen);
+    for (const stream of streams) {
       // If it has filled since, `shrunk` offers it again.
-      if (!stream.hasRoom || stream.waiting.size === 0) this.#eligible.delete(stream);
+      const { waiting, hasRoom } = stream;
+      const before = waiting.size;
+      if (hasRoom) this.#choose(waiting, revision, chosen);
+      const stays = hasRoom && waiting.size > 0;
+      // One that was served goes behind the others.
+      if (!stays || waiting.size < before) this.#eligible.delete(stream);
+      if (stays) this.#eligible.add(stream);
     }
     for (const [distanceClass, watchers] of chosen)
       this.#batches.set(distanceClass, new CatchUpBatch(this.#source, watchers));
   }
 
   #choose(waiting: Set<Watcher>, revision: number, chosen: Map<number, Watcher[]>): void {
+    let refusedClass = 0;
     for (const watcher of waiting) {
-      const distanceClass = classOf(revision - watcher.minRevision);
-      if (this.#batches.has(distanceClass)) continue;
+      const distanceClass = classOf(watcher, revision);
+      if (distanceClass === refusedClass) continue;
       const watchers = chosen.get(distanceClass) ?? [];
-      if (watchers.length === BATCH_WATCHERS_MAX) continue;
+      if (this.#batches.has(distanceClass) || watchers.length === BATCH_WATCHERS_MAX) {
+        this.#awaited.add(distanceClass);
+        refusedClass = distanceClass;
+        continue;
+      }
       watchers.push(watcher);
       chosen.set(distanceClass, watchers);
       waiting.delete(watcher);

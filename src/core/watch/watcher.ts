@@ -74,6 +74,8 @@ export class Watcher {
   /** Listed by its batch as having an open response. */
   gathering: boolean;
   batch: CatchUpBatch | undefined;
+  /** Since it fell behind, it has left a batch because its stream was full. */
+  interrupted: boolean;
 
   constructor(stream: WatchStream, id: number, spec: WatchSpec, minRevision: number) {
     this.stream = stream;
@@ -96,5 +98,6 @@ export class Watcher {
     this.openCarried = false;
     this.gathering = false;
     this.batch = undefined;
+    this.interrupted = false;
   }
 }
