@@ -157,7 +157,7 @@ export class GatewayAnswer implements GatewayReceiver {
 
   async #respond(parts: readonly Uint8Array[]): Promise<void> {
     const json = wholeJson(this.#route.response as MessageCodec<object>, parts);
-    // The other requests at hand are read first, and all answers leave in a row: over 1.5 times the gets of 100 clients.
+    // The other requests at hand are read first, and all answers leave in a row: 1.1 to 1.6 times the gets (test/bench/beside-floods.ts).
     await yieldTurn(this.#clock);
     if (json === undefined) await this.#respondInPieces(ArrivingMessage.of(parts));
     else this.#exchange.respond(200, this.#answeredHeaders(), json);
