@@ -2,9 +2,11 @@
  * A watch of all keys that outlives members: when its member goes away it resumes on another one behind the last revision it knows. What it is sent must be
  * every change, once, in order, all of one revision together, and nothing else; a progress notice promises that nothing before it is missing.
  */
+
 import { concatBytes, END_OF_KEYS, latin1 } from "../../src/base/bytes.ts";
 import { responseParts } from "../../src/core/watch/response-bytes.ts";
 import type { WatchSignals, WatchStream } from "../../src/core/watch/watch-stream.ts";
+import { watchSpec } from "../../src/core/watch/watcher.ts";
 import { EventType } from "../../src/proto/generated/kv.ts";
 import { WatchResponse } from "../../src/proto/generated/rpc.ts";
 import type { RunningMember } from "../../src/server/running-member.ts";
@@ -90,17 +92,16 @@ export class WatchClient implements WatchSignals {
     this.#stream = stream;
     this.#hangUp = () => hub.closeStream(stream);
     node.calls.add(this.#hangUp);
-    hub.create(this.#stream, {
-      key: "\0",
-      end: END_OF_KEYS,
-      startRevision: this.nextRevision,
-      watchId: 0,
-      progressNotify: true,
-      noPut: false,
-      noDelete: false,
-      prevKv: this.#random.chance(0.5),
-      fragment: false,
-    });
+    hub.create(
+      this.#stream,
+      watchSpec({
+        key: "\0",
+        end: END_OF_KEYS,
+        startRevision: this.nextRevision,
+        progressNotify: true,
+        prevKv: this.#random.chance(0.5),
+      }),
+    );
   }
 
   streamReady(stream: WatchStream): void {

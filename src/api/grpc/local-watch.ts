@@ -1,10 +1,12 @@
 /** A watch of one range without a connection: a stream of the hub that is read when asked. */
+
 import { concatBytes, endOfRange, latin1 } from "../../base/bytes.ts";
 import { type EtcdError, etcdError, textError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { responseParts } from "../../core/watch/response-bytes.ts";
 import type { WatchResponse } from "../../core/watch/watch-response.ts";
 import type { WatchSignals, WatchStream } from "../../core/watch/watch-stream.ts";
+import { watchSpec } from "../../core/watch/watcher.ts";
 import { EventType, type KeyValue } from "../../proto/generated/kv.ts";
 import { ResponseHeader, WatchResponse as WatchResponseMessage } from "../../proto/generated/rpc.ts";
 import type { LocalEvents, LocalWatch, LocalWatchRange } from "./local-kv.ts";
@@ -34,17 +36,7 @@ export class HubWatch implements LocalWatch, OpenStream, WatchSignals {
     this.#ended = undefined;
     const { hub } = service.server;
     this.#stream = hub.openStream(this);
-    hub.create(this.#stream, {
-      key: latin1(key),
-      end: endOfRange(rangeEnd),
-      startRevision,
-      watchId: 0,
-      progressNotify: false,
-      noPut: false,
-      noDelete: false,
-      prevKv: false,
-      fragment: false,
-    });
+    hub.create(this.#stream, watchSpec({ key: latin1(key), end: endOfRange(rangeEnd), startRevision }));
     service.localOpened(this);
   }
 

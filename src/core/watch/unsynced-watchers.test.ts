@@ -3,17 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventHistory } from "../../../test/support/event-history.ts";
 import { WatchHub } from "./watch-hub.ts";
-import { type Watcher, WatcherState } from "./watcher.ts";
+import { type Watcher, WatcherState, watchSpec } from "./watcher.ts";
 
-const PLAIN = {
-  end: undefined,
-  watchId: 0,
-  progressNotify: false,
-  noPut: false,
-  noDelete: false,
-  prevKv: false,
-  fragment: false,
-};
 /** Changes. A scan of the whole history takes 90 slices. */
 const SLICE = 100;
 
@@ -32,7 +23,7 @@ class World {
 
   watchFrom(startRevision: number, key = "k"): Watcher {
     const stream = this.hub.openStream({ streamReady() {}, catchUpReady() {} });
-    return this.hub.create(stream, { ...PLAIN, key, startRevision })!;
+    return this.hub.create(stream, watchSpec({ key, startRevision }))!;
   }
 
   /** Of the whole history, with a slice after each. */
@@ -94,7 +85,7 @@ test("a scan that never reaches the present does not keep a later watcher from b
 test("a stream with thousands of watchers takes turns with the others", () => {
   const w = new World();
   const { stream } = w.watchFrom(8990);
-  for (let i = 0; i < 5000; i++) w.hub.create(stream, { ...PLAIN, key: "k", startRevision: 8990 });
+  for (let i = 0; i < 5000; i++) w.hub.create(stream, watchSpec({ key: "k", startRevision: 8990 }));
   while (w.hub.take(stream) !== undefined);
   w.assertSynced([w.watchFrom(8990)], 2);
 });

@@ -11,6 +11,7 @@ import { responseMessages, responseParts, responseSize, writeResponse } from "./
 import { WatchHub } from "./watch-hub.ts";
 import type { WatchResponse } from "./watch-response.ts";
 import type { WatchSignals, WatchStream } from "./watch-stream.ts";
+import { watchSpec } from "./watcher.ts";
 
 /**
  * Commands: `put k=v ...`, `delete k ...`, `txn k=v k ...` (a bare key is deleted), `compact rev`, `restore rev k=v...`,
@@ -510,14 +511,4 @@ test("a watcher that is 500,000 revisions behind catches up in one pass of slice
   assert.equal(hub.slowWatcherCount, 0);
 });
 
-const ANY = {
-  key: "",
-  end: undefined,
-  startRevision: 0,
-  watchId: 0,
-  progressNotify: false,
-  noPut: false,
-  noDelete: false,
-  prevKv: false,
-  fragment: false,
-};
+const ANY = watchSpec({ key: "" });

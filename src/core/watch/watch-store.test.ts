@@ -1,4 +1,5 @@
 /** The hub over the real store: live and past events, previous values and compactions against a list of all changes. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compactionStep } from "../../../test/support/compaction-steps.ts";
@@ -12,6 +13,7 @@ import { CompactionStep } from "../mvcc/compaction.ts";
 import { Store } from "../mvcc/store.ts";
 import { responseParts } from "./response-bytes.ts";
 import { WatchHub } from "./watch-hub.ts";
+import { watchSpec } from "./watcher.ts";
 
 interface Happened {
   readonly revision: number;
@@ -93,17 +95,10 @@ test("watchers of the store get what happened, with previous values unless compa
           }
           case "watch": {
             const from = Math.max(1, store.revision - s.back);
-            const watcher = hub.create(stream, {
-              key: "a",
-              end: s.all ? END_OF_KEYS : undefined,
-              startRevision: from,
-              watchId: 0,
-              progressNotify: false,
-              noPut: false,
-              noDelete: false,
-              prevKv: s.prevKv,
-              fragment: false,
-            });
+            const watcher = hub.create(
+              stream,
+              watchSpec({ key: "a", end: s.all ? END_OF_KEYS : undefined, startRevision: from, prevKv: s.prevKv }),
+            );
             watches.set(watcher!.id, {
               from,
               key: s.all ? undefined : "a",
@@ -168,8 +163,7 @@ test("a queued event keeps no memory but its own", () => {
   const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c });
   const hub = new WatchHub(store);
   const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
-  const spec = { key: "k", end: undefined, startRevision: 0, watchId: 0, prevKv: true };
-  hub.create(stream, { ...spec, noPut: false, noDelete: false, progressNotify: false, fragment: false });
+  hub.create(stream, watchSpec({ key: "k", prevKv: true }));
   hub.take(stream);
   for (const bytes of [100, 1000, 4000, 8000, 20_000, 4000]) {
     store.beginWrite();

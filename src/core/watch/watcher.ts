@@ -47,6 +47,21 @@ export interface WatchSpec {
   readonly fragment: boolean;
 }
 
+/** What is not given is as in a request that has only a key. */
+export function watchSpec(given: Pick<WatchSpec, "key"> & Partial<WatchSpec>): WatchSpec {
+  return {
+    end: undefined,
+    startRevision: 0,
+    watchId: 0,
+    progressNotify: false,
+    noPut: false,
+    noDelete: false,
+    prevKv: false,
+    fragment: false,
+    ...given,
+  };
+}
+
 export class Watcher {
   readonly stream: WatchStream;
   readonly id: number;
