@@ -12,6 +12,13 @@ import { JsonInput } from "./json-input.ts";
 
 class CountingClock extends NodeClock {
   turns = 0;
+  #nowMs = 0;
+
+  /** As on a busy loop, so that no free turn between two slices is counted. */
+  override now(): number {
+    this.#nowMs += 10;
+    return this.#nowMs;
+  }
 
   override nextTurn(callback: () => void): void {
     this.turns++;

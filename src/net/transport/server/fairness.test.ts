@@ -10,13 +10,21 @@ import type { GrpcMethod } from "../grpc/server-call.ts";
 const CALLS = 20_000;
 const CALL_MS = 0.02;
 
-test("a client that asks for thousands of lists at once is read on in turns: who asks then does not wait for all of them", async () => {
+/** How many lists have been handled when another client's call of `bytes` is, which it sends during list number `askedAt`. */
+async function listsBeforeCall(load: {
+  sockets: number;
+  listsEach: number;
+  askedAt: number;
+  bytes: number;
+}): Promise<number> {
+  const { sockets, listsEach, askedAt, bytes } = load;
   let handled = 0;
-  let handledBefore = -1;
+  let handledBefore = Number.NaN;
   const list: GrpcMethod = {
     kind: "unary",
     handle(call) {
-      if (++handled === 1) quick.send(quick.callHeaders(1, "/test/Quick"), quick.message(1, EMPTY_BYTES));
+      if (++handled === askedAt)
+        quick.send(quick.callHeaders(1, "/test/Quick"), quick.message(1, new Uint8Array(bytes)));
       for (const end = performance.now() + CALL_MS; performance.now() < end; );
       call.reply(EMPTY_BYTES);
     },
@@ -28,22 +36,21 @@ test("a client that asks for thousands of lists at once is read on in turns: who
       call.reply(EMPTY_BYTES);
     },
   };
-  const { transport, port } = await echoTransport({
-    router: new Map([
-      ["/test/List", list],
-      ["/test/Quick", other],
-    ]),
-  });
-  const busy = await RawHttp2.connect(port);
+  const router = new Map([["/test/List", list]]).set("/test/Quick", other);
+  const { transport, port } = await echoTransport({ router });
   const quick = await RawHttp2.connect(port);
-  const frames: Uint8Array[] = [];
-  for (let i = 0; i < CALLS; i++)
-    frames.push(busy.callHeaders(2 * i + 1, "/test/List"), busy.message(2 * i + 1, EMPTY_BYTES));
-  busy.send(...frames);
+  const busy = await Promise.all(Array.from({ length: sockets }, () => RawHttp2.connect(port)));
+  const ids = Array.from({ length: listsEach }, (_, i) => 2 * i + 1);
+  for (const client of busy)
+    client.send(...ids.flatMap((id) => [client.callHeaders(id, "/test/List"), client.message(id, EMPTY_BYTES)]));
   await quick.next((f) => f.streamId === 1);
-  busy.destroy();
-  quick.destroy();
+  for (const client of [quick, ...busy]) client.destroy();
   await transport.close(100);
+  return handledBefore;
+}
+
+test("a client that asks for thousands of lists at once is read on in turns: who asks then does not wait for all of them", async () => {
+  const handledBefore = await listsBeforeCall({ sockets: 1, listsEach: CALLS, askedAt: 1, bytes: 0 });
   assert.ok(handledBefore < CALLS / 4, `${handledBefore} others were served first`);
 });
 
@@ -94,35 +101,8 @@ for (const [bytes, waitsFor, listsMax] of [
 ] as const) {
   test(`beside many sockets with thousands of calls, a call of ${bytes} bytes waits for ${waitsFor}`, async () => {
     // By then each socket has been read from.
-    const ASKED_AT = 2500;
-    let handled = 0;
-    let waitedFor = Number.NaN;
-    const list: GrpcMethod = {
-      kind: "unary",
-      handle(call) {
-        if (++handled === ASKED_AT)
-          quick.send(quick.callHeaders(1, "/test/Quick"), quick.message(1, new Uint8Array(bytes)));
-        for (const end = performance.now() + CALL_MS; performance.now() < end; );
-        call.reply(EMPTY_BYTES);
-      },
-    };
-    const other: GrpcMethod = {
-      kind: "unary",
-      handle(call) {
-        waitedFor = handled - ASKED_AT;
-        call.reply(EMPTY_BYTES);
-      },
-    };
-    const router = new Map([["/test/List", list]]).set("/test/Quick", other);
-    const { transport, port } = await echoTransport({ router });
-    const quick = await RawHttp2.connect(port);
-    const busy = await Promise.all(Array.from({ length: 16 }, () => RawHttp2.connect(port)));
-    const ids = Array.from({ length: 2000 }, (_, i) => 2 * i + 1);
-    for (const client of busy)
-      client.send(...ids.flatMap((id) => [client.callHeaders(id, "/test/List"), client.message(id, EMPTY_BYTES)]));
-    await quick.next((f) => f.streamId === 1);
-    for (const client of [quick, ...busy]) client.destroy();
-    await transport.close(100);
+    const askedAt = 2500;
+    const waitedFor = (await listsBeforeCall({ sockets: 16, listsEach: 2000, askedAt, bytes })) - askedAt;
     assert.ok(waitedFor <= listsMax, `${waitedFor} others were served first`);
   });
 }
