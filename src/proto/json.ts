@@ -10,35 +10,35 @@ import type { FieldInfo, JsonObject } from "./message-codec.ts";
 type Properties = Record<string, unknown>;
 
 /** The text, without white space. Not by `JSON.stringify`: its search for characters to escape in base64 took almost half of a list's time. */
-export function messageJson(fields: readonly FieldInfo[], message: object): string {
+export function messageJsonText(fields: readonly FieldInfo[], message: object): string {
   let members = "";
   for (const field of fields) {
     const value = (message as Properties)[field.property];
     if (value === undefined || (field.oneof === undefined && isZero(value))) continue;
-    const text = field.repeated ? `[${elementsJson(field, message)}]` : valueJson(field, value);
+    const text = field.repeated ? `[${elementsJsonText(field, message)}]` : valueJsonText(field, value);
     members += `${members === "" ? '"' : ',"'}${field.name}":${text}`;
   }
   return `{${members}}`;
 }
 
 /** What stands between the brackets of a repeated field. */
-export function elementsJson(field: FieldInfo, message: object): string {
+export function elementsJsonText(field: FieldInfo, message: object): string {
   let text = "";
   for (const element of (message as Properties)[field.property] as readonly unknown[])
-    text += (text === "" ? "" : ",") + valueJson(field, element);
+    text += (text === "" ? "" : ",") + valueJsonText(field, element);
   return text;
 }
 
-/** {@link messageJson} as an object. */
+/** {@link messageJsonText} as an object. */
 export function messageToJson(fields: readonly FieldInfo[], message: object): JsonObject {
-  return JSON.parse(messageJson(fields, message)) as JsonObject;
+  return JSON.parse(messageJsonText(fields, message)) as JsonObject;
 }
 
 function isZero(value: unknown): boolean {
   return value instanceof Uint8Array || Array.isArray(value) ? value.length === 0 : !value;
 }
 
-function valueJson(field: FieldInfo, value: unknown): string {
+function valueJsonText(field: FieldInfo, value: unknown): string {
   switch (field.kind) {
     case "bytes":
       return `"${base64(value as Uint8Array)}"`;
@@ -53,7 +53,7 @@ function valueJson(field: FieldInfo, value: unknown): string {
     case "enum":
       return JSON.stringify(field.enum!.nameByValue.get(value as number) ?? value);
     case "message":
-      return messageJson(field.message!().fields, value as object);
+      return messageJsonText(field.message!().fields, value as object);
     default:
       return unreachable(field.kind);
   }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromBinary, fromJson, type JsonValue, toBinary, toJson } from "@bufbuild/protobuf";
 import { utf8 } from "../../src/base/bytes.ts";
-import { messageJson } from "../../src/proto/json.ts";
+import { messageJsonText } from "../../src/proto/json.ts";
 import { messageFromJson } from "../support/json-message.ts";
 import { bufOracle } from "./buf-oracle.ts";
 import { type AnyCodec, CODECS, hex } from "./codecs.ts";
@@ -55,7 +55,7 @@ test("JSON of a codec is the oracle's JSON", () => {
     const schema = oracle(codec.typeName);
     const theirs = toJson(schema, fromBinary(schema, codec.encode(message)), { useProtoFieldName: true });
     assert.deepEqual(codec.toJson(message), theirs);
-    assert.equal(messageJson(codec.fields, message), JSON.stringify(codec.toJson(message)));
+    assert.equal(messageJsonText(codec.fields, message), JSON.stringify(codec.toJson(message)));
   });
 });
 

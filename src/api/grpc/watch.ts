@@ -26,7 +26,7 @@ export interface LocalStream extends OpenStream {
 /** Messages sent per turn of the loop; long ones count as several (see WatchCall.pump). About a millisecond. */
 const MESSAGES_PER_TURN_MAX = 1000;
 /** So many a call may send before it counts as backlogged, however many others are ready. */
-const SHARE_MIN = 100;
+const SHARE_MESSAGES_MIN = 100;
 /** Of the slices of one turn, while watchers that are behind are outpaced. Their writers have had as long, or longer. */
 const CATCH_UP_MS_MAX = 6;
 
@@ -104,7 +104,7 @@ export class WatchService implements WatchCalls {
     let budget = MESSAGES_PER_TURN_MAX;
     const reserved = this.#backlogged.length > 0 ? budget / 2 : 0;
     for (let left = this.#ready.length; left > 0 && budget > reserved; left--)
-      budget -= this.#ready.shift()!.pump(Math.max(SHARE_MIN, (budget - reserved) / left));
+      budget -= this.#ready.shift()!.pump(Math.max(SHARE_MESSAGES_MIN, (budget - reserved) / left));
     budget = Math.max(budget, reserved);
     for (let left = this.#backlogged.length; left > 0 && budget > 0; left--)
       budget -= this.#backlogged.shift()!.pump(budget);

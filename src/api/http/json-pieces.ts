@@ -6,7 +6,7 @@
 import { concatBytes, contiguous, totalLength } from "../../base/bytes.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
 import { fieldEnd, tagAt, varintLengthAt } from "../../proto/field.ts";
-import { elementsJson, messageJson } from "../../proto/json.ts";
+import { elementsJsonText, messageJsonText } from "../../proto/json.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
 import type { ArrivingMessage } from "./arriving-message.ts";
 
@@ -28,7 +28,7 @@ interface Conversion {
 /** Of a message in parts; undefined when it is too large for one go. */
 export function wholeJson(codec: MessageCodec<object>, parts: readonly Uint8Array[]): string | undefined {
   if (totalLength(parts) > WHOLE_BYTES_MAX) return undefined;
-  return messageJson(codec.fields, codec.decode(contiguous(parts)));
+  return messageJsonText(codec.fields, codec.decode(contiguous(parts)));
 }
 
 /** Pieces of some 64 KiB, with a turn of the loop between them. Throws BrokenOffError or ProtoError. */
@@ -66,7 +66,7 @@ async function* objectPieces(
     } else if (field?.repeated) {
       const bytes = await message.peek(fieldBytes);
       const runBytes = endOfElements(bytes, left);
-      conversion.text += object.before(field) + elementsJson(field, codec.decode(bytes, 0, runBytes));
+      conversion.text += object.before(field) + elementsJsonText(field, codec.decode(bytes, 0, runBytes));
       message.skip(runBytes);
     } else {
       object.addPlain((await message.peek(fieldBytes)).subarray(0, fieldBytes));
@@ -126,7 +126,7 @@ class ObjectText {
     const listEnd = this.#openList === undefined ? "" : "]";
     this.#openList = undefined;
     const plain = this.#codec.decode(concatBytes(this.#plain.splice(0)));
-    const members = messageJson(this.#codec.fields, plain).slice(1, -1);
+    const members = messageJsonText(this.#codec.fields, plain).slice(1, -1);
     return members === "" ? listEnd : listEnd + this.#member(members);
   }
 

@@ -114,13 +114,13 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     this.socket.pause();
     if (this.#unread === undefined) {
       this.#unread = new Fifo();
-      this.#receivePieces(this.#unread, 0);
+      this.#queueForShare(this.#unread, 0);
     }
     for (let at = 0; at < chunk.length; at += PIECE_BYTES) this.#unread.push(chunk.subarray(at, at + PIECE_BYTES));
   }
 
   /** Connections take turns, of about the same time each. `earlierMs` is what the pieces before took. */
-  #receivePieces(unread: Fifo<Uint8Array>, earlierMs: number): void {
+  #queueForShare(unread: Fifo<Uint8Array>, earlierMs: number): void {
     this.#reads.wait(() => {
       if (this.socket.destroyed) return;
       const begunMs = this.clock.now();
@@ -132,7 +132,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
       }
       this.#reads.spend(tookMs);
       if (unread.length > 0) {
-        this.#receivePieces(unread, earlierMs + tookMs);
+        this.#queueForShare(unread, earlierMs + tookMs);
         return;
       }
       this.#unread = undefined;
