@@ -1,5 +1,7 @@
 /** Requests that wait for a leader until their clients have given up. */
 import assert from "node:assert/strict";
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { EtcdClient } from "../src/client/index.ts";
 import { NONE } from "../src/core/raft/types.ts";
@@ -25,6 +27,9 @@ test("what waited for a leader in vain is not done behind the back of its client
       signal: impatience.signal,
     });
     await until(() => member.proposer.pending > pending, "the lock is waited for");
+    const halfClosed = connect(Number(new URL(first!.clientUrl).port), "127.0.0.1");
+    halfClosed.end('POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: 14\r\n\r\n{"key":"YQ=="}');
+    assert.match(await text(halfClosed), /^HTTP.1.1 499 .*"context canceled"/s);
     impatience.abort();
     const options = { timeoutMs: 100 };
     const asked = await Promise.allSettled([
@@ -44,6 +49,7 @@ test("what waited for a leader in vain is not done behind the back of its client
     assert.deepEqual(await client.cluster.members(), members);
     assert.deepEqual(await client.leases.list(), [lease.id]);
     assert.equal((await client.get("key", { revision: 1 }))?.value, undefined);
+    assert.equal(await client.get("a"), undefined);
     assert.deepEqual(await client.auth.roles(), []);
     assert.equal((await client.delete({ prefix: "lock/" })).deleted, 0, "nobody would release the lock");
   } finally {

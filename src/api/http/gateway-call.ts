@@ -33,6 +33,8 @@ export interface GatewayReceiver {
 /** Bytes of answers that may wait for the client before the method is asked to pause. */
 const HIGH_WATER_BYTES = 1024 * 1024;
 
+export const CANCELED: GatewayFailure = { code: GrpcCode.Canceled, message: "context canceled" };
+
 export class GatewayCall implements ServerCall {
   readonly method: string;
   readonly connection: ConnectionInfo;
@@ -132,7 +134,7 @@ export class GatewayCall implements ServerCall {
 
   /** The client went away. */
   cancel(): void {
-    if (!this.#finished) this.#cancel(GrpcCode.Canceled, "context canceled");
+    if (!this.#finished) this.#cancel(CANCELED.code, CANCELED.message);
   }
 
   #cancel(code: GrpcCode, message: string): void {

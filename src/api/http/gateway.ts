@@ -18,7 +18,7 @@ import type { TransportMetrics } from "../../net/transport/server/transport-metr
 import type { MessageCodec, MethodInfo } from "../../proto/message-codec.ts";
 import { wireError } from "../grpc/call-gate.ts";
 import { GatewayAnswer, refuse } from "./gateway-answer.ts";
-import { GatewayCall, type GatewayFailure } from "./gateway-call.ts";
+import { CANCELED, GatewayCall, type GatewayFailure } from "./gateway-call.ts";
 import { gatewayTimeoutMs } from "./gateway-metadata.ts";
 import { GATEWAY_ROUTES } from "./gateway-routes.ts";
 import { type InputResult, JsonInput } from "./json-input.ts";
@@ -141,8 +141,14 @@ class GatewayRequest {
       tracer,
     });
     this.#call = call;
-    setCallbacks(exchange, { onCancel: () => call.cancel() });
-    if (exchange.cancelled) call.cancel();
+    const onCancel = (): void => {
+      if (call.finished) return;
+      call.cancel();
+      // For a client that has closed only its half of the connection.
+      refuse(exchange, CANCELED);
+    };
+    setCallbacks(exchange, { onCancel });
+    if (exchange.cancelled) onCancel();
     return call;
   }
 

@@ -74,13 +74,19 @@ export class Http1Exchange implements HttpExchange {
     this.#drained = new Drained(response);
     this.#direct = undefined;
     this.#missingBytes = 0;
-    response.on("error", () => this.#onGone());
+    response.on("error", () => this.cancel());
     response.on("close", () => {
-      if (!response.writableFinished) this.#onGone();
+      if (!response.writableFinished) this.cancel();
     });
   }
 
-  #onGone(): void {
+  /** The head of the response is out. */
+  get hasResponded(): boolean {
+    return this.#response.headersSent;
+  }
+
+  /** The client went away. Should it still read, {@link respond} reaches it. */
+  cancel(): void {
     if (this.cancelled) return;
     this.cancelled = true;
     const onCancel = this.onCancel;

@@ -19,6 +19,8 @@ const CHECK_INTERVAL_MS = 1000;
 const IDLE_TIMEOUT_MS = 120_000;
 /** Requests of one connection that wait for their answers, from which on no more are read: Go's server reads one at a time. */
 const UNANSWERED_MAX = 100;
+/** How long a connection waits for a response after the client has closed its half. */
+const HALF_CLOSED_MS_MAX = 1000;
 
 export interface Http1ServerOptions {
   readonly http: HttpHandler;
@@ -37,12 +39,15 @@ export class Http1Server {
   readonly #options: Http1ServerOptions;
   /** The last one of each connection. */
   readonly #responses: WeakMap<Duplex, ServerResponse>;
+  /** The last one that each connection has begun to serve. */
+  readonly #exchanges: WeakMap<Socket, Http1Exchange>;
   readonly #unanswered: WeakMap<Socket, number>;
   #draining: boolean;
 
   constructor(options: Http1ServerOptions) {
     this.#options = options;
     this.#responses = new WeakMap();
+    this.#exchanges = new WeakMap();
     this.#unanswered = new WeakMap();
     this.#draining = false;
     const { limits, upgrade } = options;
@@ -56,6 +61,8 @@ export class Http1Server {
       },
       (request, response) => this.#onRequest(request, response),
     );
+    // Leaves it to each socket's `allowHalfOpen`. The switch is old, though not documented.
+    Object.assign(this.#server, { httpAllowHalfOpen: true });
     this.#server.on("connection", leaveUpgradeBodies);
     this.#server.on("clientError", (error: ClientError, socket) => this.#onClientError(error, socket));
     if (upgrade !== undefined)
@@ -74,6 +81,7 @@ export class Http1Server {
       this.#onRequest(upload.request, upload.response, upload.pieces);
       return;
     }
+    socket.prependListener("end", () => this.#onClientEnd(socket));
     this.#server.emit("connection", socket);
     // As if it had been read just now.
     socket.emit("data", withCarriageReturns(first));
@@ -93,6 +101,7 @@ export class Http1Server {
   #serve(request: IncomingMessage, response: ServerResponse, uploaded: AsyncIterable<Uint8Array> | undefined): void {
     if (request.socket.destroyed) return;
     const exchange = new Http1Exchange(request, response, this.#options.infoOf(request.socket), uploaded);
+    this.#exchanges.set(request.socket, exchange);
     response.on("finish", () => {
       // The connection counts as idle a little later.
       if (this.#draining) this.#options.clock.nextTurn(() => this.#server.closeIdleConnections());
@@ -112,6 +121,19 @@ export class Http1Server {
       // The last one may wait for the rest of its body.
       if (count(-1) === 1 && socket._handle?.reading === true) socket._handle.readStart();
     });
+  }
+
+  /**
+   * The client is gone, or has closed only its half, as `nc -N` does: nobody can tell. As in Go's server, its request is cancelled and may still be
+   * answered. In all other states the socket ends now.
+   */
+  #onClientEnd(socket: Socket): void {
+    const exchange = this.#exchanges.get(socket);
+    if (exchange === undefined || exchange.hasResponded || this.#unanswered.get(socket) !== 1) return;
+    socket.allowHalfOpen = true;
+    const timer = this.#options.clock.setTimer(HALF_CLOSED_MS_MAX, () => socket.destroy());
+    socket.once("close", () => timer.cancel());
+    exchange.cancel();
   }
 
   #onClientError(error: ClientError, socket: Duplex): void {
