@@ -6,13 +6,18 @@ import { type Clock, withTurns } from "../io/clock.ts";
 import { FileError } from "../io/file-system.ts";
 import { BoltDamagedError } from "../storage/bolt/errors.ts";
 
+/** The disk gave no bytes, or wrong ones. */
+export function isReadFailure(error: unknown): error is FileError | BoltDamagedError {
+  return error instanceof FileError || error instanceof BoltDamagedError;
+}
+
 export function readingTurns(clock: Clock, failed: (error: Error) => void): Clock {
   const guarded = (turn: () => void) => (): void => {
     try {
       turn();
     } catch (error) {
       // Anything else is a bug, and keeps its stack.
-      if (!(error instanceof FileError || error instanceof BoltDamagedError)) throw error;
+      if (!isReadFailure(error)) throw error;
       failed(error);
     }
   };

@@ -1,7 +1,7 @@
 /** A member's disk has damaged its database, which the member does not notice: it has the pages in memory. Copies of that file must not pass for good. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkSame, fallBehind, SNAPSHOTS } from "./lagging-follower.ts";
+import { checkSame, fallBehind, laggingFollower, SNAPSHOTS } from "./lagging-follower.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, put } from "./serving-cluster.ts";
 
@@ -28,12 +28,24 @@ for (const [what, place] of Object.entries(PLACES)) {
       await cluster.run(200);
       damage(leader);
     });
-    await cluster.run(3000);
+    assert.ok(await cluster.runUntil(() => next.running!.member.isLeader, 3000), "the leader hands over");
     assert.equal(follower.end, undefined, "it goes on");
-    assert.ok(follower.running!.member.appliedIndex < leader.running!.member.appliedIndex);
-    cluster.crash(leader, false);
-    assert.ok(await cluster.runUntil(() => next.running!.member.isLeader, 5000));
     await checkSame(cluster, next, follower);
+    assert.equal(leader.running!.member.state.backend.openReaders, 0);
+  });
+
+  test(`members with the same damage do not pass the leadership around for ever: ${what}`, async () => {
+    const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
+    const [follower, next] = cluster.nodes.filter((node) => node !== leader) as [SimulatedNode, SimulatedNode];
+    await put(cluster, leader, "first", VALUE);
+    await fallBehind(cluster, leader, follower, async () => {
+      await cluster.run(200);
+      for (const node of [leader, next]) damage(node);
+    });
+    await cluster.run(10_000);
+    const { member } = cluster.leader!.running!;
+    assert.ok(!(await cluster.runUntil(() => !member.isLeader, 20_000)));
+    assert.ok(follower.running!.member.appliedIndex < member.appliedIndex);
   });
 
   test(`a backup that could not be restored fails: ${what}`, async () => {
@@ -50,3 +62,20 @@ for (const [what, place] of Object.entries(PLACES)) {
     assert.equal(leader.running!.member.state.backend.openReaders, 0);
   });
 }
+
+test("a leader that cannot read its database for a follower hands over", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
+  const [follower, next] = cluster.nodes.filter((node) => node !== leader) as [SimulatedNode, SimulatedNode];
+  await fallBehind(cluster, leader, follower, () => cluster.run(200));
+  leader.disk.inject({ operations: ["read"], path: PATH, code: "EIO", times: 1000 });
+  await checkSame(cluster, next, follower);
+  assert.equal(leader.end, undefined);
+});
+
+test("a leader whose sound database is refused stays", async () => {
+  const { cluster, leader, follower } = await laggingFollower(1);
+  follower.disk.inject({ operations: ["rename"], code: "EIO", times: 2 });
+  await checkSame(cluster, leader, follower);
+  assert.equal(cluster.leader, leader);
+  assert.equal(leader.running!.member.state.backend.openReaders, 0);
+});

@@ -10,6 +10,7 @@ import { sleep } from "../../src/io/clock.ts";
 import type { MemberHost } from "../../src/server/member-host.ts";
 import type { MemberNetwork } from "../../src/server/member-parts.ts";
 import type { PeerTransport } from "../../src/server/peer-transport.ts";
+import { isReadFailure } from "../../src/server/reading-turns.ts";
 import type { RunningMember } from "../../src/server/running-member.ts";
 import type { Listener, SimulatedNetwork } from "./network.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -162,6 +163,10 @@ class SimulatedPeers implements PeerTransport, Listener {
       if (stored !== true || !isUp()) return false;
       // The answer may get lost: the sender then believes that it failed.
       return network.isOpen(target.name, this.#node.name);
+    } catch (error) {
+      // As `SnapshotSender`, which never rejects.
+      if (isReadFailure(error)) return false;
+      throw error;
     } finally {
       watch.cancel();
       channel.fail(new Error("the sender gave up"));

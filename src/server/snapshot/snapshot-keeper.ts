@@ -1,22 +1,18 @@
 /**
  * When raft's log is cut: snapshots in memory every hundred entries, on disk every --snapshot-count or `snapshotBytes`, and the whole database for a follower that
- * is too far behind (etcd server/etcdserver/server.go: snapshot, compactRaftLog, sendMergedSnap).
+ * is too far behind (etcd server/etcdserver/server.go: snapshot, compactRaftLog).
  *
  * Invariants:
  * - The database is durable up to a snapshot's index, in both of its meta pages, before anything below it is let go.
  * - While a follower is given a snapshot, and a while after, the entries behind it are kept, as far as memory allows.
  */
 import { idHex } from "../../base/bytes.ts";
-import { confStateOf } from "../../core/membership/conf-state-json.ts";
-import { loadMembership } from "../../core/membership/membership-store.ts";
-import { encodeV2Membership } from "../../core/membership/v2-snapshot.ts";
 import type { MemoryStorage } from "../../core/raft/memory-storage.ts";
 import { RaftError } from "../../core/raft/raft-error.ts";
 import { type Entry, type Message, NO_LIMIT, type Snapshot, snapshotIndex } from "../../core/raft/types.ts";
-import { SNAPSHOT_PIECE_BYTES } from "../../storage/bolt/snapshot.ts";
-import { loadConsistentIndex } from "../apply/consistent-index.ts";
 import type { MemberHost } from "../member-host.ts";
 import { ENTRY_OVERHEAD_BYTES } from "../memory-budget.ts";
+import { SentDatabases } from "./sent-databases.ts";
 
 /** Applied entries between compactions of raft's log in memory, and their bytes. */
 const MEMORY_COMPACTION_ENTRIES = 100;
@@ -33,6 +29,7 @@ interface Kept {
 export class SnapshotKeeper {
   readonly #member: MemberHost;
   readonly #storage: MemoryStorage;
+  readonly #databases: SentDatabases;
   #diskIndex: number;
   /** Of the entries that were applied since the last snapshot on disk; a start applies them again. */
   #bytesBehind: number;
@@ -50,6 +47,7 @@ export class SnapshotKeeper {
   constructor(member: MemberHost, storage: MemoryStorage) {
     this.#member = member;
     this.#storage = storage;
+    this.#databases = new SentDatabases(member);
     this.#diskIndex = snapshotIndex(storage.snapshot());
     this.#memoryIndex = this.#diskIndex;
     this.#lengths = [];
@@ -171,7 +169,7 @@ export class SnapshotKeeper {
     this.#inFlight++;
     let isDelivered = false;
     try {
-      isDelivered = await this.#sendDatabase(message);
+      isDelivered = await this.#databases.send(message);
     } catch (error) {
       logger.warn("failed to send a snapshot", { to: idHex(message.to), error: String(error) });
     }
@@ -179,28 +177,5 @@ export class SnapshotKeeper {
     // A time, not a timer: that would keep the process of a stopping member alive.
     if (isDelivered) this.#keptUntilMs = clock.now() + config.snapshotReleaseMs;
     return isDelivered;
-  }
-
-  async #sendDatabase(message: Message): Promise<boolean> {
-    const { logger, peers, state } = this.#member;
-    const database = await state.backend.snapshot();
-    // One buffer for all pieces: with a fresh one each V8 would collect the whole heap again and again.
-    const memory = new Uint8Array(SNAPSHOT_PIECE_BYTES);
-    database.allocate = (bytes) => memory.subarray(0, bytes);
-    try {
-      // Entries were applied while the snapshot was being made. Its index is the one inside it, or they would be applied twice.
-      const { index, term } = loadConsistentIndex(database.reader);
-      const membership = loadMembership(database.reader);
-      // From the members, not from the configuration stored beside them: in a restored backup that is the old cluster's.
-      const confState = confStateOf(membership.members);
-      const merged: Message = {
-        ...message,
-        snapshot: { data: encodeV2Membership(membership), metadata: { confState, index, term } },
-      };
-      logger.info("sending merged snapshot", { to: idHex(message.to), bytes: database.sizeBytes, index });
-      return await peers.sendSnapshot(merged, { totalBytes: database.sizeBytes, pieces: database });
-    } finally {
-      database.close();
-    }
   }
 }

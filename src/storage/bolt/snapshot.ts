@@ -22,6 +22,7 @@ export class BoltSnapshot {
   allocate: (bytes: number) => Uint8Array;
   readonly #onClose: () => void;
   #at: number;
+  #hasFailed: boolean;
   #closed: boolean;
 
   constructor(reader: BoltPinnedReader, onClose: () => void) {
@@ -30,7 +31,13 @@ export class BoltSnapshot {
     this.#onClose = onClose;
     this.sizeBytes = reader.sizeBytes;
     this.#at = 0;
+    this.#hasFailed = false;
     this.#closed = false;
+  }
+
+  /** {@link pieces} has given all that the file had: up to its end, or to a read that failed. */
+  get isExhausted(): boolean {
+    return this.#hasFailed || this.#at >= this.sizeBytes;
   }
 
   /** The next piece, undefined at the end. Pull one after the other: that is the backpressure. */
@@ -60,6 +67,9 @@ export class BoltSnapshot {
     try {
       for (let piece = await this.read(); piece !== undefined; piece = await this.read()) yield piece;
       if (check !== undefined && !this.#closed) await this.#walk(check);
+    } catch (error) {
+      this.#hasFailed = true;
+      throw error;
     } finally {
       this.close();
     }

@@ -1,0 +1,95 @@
+/**
+ * Gives followers the database that a MsgSnap stands for (etcd server/etcdserver/server.go, sendMergedSnap).
+ *
+ * DIVERGES: a leader whose file cannot be read back hands over, or the follower would never catch up (ADR 0032). It judges that by its own disk: a
+ * refusal may be the follower's fault.
+ */
+import { idHex } from "../../base/bytes.ts";
+import { confStateOf } from "../../core/membership/conf-state-json.ts";
+import { loadMembership } from "../../core/membership/membership-store.ts";
+import { encodeV2Membership } from "../../core/membership/v2-snapshot.ts";
+import { type Message, NONE } from "../../core/raft/types.ts";
+import { type BoltSnapshot, SNAPSHOT_PIECE_BYTES } from "../../storage/bolt/snapshot.ts";
+import { loadConsistentIndex } from "../apply/consistent-index.ts";
+import { entryCheck } from "../entry-check.ts";
+import type { MemberHost } from "../member-host.ts";
+import { successorOf } from "../raft/leadership-transfer.ts";
+import { isReadFailure } from "../reading-turns.ts";
+
+/** Members with the same damage would pass the leadership around for ever, and each change prolongs all leases. */
+const HANDOVERS_MAX = 3;
+
+export class SentDatabases {
+  readonly #member: MemberHost;
+  /** Who was asked to take over since a database was last delivered. */
+  #asked: bigint[];
+
+  constructor(member: MemberHost) {
+    this.#member = member;
+    this.#asked = [];
+  }
+
+  /** Sends the database as it is now; resolves to whether the follower has it. Rejects when it cannot be committed or read. */
+  async send(message: Message): Promise<boolean> {
+    const { logger, peers } = this.#member;
+    const database = await this.#pin();
+    try {
+      // Entries were applied while the snapshot was being made. Its index is the one inside it, or they would be applied twice.
+      const { index, term } = loadConsistentIndex(database.reader);
+      const membership = loadMembership(database.reader);
+      // From the members, not from the configuration stored beside them: in a restored backup that is the old cluster's.
+      const confState = confStateOf(membership.members);
+      const merged: Message = {
+        ...message,
+        snapshot: { data: encodeV2Membership(membership), metadata: { confState, index, term } },
+      };
+      logger.info("sending merged snapshot", { to: idHex(message.to), bytes: database.sizeBytes, index });
+      if (await peers.sendSnapshot(merged, { totalBytes: database.sizeBytes, pieces: database })) {
+        this.#asked = [];
+        return true;
+      }
+    } finally {
+      database.close();
+    }
+    // A transfer that the other end broke off says nothing about the file.
+    if (database.isExhausted) await this.#handOverIfDamaged(message.to);
+    return false;
+  }
+
+  async #pin(): Promise<BoltSnapshot> {
+    const database = await this.#member.state.backend.snapshot();
+    // One buffer for all pieces: with a fresh one each V8 would collect the whole heap again and again.
+    const memory = new Uint8Array(SNAPSHOT_PIECE_BYTES);
+    database.allocate = (bytes) => memory.subarray(0, bytes);
+    return database;
+  }
+
+  get #mayHandOver(): boolean {
+    return this.#member.isLeader && !this.#member.isStopping && this.#asked.length < HANDOVERS_MAX;
+  }
+
+  async #handOverIfDamaged(follower: bigint): Promise<void> {
+    if (!this.#mayHandOver) return;
+    const member = this.#member;
+    const damage = await this.#findDamage();
+    if (damage === undefined || !this.#mayHandOver) return;
+    member.logger.error("the database is damaged: a follower cannot be given it", { error: damage.message });
+    const untried = successorOf(member, new Set([follower, ...this.#asked]));
+    const transferee = untried === NONE ? successorOf(member, new Set([follower])) : untried;
+    if (transferee === NONE) return;
+    this.#asked.push(transferee);
+    member.transferLeader(transferee);
+  }
+
+  /** Reads the file as a backup would. */
+  async #findDamage(): Promise<Error | undefined> {
+    const database = await this.#pin();
+    try {
+      for await (const _ of database.pieces(entryCheck(this.#member.state.backend.path)));
+      return undefined;
+    } catch (error) {
+      if (!isReadFailure(error)) throw error;
+      return error;
+    }
+  }
+}
