@@ -43,6 +43,22 @@ test("a leader that is to be removed hands over first: no write fails or waits f
   }
 });
 
+test("a follower that is behind, and is asked to remove the leader, has another member take over", async () => {
+  const { cluster, leader } = await clusterOf(5, 1, { snapshotCatchupEntries: 5000 });
+  await cluster.run(6000);
+  const [behind, other] = cluster.nodes.filter((node) => node !== leader);
+  behind!.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 4000 });
+  cluster.blameDisk(behind!);
+  await put(cluster, leader, "key", "value");
+  cluster.toBeRemoved.add(leader);
+  const removal = behind!.running!.cluster.removeMember(leader.running!.member.memberId);
+  for (let i = 0; i < 40; i++) {
+    await cluster.await(requestPut(other!, "key"), 300, "a put");
+    await cluster.run(50);
+  }
+  await cluster.await(removal, 3000, "the removal");
+});
+
 test("a leader that is asked to remove itself answers that it did, though it hears so only from those who refuse it", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   await cluster.run(6000);

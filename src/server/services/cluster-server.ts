@@ -93,12 +93,27 @@ export class MemberClusterServer implements ClusterServer {
   async #replaceLeader(leader: bigint): Promise<void> {
     const member = this.#member;
     const { clock, config, memberId } = member;
-    const successor = leader === memberId ? successorOf(member, new Set()) : memberId;
-    if (successor === NONE) return;
+    // No write is taken until the successor has caught up. A follower does not know how far the others are.
+    const takesOver = leader !== memberId && (await this.#isUpToDate());
+    const other = takesOver ? NONE : successorOf(member, new Set([leader]));
+    const successor = other === NONE ? memberId : other;
+    if (successor === leader || member.leader !== leader) return;
     // Raft gives it up by then.
     await transferTo(member, successor, clock.now() + config.electionTicks * config.heartbeatIntervalMs);
     // What waited there meanwhile goes on to the successor, which takes nothing from a member that was removed.
     await sleep(clock, 3 * config.heartbeatIntervalMs);
+  }
+
+  /** Whether this member applies what is committed now within a few heartbeats. */
+  #isUpToDate(): Promise<boolean> {
+    const { clock, config, reads } = this.#member;
+    return new Promise((resolve) => {
+      const timer = clock.setTimer(3 * config.heartbeatIntervalMs, () => resolve(false));
+      reads.add((error) => {
+        timer.cancel();
+        resolve(error === undefined);
+      });
+    });
   }
 
   async updateMember(id: bigint, peerURLs: readonly string[], call?: AskingCall): Promise<readonly ClusterMember[]> {
