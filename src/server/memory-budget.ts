@@ -23,6 +23,8 @@ export interface MemoryBudget {
   readonly catchupBytes: number;
   /** The same while a follower is given the database, and for `snapshotReleaseMs` after that. */
   readonly catchupAfterSnapshotBytes: number;
+  /** Own writes of one class of sizes that are proposed and not applied. Less shortens the wait of other requests, and lowers the rate (ADR 0052). */
+  readonly proposalWindowBytes: number;
 }
 
 export function memoryBudget(memoryBytes: number): MemoryBudget {
@@ -34,6 +36,7 @@ export function memoryBudget(memoryBytes: number): MemoryBudget {
     watchTotalBytes: share(8, 256 << 20),
     catchupBytes: share(8, 256 << 20),
     catchupAfterSnapshotBytes: share(4, Number.POSITIVE_INFINITY),
+    proposalWindowBytes: share(64, 8 << 20),
   };
 }
 

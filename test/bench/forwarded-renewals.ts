@@ -8,11 +8,10 @@
 import { spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
 import { LeaseService } from "../../src/proto/generated/rpc.ts";
 import { type Kind, ProcessCluster } from "../real/process-cluster.ts";
 import { reference } from "../real/reference.ts";
+import { dial } from "./dial.ts";
 
 const { values: options } = parseArgs({
   options: { ours: { type: "string", multiple: true, default: ["dist/cli/etcd.js"] } },
@@ -21,11 +20,6 @@ const SECONDS = 5;
 const IDS = Array.from({ length: 1000 }, (_, i) => BigInt(i + 1));
 const PUTS = ["put", "--clients=100", "--conns=100", "--val-size=100000", "--total=1000000"];
 const { leaseGrant, leaseKeepAlive } = LeaseService;
-
-function dial(url: string): Promise<GrpcChannel> {
-  const { hostname, port } = new URL(url);
-  return GrpcChannel.dial({ clock: new NodeClock(), address: { host: hostname, port: Number(port) } });
-}
 
 async function renewalsPerSecond(url: string, streams: readonly (readonly bigint[])[]): Promise<number> {
   const channel = await dial(url);

@@ -61,6 +61,8 @@ export interface TimedRead {
 export interface WaitingCall {
   settle(response: EncodedResponse | undefined, error: EtcdError | undefined): void;
   readonly abandoned: boolean;
+  /** Its deadline and connection decide when a large write has its turn. */
+  readonly call?: ServerCall | undefined;
   /** Where the call came from, for the log. */
   readonly remoteAddress?: string | undefined;
   readonly span?: Span | undefined;

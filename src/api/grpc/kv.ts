@@ -24,29 +24,29 @@ import { copied, decoded } from "./received-message.ts";
 import { sendPieces } from "./send-pieces.ts";
 
 class ProposedCall implements WaitingCall {
-  readonly #call: ServerCall;
+  readonly call: ServerCall;
   readonly span: Span | undefined;
 
   constructor(call: ServerCall, span: Span | undefined) {
-    this.#call = call;
+    this.call = call;
     this.span = span;
   }
 
   settle(response: EncodedResponse | undefined, error: EtcdError | undefined): void {
     this.span?.end();
-    if (error !== undefined) this.#call.fail(error);
+    if (error !== undefined) this.call.fail(error);
     else if (response instanceof EncodedPieces) {
-      sendPieces(this.#call, response.pieces);
-      this.#call.end();
-    } else this.#call.reply(response!);
+      sendPieces(this.call, response.pieces);
+      this.call.end();
+    } else this.call.reply(response!);
   }
 
   get abandoned(): boolean {
-    return this.#call.cancelled;
+    return this.call.cancelled;
   }
 
   get remoteAddress(): string {
-    return this.#call.connection.remoteAddress;
+    return this.call.connection.remoteAddress;
   }
 }
 

@@ -95,6 +95,7 @@ export class MemberRaft {
       ids,
       clock,
       requestBytesMax: config.maxRequestBytes,
+      windowBytes: config.proposalWindowBytes,
       priorityRequests: config.features.PriorityRequest,
       applyLag: () => this.log.committedIndex - appliedIndex(),
       refusal: () => member.misplacement,
@@ -142,6 +143,7 @@ export class MemberRaft {
     this.log.committed(entries.at(-1)!.index);
     this.#decisions.applyEntries(entries, () => {
       done();
+      this.proposer.applied();
       this.#soleVoter.campaignIfAlone();
     });
   }

@@ -12,7 +12,7 @@ import type { OutcomeHistograms } from "../monitoring/outcome-histograms.ts";
 import { REQUEST_TYPE_NAMES } from "../monitoring/request-types.ts";
 
 /** The call of a client that asks. */
-export type AskingCall = Partial<Pick<ServerCall, "cancelled">>;
+export type AskingCall = Partial<Pick<ServerCall, "cancelled" | "deadlineMs" | "connection">>;
 
 export interface PendingRequest {
   /** Called exactly once: with the encoded response, or with the error that refused it or ended the wait. */
@@ -46,14 +46,14 @@ export interface PendingSlot {
 
 export class PendingRequests {
   readonly #slots: IdTable<PendingSlot>;
-  readonly #timeoutMs: number;
+  readonly timeoutMs: number;
   readonly #seconds: OutcomeHistograms<string>;
   #closedWith: EtcdError | undefined;
 
   /** `seconds` (etcd_server_request_duration_seconds) gets the requests that ended without a response too: a cluster without a leader has no others. */
   constructor(timeoutMs: number, seconds: OutcomeHistograms<string>) {
     this.#slots = new IdTable();
-    this.#timeoutMs = timeoutMs;
+    this.timeoutMs = timeoutMs;
     this.#seconds = seconds;
     this.#closedWith = undefined;
   }
@@ -66,6 +66,11 @@ export class PendingRequests {
   add(suffix: number, startMs: number, request: PendingRequest, field: number = 0): void {
     if (this.#closedWith !== undefined) request.settle(undefined, this.#closedWith);
     else this.#slots.add({ id: suffix, startMs, request, field });
+  }
+
+  /** True until the request is settled. */
+  has(suffix: number): boolean {
+    return this.#slots.get(suffix) !== undefined;
   }
 
   /** True while somebody waits for this request. */
@@ -88,7 +93,7 @@ export class PendingRequests {
   /** Settles what has waited longer than the timeout, the oldest first; `errorFor` gets the time each request started. Returns how many. */
   expire(nowMs: number, errorFor: (startMs: number) => EtcdError): number {
     if (this.#slots.size === 0) return 0;
-    const expired = this.#slots.all().filter((slot) => nowMs - slot.startMs >= this.#timeoutMs);
+    const expired = this.#slots.all().filter((slot) => nowMs - slot.startMs >= this.timeoutMs);
     expired.sort((a, b) => a.startMs - b.startMs || a.id - b.id);
     for (const { id, startMs } of expired) this.fail(id, nowMs, errorFor(startMs));
     return expired.length;

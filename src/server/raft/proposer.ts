@@ -11,6 +11,7 @@ import type { ConfChange } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { AppliedRequest, AskingCall, PendingRequest, PendingRequests } from "./pending-requests.ts";
+import { ProposalWindow, type ProposalWindowOwner } from "./proposal-window.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 import type { RequestIdGenerator } from "./request-id.ts";
 
@@ -18,6 +19,10 @@ import type { RequestIdGenerator } from "./request-id.ts";
 const APPLY_LAG_MAX = 5000;
 /** What lease revocations may use beyond that with the feature gate PriorityRequest. */
 const PRIORITY_APPLY_LAG_MAX = 10_000;
+/** Writes up to this share of a window, normally 4 KiB, are proposed at once. */
+const SMALL_SHARE = 1 / 2048;
+/** Those up to this share, normally 64 KiB, have a window of their own, so that they do not wait for the largest. */
+const MEDIUM_SHARE = 1 / 128;
 
 export class Proposer {
   readonly #driver: RaftDriver;
@@ -30,6 +35,9 @@ export class Proposer {
   readonly #applyLag: () => number;
   /** Why the member takes no writes at all for now. */
   readonly #refusal: () => EtcdError | undefined;
+  readonly #windowBytes: number;
+  readonly #mediumWrites: ProposalWindow;
+  readonly #largeWrites: ProposalWindow;
   /** Requests that were not committed, as far as this member knows. */
   failed: number;
 
@@ -39,6 +47,7 @@ export class Proposer {
     ids: RequestIdGenerator;
     clock: Clock;
     requestBytesMax: number;
+    windowBytes: number;
     priorityRequests: boolean;
     applyLag: () => number;
     refusal: () => EtcdError | undefined;
@@ -51,6 +60,14 @@ export class Proposer {
     this.#priorityRequests = options.priorityRequests;
     this.#applyLag = options.applyLag;
     this.#refusal = options.refusal;
+    const owner: ProposalWindowOwner = {
+      propose: (data, suffix) => this.#driver.propose(data, suffix),
+      isPending: (suffix) => this.#pending.has(suffix),
+      cancelIfUnwanted: (suffix) => this.cancelIfUnwanted(suffix),
+    };
+    this.#windowBytes = options.windowBytes;
+    this.#mediumWrites = new ProposalWindow(options.windowBytes, owner);
+    this.#largeWrites = new ProposalWindow(options.windowBytes, owner);
     this.failed = 0;
   }
 
@@ -77,7 +94,24 @@ export class Proposer {
     }
     this.#pending.add(suffix, this.#clock.now(), waiting, field);
     waiting.span?.event("Send raft proposal");
-    this.#driver.propose(data, suffix, waiting.goesFirst);
+    // Only clients send these. The member's own requests, such as checkpoints of leases, rely on their order.
+    if (data.length > SMALL_SHARE * this.#windowBytes && (field === RequestField.Put || field === RequestField.Txn))
+      this.#proposeInWindow(data, suffix, waiting);
+    else this.#driver.propose(data, suffix, waiting.goesFirst);
+  }
+
+  #proposeInWindow(data: Uint8Array, suffix: number, { call }: PendingRequest): void {
+    const nowMs = this.#clock.now();
+    const deadlineMs = Math.min(call?.deadlineMs ?? Number.POSITIVE_INFINITY, nowMs + this.#pending.timeoutMs);
+    const window = data.length > MEDIUM_SHARE * this.#windowBytes ? this.#largeWrites : this.#mediumWrites;
+    window.add({ data, suffix, deadlineMs, connection: call?.connection }, nowMs);
+  }
+
+  /** Entries were applied: writes that wait may have room now. */
+  applied(): void {
+    const nowMs = this.#clock.now();
+    this.#mediumWrites.advance(nowMs);
+    this.#largeWrites.advance(nowMs);
   }
 
   #lagRefusal(field: RequestField): EtcdError | undefined {
@@ -134,6 +168,9 @@ export class Proposer {
 
   /** Time passes: gives up on requests that waited too long. */
   tick(errorFor: (startMs: number) => EtcdError): void {
-    this.failed += this.#pending.expire(this.#clock.now(), errorFor);
+    const nowMs = this.#clock.now();
+    this.failed += this.#pending.expire(nowMs, errorFor);
+    this.#mediumWrites.tick(nowMs);
+    this.#largeWrites.tick(nowMs);
   }
 }

@@ -1,0 +1,90 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ProposalWindow } from "./proposal-window.ts";
+
+/** A window for so many proposals of ten bytes. */
+function windowOf(count: number, onCancel?: () => void) {
+  const proposed: number[] = [];
+  const pending = new Set<number>();
+  const unwanted = new Set<number>();
+  const window = new ProposalWindow(10 * count, {
+    propose: (_data, suffix) => void proposed.push(suffix),
+    isPending: (suffix) => pending.has(suffix),
+    cancelIfUnwanted(suffix): boolean {
+      if (unwanted.has(suffix) && pending.delete(suffix)) onCancel?.();
+      return unwanted.has(suffix);
+    },
+  });
+  const add = (suffix: number, { connection = "a", deadlineMs = 7000, bytes = 10 } = {}): void => {
+    pending.add(suffix);
+    window.add({ data: new Uint8Array(bytes), suffix, deadlineMs, connection }, 0);
+  };
+  /** All that are in flight are applied, at each of these times. */
+  const applyAt = (...timesMs: number[]): void => {
+    for (const nowMs of timesMs) {
+      for (const suffix of proposed) pending.delete(suffix);
+      window.advance(nowMs);
+    }
+  };
+  return { window, proposed, pending, unwanted, add, applyAt };
+}
+
+test("proposals wait for room, and one that is larger than the window has its turn too", () => {
+  const { window, proposed, pending, add, applyAt } = windowOf(2);
+  for (const suffix of [1, 2, 3, 4]) add(suffix, { bytes: suffix === 3 ? 100 : 10 });
+  window.advance(1);
+  assert.deepEqual(proposed, [1, 2]);
+  pending.delete(2);
+  window.advance(2);
+  assert.deepEqual(proposed, [1, 2, 3]);
+  applyAt(3, 4);
+  assert.deepEqual(proposed, [1, 2, 3, 4]);
+});
+
+test("connections take turns", () => {
+  const { proposed, add, applyAt } = windowOf(1);
+  for (const suffix of [1, 2, 3, 4]) add(suffix);
+  for (const suffix of [5, 6]) add(suffix, { connection: "b" });
+  applyAt(1, 2, 3, 4, 5);
+  assert.deepEqual(proposed, [1, 2, 5, 3, 6, 4]);
+});
+
+test("proposals that can still succeed go before those that are late, of any connection", () => {
+  const { proposed, add, applyAt } = windowOf(1);
+  for (const suffix of [1, 2, 3]) add(suffix, { deadlineMs: 150 });
+  add(4);
+  for (const suffix of [5, 6]) add(suffix, { connection: "b" });
+  applyAt(100, 200, 300, 400, 500);
+  assert.deepEqual(proposed, [1, 4, 5, 6, 3, 2]);
+});
+
+test("a proposal that seemed late after one slow write gets its place back", () => {
+  const { proposed, add, applyAt } = windowOf(1);
+  for (const suffix of [1, 2, 3, 4]) add(suffix, { deadlineMs: suffix === 2 ? 1500 : 7000 });
+  applyAt(1000, 1010, 1020);
+  assert.deepEqual(proposed, [1, 3, 2, 4]);
+});
+
+test("a proposal that was lost gives up its room after two seconds", () => {
+  const { window, proposed, add } = windowOf(1);
+  for (const suffix of [1, 2, 3]) add(suffix);
+  window.tick(1999);
+  assert.deepEqual(proposed, [1]);
+  window.tick(2000);
+  assert.deepEqual(proposed, [1, 2]);
+});
+
+test("what nobody wants is not proposed, and its end may add another proposal", () => {
+  for (const endsAtTick of [true, false]) {
+    const { window, proposed, pending, unwanted, add, applyAt } = windowOf(1, () => add(4));
+    for (const suffix of [1, 2, 3]) add(suffix);
+    unwanted.add(2);
+    if (endsAtTick) window.tick(0);
+    assert.equal(pending.has(2), !endsAtTick);
+    applyAt(1, 2, 3, 4);
+    assert.deepEqual(
+      proposed.toSorted((a, b) => a - b),
+      [1, 3, 4],
+    );
+  }
+});

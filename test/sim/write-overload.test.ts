@@ -1,0 +1,31 @@
+/** More large writes come at once than a member proposes (ADR 0052). */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { clusterOf, requestPut } from "./serving-cluster.ts";
+
+for (const at of ["leader", "follower"]) {
+  test(`smaller writes pass the large ones that wait at a ${at}, and each is applied once`, async () => {
+    const config = { proposalWindowBytes: 200_000, snapshotCatchupEntries: 5000 };
+    const { cluster, leader } = await clusterOf(3, 1, config, { busy: false });
+    const node = at === "leader" ? leader : cluster.nodes.find((each) => each !== leader)!;
+    const { store } = node.running!.member.state;
+    const before = store.revision;
+    const answered: number[] = [];
+    const sizes = [...Array.from({ length: 60 }, () => 100_000), 1000, 10];
+    const puts = sizes.map((bytes) => requestPut(node, "key", bytes).then(() => answered.push(bytes)));
+    // Two of them at each tick would take longer.
+    await cluster.await(Promise.all(puts), 1000, "the puts");
+    assert.deepEqual(answered.slice(0, 4), [100_000, 100_000, 1000, 10]);
+    await cluster.run(3000);
+    assert.equal(store.revision, before + sizes.length);
+  });
+}
+
+test("writes that wait at a follower are not lost with its leader", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, { proposalWindowBytes: 200_000 });
+  const follower = cluster.nodes.find((node) => node !== leader)!;
+  cluster.network.isolate(leader);
+  const puts = Array.from({ length: 20 }, () => requestPut(follower, "key", 100_000));
+  const outcomes = await cluster.await(Promise.allSettled(puts), 10_000, "the puts");
+  assert.equal(outcomes.filter(({ status }) => status === "fulfilled").length, 18);
+});
