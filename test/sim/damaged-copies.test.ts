@@ -75,7 +75,7 @@ test("a leader that cannot read its database for a follower hands over", async (
 test("a leader whose sound database is refused stays", async () => {
   const { cluster, leader, follower } = await laggingFollower(1);
   follower.disk.inject({ operations: ["rename"], code: "EIO", times: 2 });
+  assert.ok(!(await cluster.runUntil(() => !leader.running!.member.isLeader, 3000)));
   await checkSame(cluster, leader, follower);
-  assert.equal(cluster.leader, leader);
   assert.equal(leader.running!.member.state.backend.openReaders, 0);
 });
