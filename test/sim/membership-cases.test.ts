@@ -59,6 +59,21 @@ test("a follower that is behind, and is asked to remove the leader, has another 
   await cluster.await(removal, 3000, "the removal");
 });
 
+test("a slow follower that removes the leader takes over itself if the other one does not", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, { snapshotCatchupEntries: 5000 });
+  await cluster.run(6000);
+  const [asked, other] = cluster.nodes.filter((node) => node !== leader);
+  asked!.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 400 });
+  await put(cluster, leader, "key", "value");
+  other!.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 4000 });
+  for (const node of [asked!, other!]) cluster.blameDisk(node);
+  const written = requestPut(leader, "key");
+  cluster.toBeRemoved.add(leader);
+  const removal = asked!.running!.cluster.removeMember(leader.running!.member.memberId);
+  await cluster.await(Promise.all([written, removal]), 3000, "the removal");
+  assert.equal(cluster.leader?.name, asked!.name);
+});
+
 test("a leader that is asked to remove itself answers that it did, though it hears so only from those who refuse it", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   await cluster.run(6000);

@@ -96,10 +96,13 @@ export class MemberClusterServer implements ClusterServer {
     // No write is taken until the successor has caught up. A follower does not know how far the others are.
     const takesOver = leader !== memberId && (await this.#isUpToDate());
     const other = takesOver ? NONE : successorOf(member, new Set([leader]));
-    const successor = other === NONE ? memberId : other;
-    if (successor === leader || member.leader !== leader) return;
-    // Raft gives it up by then.
-    await transferTo(member, successor, clock.now() + config.electionTicks * config.heartbeatIntervalMs);
+    const successors = [other, memberId].filter((id) => id !== NONE && id !== leader);
+    if (successors.length === 0) return;
+    for (const successor of successors) {
+      // Raft gives it up by then.
+      const endMs = clock.now() + config.electionTicks * config.heartbeatIntervalMs;
+      if (member.leader === leader) await transferTo(member, successor, endMs);
+    }
     // What waited there meanwhile goes on to the successor, which takes nothing from a member that was removed.
     await sleep(clock, 3 * config.heartbeatIntervalMs);
   }
