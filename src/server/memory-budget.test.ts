@@ -13,7 +13,8 @@ test("from 2 GiB on, a member keeps the same, but for the entries around a snaps
       watchTotalBytes: 256 * MIB,
       catchupBytes: 256 * MIB,
       catchupAfterSnapshotBytes: memoryBytes / 4,
-      proposalWindowBytes: 8 * MIB,
+      proposalWindowBytes: 2 * MIB,
+      waitingProposalBytes: 320 * MIB,
     });
   }
 });

@@ -23,8 +23,10 @@ export interface MemoryBudget {
   readonly catchupBytes: number;
   /** The same while a follower is given the database, and for `snapshotReleaseMs` after that. */
   readonly catchupAfterSnapshotBytes: number;
-  /** Own writes of one class of sizes that are proposed and not applied. Less shortens the wait of other requests, and lowers the rate (ADR 0052). */
+  /** Own writes of one class of sizes that are proposed and not applied, from which on further ones may wait (ADR 0052). */
   readonly proposalWindowBytes: number;
+  /** Those that wait, from which on further ones are refused. */
+  readonly waitingProposalBytes: number;
 }
 
 export function memoryBudget(memoryBytes: number): MemoryBudget {
@@ -36,7 +38,8 @@ export function memoryBudget(memoryBytes: number): MemoryBudget {
     watchTotalBytes: share(8, 256 << 20),
     catchupBytes: share(8, 256 << 20),
     catchupAfterSnapshotBytes: share(4, Number.POSITIVE_INFINITY),
-    proposalWindowBytes: share(64, 8 << 20),
+    proposalWindowBytes: share(256, 2 << 20),
+    waitingProposalBytes: share(6, 320 << 20),
   };
 }
 

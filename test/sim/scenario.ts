@@ -125,8 +125,8 @@ export function variantOf(seed: number): Partial<MemberConfig> {
   const heartbeatIntervalMs = [50, 50, 100][random.integer(3)]!;
   const electionTicks = [10, 10, 20][random.integer(3)]!;
   const writeStepsMs = random.chance(0.2) ? 2 : 0;
-  // Room for two or three small writes.
-  const proposalWindowBytes = random.chance(0.2) ? 100 : 8 << 20;
+  // Room for a few small writes.
+  const proposalWindowBytes = random.chance(0.2) ? 50 : 2 << 20;
   return {
     heartbeatIntervalMs,
     electionTicks,

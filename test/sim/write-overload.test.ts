@@ -13,8 +13,8 @@ for (const at of ["leader", "follower"]) {
     const answered: number[] = [];
     const sizes = [...Array.from({ length: 60 }, () => 100_000), 1000, 10];
     const puts = sizes.map((bytes) => requestPut(node, "key", bytes).then(() => answered.push(bytes)));
-    // Two of them at each tick would take longer.
-    await cluster.await(Promise.all(puts), 1000, "the puts");
+    // Less than it would take if room were looked for only at each tick.
+    await cluster.await(Promise.all(puts), 150, "the puts");
     assert.deepEqual(answered.slice(0, 4), [100_000, 100_000, 1000, 10]);
     await cluster.run(3000);
     assert.equal(store.revision, before + sizes.length);
@@ -28,4 +28,22 @@ test("writes that wait at a follower are not lost with its leader", async () => 
   const puts = Array.from({ length: 20 }, () => requestPut(follower, "key", 100_000));
   const outcomes = await cluster.await(Promise.allSettled(puts), 10_000, "the puts");
   assert.equal(outcomes.filter(({ status }) => status === "fulfilled").length, 18);
+});
+
+test("a member whose syncs are slow puts more writes into each", async () => {
+  const { cluster, leader } = await clusterOf(1, 1, { proposalWindowBytes: 20_000 }, { busy: false });
+  leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 100, times: 1000 });
+  const puts = Array.from({ length: 160 }, () => requestPut(leader, "key", 10_000));
+  await cluster.await(Promise.all(puts), 4000, "the puts");
+});
+
+test("large writes that find no room to wait are refused, and not applied", async () => {
+  const { cluster, leader } = await clusterOf(1, 1, { proposalWindowBytes: 100_000, waitingProposalBytes: 100_000 });
+  const { store } = leader.running!.member.state;
+  const before = store.revision;
+  const taken = [1, 2].map(() => requestPut(leader, "key", 100_000));
+  await assert.rejects(requestPut(leader, "key", 100_000), { kind: "RequestTooManyRequests" });
+  await cluster.await(Promise.all(taken), 1000, "the puts");
+  await cluster.run(3000);
+  assert.equal(store.revision, before + 2);
 });

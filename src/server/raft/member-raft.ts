@@ -95,7 +95,7 @@ export class MemberRaft {
       ids,
       clock,
       requestBytesMax: config.maxRequestBytes,
-      windowBytes: config.proposalWindowBytes,
+      windowLimits: config,
       priorityRequests: config.features.PriorityRequest,
       applyLag: () => this.log.committedIndex - appliedIndex(),
       refusal: () => member.misplacement,

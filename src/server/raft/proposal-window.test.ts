@@ -2,12 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ProposalWindow } from "./proposal-window.ts";
 
-/** A window for so many proposals of ten bytes. */
-function windowOf(count: number, onCancel?: () => void) {
+/** A window for one proposal at a time, however it grows. */
+function windowOf(onCancel?: () => void) {
   const proposed: number[] = [];
   const pending = new Set<number>();
   const unwanted = new Set<number>();
-  const window = new ProposalWindow(10 * count, {
+  const limits = { proposalWindowBytes: 1, waitingProposalBytes: 1_000_000 };
+  const window = new ProposalWindow(limits, {
     propose: (_data, suffix) => void proposed.push(suffix),
     isPending: (suffix) => pending.has(suffix),
     cancelIfUnwanted(suffix): boolean {
@@ -15,9 +16,9 @@ function windowOf(count: number, onCancel?: () => void) {
       return unwanted.has(suffix);
     },
   });
-  const add = (suffix: number, { connection = "a", deadlineMs = 7000, bytes = 10 } = {}): void => {
+  const add = (suffix: number, { connection = "a", deadlineMs = 7000, bytes = 100 } = {}): boolean => {
     pending.add(suffix);
-    window.add({ data: new Uint8Array(bytes), suffix, deadlineMs, connection }, 0);
+    return window.add({ data: new Uint8Array(bytes), suffix, deadlineMs, connection }, 0);
   };
   /** All that are in flight are applied, at each of these times. */
   const applyAt = (...timesMs: number[]): void => {
@@ -29,20 +30,24 @@ function windowOf(count: number, onCancel?: () => void) {
   return { window, proposed, pending, unwanted, add, applyAt };
 }
 
-test("proposals wait for room, and one that is larger than the window has its turn too", () => {
-  const { window, proposed, pending, add, applyAt } = windowOf(2);
-  for (const suffix of [1, 2, 3, 4]) add(suffix, { bytes: suffix === 3 ? 100 : 10 });
-  window.advance(1);
-  assert.deepEqual(proposed, [1, 2]);
-  pending.delete(2);
-  window.advance(2);
-  assert.deepEqual(proposed, [1, 2, 3]);
-  applyAt(3, 4);
-  assert.deepEqual(proposed, [1, 2, 3, 4]);
+test("what waits is bounded, and one connection cannot take all that room", () => {
+  const { window, unwanted, add, applyAt } = windowOf();
+  let suffix = 0;
+  const taken = (connection: string): number => {
+    let count = 0;
+    while (count < 100 && add(++suffix, { connection, bytes: 100_000 })) count++;
+    return count;
+  };
+  assert.deepEqual([taken("a"), taken("b"), taken("c")], [10, 1, 0]);
+  applyAt(1, 2);
+  assert.equal(taken("a"), 1);
+  unwanted.add(5);
+  window.tick(3);
+  assert.equal(taken("a"), 1);
 });
 
 test("connections take turns", () => {
-  const { proposed, add, applyAt } = windowOf(1);
+  const { proposed, add, applyAt } = windowOf();
   for (const suffix of [1, 2, 3, 4]) add(suffix);
   for (const suffix of [5, 6]) add(suffix, { connection: "b" });
   applyAt(1, 2, 3, 4, 5);
@@ -50,7 +55,7 @@ test("connections take turns", () => {
 });
 
 test("proposals that can still succeed go before those that are late, of any connection", () => {
-  const { proposed, add, applyAt } = windowOf(1);
+  const { proposed, add, applyAt } = windowOf();
   for (const suffix of [1, 2, 3]) add(suffix, { deadlineMs: 150 });
   add(4);
   for (const suffix of [5, 6]) add(suffix, { connection: "b" });
@@ -59,14 +64,14 @@ test("proposals that can still succeed go before those that are late, of any con
 });
 
 test("a proposal that seemed late after one slow write gets its place back", () => {
-  const { proposed, add, applyAt } = windowOf(1);
+  const { proposed, add, applyAt } = windowOf();
   for (const suffix of [1, 2, 3, 4]) add(suffix, { deadlineMs: suffix === 2 ? 1500 : 7000 });
   applyAt(1000, 1010, 1020);
   assert.deepEqual(proposed, [1, 3, 2, 4]);
 });
 
 test("a proposal that was lost gives up its room after two seconds", () => {
-  const { window, proposed, add } = windowOf(1);
+  const { window, proposed, add } = windowOf();
   for (const suffix of [1, 2, 3]) add(suffix);
   window.tick(1999);
   assert.deepEqual(proposed, [1]);
@@ -76,7 +81,7 @@ test("a proposal that was lost gives up its room after two seconds", () => {
 
 test("what nobody wants is not proposed, and its end may add another proposal", () => {
   for (const endsAtTick of [true, false]) {
-    const { window, proposed, pending, unwanted, add, applyAt } = windowOf(1, () => add(4));
+    const { window, proposed, pending, unwanted, add, applyAt } = windowOf(() => add(4));
     for (const suffix of [1, 2, 3]) add(suffix);
     unwanted.add(2);
     if (endsAtTick) window.tick(0);

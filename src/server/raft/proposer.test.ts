@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { FakeCall } from "../../../test/support/fake-call.ts";
 import type { EtcdError } from "../../base/etcd-error.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { Clock } from "../../io/clock.ts";
+import { memoryBudget } from "../memory-budget.ts";
 import { OutcomeHistograms } from "../monitoring/outcome-histograms.ts";
-import { PendingRequests } from "./pending-requests.ts";
+import { type AskingCall, PendingRequests } from "./pending-requests.ts";
 import { Proposer } from "./proposer.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 import { RequestIdGenerator } from "./request-id.ts";
@@ -19,7 +21,7 @@ test("a request whose caller gave up before there was a leader ends then, and co
     ids: new RequestIdGenerator(1n, 0),
     clock: { now: () => nowMs } as Clock,
     requestBytesMax: 1000,
-    windowBytes: 8 << 20,
+    windowLimits: memoryBudget(2 ** 31),
     priorityRequests: false,
     applyLag: () => 0,
     refusal: () => undefined,
@@ -48,7 +50,7 @@ test("what is too large is refused, and what comes while too much waits to be ap
     ids: new RequestIdGenerator(1n, 0),
     clock: { now: () => 0 } as Clock,
     requestBytesMax: 1000,
-    windowBytes: 8 << 20,
+    windowLimits: memoryBudget(2 ** 31),
     priorityRequests: true,
     applyLag: () => lag,
     refusal: () => undefined,
@@ -69,4 +71,36 @@ test("what is too large is refused, and what comes while too much waits to be ap
   lag = 10_001;
   assert.equal(outcome(RequestField.LeaseRevoke, 1), "RequestTooManyRequests");
   assert.equal(proposed, 3);
+});
+
+test("a large write waits by its call's deadline and connection; checkpoints of leases keep their order", () => {
+  const pending = new PendingRequests(7000, new OutcomeHistograms<string>([1]));
+  const inFlight: number[] = [];
+  let nowMs = 0;
+  const proposer = new Proposer({
+    driver: { propose: (_data: Uint8Array, id: number) => void inFlight.push(id) } as unknown as RaftDriver,
+    pending,
+    ids: new RequestIdGenerator(1n, 0),
+    clock: { now: () => nowMs } as Clock,
+    requestBytesMax: 1000,
+    windowLimits: { proposalWindowBytes: 1, waitingProposalBytes: 1_000_000 },
+    priorityRequests: false,
+    applyLag: () => 0,
+    refusal: () => undefined,
+  });
+  const order: string[] = [];
+  const propose = (name: string, call?: AskingCall, field: RequestField = RequestField.Put): void =>
+    proposer.propose(field, new Uint8Array(100), undefined, { call, settle: () => void order.push(name) });
+  propose("first");
+  propose("late", { deadlineMs: 150 });
+  propose("second");
+  propose("third");
+  propose("other connection", new FakeCall(), RequestField.Txn);
+  propose("checkpoint", undefined, RequestField.LeaseCheckpoint);
+  while (inFlight.length > 0) {
+    nowMs += 100;
+    for (const suffix of inFlight.splice(0)) pending.take(suffix)!.request.settle(undefined, undefined);
+    proposer.applied();
+  }
+  assert.deepEqual(order, ["first", "checkpoint", "second", "other connection", "third", "late"]);
 });

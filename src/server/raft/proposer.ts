@@ -11,7 +11,7 @@ import type { ConfChange } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { AppliedRequest, AskingCall, PendingRequest, PendingRequests } from "./pending-requests.ts";
-import { ProposalWindow, type ProposalWindowOwner } from "./proposal-window.ts";
+import { ProposalWindow, type ProposalWindowOwner, type WindowLimits } from "./proposal-window.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 import type { RequestIdGenerator } from "./request-id.ts";
 
@@ -19,10 +19,10 @@ import type { RequestIdGenerator } from "./request-id.ts";
 const APPLY_LAG_MAX = 5000;
 /** What lease revocations may use beyond that with the feature gate PriorityRequest. */
 const PRIORITY_APPLY_LAG_MAX = 10_000;
-/** Writes up to this share of a window, normally 4 KiB, are proposed at once. */
-const SMALL_SHARE = 1 / 2048;
+/** Writes up to this share of a window's least size, normally 8 KiB, are proposed at once. */
+const SMALL_SHARE = 1 / 256;
 /** Those up to this share, normally 64 KiB, have a window of their own, so that they do not wait for the largest. */
-const MEDIUM_SHARE = 1 / 128;
+const MEDIUM_SHARE = 1 / 32;
 
 export class Proposer {
   readonly #driver: RaftDriver;
@@ -47,7 +47,7 @@ export class Proposer {
     ids: RequestIdGenerator;
     clock: Clock;
     requestBytesMax: number;
-    windowBytes: number;
+    windowLimits: WindowLimits;
     priorityRequests: boolean;
     applyLag: () => number;
     refusal: () => EtcdError | undefined;
@@ -65,9 +65,9 @@ export class Proposer {
       isPending: (suffix) => this.#pending.has(suffix),
       cancelIfUnwanted: (suffix) => this.cancelIfUnwanted(suffix),
     };
-    this.#windowBytes = options.windowBytes;
-    this.#mediumWrites = new ProposalWindow(options.windowBytes, owner);
-    this.#largeWrites = new ProposalWindow(options.windowBytes, owner);
+    this.#windowBytes = options.windowLimits.proposalWindowBytes;
+    this.#mediumWrites = new ProposalWindow(options.windowLimits, owner);
+    this.#largeWrites = new ProposalWindow(options.windowLimits, owner);
     this.failed = 0;
   }
 
@@ -104,7 +104,8 @@ export class Proposer {
     const nowMs = this.#clock.now();
     const deadlineMs = Math.min(call?.deadlineMs ?? Number.POSITIVE_INFINITY, nowMs + this.#pending.timeoutMs);
     const window = data.length > MEDIUM_SHARE * this.#windowBytes ? this.#largeWrites : this.#mediumWrites;
-    window.add({ data, suffix, deadlineMs, connection: call?.connection }, nowMs);
+    if (!window.add({ data, suffix, deadlineMs, connection: call?.connection }, nowMs))
+      this.#pending.fail(suffix, nowMs, etcdError("RequestTooManyRequests"));
   }
 
   /** Entries were applied: writes that wait may have room now. */
