@@ -12,6 +12,7 @@ import type { LeaseClient } from "./lease-client.ts";
 import { isLinearizable } from "./linearizability.ts";
 import type { LockClients } from "./lock-client.ts";
 import type { Nemesis } from "./nemesis.ts";
+import type { SimulatedNode } from "./node.ts";
 import { put } from "./serving-cluster.ts";
 import { Violation } from "./violation.ts";
 import type { WatchClient } from "./watch-client.ts";
@@ -21,6 +22,12 @@ const SETTLE_MS = 60_000;
 const VERSIONS_MS = 30_000;
 /** A lease lives on for up to its time to live at each change of the leader, and is revoked at a limited rate. */
 const LEASES_MS = 23_000;
+
+/** It was removed, and has started again, before it had heard of any member: it has nobody to ask. The operator wipes it (docs/runbook.md). */
+function isRemovedUnaware({ running }: SimulatedNode, leader: SimulatedNode): boolean {
+  if (running === undefined || running.member.state.cluster.members().length > 0) return false;
+  return leader.running!.member.state.cluster.isRemoved(running.member.memberId);
+}
 
 /** After the harm a leader comes up, and all members come to the same applied index. */
 export async function settle(cluster: SimulatedCluster, nemesis: Nemesis): Promise<void> {
@@ -54,6 +61,7 @@ export async function settle(cluster: SimulatedCluster, nemesis: Nemesis): Promi
       const listed = members.find(({ peerURLs }) => peerURLs.includes(node.peerUrls[0]!));
       // A successor has no place while the member that it is to replace is listed.
       if (listed === undefined || (node.lives === 0 && listed.clientURLs.length > 0)) cluster.forget(node);
+      else if (isRemovedUnaware(node, leader)) cluster.forget(node);
       // Added by a request whose answer was lost with the process that was asked: the operator sees it in the list, and starts it.
       else if (node.lives === 0) cluster.start(node);
     }

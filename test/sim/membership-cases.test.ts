@@ -9,7 +9,9 @@ import { EntryType, NONE } from "../../src/core/raft/types.ts";
 import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
 import { PutRequest } from "../../src/proto/generated/rpc.ts";
 import { CONFIG } from "./cluster.ts";
+import { settle } from "./final-checks.ts";
 import { memberNetwork } from "./member-network.ts";
+import { Nemesis } from "./nemesis.ts";
 import { clusterOf, put, requestPut, settled } from "./serving-cluster.ts";
 
 test("what is proposed after the leader was removed waits for the next one", async () => {
@@ -344,4 +346,24 @@ test("the last member of a lost cluster becomes a new one with --force-new-clust
     assert.equal(member.state.store.revision, 7 + i);
     cluster.crash(leader, true);
   }
+});
+
+test("a member that was replaced before its first entry cannot know that, and a run settles without it", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  await cluster.run(6000);
+  const service = leader.running!.cluster;
+  const stale = cluster.prepareJoin();
+  const add = (id: bigint): Promise<unknown> =>
+    cluster.await(service.addMember(createMember({ id, peerURLs: stale.peerUrls, isLearner: true })), 1000, "adding");
+  await add(7n);
+  cluster.network.block(leader.name, stale.name);
+  cluster.start(stale);
+  assert.ok(await cluster.runUntil(() => stale.alive, 30_000));
+  cluster.crash(stale, false);
+  await cluster.await(service.removeMember(7n), 1000, "the removal");
+  await add(8n);
+  cluster.start(stale);
+  assert.ok(await cluster.runUntil(() => stale.alive, 5000));
+  await settle(cluster, new Nemesis(cluster, { random: cluster.random.fork(), faults: [], meanMs: 1000 }));
+  assert.deepEqual([cluster.nodes.length, cluster.nodes.includes(stale)], [3, false]);
 });

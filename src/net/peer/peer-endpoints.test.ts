@@ -142,6 +142,25 @@ test("requests that carry raft are refused with etcd's status and words", async 
   assert.equal(node.server.received.length, 1);
 });
 
+test("a member that knows nobody yet logs that it is asked under another ID", async (t) => {
+  const warned: unknown[] = [];
+  const logger: Logger = {
+    ...SILENT_LOGGER,
+    warn: (text, fields) => warned.push([text, fields?.["remote-peer-id-header"]]),
+  };
+  const stale = await startPeerNode(1n, { logger });
+  t.after(() => stale.close());
+  for (const to of ["1", "2"]) {
+    const headers = { ...PEER, "X-Raft-To": to };
+    const response = await fetch(`http://127.0.0.1:${stale.port}/raft/stream/message/5`, { headers });
+    assert.deepEqual([response.status, await response.text()], [404, "error sender not found\n"]);
+  }
+  assert.deepEqual(warned, [
+    ["failed to find remote peer in cluster", undefined],
+    ["ignored streaming request; ID mismatch", "2"],
+  ]);
+});
+
 test("a stream to another member than this one is refused", async () => {
   node.network.addPeer(5n, ["http://127.0.0.1:9"]);
   const reply = await ask("GET", "/raft/stream/message/5", { ...PEER, "X-Raft-To": "2" });

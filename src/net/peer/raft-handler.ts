@@ -128,17 +128,19 @@ export class RaftHandler {
       httpError(exchange, 410, "removed member", headers);
       return;
     }
+    // DIVERGES: etcd says this only of senders that it knows. A member that was replaced before its first entry knows none, and nobody tells it of its removal.
+    const to = exchange.header("x-raft-to") ?? "";
+    const isForOther = to !== idHex(local.memberId);
+    if (isForOther) logger.warn("ignored streaming request; ID mismatch", { ...fields, "remote-peer-id-header": to });
     if (!this.#parts.isPeer(from)) {
       // It may have joined after the last entry that we have applied.
       const urls = exchange.header("x-peerurls") ?? "";
       if (urls !== "") this.#parts.addRemote(from, urls.split(","));
-      logger.warn("failed to find remote peer in cluster", fields);
+      if (!isForOther) logger.warn("failed to find remote peer in cluster", fields);
       httpError(exchange, 404, "error sender not found", headers);
       return;
     }
-    const to = exchange.header("x-raft-to");
-    if (to !== idHex(local.memberId)) {
-      logger.warn("ignored streaming request; ID mismatch", { ...fields, "remote-peer-id-header": to ?? "" });
+    if (isForOther) {
       httpError(exchange, 412, "to field mismatch", headers);
       return;
     }
