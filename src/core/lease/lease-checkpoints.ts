@@ -9,6 +9,23 @@ import type { Lease } from "./lease.ts";
 /** Checkpoints in one raft entry. */
 const CHECKPOINTS_MAX = 1000;
 
+/** A checkpoint without a remaining time, from its proposal on. It takes back those that were proposed before it, and no later ones. */
+export class CheckpointClearing {
+  readonly checkpoint: LeaseCheckpoint;
+  readonly #lease: Lease;
+  readonly #proposedBefore: number;
+
+  constructor(lease: Lease) {
+    this.checkpoint = { id: lease.id, remainingTTL: 0 };
+    this.#lease = lease;
+    this.#proposedBefore = lease.proposedCheckpoints;
+  }
+
+  applied(): void {
+    this.#lease.clearedCheckpoints = Math.max(this.#lease.clearedCheckpoints, this.#proposedBefore);
+  }
+}
+
 export class LeaseCheckpoints {
   readonly #intervalMs: number;
   #timers: DueHeap<Lease>;
@@ -49,7 +66,7 @@ export class LeaseCheckpoints {
         // Until the checkpoint is applied (which sets the timer anew) or, when it was just renewed, until there is something to record.
         this.#timers.set(timer, nowMs + this.#intervalMs);
         if (remainingTTL >= lease.ttlSeconds) continue;
-        lease.isCheckpointing = true;
+        lease.proposedCheckpoints++;
         due.push({ id: lease.id, remainingTTL });
       }
     }

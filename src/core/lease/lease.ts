@@ -1,4 +1,4 @@
-/** One lease: its time to live, when it ends, and the keys that end with it. Changed by the lessor only. */
+/** One lease: its time to live, when it ends, and the keys that end with it. Changed by the lessor and its checkpoints only. */
 import { DueTimer } from "./due-heap.ts";
 import type { LeaseKeys } from "./lease-keys.ts";
 
@@ -34,8 +34,10 @@ export class Lease {
   readonly ttlSeconds: number;
   /** Last checkpoint; 0: none, the whole time to live counts. */
   remainingTtlSeconds: number;
-  /** Numbers of the primary terms in which the last checkpoint was proposed, and `#expiryMs` set. */
-  #checkpointTerm: number;
+  /** How many checkpoints this member has proposed, and how many of them came before a clearing that is applied. */
+  proposedCheckpoints: number;
+  clearedCheckpoints: number;
+  /** Number of the primary term in which `#expiryMs` was set. */
   #expiryTerm: number;
   #expiryMs: number;
   readonly expiryTimer: DueTimer<Lease>;
@@ -49,7 +51,8 @@ export class Lease {
     this.id = id;
     this.ttlSeconds = ttlSeconds;
     this.remainingTtlSeconds = remainingTtlSeconds;
-    this.#checkpointTerm = -1;
+    this.proposedCheckpoints = 0;
+    this.clearedCheckpoints = 0;
     this.#expiryTerm = -1;
     this.#expiryMs = 0;
     this.expiryTimer = new DueTimer<Lease>(this);
@@ -68,13 +71,9 @@ export class Lease {
     this.#expiryMs = expiryMs;
   }
 
-  /** The primary has proposed a checkpoint that is not applied yet. */
-  get isCheckpointing(): boolean {
-    return this.#checkpointTerm === this.#term.number;
-  }
-
-  set isCheckpointing(is: boolean) {
-    this.#checkpointTerm = is ? this.#term.number : -1;
+  /** A checkpoint counts, or may be on its way through the log. */
+  get hasCheckpoint(): boolean {
+    return this.remainingTtlSeconds > 0 || this.proposedCheckpoints > this.clearedCheckpoints;
   }
 
   /** The checkpointed rest, or the whole time to live. */

@@ -12,6 +12,7 @@ import { EtcdError } from "../../base/etcd-error.ts";
 import { Bucket } from "../mvcc/backend.ts";
 import { DueHeap, DueTimer } from "./due-heap.ts";
 import type { Lease } from "./lease.ts";
+import { CheckpointClearing } from "./lease-checkpoints.ts";
 import { Lessor, REVOKES_PER_SECOND } from "./lessor.ts";
 
 function promote(lessor: Lessor, extendMs: number, nowMs: number): void {
@@ -28,6 +29,8 @@ class World {
   #lessor: Lessor;
   #nowMs = 0;
   #log: string[] = [];
+  /** Of renewals, oldest first; `checkpoint id remaining=0` applies one. */
+  readonly #clearings: CheckpointClearing[] = [];
 
   constructor() {
     this.#lessor = this.#open();
@@ -78,6 +81,7 @@ class World {
         return;
       case "renew": {
         const result = lessor.renew(id, now);
+        if (result.kind === "checkpointed") this.#clearings.push(new CheckpointClearing(lessor.lookup(id)!));
         print(result.kind === "renewed" ? `renewed for ${result.ttlSeconds} s` : result.kind);
         return;
       }
@@ -119,6 +123,7 @@ class World {
         return;
       case "checkpoint":
         lessor.checkpoint(id, Number(options.get("remaining")), now);
+        if (options.get("remaining") === "0") this.#clearings.shift()?.applied();
         return;
       case "checkpoints-due":
         print(

@@ -43,7 +43,7 @@ export interface LessorOptions {
  * - renewed: `ttlSeconds` is the granted time to live.
  * - notFound, notPrimary: as etcd's errors.
  * - expired: wait for its revocation with {@link Lessor.awaitRevocation}; revoked is then notFound, demoted is notPrimary.
- * - checkpointed: a checkpoint with remaining time 0 has to be applied first; then call again.
+ * - checkpointed: a `CheckpointClearing` has to be applied first; then call again.
  */
 export type RenewResult =
   | { readonly kind: "renewed"; readonly ttlSeconds: number }
@@ -167,7 +167,6 @@ export class Lessor implements LeaseHooks {
     if (this.#primary && lease.expiryTimer.heap !== this.#expiries) this.#expireAt(lease, lease.expiryMs);
     // Only stored: the next promotion turns it into an expiry.
     lease.remainingTtlSeconds = remainingTtlSeconds;
-    lease.isCheckpointing = false;
     putLeaseRecord(this.#backend, lease);
     if (this.#primary) this.checkpoints.schedule(lease, nowMs);
   }
@@ -180,7 +179,7 @@ export class Lessor implements LeaseHooks {
     if (lease.expired(nowMs)) return EXPIRED;
     // DIVERGES: etcd looks at it with its own feature gate on only. Else each renewal gives what was left at the last checkpoint.
     // One that is under way would end the lease early at the next leader, too.
-    if (lease.remainingTtlSeconds > 0 || lease.isCheckpointing) return CHECKPOINTED;
+    if (lease.hasCheckpoint) return CHECKPOINTED;
     // DIVERGES: etcd takes back the time that the promotion added.
     this.#expireAt(lease, Math.max(nowMs, this.#overlapEndMs) + lease.ttlSeconds * 1000);
     this.#renewedTotal++;

@@ -8,6 +8,7 @@ import { LEASE_COST_BYTES } from "../../core/apply/quota-cost.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { type AttachedKeys, refuseLeaseRead, refuseLeaseRenew } from "../../core/auth/request-permission.ts";
+import { CheckpointClearing } from "../../core/lease/lease-checkpoints.ts";
 import { decodeLeaseKeys, encodeLeaseKeys, type LeaseTime } from "../../core/lease/lease-time.ts";
 import { inTurns, yieldTurn } from "../../io/clock.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
@@ -214,14 +215,17 @@ export class MemberLeaseServer implements LeaseServer {
           return undefined;
         }
         case "checkpointed":
-          // Prolonged for good: the followers must forget the remaining time before.
-          await member.proposer.request(
-            RequestField.LeaseCheckpoint,
-            LeaseCheckpointRequest.encode({ checkpoints: [{ id, remainingTTL: 0 }] }),
-            { identity: member.state.auth.rootInfo() },
-          );
+          await this.#clear(new CheckpointClearing(lessor.lookup(id)!));
       }
     }
+  }
+
+  /** Before a lease is prolonged for good, the followers must forget its remaining time. */
+  async #clear(clearing: CheckpointClearing): Promise<void> {
+    const { proposer, state } = this.#member;
+    const request = LeaseCheckpointRequest.encode({ checkpoints: [clearing.checkpoint] });
+    await proposer.request(RequestField.LeaseCheckpoint, request, { identity: state.auth.rootInfo() });
+    clearing.applied();
   }
 
   /**
