@@ -200,6 +200,9 @@ export class LongCalls {
     error: { readonly code: GrpcCode; readonly message: string },
   ): boolean {
     if (error.code !== Code.Unknown) return true;
+    // As in etcd, a leader that is removed takes no proposal until it ends.
+    const { state, memberId } = node.running!.member;
+    if (error.message === "raft proposal dropped" && state.cluster.isRemoved(memberId)) return true;
     // A snapshot of the leader takes the place of the database that was to be defragmented.
     return kind === "defragmentation" || this.#cluster.isDiskBlamed(node);
   }

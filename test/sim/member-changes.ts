@@ -6,6 +6,8 @@ import type { SimulatedNode } from "./node.ts";
 export class MemberChanges {
   readonly #tools: HarmTools;
   readonly #membersMin: number;
+  /** Never started, since nobody knew of their addition. It may be in a log all the same. */
+  readonly #setAside: SimulatedNode[];
   #changes: number;
   #removing: boolean;
   /** A disk was lost. The next one may be lost when its member has a successor. */
@@ -14,6 +16,7 @@ export class MemberChanges {
   constructor(tools: HarmTools) {
     this.#tools = tools;
     this.#membersMin = tools.cluster.nodes.length;
+    this.#setAside = [];
     this.#changes = 0;
     this.#removing = false;
     this.#replacing = false;
@@ -64,9 +67,11 @@ export class MemberChanges {
     try {
       await running.cluster.addMember(createMember({ id, peerURLs: node.peerUrls, isLearner }));
     } catch (error) {
-      // Whether it was added is not known: the node is there, in case it was; else it finds no place and is given up by calm(). One that was started is the
-      // member that it is to replace: whoever said that it was gone had not heard of it yet.
-      if (this.#memberOf(node)?.clientURLs.length !== 0) cluster.forget(node);
+      // Whether it was added is not known. One that is listed as started is the member that it is to replace: whoever said that it was gone had not heard of
+      // it yet.
+      const listed = this.#memberOf(node);
+      if (listed?.clientURLs.length !== 0) cluster.forget(node);
+      if (listed === undefined && node.lives === 0) this.#setAside.push(node);
       throw error;
     }
     if (node.lives === 0) cluster.start(node);
@@ -104,8 +109,12 @@ export class MemberChanges {
   /** Those that were added through a member that was lost before it could say so, and never started. Nor was one that they are to replace. */
   startAwaited(): void {
     const { cluster } = this.#tools;
-    for (const node of cluster.nodes)
-      if (node.lives === 0 && this.#memberOf(node)?.clientURLs.length === 0) cluster.start(node);
+    const isAwaited = (node: SimulatedNode): boolean =>
+      node.lives === 0 && this.#memberOf(node)?.clientURLs.length === 0;
+    for (const node of this.#setAside)
+      if (isAwaited(node) && cluster.nodes.every(({ name }) => name !== node.name))
+        cluster.nodes = [...cluster.nodes, node];
+    for (const node of cluster.nodes) if (isAwaited(node)) cluster.start(node);
   }
 
   /** What any of those that run knows of it. */
