@@ -15,6 +15,6 @@ test("calls and short streams do not reach V8's old generation", () => {
     program,
   ]);
   const bytes = JSON.parse(String(printed)) as Record<string, number>;
-  assert.deepEqual(Object.keys(bytes), ["get", "getWithSignal", "rangeStream", "renewal", "watch"]);
+  assert.deepEqual(Object.keys(bytes), ["get", "getWithSignal", "largeGet", "rangeStream", "renewal", "watch"]);
   for (const [name, each] of Object.entries(bytes)) assert.ok(each < BYTES_MAX, `${each} bytes for each ${name}`);
 });

@@ -10,6 +10,11 @@ export class GrowingBytes {
     return this.#bytes;
   }
 
+  /** With the room for more. */
+  get heldBytes(): number {
+    return this.#bytes.length + this.#room;
+  }
+
   /** The piece must not change afterwards: a first one is not copied. */
   append(piece: Uint8Array): void {
     const { length } = this.#bytes;

@@ -33,6 +33,7 @@ export const DEFAULT_SERVER_CONFIG: ServerConfig = {
   memoryMlock: false,
   quotaBackendBytes: 0,
   backendCacheBytes: 0,
+  clientMemoryBytes: 0,
   backendFreelistType: "map",
   backendBatchIntervalMs: 0,
   backendBatchLimit: 0,

@@ -18,6 +18,7 @@ import type { HttpHandler } from "../net/transport/http/http-exchange.ts";
 import type { UpgradeHandler } from "../net/transport/http/upgrade.ts";
 import type { OriginHeaders } from "../net/transport/server/server-connection.ts";
 import type { TransportMetrics } from "../net/transport/server/transport-metrics.ts";
+import type { ClientMemory } from "../net/transport/socket/client-memory.ts";
 import { memberMetricFamilies } from "./monitoring/member-families.ts";
 import { descriptorLimit, memoryStatistics } from "./monitoring/process-metrics.ts";
 import { NodeProfiler } from "./monitoring/profiler.ts";
@@ -40,6 +41,7 @@ export function httpSurface(
   outside: {
     /** Of the transports that serve clients; calls through the gateway count there too. */
     readonly metrics: TransportMetrics;
+    readonly clientMemory: ClientMemory;
     /** Of one gRPC message. */
     readonly messageBytesMax: number;
     readonly peers: PeerMetrics;
@@ -66,6 +68,10 @@ export function httpSurface(
   client.on("/version", (exchange) => answerVersion(exchange, member.state.versions()));
   const commandLine = [...process.argv];
   installDebugVars(client, {
+    client_memory: () => {
+      const { bytes, bytesMax, evictions } = outside.clientMemory;
+      return { bytes, limit_bytes: bytesMax, closed_connections: evictions };
+    },
     cmdline: () => commandLine,
     file_descriptor_limit: descriptorLimit,
     memstats: memoryStatistics,

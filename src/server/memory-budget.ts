@@ -56,3 +56,11 @@ export function garbageBytes(memoryBytes: number, heapBytes: number): number {
   const room = memoryBytes / 2 - heapBytes - FIXED_BYTES;
   return Math.min(wanted, Math.max(room, memoryBytes / 16));
 }
+
+/**
+ * What may be held for all clients together (ADR 0053). Calls and watches are on V8's heap, which has a limit of its own. The largest request that the
+ * operator allows must fit, also as JSON.
+ */
+export function clientBytes(limits: { memoryBytes: number; heapBytes: number; messageBytesMax: number }): number {
+  return Math.floor(Math.max(Math.min(limits.memoryBytes / 4, limits.heapBytes / 2), 8 * limits.messageBytesMax));
+}

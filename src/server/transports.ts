@@ -1,10 +1,13 @@
 /** What answers on each kind of listener: to clients, to those who read metrics, and to peers. */
+import { memoryLimits } from "../io/node/memory-usage.ts";
 import type { PeerNetwork } from "../net/peer/peer-network.ts";
 import { SNAPSHOT_PATH } from "../net/peer/snapshot-body.ts";
 import { Transport } from "../net/transport/server/transport.ts";
 import { TransportMetrics } from "../net/transport/server/transport-metrics.ts";
+import { ClientMemory } from "../net/transport/socket/client-memory.ts";
 import { DEFAULT_LIMITS } from "../net/transport/socket/limits.ts";
 import { httpSurface } from "./http-surface.ts";
+import { clientBytes } from "./memory-budget.ts";
 import type { RunningMember } from "./running-member.ts";
 
 /** gRPC messages may be this much larger than requests: envelopes and headers. */
@@ -46,12 +49,15 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
   const gatheredBytesMax = Math.max(DEFAULT_LIMITS.gatheredBytesMax, 2 * messageBytesMax);
   const limits = { messageBytesMax, concurrentStreamsMax, gatheredBytesMax };
   const metrics = new TransportMetrics(config.metrics === "extensive");
-  const http = httpSurface(running, { metrics, messageBytesMax, peers: peers.metrics });
+  const clientBytesMax = config.clientMemoryBytes || clientBytes({ ...memoryLimits(), messageBytesMax });
+  const clientMemory = new ClientMemory(clientBytesMax, { clock, logger });
+  const http = httpSurface(running, { metrics, clientMemory, messageBytesMax, peers: peers.metrics });
   const forClients = {
     clock,
     logger,
     keepalive,
     metrics,
+    clientMemory,
     onAccepted,
     limits: { ...limits, connectionsMax, http1RequestTimeoutMs: CLIENT_REQUEST_TIMEOUT_MS },
   };
@@ -64,7 +70,7 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
       ...(splitHttp ? {} : { http: http.client, upgrade: http.upgrade, originHeaders: http.originHeaders }),
     }),
     clientHttp: new Transport({ ...forClients, http: http.client, upgrade: http.upgrade }),
-    metricsHttp: new Transport({ clock, logger, keepalive, limits, http: http.metrics }),
+    metricsHttp: new Transport({ clock, logger, keepalive, limits, clientMemory, http: http.metrics }),
     peer: new Transport({
       clock,
       logger,

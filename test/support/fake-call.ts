@@ -7,6 +7,7 @@ import { forEachMessage } from "../../src/codec/grpc/envelope.ts";
 import type { AuthInfo } from "../../src/core/auth/auth-info.ts";
 import type { Clock, Timer } from "../../src/io/clock.ts";
 import { RUN_BYTES_MAX, type ServerCall } from "../../src/net/transport/grpc/server-call.ts";
+import { Charge } from "../../src/net/transport/socket/charge.ts";
 
 export class FakeCall implements ServerCall {
   readonly method = "";
@@ -18,6 +19,10 @@ export class FakeCall implements ServerCall {
   readonly span = undefined;
   readonly deadlineMs = undefined;
   readonly bufferedBytes = 0;
+  readonly charge: Charge = new Charge();
+  isCongested = false;
+  /** Those who wait for the end of the congestion. */
+  readonly delayed: (() => void)[] = [];
   cancelled = false;
   onMessage: ((message: Uint8Array) => void) | undefined;
   onHalfClose: (() => void) | undefined;
@@ -81,6 +86,9 @@ export class FakeCall implements ServerCall {
   fail(error: { readonly code: GrpcCode; readonly message: string }): void {
     this.error = error;
     this.ended = true;
+  }
+  afterCongestion(goOn: () => void): void {
+    this.delayed.push(goOn);
   }
   setHeader(): void {}
   pauseReceiving(): void {

@@ -44,9 +44,13 @@ const watch = WatchRequest.encode({ createRequest: { key: utf8("key") } });
 const range = RangeRequest.encode({ key: utf8("key") });
 const { signal } = new AbortController();
 await client.put("key", "value");
+// Its reply has more than one frame, and so waits in a queue.
+await client.put("large", new Uint8Array(20_000));
+const largeRange = RangeRequest.encode({ key: utf8("large") });
 const bytes = {
   get: await bytesPerCall(() => client.get("key")),
   getWithSignal: await bytesPerCall(() => client.get("key", { signal })),
+  largeGet: await bytesPerCall(() => channel.unary("/etcdserverpb.KV/Range", largeRange)),
   rangeStream: await bytesPerCall(() => channel.unary("/etcdserverpb.KV/RangeStream", range)),
   renewal: await bytesPerCall(() => askOnce("/etcdserverpb.Lease/LeaseKeepAlive", renewal)),
   watch: await bytesPerCall(() => askOnce("/etcdserverpb.Watch/Watch", watch)),

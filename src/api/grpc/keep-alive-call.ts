@@ -15,6 +15,8 @@ import { decoded } from "./received-message.ts";
 
 /** Requests that wait before the stream stops receiving. */
 const WAITING_MAX = 256;
+/** Of each. The window of a stream that has stopped lets in 200,000 more. */
+const WAITING_BYTES = 32;
 /** A request takes two. A client that did not read for a while has left tens of thousands of requests. */
 const STEPS_PER_TURN = 512;
 /** Renewals that have begun and are not answered. */
@@ -91,6 +93,7 @@ export class KeepAliveCall {
       this.#receivingPaused = true;
       this.#call.pauseReceiving();
     }
+    if (this.#receivingPaused) this.#call.charge.set("request", this.#waiting.length * WAITING_BYTES);
     this.#next();
   }
 
@@ -117,6 +120,7 @@ export class KeepAliveCall {
       this.#call.end();
     } else if (this.#receivingPaused) {
       this.#receivingPaused = false;
+      this.#call.charge.set("request", 0);
       this.#call.resumeReceiving();
     }
   }

@@ -51,7 +51,7 @@ export class KvReads {
   #serve(read: TimedRead, isSerializable: boolean, answer: (identity: AuthInfo | undefined) => void): void {
     const { call, span } = read;
     const serve = this.#whenReady(call, span, (error) => this.#fail(read, error), answer);
-    if (isSerializable) this.#server.waitTurn(serve, read.request);
+    if (isSerializable) this.#server.waitTurn(serve, call, read.request);
     else this.#server.waitRead(serve, call, read.request);
   }
 

@@ -12,6 +12,10 @@ export class MessageBacklog {
     return this.#messages.bytes.length === 0;
   }
 
+  get heldBytes(): number {
+    return this.#messages.heldBytes;
+  }
+
   /** Keeps a copy. */
   push(message: Uint8Array): void {
     const delimited = new Uint8Array(sizeOfDelimited(message.length));

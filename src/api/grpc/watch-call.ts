@@ -11,6 +11,7 @@ import type { WatchSignals, WatchStream } from "../../core/watch/watch-stream.ts
 import type { Timer } from "../../io/clock.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
+import type { Charge } from "../../net/transport/socket/charge.ts";
 import { FilterType, type WatchCreateRequest, WatchRequest } from "../../proto/generated/rpc.ts";
 import type { CallGate } from "./call-gate.ts";
 import { watchSpan } from "./call-spans.ts";
@@ -47,6 +48,7 @@ export interface WatchCalls {
 export class WatchCall implements WatchSignals {
   readonly #service: WatchCalls;
   readonly #call: ServerCall;
+  readonly #charge: Charge;
   readonly #hub: WatchHub;
   readonly #stream: WatchStream;
   /** Messages of a response of which the call took only a part so far. */
@@ -72,6 +74,7 @@ export class WatchCall implements WatchSignals {
   constructor(service: WatchCalls, call: ServerCall) {
     this.#service = service;
     this.#call = call;
+    this.#charge = call.charge;
     this.#hub = service.server.hub;
     this.#stream = this.#hub.openStream(this);
     this.#unsent = [];
@@ -176,8 +179,10 @@ export class WatchCall implements WatchSignals {
     if (!takesMore) this.#blocked = true;
   }
 
-  /** Replies to requests are queued too: a client that sends requests and reads no replies is not read from. */
+  /** Replies to requests are queued too: a client that sends requests and reads no replies is not read from. What its requests hold counts as its memory. */
   #regulateReceiving(): void {
+    this.#charge.set("watches", this.#stream.watcherBytes);
+    this.#charge.set("request", this.#backlog?.heldBytes ?? 0);
     const pause = this.#stream.full || this.#backlog !== undefined;
     if (this.#ended || pause === this.#receivingPaused) return;
     if (pause) {

@@ -1,4 +1,4 @@
-/** /debug/vars in the form of Go's expvar: raft's status, the limit of descriptors, the command line, and memory as Node counts it. */
+/** /debug/vars in the form of Go's expvar: raft's status, the limit of descriptors, the command line, memory as Node counts it, and what is held for clients. */
 import { type JsonValue, stringifyBigJson } from "../../base/big-json.ts";
 import { isMethod } from "../../net/transport/http/http-answer.ts";
 import type { HttpRouter } from "./router.ts";

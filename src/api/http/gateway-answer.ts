@@ -55,7 +55,7 @@ export class GatewayAnswer implements GatewayReceiver {
   message(parts: readonly Uint8Array[]): number {
     if (!this.#route.serverStreaming) {
       this.#answer = parts;
-      return 0;
+      return totalLength(parts);
     }
     const codec = this.#route.response as MessageCodec<object>;
     this.#start();

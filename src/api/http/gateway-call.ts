@@ -10,6 +10,7 @@ import type { Span } from "../../net/tracing/span.ts";
 import { endCallSpan, type Tracer } from "../../net/tracing/tracer.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
+import type { Charge } from "../../net/transport/socket/charge.ts";
 import type { ConnectionInfo } from "../../net/transport/socket/connection-info.ts";
 import { ArrivingMessage } from "./arriving-message.ts";
 import { gatewayMetadata } from "./gateway-metadata.ts";
@@ -21,7 +22,7 @@ export interface GatewayFailure {
 
 /** Who gets the answers. */
 export interface GatewayReceiver {
-  /** One message, in parts. Returns bytes that the receiver keeps until its client takes them; it calls {@link GatewayCall.taken} with them later. */
+  /** One message, in parts. Returns bytes that the receiver keeps until its client takes them; unless the call is unary, it calls {@link GatewayCall.taken} with them later. */
   message(parts: readonly Uint8Array[]): number;
   readonly takesLongAnswer: boolean;
   /** In place of `message`: the answer of a unary call, made as fast as it is read. It is broken off if the call ends before. */
@@ -38,6 +39,9 @@ export const CANCELED: GatewayFailure = { code: GrpcCode.Canceled, message: "con
 export class GatewayCall implements ServerCall {
   readonly method: string;
   readonly connection: ConnectionInfo;
+  readonly charge: Charge;
+  /** HTTP/1.1 has one answer at a time, and over HTTP/2 they do not wait for each other. */
+  readonly isCongested: boolean = false;
   deadlineMs: number | undefined;
   cancelled: boolean;
   readonly span: Span | undefined;
@@ -66,6 +70,7 @@ export class GatewayCall implements ServerCall {
   constructor(options: {
     method: string;
     connection: ConnectionInfo;
+    charge: Charge;
     header: (name: string) => string | undefined;
     receiverOf: (call: GatewayCall) => GatewayReceiver;
     metrics: TransportMetrics;
@@ -77,6 +82,7 @@ export class GatewayCall implements ServerCall {
     this.method = options.method;
     // Not the client's TLS: its certificate's name counts for gRPC only.
     this.connection = { ...options.connection, tls: undefined };
+    this.charge = options.charge;
     this.deadlineMs = timeoutMs === undefined ? undefined : clock.now() + timeoutMs;
     this.cancelled = false;
     this.span = options.tracer?.call(options.method, options.connection, (key) => gatewayMetadata(options.header, key));
@@ -147,6 +153,7 @@ export class GatewayCall implements ServerCall {
   /** The client took bytes that {@link GatewayReceiver.message} had kept. */
   taken(bytes: number): void {
     this.bufferedBytes -= bytes;
+    this.charge.set("unsent", this.bufferedBytes);
     if (!this.#wantsDrain || this.bufferedBytes * 4 > HIGH_WATER_BYTES || this.#finished) return;
     this.#wantsDrain = false;
     this.onDrain?.();
@@ -198,6 +205,7 @@ export class GatewayCall implements ServerCall {
   /** False when the method is to wait for onDrain. */
   #buffer(bytes: number): boolean {
     this.bufferedBytes += bytes;
+    this.charge.set("unsent", this.bufferedBytes);
     if (this.bufferedBytes < HIGH_WATER_BYTES) return true;
     this.#wantsDrain = true;
     return false;
@@ -205,6 +213,10 @@ export class GatewayCall implements ServerCall {
 
   get roomBytes(): number {
     return Math.max(0, HIGH_WATER_BYTES - this.bufferedBytes);
+  }
+
+  afterCongestion(goOn: () => void): void {
+    this.#clock.nextTurn(goOn);
   }
 
   sendRun(run: Uint8Array): boolean {

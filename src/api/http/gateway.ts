@@ -59,7 +59,7 @@ export function gatewayHandler(options: GatewayOptions): HttpHandler {
       refuse(exchange, { code: GrpcCode.InvalidArgument, message: `invalid grpc-timeout: ${timeout}` });
       return;
     }
-    const input = new JsonInput(exchange.bodyStream(), route.request as MessageCodec<object>, inputs);
+    const input = new JsonInput(exchange.bodyStream(), route.request as MessageCodec<object>, inputs, exchange.charge);
     // A timeout of zero counts as none, as in grpc-gateway.
     const request = new GatewayRequest(exchange, route, input, options, timeoutMs === 0 ? undefined : timeoutMs);
     void request.run(method).catch((error: unknown) => request.broke(error));
@@ -133,6 +133,7 @@ class GatewayRequest {
     const call = new GatewayCall({
       method: this.#route.path,
       connection: exchange.connection,
+      charge: exchange.charge,
       header: (name) => exchange.header(name),
       receiverOf: (made) => new GatewayAnswer(made, exchange, this.#route, this.#options),
       metrics,

@@ -5,6 +5,7 @@
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
 import type { LongJobs } from "../../io/long-jobs.ts";
+import { Charge } from "../../net/transport/socket/charge.ts";
 import { readJsonMessage } from "../../proto/json-reader.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
@@ -40,6 +41,7 @@ export class JsonInput {
   readonly #bytesMax: number;
   readonly #clock: Clock;
   readonly #jobs: LongJobs;
+  readonly #charge: Charge;
   readonly #scanner: JsonScanner;
   readonly #buffer: GrowingBytes;
   /** Bytes of the buffer that the scanner has seen. */
@@ -48,12 +50,19 @@ export class JsonInput {
   #sliceBytes: number;
   #final: boolean;
 
-  constructor(source: AsyncIterable<Uint8Array>, codec: MessageCodec<object>, options: JsonInputOptions) {
+  /** `charge` has the value that is arriving, or else the last one: whoever got its message may keep that. */
+  constructor(
+    source: AsyncIterable<Uint8Array>,
+    codec: MessageCodec<object>,
+    options: JsonInputOptions,
+    charge: Charge = new Charge(),
+  ) {
     this.#source = source[Symbol.asyncIterator]();
     this.#codec = codec;
     this.#bytesMax = options.bytesMax;
     this.#clock = options.clock;
     this.#jobs = options.jobs;
+    this.#charge = charge;
     this.#scanner = new JsonScanner();
     this.#buffer = new GrowingBytes();
     this.#scanned = 0;
@@ -84,7 +93,7 @@ export class JsonInput {
       const piece = await this.#source.next();
       if (piece.done === true) this.#final = true;
       else if (this.#buffer.bytes.length + piece.value.length > this.#bytesMax) return { kind: "oversized" };
-      else this.#buffer.append(piece.value);
+      else this.#append(piece.value);
     }
   }
 
@@ -96,6 +105,11 @@ export class JsonInput {
       this.#sliceBytes += OVERHEAD_BYTES;
       if (this.#sliceBytes >= SLICE_BYTES) await this.#nextSlice();
     }
+  }
+
+  #append(piece: Uint8Array): void {
+    this.#buffer.append(piece);
+    this.#charge.set("request", this.#buffer.heldBytes);
   }
 
   #drop(bytes: number): void {

@@ -45,6 +45,11 @@ export class FrameReader {
     this.#done = false;
   }
 
+  /** Of a message that is not complete. */
+  get heldBytes(): number {
+    return this.#buffer.heldBytes + this.#fragments.heldBytes;
+  }
+
   push(piece: Uint8Array): void {
     if (this.#done) return;
     this.#buffer.append(piece);

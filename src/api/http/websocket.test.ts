@@ -8,6 +8,7 @@ import type { Clock } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
+import { Charge } from "../../net/transport/socket/charge.ts";
 import { AccessControl } from "./access-control.ts";
 import { webSocketGateway } from "./websocket.ts";
 import { frame, Opcode } from "./websocket-frames.ts";
@@ -55,7 +56,15 @@ function opened(version = "13", clock: Clock = new NodeClock()): { socket: Stuck
     messageBytesMax: 1000,
   });
   const connection = { remoteAddress: "", localAddress: "", tls: undefined };
-  upgrade({ method: "GET", path: "/v3/watch", query: "", connection, header: (name) => headers[name], socket });
+  upgrade({
+    method: "GET",
+    path: "/v3/watch",
+    query: "",
+    connection,
+    charge: new Charge(),
+    header: (name) => headers[name],
+    socket,
+  });
   return { socket, exchange: exchange! };
 }
 

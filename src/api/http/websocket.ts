@@ -12,6 +12,7 @@ import type { Logger } from "../../io/logger.ts";
 import { Drained } from "../../net/transport/http/drained.ts";
 import { ClientGoneError, type HttpExchange, type HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { UpgradeHandler, UpgradeRequest } from "../../net/transport/http/upgrade.ts";
+import type { Charge } from "../../net/transport/socket/charge.ts";
 import type { ConnectionInfo } from "../../net/transport/socket/connection-info.ts";
 import { closeWithin } from "../../net/transport/socket/lingering-close.ts";
 import { type AccessControl, rewritten } from "./access-control.ts";
@@ -91,6 +92,7 @@ class WebSocketExchange implements HttpExchange {
   readonly query: string;
   readonly httpVersion = "1.1";
   readonly connection: ConnectionInfo;
+  readonly charge: Charge;
   /** There is no head: the handshake was the head. */
   commonHeaders = {};
   cancelled: boolean;
@@ -101,7 +103,9 @@ class WebSocketExchange implements HttpExchange {
   readonly #drained: Drained;
   /** Waits for its answer. */
   #ping: Uint8Array | undefined;
+  readonly #reader: FrameReader;
   readonly #queue: Fifo<Uint8Array>;
+  #queuedBytes: number;
   #inputEnded: boolean;
   #wake: (() => void) | undefined;
   readonly #lines: LineFramer;
@@ -111,6 +115,7 @@ class WebSocketExchange implements HttpExchange {
     this.path = request.path;
     this.query = request.query;
     this.connection = request.connection;
+    this.charge = request.charge;
     this.cancelled = false;
     this.onCancel = undefined;
     this.#request = request;
@@ -119,11 +124,12 @@ class WebSocketExchange implements HttpExchange {
     this.#drained = new Drained(request.socket);
     this.#ping = undefined;
     this.#queue = new Fifo();
+    this.#queuedBytes = 0;
     this.#inputEnded = false;
     this.#wake = undefined;
     this.#lines = new LineFramer((bytes) => void this.#socket.write(bytes));
     this.#ended = false;
-    const reader = new FrameReader(
+    this.#reader = new FrameReader(
       {
         message: (payload) => this.#onMessage(payload),
         ping: (payload) => this.#onPing(payload),
@@ -141,13 +147,18 @@ class WebSocketExchange implements HttpExchange {
     this.#socket.on("data", (piece: Uint8Array) => {
       // The answers to all its pings are one write.
       this.#socket.cork();
-      reader.push(piece);
+      this.#reader.push(piece);
       this.#socket.uncork();
+      this.#countFrames();
       if (piece.length >= FULL_READ_BYTES) this.#pauseForTurn(options.clock);
     });
     this.#socket.on("error", () => this.#lost());
     this.#socket.on("close", () => this.#lost());
     this.#socket.on("end", () => this.#socket.end());
+  }
+
+  #countFrames(): void {
+    this.charge.set("frames", this.#reader.heldBytes + this.#queuedBytes);
   }
 
   #pauseForTurn(clock: Clock): void {
@@ -161,6 +172,7 @@ class WebSocketExchange implements HttpExchange {
     if (this.#ended) return;
     this.#queue.push(payload);
     this.#queue.push(NEWLINE);
+    this.#queuedBytes += payload.length + NEWLINE.length;
     if (this.#queue.length > QUEUE_MAX) this.#socket.pause();
     this.#wakeUp();
   }
@@ -219,6 +231,8 @@ class WebSocketExchange implements HttpExchange {
     for (;;) {
       const piece = this.#queue.shift();
       if (piece !== undefined) {
+        this.#queuedBytes -= piece.length;
+        this.#countFrames();
         if (this.#queue.length === 0) this.#socket.resume();
         yield piece;
       } else if (this.#inputEnded) return;

@@ -11,6 +11,7 @@ type Formed =
   | "advertiseClientUrls"
   | "autoCompaction"
   | "backendCacheBytes"
+  | "clientMemoryBytes"
   | "backendFreelistType"
   | "clientTls"
   | "discovery"

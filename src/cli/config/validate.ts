@@ -155,6 +155,7 @@ function configOf(draft: ConfigDraft, logging: LoggingConfig): ServerConfig {
     advertiseClientUrls: draft.advertiseClientUrls ?? [],
     autoCompaction: draft.autoCompaction as AutoCompactionConfig,
     backendCacheBytes: 0,
+    clientMemoryBytes: 0,
     backendFreelistType: draft.backendFreelistType === "array" ? "array" : "map",
     features: draft.features.all(),
     featuresText: draft.features.text(),

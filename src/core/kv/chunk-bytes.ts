@@ -28,6 +28,10 @@ export class ChunkBytes {
     this.#head = new Uint8Array(TAG_AND_LENGTH_BYTES_MAX);
   }
 
+  get heldBytes(): number {
+    return this.#blocks.length * BLOCK_BYTES;
+  }
+
   /** Copies an encoded KeyValue. */
   add(kv: Uint8Array): void {
     const head = this.#head;

@@ -32,6 +32,10 @@ export class Column {
     return this.#length;
   }
 
+  get heldBytes(): number {
+    return this.#chunks.length * CHUNK_BYTES;
+  }
+
   push(value: number): void {
     const at = this.#length++ & this.#chunkMask;
     if (at === 0) {

@@ -45,6 +45,10 @@ export class ConditionalTxn implements LargeAnswer {
     return this.#chosen.isWritten;
   }
 
+  get heldBytes(): number {
+    return heldBytesOf(this.#success) + heldBytesOf(this.#failure);
+  }
+
   get #chosen(): LargeTxn {
     assert(this.#taken !== undefined, "the transaction is prepared");
     return this.#taken;
@@ -84,6 +88,10 @@ export class ConditionalTxn implements LargeAnswer {
     if (this.#held !== undefined) this.#store.release(this.#held);
     this.#held = undefined;
   }
+}
+
+function heldBytesOf(branch: Branch): number {
+  return branch instanceof LargeTxn ? branch.heldBytes : 0;
 }
 
 function planBranch(

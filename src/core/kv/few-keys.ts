@@ -1,4 +1,4 @@
-/** Whether a read is about a few keys only: a guess of some microseconds, for the order in which reads are served. */
+/** Whether a read is about a few keys only, or has a short answer: guesses of some microseconds, for the order in which reads are served. */
 import { latin1 } from "../../base/bytes.ts";
 import type { RangeRequest, TxnRequest } from "../../proto/generated/rpc.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";
@@ -8,6 +8,8 @@ import { fetchLimit } from "./range.ts";
 const FEW = 32;
 /** Of the index, that a guess may look at. */
 const ENTRIES_MAX = 4 * FEW;
+/** As `KeyEntry.weight`: about one frame of HTTP/2. */
+const SHORT_WEIGHT = 8;
 
 /** Of a range, or a transaction of ranges alone. The keys that exist now count, whichever revision is asked for. */
 export function readsFewKeys(store: Store, request: RangeRequest | TxnRequest): boolean {
@@ -28,4 +30,16 @@ function keysOf(store: Store, request: RangeRequest): number {
   if (limit > 0 && limit <= FEW) return limit;
   const cursor = new CountCursor(latin1(request.key), latin1(request.rangeEnd), store.revision);
   return store.index.countSome(cursor, ENTRIES_MAX) ? cursor.count : Number.POSITIVE_INFINITY;
+}
+
+/** Of the same requests, by the values that the keys have now. */
+export function hasShortAnswer({ index, revision }: Store, request: RangeRequest | TxnRequest): boolean {
+  const ops = "key" in request ? [{ requestRange: request }] : [...request.success, ...request.failure];
+  let weight = 0;
+  for (const { requestRange } of ops) {
+    const { key, rangeEnd, countOnly, limit } = requestRange!;
+    if (!countOnly) weight += index.weighCollected(latin1(key), latin1(rangeEnd), revision, Math.max(0, limit), FEW);
+    if (weight > SHORT_WEIGHT) return false;
+  }
+  return true;
 }

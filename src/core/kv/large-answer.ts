@@ -15,6 +15,8 @@ export interface LargeAnswer {
   readonly isFromIndex: boolean;
   /** The last piece was returned. */
   readonly isWritten: boolean;
+  /** Its memory so far, about, without its pieces. */
+  readonly heldBytes: number;
   /** One slice of preparation; true when the answer can be written. Unless it is from the index, the reader must be pinned after construction. */
   prepare(reader: BackendReader): boolean;
   /** Bytes of the whole message; known when prepared. The header must not change until the first piece is written. Throws what `refuseResponse` says. */

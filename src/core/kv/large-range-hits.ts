@@ -18,6 +18,11 @@ import { isSorted, passesFilters } from "./range-order.ts";
 /** Field 2 of a RangeResponse. */
 const KVS_TAG = 0x12;
 
+/** A place in a list. */
+const REFERENCE_BYTES = 8;
+/** A KeyValue that is held, beside its bytes: their array, and the view of its value. */
+export const HELD_KV_BYTES = 320;
+
 /** Positions are those of the keys in their order. */
 export class LargeRangeHits implements HitSink {
   /** Keys of the range, those included that the request filters out. */
@@ -37,6 +42,8 @@ export class LargeRangeHits implements HitSink {
   readonly #stored: ChunkedList<Uint8Array> = new ChunkedList();
   readonly #values: ChunkedList<Uint8Array> = new ChunkedList();
   readonly #kv: KeyValueReader = new KeyValueReader();
+  readonly #columns: readonly Column[];
+  #storedBytes = 0;
 
   constructor(store: Store, request: RangeRequest) {
     this.found = 0;
@@ -49,11 +56,18 @@ export class LargeRangeHits implements HitSink {
     this.#sizes = new Column(32, store.rangeMemory);
     this.#createds = new Column(64, store.rangeMemory);
     this.#versions = new Column(64, store.rangeMemory);
+    this.#columns = [this.#mains, this.#subs, this.#sizes, this.#createds, this.#versions];
   }
 
   /** The last call: its memory goes to other ranges. */
   close(): void {
-    for (const column of [this.#mains, this.#subs, this.#sizes, this.#createds, this.#versions]) column.clear();
+    for (const column of this.#columns) column.clear();
+  }
+
+  /** Its memory, about. The keys themselves are those of the index. */
+  get heldBytes(): number {
+    const listed = this.#keys.length * REFERENCE_BYTES + this.#storedBytes;
+    return this.#columns.reduce((bytes, column) => bytes + column.heldBytes, listed);
   }
 
   get length(): number {
@@ -87,6 +101,7 @@ export class LargeRangeHits implements HitSink {
     this.#kv.parse(stored);
     this.#stored.push(stored);
     this.#values.push(this.#kv.value);
+    this.#storedBytes += HELD_KV_BYTES + stored.length;
     return stored.length;
   }
 

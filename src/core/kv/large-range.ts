@@ -31,6 +31,9 @@ export const PIECE_BYTES: number = 256 * 1024;
 /** KeyValues of one piece: small ones cost more for each than for their bytes. */
 const PIECE_KVS_MAX = 2000;
 
+/** Before it has found anything. */
+const RANGE_BYTES = 2048;
+
 type Phase = "keys" | "count" | "values" | "order" | "sizes" | "ready";
 
 function fresh(bytes: number): Uint8Array {
@@ -90,6 +93,10 @@ export class LargeRange implements LargeAnswer {
 
   get isFromIndex(): boolean {
     return this.#request.countOnly || this.#hits.isFromIndex;
+  }
+
+  get heldBytes(): number {
+    return RANGE_BYTES + this.#hits.heldBytes;
   }
 
   /** One slice of preparation; true when the response can be written. */

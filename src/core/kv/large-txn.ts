@@ -45,6 +45,10 @@ export class LargeTxn implements LargeAnswer {
     this.#isFramed = false;
   }
 
+  get heldBytes(): number {
+    return this.#ranges.reduce((bytes, range) => bytes + range.heldBytes, 0);
+  }
+
   prepare(reader: BackendReader): boolean {
     if (this.#at < this.#ranges.length) {
       if (this.#ranges[this.#at]!.prepare(reader)) this.#at++;

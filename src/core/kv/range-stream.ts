@@ -12,6 +12,7 @@ import { KeyValueReader } from "../mvcc/key-value.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";
 import type { Store } from "../mvcc/store.ts";
 import { ChunkBytes } from "./chunk-bytes.ts";
+import { HELD_KV_BYTES } from "./large-range-hits.ts";
 import { type Lender, putRangeTail, type RangeSlice, rangeTailSize, responseMemory, wireKv } from "./range.ts";
 import { type RangeHit, RangeHits } from "./range-hits.ts";
 import { comparisonOf, isSorted } from "./range-order.ts";
@@ -36,6 +37,7 @@ export class RangeStream {
   readonly #chunk: ChunkBytes;
   readonly #sorts: boolean;
   readonly #unsorted: { readonly hit: RangeHit; readonly kv: Uint8Array }[];
+  #unsortedBytes: number;
   /** While the keys behind the last chunk are counted. Its revision is held in that store meanwhile. */
   #rest: { readonly store: Store; readonly cursor: CountCursor } | undefined;
   #sent: number;
@@ -62,6 +64,7 @@ export class RangeStream {
     this.#chunk = new ChunkBytes(store.rangeMemory);
     this.#sorts = isSorted(request);
     this.#unsorted = [];
+    this.#unsortedBytes = 0;
     this.#rest = undefined;
     this.#sent = 0;
     this.#isDone = false;
@@ -70,6 +73,11 @@ export class RangeStream {
   /** The last chunk was returned. */
   get isDone(): boolean {
     return this.#isDone;
+  }
+
+  /** The memory of the chunk that is being gathered, about. */
+  get heldBytes(): number {
+    return this.#chunk.heldBytes + this.#unsortedBytes;
   }
 
   /**
@@ -136,6 +144,7 @@ export class RangeStream {
       hit.value = stored.value;
     }
     this.#unsorted.push({ hit, kv });
+    this.#unsortedBytes += HELD_KV_BYTES + kv.length + (hit.value?.length ?? 0);
   }
 
   /**
@@ -145,6 +154,7 @@ export class RangeStream {
   #sortChunk(): void {
     const compare = comparisonOf(this.#request);
     for (const { kv } of this.#unsorted.splice(0).sort((a, b) => compare(a.hit, b.hit))) this.#chunk.add(kv);
+    this.#unsortedBytes = 0;
   }
 
   /** The size that sets the next one's is that of the chunk as a plain range would answer it: with header, more and the count it saw. */

@@ -162,6 +162,7 @@ export class WatchHub {
     const next = this.#revision + 1;
     const watcher = new Watcher(stream, id, spec, spec.startRevision === 0 ? next : spec.startRevision);
     stream.watchers.set(id, watcher);
+    stream.watcherBytes += watcher.heldBytes;
     this.#watcherCount++;
     stream.enqueueControl(controlResponse(id, this.#revision, { created: true }));
     if (watcher.minRevision >= next) {
@@ -182,6 +183,7 @@ export class WatchHub {
     if (watcher === undefined) return;
     this.#detach(watcher);
     stream.watchers.delete(watchId);
+    stream.watcherBytes -= watcher.heldBytes;
     stream.enqueueControl(controlResponse(watchId, this.#revision, { canceled: true, reason }));
   }
 

@@ -52,6 +52,8 @@ export class WatchStream {
   readonly serial: number;
   /** Watchers that have an id here, also compacted ones. Changed by the hub only. */
   readonly watchers: Map<number, Watcher>;
+  /** The memory of those, about. Changed by the hub only. */
+  watcherBytes: number;
   /** Watchers that wait for room to catch up. Changed by the hub only. */
   readonly waiting: Set<Watcher>;
   /** Those that are behind the present, or began with a revision that was still to come. Changed by the hub only. */
@@ -73,6 +75,7 @@ export class WatchStream {
   constructor(serial: number, signals: WatchSignals, options: WatchStreamOptions) {
     this.serial = serial;
     this.watchers = new Map();
+    this.watcherBytes = 0;
     this.waiting = new Set();
     this.notCurrent = new Set();
     this.signals = signals;

@@ -62,6 +62,9 @@ export function watchSpec(given: Pick<WatchSpec, "key"> & Partial<WatchSpec>): W
   };
 }
 
+/** A watcher of a key that nobody else watches, with its places in the indexes and without that key (`test/client-memory.test.ts`). */
+const WATCHER_BYTES = 768;
+
 export class Watcher {
   readonly stream: WatchStream;
   readonly id: number;
@@ -114,5 +117,10 @@ export class Watcher {
     this.gathering = false;
     this.batch = undefined;
     this.interrupted = false;
+  }
+
+  /** Its memory, about. */
+  get heldBytes(): number {
+    return WATCHER_BYTES + this.key.length + (this.end?.length ?? 0);
   }
 }

@@ -1,5 +1,6 @@
 /** Memory that this process has and may have, also where Node does not say. */
 import { totalmem } from "node:os";
+import { getHeapStatistics } from "node:v8";
 
 const UNKNOWN: NodeJS.MemoryUsage = { rss: 0, heapTotal: 0, heapUsed: 0, external: 0, arrayBuffers: 0 };
 
@@ -15,4 +16,9 @@ export function memoryUsage(): NodeJS.MemoryUsage {
 /** Memory that this process may use, in bytes: the machine's, or less in a container with a limit. */
 export function memoryLimit(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+}
+
+/** {@link memoryLimit}, and what V8's heap may take of it. */
+export function memoryLimits(): { readonly memoryBytes: number; readonly heapBytes: number } {
+  return { memoryBytes: memoryLimit(), heapBytes: getHeapStatistics().heap_size_limit };
 }

@@ -6,20 +6,24 @@
  *   proxy.port;
  *   await proxy.close();
  */
+
 import { utf8 } from "../../base/bytes.ts";
 import type { PoolOptions } from "../../client/connection-pool.ts";
 import { EtcdClient } from "../../client/etcd-client.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
+import { memoryLimits } from "../../io/node/memory-usage.ts";
 import type { GrpcMethod } from "../../net/transport/grpc/server-call.ts";
 import type { KeepaliveOptions } from "../../net/transport/http2/keepalive.ts";
 import type { ListenAddress } from "../../net/transport/server/incoming-sockets.ts";
 import { Transport } from "../../net/transport/server/transport.ts";
 import { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
+import { ClientMemory } from "../../net/transport/socket/client-memory.ts";
 import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import { ElectionService } from "../../proto/generated/election.ts";
 import { LockService } from "../../proto/generated/lock.ts";
 import { AuthService, MaintenanceService } from "../../proto/generated/rpc.ts";
+import { clientBytes } from "../../server/memory-budget.ts";
 import { KeyNamespace } from "../kv/key-namespace.ts";
 import { ClusterKv, type KvLayer } from "../kv/kv-layer.ts";
 import { kvProxy } from "../kv/kv-proxy.ts";
@@ -121,6 +125,7 @@ export class GrpcProxy {
       router: options.logsMessages ? loggedRouter(services.methods, logger) : services.methods,
       http: http.client,
       metrics,
+      clientMemory: new ClientMemory(clientBytes({ ...memoryLimits(), messageBytesMax: REQUEST_BYTES_MAX }), outside),
       limits: { messageBytesMax: REQUEST_BYTES_MAX, concurrentStreamsMax: options.concurrentStreamsMax },
       keepalive: options.keepalive,
     });

@@ -127,6 +127,15 @@ class LoggedCall implements ServerCall {
   get roomBytes(): number {
     return this.#call.roomBytes;
   }
+  get charge(): ServerCall["charge"] {
+    return this.#call.charge;
+  }
+  get isCongested(): boolean {
+    return this.#call.isCongested;
+  }
+  afterCongestion(goOn: () => void): void {
+    this.#call.afterCongestion(goOn);
+  }
   get span(): ServerCall["span"] {
     return this.#call.span;
   }

@@ -158,12 +158,16 @@ test("reads of a few keys overtake the lists that wait, within a budget of their
   const server = new MemberKvServer(member as unknown as Member);
   const served: string[] = [];
   const read = (name: string, request: RangeRequest | TxnRequest, ms = 0): void =>
-    server.waitTurn(() => {
-      const timed = { type: "Range", request, startMs: clock.now(), executedMs: clock.now() } as TimedRead;
-      pass(ms);
-      served.push(name);
-      server.observe(timed, new Uint8Array(0), undefined);
-    }, request);
+    server.waitTurn(
+      () => {
+        const timed = { type: "Range", request, startMs: clock.now(), executedMs: clock.now() } as TimedRead;
+        pass(ms);
+        served.push(name);
+        server.observe(timed, new Uint8Array(0), undefined);
+      },
+      new FakeCall(),
+      request,
+    );
   const one = RangeRequest.create({ key: utf8("k1000") });
   const txnOf = (requestRange: Partial<RangeRequest>): TxnRequest =>
     TxnRequest.decode(TxnRequest.encode({ failure: [{ requestRange }] }));

@@ -6,7 +6,7 @@ import { KEY_VALUE_OVERHEAD_BYTES, putCostBytes, txnCostBytes } from "../../core
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { type AuthInfo, NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
 import { refuseRange, refuseTxn } from "../../core/auth/request-permission.ts";
-import { readsFewKeys } from "../../core/kv/few-keys.ts";
+import { hasShortAnswer, readsFewKeys } from "../../core/kv/few-keys.ts";
 import type { LargeAnswer } from "../../core/kv/large-answer.ts";
 import { PIECE_BYTES } from "../../core/kv/large-range.ts";
 import { PiecePace } from "../../core/kv/piece-pace.ts";
@@ -33,6 +33,8 @@ const READS_MS_MIN = 1;
 const PIECE_MS = 0.5;
 /** How long a slow client may hold an old transaction. Meanwhile its pages are not used again, so the file grows by all of them that are replaced. */
 const PINNED_MS_MAX = 20_000;
+/** A decoded range or condition, without its keys. */
+const OPERATION_BYTES = 512;
 
 export class MemberKvServer implements KvServer {
   readonly txnOpsMax: number;
@@ -67,17 +69,28 @@ export class MemberKvServer implements KvServer {
   }
 
   waitRead(waiter: (error: EtcdError | undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void {
-    this.#member.reads.add((error) => this.#inTurn(waiter, error, request), call);
+    this.#member.reads.add((error) => this.#inTurn(waiter, error, call, request), call);
   }
 
-  waitTurn(waiter: (error: undefined) => void, request: RangeRequest | TxnRequest): void {
-    this.#inTurn(waiter, undefined, request);
+  waitTurn(waiter: (error: undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void {
+    this.#inTurn(waiter, undefined, call, request);
   }
 
-  #inTurn<E>(waiter: (error: E) => void, error: E, request: RangeRequest | TxnRequest): void {
-    if (!this.#reads.isSpent) waiter(error);
-    else if (readsFewKeys(this.store, request)) this.#overtaking.run(() => waiter(error));
-    else this.#reads.wait(() => waiter(error));
+  #inTurn<E>(waiter: (error: E) => void, error: E, call: ServerCall, request: RangeRequest | TxnRequest): void {
+    if (!this.#reads.isSpent) this.#withRoom(waiter, error, call, request);
+    else if (readsFewKeys(this.store, request))
+      this.#overtaking.run(() => this.#withRoom(waiter, error, call, request));
+    else this.#reads.wait(() => this.#withRoom(waiter, error, call, request));
+  }
+
+  /** The last wait of a read: only now is it known what the reads before it have left for their client to take. */
+  #withRoom<E>(waiter: (error: E) => void, error: E, call: ServerCall, request: RangeRequest | TxnRequest): void {
+    if (!call.isCongested || call.finished || error !== undefined || hasShortAnswer(this.store, request)) {
+      waiter(error);
+      return;
+    }
+    call.charge.set("request", decodedBytes(request));
+    call.afterCongestion(() => waiter(error));
   }
 
   /** For reads that the member makes itself: of a thousand clients that wait for one lock, each makes it look at the whole queue. */
@@ -143,13 +156,20 @@ export class MemberKvServer implements KvServer {
   async streamLarge(large: LargeAnswer, call: ServerCall): Promise<void> {
     const { clock, state, header } = this.#member;
     const drain = new DrainSignal(call);
+    const { charge } = call;
+    charge.set("list", large.heldBytes);
     let reader: PinnedReader | undefined;
     let pinned: Timer | undefined;
     try {
       // Pinning may have to wait for a commit.
       if (!large.isFromIndex) reader = await state.backend.pinWithBuffers();
       const pages = reader ?? state.backend;
-      await this.#longReads.repeat(() => call.cancelled || large.prepare(pages));
+      const prepare = (): boolean => {
+        const isPrepared = large.prepare(pages);
+        charge.set("list", large.heldBytes);
+        return isPrepared;
+      };
+      await this.#longReads.repeat(() => call.cancelled || prepare());
       if (call.cancelled) return;
       pinned = clock.setTimer(PINNED_MS_MAX, () => {
         reader?.release();
@@ -180,6 +200,7 @@ export class MemberKvServer implements KvServer {
     } finally {
       pinned?.cancel();
       large.close();
+      charge.set("list", 0);
       reader?.release();
     }
   }
@@ -205,6 +226,7 @@ export class MemberKvServer implements KvServer {
       // A snapshot of the leader may have replaced the database.
       stream.store = this.store;
       const chunk = stream.step(header, call);
+      call.charge.set("list", stream.heldBytes);
       if (chunk !== undefined) drain.sent(call.send(chunk));
       return chunk !== undefined;
     };
@@ -239,4 +261,14 @@ export class MemberKvServer implements KvServer {
   now(): number {
     return this.#member.clock.now();
   }
+}
+
+/** The memory of a read, about. */
+function decodedBytes(request: RangeRequest | TxnRequest): number {
+  if ("key" in request) return OPERATION_BYTES + request.key.length + request.rangeEnd.length;
+  let bytes = 0;
+  for (const { key, rangeEnd, value } of request.compare)
+    bytes += OPERATION_BYTES + key.length + rangeEnd.length + (value?.length ?? 0);
+  for (const op of [...request.success, ...request.failure]) bytes += decodedBytes(op.requestRange!);
+  return bytes;
 }

@@ -40,6 +40,7 @@ const STREAM_ID_LAST = 0x60000000;
 const PING: Uint8Array = new Uint8Array(8);
 
 export class ClientConnection extends Http2Connection implements KeepaliveTarget {
+  readonly account: undefined = undefined;
   readonly deadlines: Deadlines;
   /** For copies of the messages that came in one frame. */
   readonly messageMemory: ByteSlab;
@@ -235,8 +236,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     for (const stream of this.streams.all()) {
       if (stream.id <= lastStreamId || stream.closed) continue;
       this.streams.delete(stream.id);
-      stream.closed = true;
-      stream.dropQueue();
+      stream.close();
       (stream as GrpcClientCall).onUnprocessed(reason);
     }
     this.onStreamRemoved();

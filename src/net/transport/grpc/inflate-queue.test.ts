@@ -9,6 +9,7 @@ import { type RawFrame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
 import { ENVELOPE_BYTES } from "../../../codec/grpc/envelope.ts";
 import { FRAME_HEADER_BYTES, FrameType } from "../../../codec/http2/frame.ts";
 import { type InflateOwner, InflateQueue } from "./inflate-queue.ts";
+import { Inflater } from "./inflater.ts";
 import type { GrpcMethod, ServerCall } from "./server-call.ts";
 
 test("what a window holds of empty messages behind a compressed one is handed over in no time", async () => {
@@ -29,7 +30,7 @@ test("what a window holds of empty messages behind a compressed one is handed ov
       onInflating: () => undefined,
       onInflatedAll: resolve,
     };
-    const queue = new InflateQueue(owner, "gzip", 1 << 20);
+    const queue = new InflateQueue(owner, "gzip", new Inflater(1 << 20));
     queue.push(1, gzipSync(large));
     for (let i = 0; i < 200_000; i++) queue.push(0, new Uint8Array(0));
   });
@@ -59,7 +60,7 @@ test("a stream whose next message is always there before the last one is inflate
       },
       onInflatedAll: () => undefined,
     };
-    const queue = new InflateQueue(owner, "gzip", 1 << 20);
+    const queue = new InflateQueue(owner, "gzip", new Inflater(1 << 20));
     queue.push(1, compressed);
     queue.push(1, compressed);
   });
@@ -111,7 +112,7 @@ test("messages stay compressed while their call takes none", () => {
     onInflating() {},
     onInflatedAll: () => void seen.push("all"),
   };
-  const queue = new InflateQueue(owner, "gzip", 1 << 20);
+  const queue = new InflateQueue(owner, "gzip", new Inflater(1 << 20));
   for (const text of "abc") queue.push(1, gzipSync(text));
   for (const expected of [["a", "all"], ["b"], ["c", "all"], []]) {
     assert.deepEqual(seen.splice(0), expected);

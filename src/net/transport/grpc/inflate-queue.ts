@@ -1,7 +1,7 @@
 /** Request messages of one call that are compressed, or wait behind one that is: they come out in order, whether inflated at once or off the main thread. */
 import { Fifo } from "../../../base/fifo.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
-import { type InflateResult, inflateMessage } from "./message-inflate.ts";
+import type { InflateResult, Inflater } from "./inflater.ts";
 
 /** The call that the messages belong to. */
 export interface InflateOwner {
@@ -29,18 +29,19 @@ interface WaitingMessage {
 export class InflateQueue {
   readonly #owner: InflateOwner;
   readonly #encoding: string;
-  readonly #messageBytesMax: number;
+  readonly #inflater: Inflater;
   readonly #waiting: Fifo<WaitingMessage>;
   #working: boolean;
-  #inflating: boolean;
+  /** Gets the message that is with the inflater. */
+  #inflating: ((result: InflateResult) => void) | undefined;
 
-  constructor(owner: InflateOwner, encoding: string, messageBytesMax: number) {
+  constructor(owner: InflateOwner, encoding: string, inflater: Inflater) {
     this.#owner = owner;
     this.#encoding = encoding;
-    this.#messageBytesMax = messageBytesMax;
+    this.#inflater = inflater;
     this.#waiting = new Fifo();
     this.#working = false;
-    this.#inflating = false;
+    this.#inflating = undefined;
   }
 
   /** False while messages are on their way out. */
@@ -57,6 +58,11 @@ export class InflateQueue {
 
   resume(): void {
     if (this.#waiting.length > 0) this.#work();
+  }
+
+  /** The call has ended. */
+  close(): void {
+    if (this.#inflating !== undefined) this.#inflater.cancel(this.#inflating);
   }
 
   #work(): void {
@@ -84,17 +90,18 @@ export class InflateQueue {
     } else if (this.#encoding !== "gzip") {
       owner.refuse(GrpcCode.Internal, "grpc: compressed flag set with identity or empty encoding");
     } else {
-      this.#inflating = true;
-      owner.onInflating();
-      inflateMessage(message, this.#messageBytesMax, (result) => {
+      const done = (result: InflateResult): void => {
         this.#forget(message);
         this.#onInflated(result);
-      });
+      };
+      this.#inflating = done;
+      owner.onInflating();
+      this.#inflater.inflate(message, done);
     }
   }
 
   #onInflated(result: InflateResult): void {
-    this.#inflating = false;
+    this.#inflating = undefined;
     if (this.#owner.finished) return;
     if (!result.ok) {
       this.#owner.refuse(result.code, result.message);

@@ -4,6 +4,7 @@
  */
 import type { GrpcCode } from "../../../base/grpc-code.ts";
 import type { Span } from "../../tracing/span.ts";
+import type { Charge } from "../socket/charge.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 
 /** Maps a full method path ("/etcdserverpb.KV/Range") to its handler. */
@@ -58,6 +59,12 @@ export interface ServerCall {
   readonly bufferedBytes: number;
   /** Bytes that may be sent, about, before `send` asks to wait. */
   readonly roomBytes: number;
+  /** For what the handler keeps that grows with what the client asks. The transport counts the call itself, and what is sent. */
+  readonly charge: Charge;
+  /** Its connection has megabytes of unary replies yet to send: a large one should be made {@link afterCongestion}. */
+  readonly isCongested: boolean;
+  /** Calls back once, in a later turn: when this call's reply may be made, or the call was cancelled. */
+  afterCongestion(goOn: () => void): void;
 
   /**
    * Sends one message made of the parts in order (the transport prefixes the gRPC envelope; no copy is made of big parts).

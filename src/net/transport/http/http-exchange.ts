@@ -5,6 +5,7 @@
 import type { IncomingMessage } from "node:http";
 import { concatBytes, latin1Bytes, utf8Text } from "../../../base/bytes.ts";
 import type { Logger } from "../../../io/logger.ts";
+import type { Charge } from "../socket/charge.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 
 export interface HttpExchange {
@@ -21,6 +22,8 @@ export interface HttpExchange {
   commonHeaders: Readonly<Record<string, string>>;
   /** Body as it arrives. On the path for uploads a piece is good until the next one is asked for. */
   bodyStream(): AsyncIterable<Uint8Array>;
+  /** For what the handler keeps of the body, and of its answer. */
+  readonly charge: Charge;
   /** True after the client went away. */
   readonly cancelled: boolean;
   onCancel: (() => void) | undefined;

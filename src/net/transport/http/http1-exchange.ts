@@ -1,6 +1,8 @@
 /** A request over HTTP/1.1 and its answer, on node:http; small pieces of an answer go around it. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { assert } from "../../../base/assert.ts";
+import { Charge } from "../socket/charge.ts";
+import type { MemoryAccount } from "../socket/client-memory.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 import { DirectWriter } from "../socket/direct-write.ts";
 import { Drained } from "./drained.ts";
@@ -35,12 +37,19 @@ function writtenHeaders(...groups: readonly Readonly<Record<string, string>>[]):
   return written;
 }
 
+/** Of one connection. */
+export interface Http1Client {
+  readonly connection: ConnectionInfo;
+  readonly account: MemoryAccount;
+}
+
 export class Http1Exchange implements HttpExchange {
   readonly method: string;
   path: string;
   readonly query: string;
   readonly httpVersion: "1.0" | "1.1";
   readonly connection: ConnectionInfo;
+  readonly charge: Charge;
   commonHeaders: Readonly<Record<string, string>>;
   cancelled: boolean;
   onCancel: (() => void) | undefined;
@@ -56,7 +65,7 @@ export class Http1Exchange implements HttpExchange {
   constructor(
     request: IncomingMessage,
     response: ServerResponse,
-    connection: ConnectionInfo,
+    { connection, account }: Http1Client,
     uploaded: AsyncIterable<Uint8Array> | undefined,
   ) {
     const { path, query } = splitTarget(request.url ?? "/");
@@ -65,6 +74,7 @@ export class Http1Exchange implements HttpExchange {
     this.query = query;
     this.httpVersion = request.httpVersion === "1.0" ? "1.0" : "1.1";
     this.connection = connection;
+    this.charge = new Charge(account);
     this.commonHeaders = {};
     this.cancelled = false;
     this.onCancel = undefined;
@@ -76,6 +86,7 @@ export class Http1Exchange implements HttpExchange {
     this.#missingBytes = 0;
     response.on("error", () => this.cancel());
     response.on("close", () => {
+      this.charge.end();
       if (!response.writableFinished) this.cancel();
     });
   }

@@ -7,10 +7,12 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
-import type { ConnectionInfo } from "../socket/connection-info.ts";
+import { Charge } from "../socket/charge.ts";
+import type { ClientMemory } from "../socket/client-memory.ts";
 import type { TransportLimits } from "../socket/limits.ts";
+import { socketInfo } from "../socket/socket-info.ts";
 import { type HttpHandler, headerOf, serveExchange, splitTarget } from "./http-exchange.ts";
-import { Http1Exchange } from "./http1-exchange.ts";
+import { type Http1Client, Http1Exchange } from "./http1-exchange.ts";
 import type { UpgradeHandler } from "./upgrade.ts";
 import { takeUpload } from "./upload.ts";
 
@@ -27,7 +29,7 @@ export interface Http1ServerOptions {
   readonly clock: Clock;
   readonly limits: TransportLimits;
   readonly logger: Logger;
-  readonly infoOf: (socket: Socket) => ConnectionInfo;
+  readonly clientMemory: ClientMemory;
   /** Without one, requests for another protocol are served as plain ones. */
   readonly upgrade?: UpgradeHandler | undefined;
   /** Where large bodies are sent to. */
@@ -37,6 +39,7 @@ export interface Http1ServerOptions {
 export class Http1Server {
   readonly #server: Server;
   readonly #options: Http1ServerOptions;
+  readonly #clients: WeakMap<Socket, Http1Client>;
   /** The last one of each connection. */
   readonly #responses: WeakMap<Duplex, ServerResponse>;
   /** The last one that each connection has begun to serve. */
@@ -46,6 +49,7 @@ export class Http1Server {
 
   constructor(options: Http1ServerOptions) {
     this.#options = options;
+    this.#clients = new WeakMap();
     this.#responses = new WeakMap();
     this.#exchanges = new WeakMap();
     this.#unanswered = new WeakMap();
@@ -100,13 +104,27 @@ export class Http1Server {
 
   #serve(request: IncomingMessage, response: ServerResponse, uploaded: AsyncIterable<Uint8Array> | undefined): void {
     if (request.socket.destroyed) return;
-    const exchange = new Http1Exchange(request, response, this.#options.infoOf(request.socket), uploaded);
+    const exchange = new Http1Exchange(request, response, this.#clientOf(request.socket), uploaded);
     this.#exchanges.set(request.socket, exchange);
     response.on("finish", () => {
       // The connection counts as idle a little later.
       if (this.#draining) this.#options.clock.nextTurn(() => this.#server.closeIdleConnections());
     });
     serveExchange(exchange, this.#options.http, this.#options.logger);
+  }
+
+  /** The socket is open. */
+  #clientOf(socket: Socket): Http1Client {
+    let client = this.#clients.get(socket);
+    if (client === undefined) {
+      const connection = socketInfo(socket);
+      const { remoteAddress } = connection;
+      const account = this.#options.clientMemory.open({ remoteAddress, evict: () => socket.destroy() });
+      socket.once("close", () => account.close());
+      client = { connection, account };
+      this.#clients.set(socket, client);
+    }
+    return client;
   }
 
   #limitUnanswered(socket: ReadSocket, response: ServerResponse): void {
@@ -159,11 +177,14 @@ export class Http1Server {
       before.on("finish", () => this.#onUpgrade(upgrade, request, socket, first));
       return;
     }
+    if (socket.destroyed) return;
     if (first.length > 0) socket.unshift(first);
+    const { connection, account } = this.#clientOf(socket);
     const taken = upgrade({
       method: request.method ?? "GET",
       ...splitTarget(request.url ?? "/"),
-      connection: this.#options.infoOf(socket),
+      connection,
+      charge: new Charge(account),
       header: (name) => headerOf(request, name),
       socket,
     });

@@ -1,5 +1,6 @@
 /** A request that asks for another protocol on its HTTP/1.1 connection (RFC 9110 section 7.8). */
 import type { Duplex } from "node:stream";
+import type { Charge } from "../socket/charge.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 
 export interface UpgradeRequest {
@@ -9,6 +10,8 @@ export interface UpgradeRequest {
   /** Without the question mark. */
   readonly query: string;
   readonly connection: ConnectionInfo;
+  /** Ends with the socket. */
+  readonly charge: Charge;
   header(name: string): string | undefined;
   /** Yours once the request was taken; bytes that follow the request are readable from it. */
   readonly socket: Duplex;

@@ -20,6 +20,10 @@ export class HeaderBlockBuffer {
     this.#bytes = 0;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** False when a limit is exceeded. */
   add(bytes: Uint8Array, start: number, end: number): boolean {
     this.#parts.push(bytes.slice(start, end));

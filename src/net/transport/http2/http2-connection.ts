@@ -7,6 +7,7 @@ import { Fifo } from "../../../base/fifo.ts";
 import { goAwayFrame, Http2ErrorCode } from "../../../codec/http2/frame.ts";
 import type { Timer } from "../../../io/clock.ts";
 import type { TurnBudget } from "../../../io/turn-budget.ts";
+import type { MemoryAccount } from "../socket/client-memory.ts";
 import type { InputBuffer } from "../socket/socket-input.ts";
 import { SocketStall } from "../socket/socket-stall.ts";
 import { Http2Receiver } from "./http2-receiver.ts";
@@ -25,6 +26,7 @@ const PIECE_BYTES = 4096;
 const SHARE_MS = 0.25;
 
 export abstract class Http2Connection extends Http2Receiver implements StreamCarrier {
+  abstract readonly account: MemoryAccount | undefined;
   #closeTimer: Timer | undefined;
   readonly #socketStall: SocketStall;
   readonly #unfinishedWatch: UnfinishedWatch;
@@ -147,8 +149,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     this.streams.clear();
     for (const stream of streams) {
       if (stream.closed) continue;
-      stream.closed = true;
-      stream.dropQueue();
+      stream.close();
       stream.onAborted(code);
     }
   }
@@ -163,8 +164,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   /** Resets a stream on behalf of its owner, who is not told. */
   abandonStream(stream: Http2Stream, code: Http2ErrorCode): void {
     if (stream.closed) return;
-    stream.closed = true;
-    stream.dropQueue();
+    stream.close();
     this.writeRstStream(stream.id, code);
     this.streams.delete(stream.id);
     this.resetStreams.add(stream.id);

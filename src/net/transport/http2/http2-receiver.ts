@@ -82,6 +82,11 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     };
   }
 
+  /** Of a header block that came in part. */
+  protected get blockBytes(): number {
+    return this.#block?.bytes ?? 0;
+  }
+
   /** The first `length` bytes of a buffer came from the socket. Streams get views of it, which last until they return. */
   receive(buffer: Uint8Array, length: number): void {
     this.receivedBytes += length;
@@ -258,8 +263,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     if (stream === undefined) return this.spend(1);
     const code = readU32(bytes, start);
     this.streams.delete(streamId);
-    stream.closed = true;
-    stream.dropQueue();
+    stream.close();
     const goOn = this.onPeerReset(stream, code);
     stream.onAborted(code);
     this.onStreamRemoved();
@@ -357,7 +361,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
   /** Forgets a stream that both sides have ended. */
   protected removeIfDone(stream: Http2Stream): void {
     if (!stream.remoteEnded || !stream.localEnded || stream.closed) return;
-    stream.closed = true;
+    stream.close();
     this.streams.delete(stream.id);
     this.onStreamRemoved();
   }

@@ -6,6 +6,7 @@
  * connection; from then on the connection does not know the stream and nothing is sent for it.
  */
 import { FrameFlag, type Http2ErrorCode } from "../../../codec/http2/frame.ts";
+import type { MemoryAccount } from "../socket/client-memory.ts";
 import type { TransportLimits } from "../socket/limits.ts";
 import type { SocketOutput } from "../socket/socket-output.ts";
 
@@ -14,6 +15,8 @@ export interface StreamCarrier {
   readonly peer: { readonly initialWindowBytes: number };
   readonly limits: TransportLimits;
   readonly output: SocketOutput;
+  /** Where queued bytes count; a client has none. */
+  readonly account: MemoryAccount | undefined;
   /** What the peer lets all streams together send. */
   sendWindow: number;
   /** True when DATA of this many bytes may go out now. */
@@ -94,6 +97,8 @@ export abstract class Http2Stream {
   }
   /** Some queued bytes have left. */
   protected abstract onQueueShrunk(): void;
+  /** Once, however the stream has ended, and before `onAborted`. */
+  protected onClosed(): void {}
 
   /** True when bytes or the end wait in the queue. */
   get hasQueue(): boolean {
@@ -102,10 +107,11 @@ export abstract class Http2Stream {
 
   /** Appends bytes for DATA frames. They must not change until sent. */
   enqueue(bytes: Uint8Array): void {
-    if (bytes.length === 0) return;
+    if (bytes.length === 0 || this.closed) return;
     if (this.#queue === NO_QUEUE) this.#queue = [];
     this.#queue.push(bytes);
     this.queuedBytes += bytes.length;
+    this.http2.account?.retain(bytes, this.queuedBytes);
   }
 
   /** After the queued bytes, `writeEnd` is called. */
@@ -113,8 +119,15 @@ export abstract class Http2Stream {
     this.#endQueued = true;
   }
 
-  /** Drops what has not been sent. */
-  dropQueue(): void {
+  /** For the connection, which forgets the stream. Drops what has not been sent. */
+  close(): void {
+    this.closed = true;
+    if (this.hasQueue) this.#dropQueue();
+    this.onClosed();
+  }
+
+  #dropQueue(): void {
+    for (let i = this.#head; i < this.#queue.length; i++) this.http2.account?.release(this.#queue[i]!);
     this.#queue = NO_QUEUE;
     this.#head = 0;
     this.#headOffset = 0;
@@ -157,6 +170,7 @@ export abstract class Http2Stream {
       left -= take;
       this.#headOffset += take;
       if (this.#headOffset === part.length) {
+        this.http2.account?.release(part);
         this.#queue[this.#head] = NO_BYTES;
         this.#head++;
         this.#headOffset = 0;

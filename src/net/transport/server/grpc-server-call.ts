@@ -62,6 +62,10 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     return this.head.first(key);
   }
 
+  afterCongestion(goOn: () => void): void {
+    this.server.held.replies.wait(this, goOn);
+  }
+
   /** Checks the head and hands the call to its method. */
   start(): void {
     const head = this.head;
@@ -134,7 +138,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
 
   #receive(format: number, message: Uint8Array, last: boolean): boolean {
     if (format === 0 && (this.#inflates === undefined || this.#inflates.idle)) return this.#take(message, last);
-    this.#inflates ??= new InflateQueue(this, this.head.encoding, this.http2.limits.messageBytesMax);
+    this.#inflates ??= new InflateQueue(this, this.head.encoding, this.server.inflater);
     this.#inflates.push(format, message);
     return !this.finished;
   }
@@ -180,7 +184,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   gather(bytes: number): void {
     if (this.finished) return;
     this.#gathered += bytes;
-    if (!this.server.gather(bytes)) {
+    if (!this.server.held.gather(bytes)) {
       this.refuse(GrpcCode.ResourceExhausted, "grpc: too many bytes of unfinished requests");
     }
   }
@@ -257,9 +261,10 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
 
   protected releaseRequests(): void {
     if (this.deadlineSlot >= 0) this.server.deadlines.remove(this);
-    if (this.#gathered > 0) this.server.release(this.#gathered);
+    if (this.#gathered > 0) this.server.held.release(this.#gathered);
     this.#gathered = 0;
     this.#request = undefined;
+    this.#inflates?.close();
     if (this.head.stats !== undefined) this.#countEndReceived();
   }
 }

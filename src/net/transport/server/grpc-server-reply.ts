@@ -13,6 +13,7 @@ import { LentMemory } from "../grpc/lent-memory.ts";
 import { queueMessage, writeMessage, writeRun } from "../grpc/message-writer.ts";
 import { RunPace } from "../grpc/run-pace.ts";
 import { Http2Stream } from "../http2/http2-stream.ts";
+import type { Charge } from "../socket/charge.ts";
 import type { RequestHead } from "./request-head.ts";
 import type { ServerConnection } from "./server-connection.ts";
 
@@ -69,6 +70,14 @@ export abstract class GrpcServerReply extends Http2Stream {
 
   get roomBytes(): number {
     return Math.max(0, this.http2.limits.sendHighWaterBytes - this.queuedBytes);
+  }
+
+  get charge(): Charge {
+    return this.server.held.chargeOf(this);
+  }
+
+  get isCongested(): boolean {
+    return this.server.held.isCongested;
   }
 
   setHeader(key: string, value: string): void {
@@ -207,6 +216,7 @@ export abstract class GrpcServerReply extends Http2Stream {
       this.writeEnd();
       return;
     }
+    if (this.head.route?.kind === "unary") this.server.held.replies.add(this, this.queuedBytes);
     this.queueEnd();
     this.http2.schedule(this);
   }
@@ -264,6 +274,10 @@ export abstract class GrpcServerReply extends Http2Stream {
     } catch (error) {
       this.server.failWith(this, error);
     }
+  }
+
+  protected override onClosed(): void {
+    this.server.held.closed(this, this.head);
   }
 
   onAborted(): void {

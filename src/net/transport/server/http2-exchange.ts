@@ -13,6 +13,7 @@ import {
 } from "../http/http-exchange.ts";
 import { RequestBody } from "../http/request-body.ts";
 import { Http2Stream } from "../http2/http2-stream.ts";
+import type { Charge } from "../socket/charge.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 import type { RequestHead } from "./request-head.ts";
 import type { ServerConnection } from "./server-connection.ts";
@@ -42,6 +43,8 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
   #receivedBytes: number;
   /** Bytes of the head in the connection's gathered bytes. */
   #gathered: number;
+  /** Of the body, that the handler has not taken. */
+  #untakenBytes: number;
   #started: boolean;
   #finished: boolean;
   #writers: { readonly resolve: () => void; readonly reject: (error: Error) => void }[];
@@ -66,9 +69,13 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
     this.#server = server;
     this.#head = head;
     this.#handler = handler;
-    this.#body = new RequestBody((bytes) => this.credit(bytes));
+    this.#body = new RequestBody((bytes) => {
+      this.#countUntaken(-bytes);
+      this.credit(bytes);
+    });
     this.#receivedBytes = 0;
     this.#gathered = 0;
+    this.#untakenBytes = 0;
     this.#started = false;
     this.#finished = false;
     this.#writers = [];
@@ -76,7 +83,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
 
   open(): void {
     this.#gathered = this.#head.countedBytes;
-    if (this.#gathered > 0 && !this.#server.gather(this.#gathered)) {
+    if (this.#gathered > 0 && !this.#server.held.gather(this.#gathered)) {
       this.http2.resetStream(this, Http2ErrorCode.EnhanceYourCalm);
       return;
     }
@@ -110,6 +117,20 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
       return;
     }
     this.#body.push(bytes.subarray(start, end));
+    this.#countUntaken(end - start);
+  }
+
+  #countUntaken(bytes: number): void {
+    this.#untakenBytes += bytes;
+    this.charge.set("frames", this.#untakenBytes);
+  }
+
+  get charge(): Charge {
+    return this.#server.held.chargeOf(this);
+  }
+
+  protected override onClosed(): void {
+    this.#server.held.closed(this, this.#head);
   }
 
   onRemoteEnd(): void {
@@ -121,7 +142,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
   }
 
   #release(): void {
-    if (this.#gathered > 0) this.#server.release(this.#gathered);
+    if (this.#gathered > 0) this.#server.held.release(this.#gathered);
     this.#gathered = 0;
   }
 

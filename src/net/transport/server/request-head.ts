@@ -6,7 +6,7 @@ import { FIELD_OVERHEAD_BYTES } from "../../../codec/http2/hpack-decoder.ts";
 import type { GrpcMethod, GrpcRouter } from "../grpc/server-call.ts";
 import type { MethodStats, TransportMetrics } from "./transport-metrics.ts";
 
-/** Smaller lists are not counted: there may be very many calls. */
+/** Smaller lists do not count as unfinished requests: a connection may have very many calls. */
 const COUNTED_BYTES_MIN = 65536;
 
 export class RequestHead {
@@ -14,6 +14,8 @@ export class RequestHead {
   readonly fields: readonly string[];
   /** Size of a large list, to be counted while its call is open; 0 for ordinary ones. */
   readonly countedBytes: number;
+  /** Size of an ordinary list; 0 for large ones. */
+  readonly ordinaryBytes: number;
   /** The list breaks the rules of HTTP/2: the stream deserves PROTOCOL_ERROR. */
   readonly malformed: boolean;
   readonly method: string;
@@ -114,6 +116,7 @@ export class RequestHead {
     if (method !== "CONNECT" && (scheme === "" || path === "")) malformed = true;
     const parsed = timeout === undefined ? undefined : parseTimeout(timeout);
     this.countedBytes = listBytes > COUNTED_BYTES_MIN ? listBytes : 0;
+    this.ordinaryBytes = listBytes - this.countedBytes;
     this.malformed = malformed;
     this.method = method;
     this.path = path;

@@ -9,8 +9,10 @@ import { CONNECTION_PREFACE, Http2ErrorCode, pingFrame } from "../../../codec/ht
 import { HpackResult } from "../../../codec/http2/hpack-decoder.ts";
 import { PreparedBlock } from "../../../codec/http2/hpack-encoder.ts";
 import type { Logger } from "../../../io/logger.ts";
+import type { TurnBudget } from "../../../io/turn-budget.ts";
 import type { Tracer } from "../../tracing/tracer.ts";
 import type { Deadlines } from "../grpc/deadlines.ts";
+import type { Inflater } from "../grpc/inflater.ts";
 import type { GrpcRouter } from "../grpc/server-call.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
 import { FloodBudget } from "../http2/flood-budget.ts";
@@ -21,10 +23,12 @@ import type { Http2ConnectionOptions } from "../http2/http2-sender.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 import { type KeepaliveOptions, type KeepaliveTarget, Pinger } from "../http2/keepalive.ts";
 import { RoundTrips } from "../http2/round-trips.ts";
+import type { ClientMemory, MemoryAccount } from "../socket/client-memory.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 import { Drain, type DrainedConnection } from "./drain.ts";
 import { GrpcServerCall } from "./grpc-server-call.ts";
 import type { GrpcServerReply } from "./grpc-server-reply.ts";
+import { HeldMemory } from "./held-memory.ts";
 import { Http2Exchange } from "./http2-exchange.ts";
 import { PingReplies } from "./ping-replies.ts";
 import { limitsStreams } from "./preface.ts";
@@ -50,6 +54,10 @@ export interface ServerConnectionContext {
   readonly replyBlocks: Interned<Uint8Array>;
   /** For the parts of big replies. */
   readonly replyMemory: SpareMemory;
+  readonly clientMemory: ClientMemory;
+  /** For calls that have waited until their client took other replies. */
+  readonly replyTurns: TurnBudget;
+  readonly inflater: Inflater;
   readonly keepalive: KeepaliveOptions;
   /** What the server sends first on every connection. */
   readonly preface: Uint8Array;
@@ -65,6 +73,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   readonly metrics: TransportMetrics;
   readonly tracer: Tracer | undefined;
   readonly deadlines: Deadlines;
+  readonly account: MemoryAccount;
+  readonly held: HeldMemory;
   /** The recurring header lists of replies. */
   readonly replyHeaders: PreparedBlock;
   readonly okTrailers: PreparedBlock;
@@ -80,7 +90,6 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   #lastSkippedId: number;
   /** Since a graceful end was asked for. */
   #drain: Drain | undefined;
-  #gatheredBytes: number;
   #roundTrips: RoundTrips | undefined;
 
   constructor(
@@ -95,6 +104,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.metrics = context.metrics;
     this.tracer = context.tracer;
     this.deadlines = context.deadlines;
+    this.account = context.clientMemory.open({ remoteAddress: info.remoteAddress, evict: () => this.#evict() });
+    this.held = new HeldMemory(this.account, limits, clock, context.replyTurns);
     this.replyHeaders = new PreparedBlock([":status", "200", "content-type", "application/grpc"], context.replyBlocks);
     this.okTrailers = new PreparedBlock(["grpc-status", "0", "grpc-message", ""], context.replyBlocks);
     this.#context = context;
@@ -107,7 +118,6 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.#lastStreamId = 0;
     this.#lastSkippedId = 0;
     this.#drain = undefined;
-    this.#gatheredBytes = 0;
     this.#roundTrips = undefined;
     this.output.append(context.preface);
     this.attach(options.input);
@@ -116,10 +126,12 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
 
   /** Takes the preface off the front, then frames. */
   override receive(buffer: Uint8Array, length: number): void {
-    if (this.#prefaceSeen === CONNECTION_PREFACE.length) {
-      super.receive(buffer, length);
-      return;
-    }
+    if (this.#prefaceSeen === CONNECTION_PREFACE.length) super.receive(buffer, length);
+    else this.#receiveFirst(buffer, length);
+    if (this.blockBytes > 0 || this.held.hasBuffered) this.#countBuffered();
+  }
+
+  #receiveFirst(buffer: Uint8Array, length: number): void {
     let at = 0;
     while (at < length && this.#prefaceSeen < CONNECTION_PREFACE.length) {
       if (buffer[at++] !== CONNECTION_PREFACE[this.#prefaceSeen++]) {
@@ -188,6 +200,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
       this.writeRstStream(streamId, Http2ErrorCode.RefusedStream);
       return this.spend(10);
     }
+    this.held.opened(head);
     if (head.isGrpc && this.#context.router !== undefined) {
       const call = new GrpcServerCall(this, streamId, head);
       this.streams.add(call);
@@ -268,14 +281,19 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     call.refuse(GrpcCode.Internal, "internal error");
   }
 
-  /** Counts bytes of unfinished requests; false when the connection holds too many. */
-  gather(bytes: number): boolean {
-    this.#gatheredBytes += bytes;
-    return this.#gatheredBytes <= this.limits.gatheredBytesMax;
+  get inflater(): Inflater {
+    return this.#context.inflater;
   }
 
-  release(bytes: number): void {
-    this.#gatheredBytes -= bytes;
+  // ---- memory ----------------------------------------------------------------------------------------------------------
+
+  #countBuffered(): void {
+    this.held.setBuffered(this.output.unsentBytes + this.blockBytes);
+  }
+
+  #evict(): void {
+    if (this.ended) this.destroy();
+    else this.connectionError(Http2ErrorCode.EnhanceYourCalm, "the server holds too much memory for this connection");
   }
 
   // ---- keepalive and shutdown ------------------------------------------------------------------------------------------
@@ -287,6 +305,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   override flush(): void {
     this.#pings.beforeFlush();
     super.flush();
+    this.#countBuffered();
   }
 
   get replyMemory(): SpareMemory {
@@ -351,6 +370,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   }
 
   protected onClosed(): void {
+    this.account.close();
     this.#pinger.stop();
     this.#drain?.stop();
     this.#onGone(this);

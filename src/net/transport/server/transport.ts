@@ -15,6 +15,7 @@ import type { Logger } from "../../../io/logger.ts";
 import { TurnBudget } from "../../../io/turn-budget.ts";
 import type { Tracer } from "../../tracing/tracer.ts";
 import { Deadlines } from "../grpc/deadlines.ts";
+import { Inflater } from "../grpc/inflater.ts";
 import type { GrpcRouter } from "../grpc/server-call.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
 import { Http1Server } from "../http/http1-server.ts";
@@ -22,7 +23,7 @@ import type { UpgradeHandler } from "../http/upgrade.ts";
 import { FlushQueue } from "../http2/flush-queue.ts";
 import { HeldPings } from "../http2/held-pings.ts";
 import { DEFAULT_KEEPALIVE, type KeepaliveOptions } from "../http2/keepalive.ts";
-import type { ConnectionInfo } from "../socket/connection-info.ts";
+import { ClientMemory } from "../socket/client-memory.ts";
 import { DEFAULT_LIMITS, type TransportLimits } from "../socket/limits.ts";
 import { socketInfo } from "../socket/socket-info.ts";
 import { InputBuffer } from "../socket/socket-input.ts";
@@ -52,6 +53,8 @@ export interface TransportOptions {
   readonly limits?: Partial<TransportLimits> | undefined;
   readonly keepalive?: Partial<KeepaliveOptions> | undefined;
   readonly metrics?: TransportMetrics | undefined;
+  /** May be shared with other transports. Default: no bound on all connections together. */
+  readonly clientMemory?: ClientMemory | undefined;
   /** Begins the spans of gRPC calls. */
   readonly tracer?: Tracer | undefined;
   /** Called for each new connection, before it has sent anything. */
@@ -73,7 +76,6 @@ export class Transport {
   readonly #reads: TurnBudget;
   readonly #deadlines: Deadlines;
   readonly #connections: Set<ServerConnection>;
-  readonly #infos: WeakMap<Socket, ConnectionInfo>;
   readonly #sweeper: Timer;
 
   constructor(options: TransportOptions) {
@@ -89,6 +91,7 @@ export class Transport {
       },
     );
     this.#deadlines = new Deadlines(options.clock);
+    const clientMemory = options.clientMemory ?? new ClientMemory(Number.POSITIVE_INFINITY, options);
     this.#context = {
       router: options.router,
       http: options.http,
@@ -102,11 +105,13 @@ export class Transport {
       makeHead: (fields) => new RequestHead(fields, options.router ?? NO_ROUTES, this.metrics),
       replyBlocks: new Interned(),
       replyMemory: new SpareMemory(),
+      clientMemory,
+      replyTurns: new TurnBudget(options.clock),
+      inflater: new Inflater(this.#limits.messageBytesMax),
       keepalive: { ...DEFAULT_KEEPALIVE, ...options.keepalive },
       preface: serverPreface(this.#limits),
       services: servicesOf(options.router),
     };
-    this.#infos = new WeakMap();
     this.#http1 =
       options.http === undefined
         ? undefined
@@ -115,7 +120,7 @@ export class Transport {
             clock: options.clock,
             limits: this.#limits,
             logger: options.logger,
-            infoOf: (socket) => this.#infoOf(socket),
+            clientMemory,
             upgrade: options.upgrade,
             uploadPath: options.uploadPath,
           });
@@ -161,15 +166,6 @@ export class Transport {
     // No Buffer, as later reads: code that reads bytes stays made for one kind of array.
     connection.receive(new Uint8Array(first), first.length);
     if (this.#incoming.isClosing) connection.drain();
-  }
-
-  #infoOf(socket: Socket): ConnectionInfo {
-    let info = this.#infos.get(socket);
-    if (info === undefined) {
-      info = socketInfo(socket);
-      this.#infos.set(socket, info);
-    }
-    return info;
   }
 
   /**

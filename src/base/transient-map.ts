@@ -1,0 +1,51 @@
+/**
+ * A map for keys that come and go all the time, such as calls. V8 gives a Map a new table again and again, and each table that it gave up keeps its entries and
+ * points to the next. Once one is in the old generation, young collections keep every entry that ever comes later, until the whole heap is collected. So the Map is
+ * replaced now and then, which ends that chain. `IdTable` is quicker where items have ids.
+ */
+
+/** Deletions between two replacements, beyond the size: that pays for the copy. */
+const DELETIONS_MIN = 64;
+
+export class TransientMap<Key, Value> {
+  #entries: Map<Key, Value> = new Map();
+  #deletions = 0;
+
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  get(key: Key): Value | undefined {
+    return this.#entries.get(key);
+  }
+
+  set(key: Key, value: Value): void {
+    this.#entries.set(key, value);
+  }
+
+  /** Deletes an entry; returns its value. */
+  take(key: Key): Value | undefined {
+    const value = this.#entries.get(key);
+    if (this.#entries.delete(key) && ++this.#deletions >= DELETIONS_MIN + this.#entries.size) {
+      this.#entries = new Map(this.#entries);
+      this.#deletions = 0;
+    }
+    return value;
+  }
+
+  /** Deletes the oldest entry, and returns it. */
+  shift(): [Key, Value] | undefined {
+    const [oldest] = this.#entries;
+    if (oldest !== undefined) this.take(oldest[0]);
+    return oldest;
+  }
+
+  clear(): void {
+    this.#entries = new Map();
+  }
+
+  /** Oldest first. Keys that are deleted meanwhile are left out; those that are added meanwhile may be. */
+  *keys(): IterableIterator<Key> {
+    for (const key of this.#entries.keys()) if (this.#entries.has(key)) yield key;
+  }
+}

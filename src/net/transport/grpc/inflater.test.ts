@@ -1,0 +1,19 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { gzipSync } from "node:zlib";
+import { until } from "../../../../test/support/until.ts";
+import { Inflater } from "./inflater.ts";
+
+test("only a few large messages are inflated at a time, and those that are cancelled before their turn never are", async () => {
+  const inflater = new Inflater(1 << 20);
+  const bomb = gzipSync(new Uint8Array(1_000_000));
+  const inflated: number[] = [];
+  const messages = Array.from({ length: 100 }, (_, i) => () => void inflated.push(i));
+  for (const done of messages) inflater.inflate(bomb, done);
+  for (const done of messages.slice(0, -1)) inflater.cancel(done);
+  await until(() => inflated.length >= 9);
+  assert.deepEqual(
+    inflated.sort((a, b) => a - b),
+    [0, 1, 2, 3, 4, 5, 6, 7, 99],
+  );
+});

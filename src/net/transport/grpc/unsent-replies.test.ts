@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { echoTransport } from "../../../../test/support/echo-transport.ts";
+import { HandClock } from "../../../../test/support/fake-call.ts";
+import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
+import { SettingId } from "../../../codec/http2/settings.ts";
+import { TurnBudget } from "../../../io/turn-budget.ts";
+import type { GrpcMethod } from "./server-call.ts";
+import { UnsentReplies } from "./unsent-replies.ts";
+
+test("calls go on in order and one at a time as replies leave; one that ends goes on at once", () => {
+  const clock = new HandClock();
+  const replies = new UnsentReplies(100, clock, new TurnBudget(clock));
+  const [first, ...later] = [60, 100, 10, 100, 100].map((bytes) => ({ bytes }));
+  const served: number[] = [];
+  replies.add(first!, 100);
+  for (const [i, call] of later.entries())
+    replies.wait(call, () => {
+      served.push(i);
+      if (i < 3) replies.add(call, call.bytes);
+    });
+  const after = (ended: object | undefined): number[] => {
+    if (ended !== undefined) replies.ended(ended);
+    clock.settle();
+    return served.splice(0);
+  };
+  assert.deepEqual([undefined, later[3], first, later[0]].map(after), [[], [3], [0], [1, 2]]);
+  assert.equal(replies.isFull, true);
+  replies.ended(later[2]!);
+  assert.equal(replies.isFull, false);
+});
+
+test("unread replies of unary calls congest their connection, and streams that nobody reads do not", async (t) => {
+  const seen: boolean[] = [];
+  const large = new Uint8Array(3 << 20);
+  const router = new Map<string, GrpcMethod>([
+    ["/t/Stream", { kind: "stream", open: (call) => call.reply(large) }],
+    ["/t/Unary", { kind: "unary", handle: (call) => void (seen.push(call.isCongested) && call.reply(large)) }],
+  ]);
+  const { port, transport } = await echoTransport({ router });
+  t.after(() => transport.destroy());
+  const raw = await RawHttp2.connect(port, [[SettingId.InitialWindowSize, 0]]);
+  raw.send(raw.callHeaders(1, "/t/Stream"), raw.message(1, new Uint8Array(0)));
+  for (const id of [3, 5]) raw.send(raw.callHeaders(id, "/t/Unary"), raw.message(id, new Uint8Array(0)));
+  await raw.settle();
+  assert.deepEqual(seen, [false, true]);
+});

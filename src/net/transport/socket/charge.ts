@@ -1,0 +1,36 @@
+/** What those who serve one call hold for it, as a part of its connection's account (`client-memory.ts`). All of it is given back when the call ends. */
+import type { MemoryAccount } from "./client-memory.ts";
+
+/**
+ * - `frames`: of HTTP/2 or WebSocket, that have arrived and were not taken
+ * - `request`: as it arrives, or while it waits
+ * - `watches`: those of a stream
+ * - `list`: what an answer in pieces is made from
+ * - `unsent`: messages of an answer, where the transport does not queue them itself
+ */
+export type ChargeKind = "frames" | "request" | "watches" | "list" | "unsent";
+
+export class Charge {
+  #account: MemoryAccount | undefined;
+  readonly #bytes: Record<ChargeKind, number>;
+
+  /** Without an account nothing counts. */
+  constructor(account?: MemoryAccount) {
+    this.#account = account;
+    this.#bytes = { frames: 0, request: 0, watches: 0, list: 0, unsent: 0 };
+  }
+
+  /** So many bytes of that kind are held now. */
+  set(kind: ChargeKind, bytes: number): void {
+    const held = this.#bytes;
+    this.#account?.add(bytes - held[kind]);
+    held[kind] = bytes;
+    this.#account?.memory.sawAnswer(held.list + held.unsent);
+  }
+
+  /** What is set afterwards does not count. */
+  end(): void {
+    for (const bytes of Object.values(this.#bytes)) this.#account?.add(-bytes);
+    this.#account = undefined;
+  }
+}

@@ -1,0 +1,101 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { HandClock } from "../../../../test/support/fake-call.ts";
+import { type LogFields, SILENT_LOGGER } from "../../../io/logger.ts";
+import { Charge } from "./charge.ts";
+import { ClientMemory, type MemoryAccount } from "./client-memory.ts";
+
+/** A budget of a million bytes. */
+function world(): {
+  memory: ClientMemory;
+  clock: HandClock;
+  evicted: string[];
+  warned: (LogFields | undefined)[];
+  open(name: string, onEvict?: () => void): MemoryAccount;
+} {
+  const clock = new HandClock();
+  const evicted: string[] = [];
+  const warned: (LogFields | undefined)[] = [];
+  const logger = { ...SILENT_LOGGER, warn: (_: string, fields?: LogFields) => void warned.push(fields) };
+  const memory = new ClientMemory(1_000_000, { clock, logger });
+  const open = (name: string, onEvict?: () => void): MemoryAccount =>
+    memory.open({
+      remoteAddress: name,
+      evict: () => {
+        evicted.push(name);
+        onEvict?.();
+      },
+    });
+  return { memory, clock, evicted, warned, open };
+}
+
+test("the connections that hold the most are evicted in the next turn, and no more of them than needed", () => {
+  const { memory, clock, evicted, warned, open } = world();
+  for (const [name, bytes] of Object.entries({ a: 300_000, b: 600_000, c: 100, d: 500_000, e: 400_000 }))
+    open(name).add(bytes);
+  assert.deepEqual(evicted, []);
+  clock.settle();
+  assert.deepEqual([evicted, memory.bytes, memory.evictions], [["b", "d"], 700_100, 2]);
+  assert.deepEqual(
+    warned.map((fields) => [fields?.["remote-addr"], fields?.["connection-bytes"]]),
+    [["b", 600_000]],
+  );
+});
+
+test("nobody is evicted for what was given back within the turn", () => {
+  const { clock, evicted, open } = world();
+  const account = open("a");
+  account.add(2_000_000);
+  account.add(-1_500_000);
+  clock.settle();
+  assert.deepEqual(evicted, []);
+});
+
+test("a part that waits for many counts once, until the last has released it", () => {
+  const { memory, clock, evicted, open } = world();
+  const part = new Uint8Array(400_000);
+  const accounts = Array.from({ length: 10 }, (_, i) => open(`${i}`));
+  for (const account of accounts) account.retain(part, part.length);
+  clock.settle();
+  const once = memory.bytes;
+  assert.ok(once >= part.length && once < part.length + 1000);
+  for (const account of accounts.slice(1)) account.release(part);
+  assert.deepEqual([memory.bytes, evicted], [once, []]);
+  accounts[0]!.close();
+  accounts[0]!.release(part);
+  assert.equal(memory.bytes, 0);
+});
+
+test("one answer of any size comes on top of the budget, while it is held", () => {
+  const { memory, clock, evicted, open } = world();
+  const first = new Charge(open("first"));
+  first.set("list", 5_000_000);
+  open("small").add(700_000);
+  clock.settle();
+  assert.deepEqual([evicted, memory.isTight], [[], false]);
+  new Charge(open("second")).set("unsent", 6_000_000);
+  clock.settle();
+  assert.deepEqual(evicted, ["second"]);
+  first.end();
+  new Charge(open("watcher")).set("watches", 3_000_000);
+  clock.settle();
+  assert.deepEqual(evicted, ["second", "watcher"]);
+});
+
+test("a charge replaces its amounts by kind, and counts nothing after its end or that of its account", () => {
+  const { memory, open } = world();
+  const account = open("a");
+  const [charge, other] = [new Charge(account), new Charge(account)];
+  charge.set("request", 500);
+  charge.set("request", 200);
+  charge.set("watches", 30);
+  other.set("frames", 4);
+  assert.equal(memory.bytes, 234);
+  charge.end();
+  charge.set("request", 900);
+  assert.equal(memory.bytes, 4);
+  account.close();
+  other.end();
+  account.close();
+  assert.equal(memory.bytes, 0);
+});

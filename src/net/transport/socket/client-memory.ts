@@ -1,0 +1,192 @@
+/**
+ * What a server holds in memory for its clients: open calls, requests that are arriving, watches, answers that have not left. When all of it exceeds a
+ * budget, the connection that holds the most is closed.
+ *
+ *     ClientMemory  <-  MemoryAccount of a connection  <-  Charge of a call
+ *
+ * DIVERGES: etcd has no such bound (ADR 0053). Source: client eviction in Redis (`maxmemory-clients`).
+ *
+ * Invariants:
+ * - The sum is that of the open accounts, except that bytes which wait for several clients count once.
+ * - The largest answer comes on top of the budget, so an answer of any size can be given.
+ * - Nobody is evicted within the call that exceeds the budget.
+ */
+import { TransientMap } from "../../../base/transient-map.ts";
+import { TransientSet } from "../../../base/transient-set.ts";
+import type { Clock } from "../../../io/clock.ts";
+import type { Logger } from "../../../io/logger.ts";
+
+/** From this share of the budget on, memory is tight. */
+const TIGHT_SHARE = 3 / 4;
+/** An array and its place in a queue, beside its bytes. */
+const PART_OVERHEAD_BYTES = 128;
+const EVICTION_TOLD_EVERY_MS = 1000;
+
+/** The connection of an account. */
+export interface Evictable {
+  readonly remoteAddress: string;
+  /** Ends the connection, and gives up all parts that it retains before it returns. */
+  evict(): void;
+}
+
+export class ClientMemory {
+  readonly bytesMax: number;
+  /** Connections that were closed for want of memory. */
+  evictions: number;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #accounts: TransientSet<MemoryAccount>;
+  /** In how many queues each waits. */
+  readonly #parts: TransientMap<Uint8Array, number>;
+  #bytes: number;
+  /** At least the largest answer that is held, and at most all. */
+  #answerBytes: number;
+  #isEvictionDue: boolean;
+  #toldUntilMs: number;
+
+  constructor(bytesMax: number, outside: { readonly clock: Clock; readonly logger: Logger }) {
+    this.bytesMax = bytesMax;
+    this.evictions = 0;
+    this.#clock = outside.clock;
+    this.#logger = outside.logger;
+    this.#accounts = new TransientSet();
+    this.#parts = new TransientMap();
+    this.#bytes = 0;
+    this.#answerBytes = 0;
+    this.#isEvictionDue = false;
+    this.#toldUntilMs = Number.NEGATIVE_INFINITY;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Evictions are near: what can be refused without harm should be. */
+  get isTight(): boolean {
+    return this.#bytes - this.#answerBytes > TIGHT_SHARE * this.bytesMax;
+  }
+
+  get #isExceeded(): boolean {
+    return this.#bytes - this.#answerBytes > this.bytesMax;
+  }
+
+  /** To be closed with its connection. */
+  open(connection: Evictable): MemoryAccount {
+    const account = new MemoryAccount(this, connection);
+    this.#accounts.add(account);
+    return account;
+  }
+
+  // ---- for accounts ----------------------------------------------------------------------------------------------------
+
+  add(bytes: number): void {
+    this.#bytes += bytes;
+    if (this.#bytes < this.#answerBytes) this.#answerBytes = this.#bytes;
+    else if (this.#isExceeded && !this.#isEvictionDue) {
+      this.#isEvictionDue = true;
+      this.#clock.nextTurn(() => this.#evict());
+    }
+  }
+
+  retain(part: Uint8Array): void {
+    const queues = this.#parts.get(part) ?? 0;
+    this.#parts.set(part, queues + 1);
+    if (queues === 0) this.add(partBytes(part));
+  }
+
+  release(part: Uint8Array): void {
+    const queues = this.#parts.get(part)!;
+    if (queues > 1) this.#parts.set(part, queues - 1);
+    else {
+      this.#parts.take(part);
+      this.add(-partBytes(part));
+    }
+  }
+
+  /** So many of the bytes that were added are one answer. */
+  sawAnswer(bytes: number): void {
+    if (bytes > this.#answerBytes) this.#answerBytes = Math.min(bytes, this.#bytes);
+  }
+
+  closed(account: MemoryAccount): void {
+    this.#accounts.delete(account);
+  }
+
+  #evict(): void {
+    const largestFirst = this.#isExceeded ? [...this.#accounts].sort((a, b) => b.bytes - a.bytes) : [];
+    for (const account of largestFirst) {
+      if (!this.#isExceeded) break;
+      this.evictions++;
+      this.#tell(account);
+      account.close();
+      account.connection.evict();
+    }
+    this.#isEvictionDue = false;
+  }
+
+  #tell({ connection, bytes }: MemoryAccount): void {
+    const nowMs = this.#clock.now();
+    if (nowMs < this.#toldUntilMs) return;
+    this.#toldUntilMs = nowMs + EVICTION_TOLD_EVERY_MS;
+    this.#logger.warn("clients hold too much memory; closing the connection that holds the most", {
+      "remote-addr": connection.remoteAddress,
+      "connection-bytes": bytes,
+      "all-connections-bytes": this.#bytes,
+      "limit-bytes": this.bytesMax,
+      "closed-connections-total": this.evictions,
+    });
+  }
+}
+
+function partBytes(part: Uint8Array): number {
+  return part.length + PART_OVERHEAD_BYTES;
+}
+
+/** What is held for one connection. */
+export class MemoryAccount {
+  readonly memory: ClientMemory;
+  readonly connection: Evictable;
+  #ownBytes: number;
+  /** Of parts, which others may retain too. */
+  #partBytes: number;
+  #isClosed: boolean;
+
+  /** Use {@link ClientMemory.open}. */
+  constructor(memory: ClientMemory, connection: Evictable) {
+    this.memory = memory;
+    this.connection = connection;
+    this.#ownBytes = 0;
+    this.#partBytes = 0;
+    this.#isClosed = false;
+  }
+
+  get bytes(): number {
+    return this.#ownBytes + this.#partBytes;
+  }
+
+  /** So many more, or fewer. */
+  add(bytes: number): void {
+    if (this.#isClosed) return;
+    this.#ownBytes += bytes;
+    this.memory.add(bytes);
+  }
+
+  /** A part waits to be sent, with which its queue has `answerBytes`. It is to be released, also when the account is closed. */
+  retain(part: Uint8Array, answerBytes: number): void {
+    this.#partBytes += partBytes(part);
+    this.memory.retain(part);
+    this.memory.sawAnswer(answerBytes);
+  }
+
+  release(part: Uint8Array): void {
+    this.#partBytes -= partBytes(part);
+    this.memory.release(part);
+  }
+
+  /** Repeated calls do nothing. */
+  close(): void {
+    this.add(-this.#ownBytes);
+    this.#isClosed = true;
+    this.memory.closed(this);
+  }
+}

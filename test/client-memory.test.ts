@@ -1,0 +1,133 @@
+/** What a member holds for its clients is bounded, whatever they do; those that behave are not harmed, and what they held is given back (ADR 0053). */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { utf8 } from "../src/base/bytes.ts";
+import { EtcdClient } from "../src/client/index.ts";
+import type { GrpcChannel } from "../src/net/transport/client/grpc-channel.ts";
+import { KVService } from "../src/proto/generated/rpc.ts";
+import { startEtcd } from "../src/server/index.ts";
+import { dial } from "./bench/dial.ts";
+import { collectGarbage } from "./support/garbage.ts";
+import { fillForHoarders, HOARDERS, hoard } from "./support/hoarders.ts";
+import { http1 } from "./support/http-client.ts";
+import { until } from "./support/until.ts";
+
+const MIB = 2 ** 20;
+const BUDGET_BYTES = 32 * MIB;
+const LARGE_GET = KVService.range.request.encode({ key: utf8("large") });
+const { put, range } = KVService;
+
+interface Counted {
+  readonly bytes: number;
+  readonly closed_connections: number;
+}
+
+async function filledMember(t: TestContext): Promise<{
+  url: string;
+  port: number;
+  channel: GrpcChannel;
+  counted(): Promise<Counted>;
+}> {
+  const etcd = await startEtcd({ config: { clientMemoryBytes: BUDGET_BYTES, backendCacheBytes: MIB } });
+  const channel = await dial(etcd.clientUrl);
+  t.after(() => {
+    channel.close();
+    return etcd.close();
+  });
+  await fillForHoarders(channel);
+  const counted = async (): Promise<Counted> =>
+    JSON.parse((await http1(`${etcd.clientUrl}/debug/vars`)).body).client_memory;
+  return { url: etcd.clientUrl, port: etcd.port, channel, counted };
+}
+
+function liveBytes(): number {
+  collectGarbage();
+  // Buffers that the first one found are given back by now.
+  collectGarbage();
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
+}
+
+async function untilSteady(counted: () => Promise<Counted>): Promise<void> {
+  let last = "";
+  await until(async () => {
+    await sleep(200);
+    const before = last;
+    last = JSON.stringify(await counted());
+    return last === before;
+  });
+}
+
+for (const hoarder of HOARDERS) {
+  test(`${hoarder.name}: the member holds no more than twice its budget, serves others, and gives all back`, async (t) => {
+    const { port, channel, counted } = await filledMember(t);
+    const before = liveBytes();
+    const sockets = await hoard(hoarder, port, 8 * BUDGET_BYTES);
+    t.after(() => sockets.map((socket) => socket.destroy()));
+    await untilSteady(counted);
+    const held = liveBytes() - before;
+    assert.ok(held < 2 * BUDGET_BYTES, `${Math.round(held / MIB)} MiB are held`);
+    assert.ok((await channel.unary(range.path, LARGE_GET)).length > 1_000_000);
+    for (const socket of sockets) socket.destroy();
+    await until(async () => (await counted()).bytes === 0);
+  });
+}
+
+test("open calls and watches count for about what they take", async (t) => {
+  const { port, counted } = await filledMember(t);
+  for (const name of ["calls without a request", "watches"]) {
+    const before = liveBytes();
+    const sockets = await hoard(HOARDERS.find((each) => each.name === name)!, port, BUDGET_BYTES / 4);
+    await untilSteady(counted);
+    const share = (liveBytes() - before) / (await counted()).bytes;
+    assert.ok(share > 0.5 && share < 1.5, `${name} take ${share.toFixed(2)} times what is counted`);
+    for (const socket of sockets) socket.destroy();
+    await until(async () => (await counted()).bytes === 0);
+  }
+});
+
+test("a client that asks for ten times the budget at once gets it all, and its small reads do not wait for that", async (t) => {
+  const { channel, counted } = await filledMember(t);
+  let answered = 0;
+  const large = Array.from({ length: 320 }, () => channel.unary(range.path, LARGE_GET).then(() => answered++));
+  await until(() => answered > 0);
+  await channel.unary(range.path, range.request.encode({ key: utf8("small/1") }));
+  assert.ok(answered < 160, `behind ${answered} large ones`);
+  await Promise.all(large);
+  assert.equal((await counted()).closed_connections, 0);
+});
+
+test("a client that sends ten times the budget at once is refused in part, and keeps its connection", async (t) => {
+  const { channel, counted } = await filledMember(t);
+  const request = put.request.encode({ key: utf8("k"), value: new Uint8Array(MIB) });
+  const outcomes = await Promise.all(
+    Array.from({ length: 320 }, () => channel.unary(put.path, request).then(() => "OK", String)),
+  );
+  const kinds = [...new Set(outcomes)].sort();
+  assert.equal(kinds.length, 2, kinds.join());
+  assert.match(kinds.join(), /too many bytes of unfinished requests.*,OK$/);
+  assert.deepEqual(await counted(), { bytes: 0, limit_bytes: BUDGET_BYTES, closed_connections: 0 });
+});
+
+test("an answer above the budget is given, also to several watchers, and an event for many counts once", async (t) => {
+  const { url, counted } = await filledMember(t);
+  const clients = Array.from({ length: 100 }, () => new EtcdClient({ endpoints: url }));
+  t.after(() => Promise.all(clients.map((client) => client.close())));
+  const writer = clients[0]!;
+  const value = new Uint8Array(MIB);
+  const firstEvents = async (watchers: readonly EtcdClient[], prefix: string): Promise<Promise<unknown>[]> => {
+    const watches = watchers.map((client) => client.watch({ prefix }, { prevKv: true }));
+    await Promise.all(watches.map((watch) => watch.established));
+    return watches.map((watch) => watch[Symbol.asyncIterator]().next());
+  };
+  const shared = await firstEvents(clients, "shared");
+  await writer.put("shared", value);
+  await Promise.all(shared);
+  for (let i = 0; i < 50; i++) await writer.put(`giant/${i}`, value);
+  assert.equal((await writer.range({ prefix: "giant/" }, { sort: { by: "value", order: "ascend" } })).kvs.length, 50);
+  const giant = await firstEvents(clients.slice(1, 4), "giant/");
+  await writer.delete({ prefix: "giant/" });
+  await Promise.all(giant);
+  assert.equal((await counted()).closed_connections, 0);
+});
