@@ -5,23 +5,27 @@ import { GrowingBytes } from "./growing-bytes.ts";
 
 test("growing bytes are what was appended and not dropped; earlier views and the neighbours of a piece stay as they were", () => {
   fc.assert(
-    fc.property(fc.array(fc.oneof(fc.uint8Array(), fc.nat(12)), { size: "medium" }), (steps) => {
-      const growing = new GrowingBytes();
-      const views: [Uint8Array, number[]][] = [];
-      let twin: number[] = [];
-      for (const step of steps) {
-        if (typeof step === "number") {
-          growing.drop(step);
-          twin = twin.slice(step);
-        } else {
-          views.push([step, [...step]]);
-          growing.append(step.subarray(1, -1));
-          twin = [...twin, ...step.subarray(1, -1)];
+    fc.property(
+      fc.array(fc.oneof(fc.uint8Array(), fc.nat(12)), { size: "medium" }),
+      fc.nat(100),
+      (steps, announcedBytes) => {
+        const growing = new GrowingBytes();
+        const views: [Uint8Array, number[]][] = [];
+        let twin: number[] = [];
+        for (const step of steps) {
+          if (typeof step === "number") {
+            growing.drop(step);
+            twin = twin.slice(step);
+          } else {
+            views.push([step, [...step]]);
+            growing.append(step.subarray(1, -1), announcedBytes);
+            twin = [...twin, ...step.subarray(1, -1)];
+          }
+          views.push([growing.bytes, twin]);
         }
-        views.push([growing.bytes, twin]);
-      }
-      for (const [view, expected] of views) assert.deepEqual([...view], expected);
-    }),
+        for (const [view, expected] of views) assert.deepEqual([...view], expected);
+      },
+    ),
   );
 });
 
@@ -33,4 +37,14 @@ test("bytes that come one by one are moved only when they have doubled", () => {
     buffers.add(growing.bytes.buffer);
   }
   assert.equal(buffers.size, 13);
+});
+
+test("announced bytes end in memory of their length, of which no more is taken than eight times what has come", () => {
+  const growing = new GrowingBytes();
+  const held = new Set<number>();
+  for (let i = 0; i < 100; i++) {
+    growing.append(new Uint8Array(1000), 100_000);
+    held.add(growing.heldBytes);
+  }
+  assert.deepEqual([...held], [1000, 16_000, 100_000]);
 });

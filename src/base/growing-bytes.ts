@@ -1,6 +1,9 @@
 /** Bytes that arrive in pieces and are read as one array, in linear time however small the pieces are. Views of them stay valid. */
 import { EMPTY_BYTES } from "./bytes.ts";
 
+/** Towards an announced length: a megabyte is moved once, and who only announces one gets no memory for it. */
+const ANNOUNCED_GROWTH = 8;
+
 export class GrowingBytes {
   #bytes: Uint8Array = EMPTY_BYTES;
   /** Free bytes of our own behind them. */
@@ -15,8 +18,8 @@ export class GrowingBytes {
     return this.#bytes.length + this.#room;
   }
 
-  /** The piece must not change afterwards: a first one is not copied. */
-  append(piece: Uint8Array): void {
+  /** The piece must not change afterwards: a first one is not copied. `announcedBytes`: how many there will be in the end, as far as is known. */
+  append(piece: Uint8Array, announcedBytes: number = 0): void {
     const { length } = this.#bytes;
     if (length === 0) {
       this.#bytes = piece;
@@ -24,7 +27,8 @@ export class GrowingBytes {
     }
     const total = length + piece.length;
     if (piece.length > this.#room) {
-      const grown = new Uint8Array(Math.max(total, 2 * length));
+      const wanted = total <= announcedBytes ? Math.min(announcedBytes, ANNOUNCED_GROWTH * total) : 2 * length;
+      const grown = new Uint8Array(Math.max(total, wanted));
       grown.set(this.#bytes);
       this.#bytes = grown;
       this.#room = grown.length - length;

@@ -59,7 +59,9 @@ export function gatewayHandler(options: GatewayOptions): HttpHandler {
       refuse(exchange, { code: GrpcCode.InvalidArgument, message: `invalid grpc-timeout: ${timeout}` });
       return;
     }
-    const input = new JsonInput(exchange.bodyStream(), route.request as MessageCodec<object>, inputs, exchange.charge);
+    const announcedBytes = Number(exchange.header("content-length")) || 0;
+    const body = { pieces: exchange.bodyStream(), announcedBytes, charge: exchange.charge };
+    const input = new JsonInput(body, route.request as MessageCodec<object>, inputs);
     // A timeout of zero counts as none, as in grpc-gateway.
     const request = new GatewayRequest(exchange, route, input, options, timeoutMs === 0 ? undefined : timeoutMs);
     void request.run(method).catch((error: unknown) => request.broke(error));

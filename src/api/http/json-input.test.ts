@@ -6,6 +6,7 @@ import { utf8 } from "../../base/bytes.ts";
 import type { Clock } from "../../io/clock.ts";
 import { LongJobs } from "../../io/long-jobs.ts";
 import { NodeClock } from "../../io/node/clock.ts";
+import { Charge } from "../../net/transport/socket/charge.ts";
 import { TxnRequest } from "../../proto/generated/rpc.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
 import { JsonInput } from "./json-input.ts";
@@ -32,7 +33,11 @@ function openStream(text: string, pieceBytes: number, clock: Clock, jobs = new L
     for (let at = 0; at < text.length; at += pieceBytes) yield utf8(text.slice(at, at + pieceBytes));
     assert.fail("waits for more than was sent");
   })();
-  return new JsonInput(source, TxnRequest as MessageCodec<object>, { bytesMax: 1 << 20, clock, jobs });
+  return new JsonInput(
+    { pieces: source, announcedBytes: 0, charge: new Charge() },
+    TxnRequest as MessageCodec<object>,
+    { bytesMax: 1 << 20, clock, jobs },
+  );
 }
 
 test("a large message of a stream is read as soon as its last piece has come", async () => {
@@ -62,11 +67,15 @@ test("others get their turn while a request of very many small messages is read"
     const source = (async function* () {
       yield body;
     })();
-    const input = new JsonInput(source, TxnRequest as MessageCodec<object>, {
-      bytesMax: 1 << 20,
-      clock,
-      jobs: new LongJobs(clock),
-    });
+    const input = new JsonInput(
+      { pieces: source, announcedBytes: 0, charge: new Charge() },
+      TxnRequest as MessageCodec<object>,
+      {
+        bytesMax: 1 << 20,
+        clock,
+        jobs: new LongJobs(clock),
+      },
+    );
     const read = await input.next();
     assert.ok(read.kind === "message");
     assert.equal(read.bytes.length, 100_000 * bytesEach);

@@ -5,7 +5,7 @@
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
 import type { LongJobs } from "../../io/long-jobs.ts";
-import { Charge } from "../../net/transport/socket/charge.ts";
+import type { Charge } from "../../net/transport/socket/charge.ts";
 import { readJsonMessage } from "../../proto/json-reader.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
@@ -17,6 +17,14 @@ const SLICE_BYTES = 65_536;
 const OVERHEAD_BYTES = 512;
 /** Work on more than this is a long job. */
 const SHORT_BYTES = 16_384;
+
+export interface JsonSource {
+  readonly pieces: AsyncIterable<Uint8Array>;
+  /** Of all of them; 0 when that is not known. */
+  readonly announcedBytes: number;
+  /** Has the value that is arriving, or else the last one: whoever got its message may keep that. */
+  readonly charge: Charge;
+}
 
 export interface JsonInputOptions {
   /** Of one value. */
@@ -41,6 +49,7 @@ export class JsonInput {
   readonly #bytesMax: number;
   readonly #clock: Clock;
   readonly #jobs: LongJobs;
+  readonly #announcedBytes: number;
   readonly #charge: Charge;
   readonly #scanner: JsonScanner;
   readonly #buffer: GrowingBytes;
@@ -50,19 +59,14 @@ export class JsonInput {
   #sliceBytes: number;
   #final: boolean;
 
-  /** `charge` has the value that is arriving, or else the last one: whoever got its message may keep that. */
-  constructor(
-    source: AsyncIterable<Uint8Array>,
-    codec: MessageCodec<object>,
-    options: JsonInputOptions,
-    charge: Charge = new Charge(),
-  ) {
-    this.#source = source[Symbol.asyncIterator]();
+  constructor(source: JsonSource, codec: MessageCodec<object>, options: JsonInputOptions) {
+    this.#source = source.pieces[Symbol.asyncIterator]();
+    this.#announcedBytes = Math.min(source.announcedBytes, options.bytesMax);
     this.#codec = codec;
     this.#bytesMax = options.bytesMax;
     this.#clock = options.clock;
     this.#jobs = options.jobs;
-    this.#charge = charge;
+    this.#charge = source.charge;
     this.#scanner = new JsonScanner();
     this.#buffer = new GrowingBytes();
     this.#scanned = 0;
@@ -108,7 +112,7 @@ export class JsonInput {
   }
 
   #append(piece: Uint8Array): void {
-    this.#buffer.append(piece);
+    this.#buffer.append(piece, this.#announcedBytes);
     this.#charge.set("request", this.#buffer.heldBytes);
   }
 
