@@ -59,7 +59,7 @@ async function untilSteady(counted: () => Promise<Counted>): Promise<void> {
   });
 }
 
-for (const hoarder of HOARDERS) {
+for (const hoarder of HOARDERS.filter(({ needsContainer }) => !needsContainer)) {
   test(`${hoarder.name}: the member holds no more than twice its budget, serves others, and gives all back`, async (t) => {
     const { port, channel, counted } = await filledMember(t);
     const before = liveBytes();

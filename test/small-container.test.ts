@@ -1,7 +1,7 @@
 /** Members in containers with little memory: large values do not get them killed, and a member that ran there starts there. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EtcdClient } from "../src/client/index.ts";
+import { EtcdClient, op } from "../src/client/index.ts";
 import { ContainerNetwork, containersMissing } from "./real/container-network.ts";
 import { ProcessCluster } from "./real/process-cluster.ts";
 import { SKIP_WITHOUT_PROGRAM } from "./support/server-program.ts";
@@ -40,3 +40,24 @@ test("members with 320 MiB take 300 MB of writes, and one that missed them catch
   assert.equal(revision, 301);
   assert.deepEqual(hashes, [hashes[0], hashes[0], hashes[0]]);
 });
+
+test(
+  "a member with 256 MiB makes a write whose response would have a gigabyte, and refuses that",
+  OPTIONS,
+  async (t) => {
+    const cluster = await ProcessCluster.start(["ours"], { network: new ContainerNetwork(256) });
+    t.after(() => cluster.close());
+    await putMany(cluster, 10, MEGABYTE);
+    const client = new EtcdClient({ endpoints: cluster.endpoints });
+    t.after(() => client.close());
+    const lists = Array.from({ length: 100 }, () => op.range({ prefix: "key/" }));
+    await assert.rejects(
+      client
+        .txn()
+        .then(op.put("written", "yes"), ...lists)
+        .commit(),
+      /larger than max/,
+    );
+    assert.equal(await client.count("written"), 1);
+  },
+);

@@ -42,6 +42,11 @@ class LateParts implements StoreParts {
   backend!: Backend;
   leases!: LeaseHooks;
   readonly crc32c: Crc32c = crc32c;
+  readonly responseBytesMax: number;
+
+  constructor(responseBytesMax: number) {
+    this.responseBytesMax = responseBytesMax;
+  }
 }
 
 const KEYS_PER_SLICE = 10_000;
@@ -52,7 +57,7 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
   const { config, clock, fileSystem, logger, metrics } = environment;
   const path = environment.dirs.db;
   const startMs = clock.now();
-  const parts = new LateParts();
+  const parts = new LateParts(config.writeResponseBytes);
   const restore = new StoreRestore(parts);
   const backend = await BoltBackend.open({
     fileSystem,

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { garbageBytes, memoryBudget } from "./memory-budget.ts";
+import { clientMemoryLimits, garbageBytes, memoryBudget } from "./memory-budget.ts";
 
 const MIB = 2 ** 20;
 
-test("from 2 GiB on, a member keeps the same, but for the entries around a snapshot", () => {
+test("from 2 GiB on, a member keeps the same, but for the entries around a snapshot and a single response", () => {
   for (const memoryBytes of [2048 * MIB, 65_536 * MIB]) {
     assert.deepEqual(memoryBudget(memoryBytes), {
       backendCacheBytes: 256 * MIB,
@@ -15,6 +15,7 @@ test("from 2 GiB on, a member keeps the same, but for the entries around a snaps
       catchupAfterSnapshotBytes: memoryBytes / 4,
       proposalWindowBytes: 2 * MIB,
       waitingProposalBytes: 320 * MIB,
+      writeResponseBytes: memoryBytes / 2,
     });
   }
 });
@@ -37,4 +38,11 @@ test("garbage may be twice the heap and 64 MiB where there is room, and less in 
   assert.equal(garbage(2048, 400), 496);
   assert.equal(garbage(2048, 900), 128);
   assert.equal(garbage(256, 20), 16);
+});
+
+test("clients get a quarter of the memory, at most half of the heap, and room for the largest requests", () => {
+  const limit = (memory: number, heap: number, message: number): number =>
+    clientMemoryLimits({ memoryBytes: memory * MIB, heapBytes: heap * MIB, messageBytesMax: message * MIB }).bytesMax /
+    MIB;
+  assert.deepEqual([limit(1024, 512, 2), limit(24_000, 4096, 2), limit(1024, 512, 100)], [256, 2048, 800]);
 });

@@ -1,9 +1,10 @@
 /**
- * How much a member keeps in memory by choice, given what its machine or container has. From 2 GiB on, only `catchupAfterSnapshotBytes` grows.
+ * How much a member keeps in memory by choice, given what its machine or container has. From 2 GiB on, only `catchupAfterSnapshotBytes` and `writeResponseBytes` grow.
  *
  * DIVERGES: etcd counts entries, whatever their size, and is killed in a container that they fill. Its pages are a mapped file, which the system takes back;
  * ours are memory of the process (ADR 0045).
  */
+import type { ClientMemoryLimits } from "../net/transport/socket/client-memory.ts";
 import { CACHE_BYTES_MAX } from "../storage/bolt/backend-options.ts";
 
 /** What an entry of the log takes in memory beside its data: its object, its view and their places in lists. */
@@ -27,6 +28,8 @@ export interface MemoryBudget {
   readonly proposalWindowBytes: number;
   /** Those that wait, from which on further ones are refused. */
   readonly waitingProposalBytes: number;
+  /** The response of one write, which is held whole. A longer one is refused (ADR 0053). */
+  readonly writeResponseBytes: number;
 }
 
 export function memoryBudget(memoryBytes: number): MemoryBudget {
@@ -40,6 +43,7 @@ export function memoryBudget(memoryBytes: number): MemoryBudget {
     catchupAfterSnapshotBytes: share(4, Number.POSITIVE_INFINITY),
     proposalWindowBytes: share(256, 2 << 20),
     waitingProposalBytes: share(6, 320 << 20),
+    writeResponseBytes: share(2, Number.POSITIVE_INFINITY),
   };
 }
 
@@ -61,6 +65,12 @@ export function garbageBytes(memoryBytes: number, heapBytes: number): number {
  * What may be held for all clients together (ADR 0053). Calls and watches are on V8's heap, which has a limit of its own. The largest request that the
  * operator allows must fit, also as JSON.
  */
-export function clientBytes(limits: { memoryBytes: number; heapBytes: number; messageBytesMax: number }): number {
-  return Math.floor(Math.max(Math.min(limits.memoryBytes / 4, limits.heapBytes / 2), 8 * limits.messageBytesMax));
+export function clientMemoryLimits(given: {
+  memoryBytes: number;
+  heapBytes: number;
+  messageBytesMax: number;
+}): ClientMemoryLimits {
+  const quarter = Math.floor(given.memoryBytes / 4);
+  const bytesMax = Math.max(Math.min(quarter, Math.floor(given.heapBytes / 2)), 8 * given.messageBytesMax);
+  return { bytesMax, answerBytesMax: quarter };
 }

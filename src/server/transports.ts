@@ -7,7 +7,7 @@ import { TransportMetrics } from "../net/transport/server/transport-metrics.ts";
 import { ClientMemory } from "../net/transport/socket/client-memory.ts";
 import { DEFAULT_LIMITS } from "../net/transport/socket/limits.ts";
 import { httpSurface } from "./http-surface.ts";
-import { clientBytes } from "./memory-budget.ts";
+import { clientMemoryLimits } from "./memory-budget.ts";
 import type { RunningMember } from "./running-member.ts";
 
 /** gRPC messages may be this much larger than requests: envelopes and headers. */
@@ -49,8 +49,11 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
   const gatheredBytesMax = Math.max(DEFAULT_LIMITS.gatheredBytesMax, 2 * messageBytesMax);
   const limits = { messageBytesMax, concurrentStreamsMax, gatheredBytesMax };
   const metrics = new TransportMetrics(config.metrics === "extensive");
-  const clientBytesMax = config.clientMemoryBytes || clientBytes({ ...memoryLimits(), messageBytesMax });
-  const clientMemory = new ClientMemory(clientBytesMax, { clock, logger });
+  const { bytesMax, answerBytesMax } = clientMemoryLimits({ ...memoryLimits(), messageBytesMax });
+  const clientMemory = new ClientMemory(
+    { bytesMax: config.clientMemoryBytes || bytesMax, answerBytesMax },
+    { clock, logger },
+  );
   const http = httpSurface(running, { metrics, clientMemory, messageBytesMax, peers: peers.metrics });
   const forClients = {
     clock,

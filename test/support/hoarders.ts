@@ -29,6 +29,8 @@ export interface Hoarder {
   readonly connections: number;
   /** It sends more than etcd's windows allow, so etcd ends it for that. */
   readonly needsOurWindows?: true;
+  /** What bounds it is the memory of the process, not the budget for clients. */
+  readonly needsContainer?: true;
   /** It leaves what arrives in its socket. */
   readonly readsNothing?: true;
   /** For a new connection: what is sent first, and what for each request. */
@@ -113,6 +115,10 @@ const GET = enveloped(range.request.encode(LARGE));
 const HALF_PUT = enveloped(new Uint8Array(1.5 * MEGABYTE)).subarray(0, MEGABYTE);
 const HALF_JSON = utf8(`{"key":"${"A".repeat(MEGABYTE)}`);
 const WRITE_AND_GET = txn.request.encode({ success: [{ requestPut: { key: utf8("k") } }, { requestRange: LARGE }] });
+const GETS = { requestTxn: { success: Array.from({ length: 50 }, () => ({ requestRange: LARGE })) } };
+const WRITE_AND_2000_GETS = txn.request.encode({
+  success: [{ requestPut: { key: utf8("k") } }, ...Array.from({ length: 40 }, () => GETS)],
+});
 const EACH = Number.POSITIVE_INFINITY;
 const WEBSOCKET =
   "GET /v3/watch HTTP/1.1\r\nHost: test\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n" +
@@ -144,6 +150,13 @@ export const HOARDERS: readonly Hoarder[] = [
     bytesPerRequest: MEGABYTE,
     connections: 1,
     begin: streams(txn.path, enveloped(WRITE_AND_GET)),
+  },
+  {
+    name: "a transaction that writes and gets 2 GB",
+    bytesPerRequest: 2000 * MEGABYTE,
+    connections: 1,
+    needsContainer: true,
+    begin: streams(txn.path, enveloped(WRITE_AND_2000_GETS)),
   },
   {
     name: "lists without a window",

@@ -236,6 +236,8 @@ export class GatewayCall implements ServerCall {
       return true;
     }
     this.#missingBytes = messageBytes;
+    // Before it is made: HTTP/1.0 has every answer gathered.
+    this.charge.set("unsent", this.bufferedBytes + messageBytes);
     return messageBytes > 0 || this.#handOver([]);
   }
 

@@ -12,7 +12,7 @@ import { EncodedKvs } from "./encoded-kvs.ts";
 import { EncodedPieces } from "./encoded-pieces.ts";
 import { RangeHits } from "./range-hits.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
-import { refuseResponse } from "./response-limit.ts";
+import { ResponseRoom, refuseWriteResponse } from "./response-limit.ts";
 
 /** The outcome of a deletion, for its response. */
 export class DeleteRangeResult {
@@ -39,15 +39,18 @@ export function applyDeleteRange(
 ): Applied {
   store.beginWrite();
   const result = executeDeleteRange(store, request, header !== undefined);
-  return answer(result, store.endWrite(), header);
+  return answer(store, result, store.endWrite(), header);
 }
 
 /** {@link applyDeleteRange} for many keys, in several turns. */
 export class LongDeleteRange implements WriteInSteps {
+  readonly #store: Store;
   readonly #staged: StagedRun<DeleteRangeResult>;
 
   constructor(store: Store, request: DeleteRangeRequest, respond: boolean, keysPerStep: number) {
-    this.#staged = new StagedRun(store, (write) => stageDeleteRange(write, request, respond, keysPerStep));
+    const room = respond ? new ResponseRoom(store) : undefined;
+    this.#store = store;
+    this.#staged = new StagedRun(store, (write) => stageDeleteRange(write, request, room, keysPerStep));
   }
 
   step(): boolean {
@@ -60,20 +63,20 @@ export class LongDeleteRange implements WriteInSteps {
 
   finish(header: ResponseHeaderEncoder | undefined): Applied {
     const { result, events } = this.#staged.finish();
-    return answer(result, events, header);
+    return answer(this.#store, result, events, header);
   }
 }
 
-/** {@link executeDeleteRange} in steps. The previous values, if asked for, are encoded while the keys are deleted. */
+/** {@link executeDeleteRange} in steps. The previous values, if asked for, are encoded while the keys are deleted. Without `room` nobody waits for them. */
 export function* stageDeleteRange(
   write: StagedWrite,
   request: DeleteRangeRequest,
-  respond: boolean,
+  room: ResponseRoom | undefined,
   keysPerStep: number,
 ): Steps<DeleteRangeResult> {
   const doomed = liveInRange(write.store.index, latin1(request.key), latin1(request.rangeEnd), keysPerStep);
   if (request.prevKv) write.counts.ranges++;
-  const prevKvs = request.prevKv && respond ? new EncodedKvs() : undefined;
+  const prevKvs = request.prevKv && room !== undefined ? new EncodedKvs(room) : undefined;
   const deleted = yield* write.delete(prevKvs?.before(write, doomed) ?? doomed);
   return new DeleteRangeResult(write.readRevision, deleted, NO_KVS, prevKvs);
 }
@@ -91,13 +94,14 @@ export function deletionWeight(store: Store, request: DeleteRangeRequest, keysPe
 }
 
 function answer(
+  store: Store,
   result: DeleteRangeResult,
   events: readonly WatchEvent[],
   header: ResponseHeaderEncoder | undefined,
 ): Applied {
   if (header === undefined) return new Applied(undefined, events, result.revision);
   const size = header.size(result.revision) + bodySize(result);
-  const refusal = refuseResponse(size);
+  const refusal = refuseWriteResponse(store, size);
   if (refusal !== undefined) return new Applied(undefined, events, result.revision, refusal);
   const head = header.allocate(size - (result.encoded?.length ?? 0));
   header.put(head, putBody(result, head, head.length), result.revision);

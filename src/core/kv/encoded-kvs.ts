@@ -5,10 +5,18 @@ import type { KeyEntry } from "../mvcc/key-entry.ts";
 import type { EntrySlice } from "../mvcc/live-entries.ts";
 import type { StagedWrite } from "../mvcc/staged-write.ts";
 import { EncodedPieces } from "./encoded-pieces.ts";
+import type { ResponseRoom } from "./response-limit.ts";
 
 const PREV_KVS_TAG = 0x1a;
 
 export class EncodedKvs extends EncodedPieces {
+  readonly #room: ResponseRoom;
+
+  constructor(room: ResponseRoom) {
+    super();
+    this.#room = room;
+  }
+
   /** Encodes the values of the entries and passes these on, in smaller slices where the disk is slow. */
   *before({ store, reader }: StagedWrite, slices: Iterable<EntrySlice>): Generator<EntrySlice, void, void> {
     for (const slice of slices) {
@@ -23,16 +31,22 @@ export class EncodedKvs extends EncodedPieces {
           entries.push(entry);
           kvs.push(store.storedAt(reader, entry.modMain, entry.modSub));
         }
-        this.add(encoded(kvs));
+        const size = sizeOf(kvs);
+        if (this.#room.take(size)) this.add(encoded(kvs, size));
+        else this.skip(size);
         yield entries;
       }
     }
   }
 }
 
-function encoded(kvs: readonly Uint8Array[]): Uint8Array {
+function sizeOf(kvs: readonly Uint8Array[]): number {
   let size = 0;
   for (const kv of kvs) size += 1 + sizeOfDelimited(kv.length);
+  return size;
+}
+
+function encoded(kvs: readonly Uint8Array[], size: number): Uint8Array {
   const piece = new Uint8Array(size);
   let at = size;
   for (let i = kvs.length - 1; i >= 0; i--) {

@@ -1,14 +1,12 @@
 /** A response, or a part of one, that was encoded over several turns of the event loop. Its pieces are sent as they are: joining them would hold the loop. */
 import { concatBytes } from "../../base/bytes.ts";
-import { refuseResponse } from "./response-limit.ts";
 
 /** If it is in pieces, the first has the header and all else that is no list. */
 export type EncodedResponse = Uint8Array | EncodedPieces;
 
 export class EncodedPieces {
-  /** Bytes of all that was added. */
+  /** Bytes of all that was added or skipped. */
   length: number;
-  /** None once they are longer than any message: then only the sum matters. */
   readonly pieces: Uint8Array[];
 
   constructor() {
@@ -19,8 +17,7 @@ export class EncodedPieces {
   /** Not to be changed afterwards. */
   add(piece: Uint8Array): void {
     this.length += piece.length;
-    if (refuseResponse(this.length) === undefined) this.pieces.push(piece);
-    else this.pieces.length = 0;
+    this.pieces.push(piece);
   }
 
   /** Counts bytes that are not made, because the response is too long anyway. */

@@ -27,6 +27,8 @@ export const HELD_KV_BYTES = 320;
 export class LargeRangeHits implements HitSink {
   /** Keys of the range, those included that the request filters out. */
   found: number;
+  /** Memory of the values that were loaded. */
+  valueBytes: number;
   /** The index has all that goes out. */
   readonly isFromIndex: boolean;
   readonly #store: Store;
@@ -43,10 +45,10 @@ export class LargeRangeHits implements HitSink {
   readonly #values: ChunkedList<Uint8Array> = new ChunkedList();
   readonly #kv: KeyValueReader = new KeyValueReader();
   readonly #columns: readonly Column[];
-  #storedBytes = 0;
 
   constructor(store: Store, request: RangeRequest) {
     this.found = 0;
+    this.valueBytes = 0;
     this.#store = store;
     this.#request = request;
     this.isFromIndex = request.keysOnly && request.sortTarget !== SortTarget.VALUE;
@@ -66,7 +68,7 @@ export class LargeRangeHits implements HitSink {
 
   /** Its memory, about. The keys themselves are those of the index. */
   get heldBytes(): number {
-    const listed = this.#keys.length * REFERENCE_BYTES + this.#storedBytes;
+    const listed = this.#keys.length * REFERENCE_BYTES + this.valueBytes;
     return this.#columns.reduce((bytes, column) => bytes + column.heldBytes, listed);
   }
 
@@ -101,7 +103,7 @@ export class LargeRangeHits implements HitSink {
     this.#kv.parse(stored);
     this.#stored.push(stored);
     this.#values.push(this.#kv.value);
-    this.#storedBytes += HELD_KV_BYTES + stored.length;
+    this.valueBytes += HELD_KV_BYTES + stored.length;
     return stored.length;
   }
 

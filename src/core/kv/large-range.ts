@@ -99,6 +99,11 @@ export class LargeRange implements LargeAnswer {
     return RANGE_BYTES + this.#hits.heldBytes;
   }
 
+  /** Of those: the values that an order by them has read. */
+  get valueBytes(): number {
+    return this.#hits.valueBytes;
+  }
+
   /** One slice of preparation; true when the response can be written. */
   prepare(reader: KeyReader): boolean {
     switch (this.#phase) {

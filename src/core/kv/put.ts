@@ -9,6 +9,7 @@ import type { Store } from "../mvcc/store.ts";
 import { Applied } from "./applied.ts";
 import { EncodedPieces } from "./encoded-pieces.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
+import type { ResponseRoom } from "./response-limit.ts";
 
 /**
  * Puts one key as a transaction of its own. Without a header no response is made (nobody waits on this member).
@@ -70,14 +71,17 @@ export function executePutOp(store: Store | StagedWrite, request: PutRequest): P
   return new PutOpResult(store.readRevision, request.prevKv ? previous : undefined);
 }
 
-/** {@link executePutOp} with a result that outlives the turn. */
-export function stagePutOp(write: StagedWrite, request: PutRequest, respond: boolean): PutOpResult {
+/** {@link executePutOp} with a result that outlives the turn. Without `room` nobody waits for it. */
+export function stagePutOp(write: StagedWrite, request: PutRequest, room: ResponseRoom | undefined): PutOpResult {
   const { revision, prevKv } = executePutOp(write, request);
-  if (prevKv === undefined || !respond) return new PutOpResult(revision, undefined);
-  const field = new Uint8Array(1 + sizeOfDelimited(prevKv.length));
-  putPrevious(field, field.length, prevKv);
+  if (prevKv === undefined || room === undefined) return new PutOpResult(revision, undefined);
+  const size = 1 + sizeOfDelimited(prevKv.length);
   const encoded = new EncodedPieces();
-  encoded.add(field);
+  if (room.take(size)) {
+    const field = new Uint8Array(size);
+    putPrevious(field, size, prevKv);
+    encoded.add(field);
+  } else encoded.skip(size);
   return new PutOpResult(revision, undefined, encoded);
 }
 

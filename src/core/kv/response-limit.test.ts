@@ -2,15 +2,17 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
-import { latin1, utf8 } from "../../base/bytes.ts";
+import { latin1, totalLength, utf8 } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { crc32c } from "../../codec/crc32c.ts";
-import { DeleteRangeRequest, RangeRequest, TxnRequest } from "../../proto/generated/rpc.ts";
+import { DeleteRangeRequest, RangeRequest, SortOrder, SortTarget, TxnRequest } from "../../proto/generated/rpc.ts";
 import { Bucket } from "../mvcc/backend.ts";
 import { Store } from "../mvcc/store.ts";
 import type { Applied } from "./applied.ts";
 import { applyDeleteRange } from "./delete-range.ts";
+import { EncodedPieces } from "./encoded-pieces.ts";
 import { LargeRange } from "./large-range.ts";
+import { LargeRangeHits } from "./large-range-hits.ts";
 import { planRange } from "./range-plan.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 import { applyTxn, executeReadonlyTxn, TxnInSteps } from "./txn.ts";
@@ -75,4 +77,42 @@ test("a staged transaction encodes no more ranges than fit into one message toge
   const write = new TxnInSteps(store, TxnRequest.decode(TxnRequest.encode({ success })), true, 500);
   while (!write.step()) assert.ok(mock.callCount() <= 4, "pieces of more than the first range");
   checkApplied(write.finish(header), 1);
+});
+
+test("a staged write keeps no more for its response than the store allows, whichever operations ask, and is made all the same", (t) => {
+  const { mock: added } = t.mock.method(EncodedPieces.prototype, "add");
+  const { mock: loaded } = t.mock.method(LargeRangeHits.prototype, "loadValue");
+  const keys = Array.from({ length: 100 }, (_, i) => utf8(`k${i}`));
+  const cases: [changes: number, ops: Parameters<typeof TxnRequest.encode>[0]["success"]][] = [
+    [100, keys.map((key) => ({ requestPut: { key, prevKv: true } }))],
+    [100, keys.map((key) => ({ requestDeleteRange: { key, prevKv: true } }))],
+    [100, [{ requestDeleteRange: { ...ALL, prevKv: true } }]],
+    [1, [{ requestPut: { key: utf8("x") } }, ...keys.map((key) => ({ requestRange: { key } }))]],
+    [
+      1,
+      [
+        { requestPut: { key: utf8("x") } },
+        { requestRange: { ...ALL, limit: 1, sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND } },
+      ],
+    ],
+  ];
+  for (const [changes, success] of cases) {
+    const store = new Store({
+      backend: new MemoryBackend(),
+      leases: new MapLeases(),
+      crc32c,
+      responseBytesMax: 100_000,
+    });
+    store.beginWrite();
+    for (const key of keys) store.put(latin1(key), key, new Uint8Array(10_000), 0n);
+    store.endWrite();
+    added.resetCalls();
+    const write = new TxnInSteps(store, TxnRequest.decode(TxnRequest.encode({ success })), true, 20);
+    while (!write.step());
+    const { response, events, error } = write.finish(header);
+    assert.deepEqual([response, events.length], [undefined, changes]);
+    assert.match(String(error?.message), /larger than max \(\d+ vs\. 100000\)/);
+    assert.ok(totalLength(added.calls.map((call) => call.arguments[0])) <= 100_000);
+  }
+  assert.ok(loaded.callCount() < 20);
 });

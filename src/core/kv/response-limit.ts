@@ -1,13 +1,48 @@
-/** The limit for responses: that of etcd's gRPC server. */
+/** The limits for responses: that of etcd's gRPC server, and a lower one for those of writes, which are held whole. */
 import { type EtcdError, textError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
+import type { Store } from "../mvcc/store.ts";
 
 /** The longest message that etcd sends. */
 const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
 
 /** Why a response of so many bytes cannot be sent; undefined when it can. A few ranges in one transaction may be more than can even be allocated. */
-export function refuseResponse(bytes: number): EtcdError | undefined {
-  if (bytes <= MESSAGE_BYTES_MAX) return undefined;
-  const message = `grpc: trying to send message larger than max (${bytes} vs. ${MESSAGE_BYTES_MAX})`;
-  return textError(GrpcCode.ResourceExhausted, message);
+export function refuseResponse(bytes: number, bytesMax: number = MESSAGE_BYTES_MAX): EtcdError | undefined {
+  if (bytes <= bytesMax) return undefined;
+  return textError(
+    GrpcCode.ResourceExhausted,
+    `grpc: trying to send message larger than max (${bytes} vs. ${bytesMax})`,
+  );
+}
+
+/** Likewise for a write, which is made all the same. DIVERGES: etcd builds such a response also where that gets it killed (ADR 0053). */
+export function refuseWriteResponse(store: Store, bytes: number): EtcdError | undefined {
+  return refuseResponse(bytes, writeResponseBytesMax(store));
+}
+
+function writeResponseBytesMax(store: Store): number {
+  return Math.min(MESSAGE_BYTES_MAX, store.responseBytesMax);
+}
+
+/** What the operations of one staged write keep for its response. Once that is too long, they only count their bytes. */
+export class ResponseRoom {
+  readonly #bytesMax: number;
+  #bytes: number;
+
+  constructor(store: Store) {
+    this.#bytesMax = writeResponseBytesMax(store);
+    this.#bytes = 0;
+  }
+
+  /** Whether so many more would fit. */
+  fits(bytes: number): boolean {
+    return this.#bytes + bytes <= this.#bytesMax;
+  }
+
+  /** Counts so many more; true when they are to be kept. */
+  take(bytes: number): boolean {
+    const fits = this.fits(bytes);
+    this.#bytes += bytes;
+    return fits;
+  }
 }

@@ -12,7 +12,7 @@ import { LargeRange, PIECE_BYTES } from "./large-range.ts";
 import { PiecePace } from "./piece-pace.ts";
 import { stagePutOp } from "./put.ts";
 import { RangeResult, type RangeSlice } from "./range.ts";
-import { refuseResponse } from "./response-limit.ts";
+import { ResponseRoom } from "./response-limit.ts";
 import { StepBudget } from "./step-budget.ts";
 import { opsOf, type TxnPath } from "./txn-path.ts";
 import { type OpResult, TxnResult } from "./txn-response.ts";
@@ -26,23 +26,21 @@ const PIECE_WAIT_MS = 2;
 
 export class StagedTxn {
   readonly #write: StagedWrite;
-  readonly #respond: boolean;
+  /** Undefined when nobody waits for the response. Each range may be the whole database. */
+  readonly #room: ResponseRoom | undefined;
   readonly #slice: RangeSlice;
   readonly #pace: PiecePace;
   /** Of the puts of this step. Ranges and deletions end their steps themselves. */
   readonly #budget: StepBudget;
-  /** Of all ranges so far. Each may be the whole database. */
-  #rangeBytes: number;
 
   /** Without `respond`, ranges are passed over and no old values are kept. */
   constructor(write: StagedWrite, respond: boolean, keysPerStep: number) {
     const bytes = Math.min(PIECE_BYTES, keysPerStep * BYTES_PER_KEY);
     this.#write = write;
-    this.#respond = respond;
+    this.#room = respond ? new ResponseRoom(write.store) : undefined;
     this.#slice = { keys: keysPerStep, bytes, entries: keysPerStep * PASSED_PER_ENTRY };
     this.#pace = new PiecePace(bytes, PIECE_WAIT_MS);
     this.#budget = new StepBudget(write.store.backend, keysPerStep);
-    this.#rangeBytes = 0;
   }
 
   /** The operations have passed their checks. The last step changes nothing, so all events can be encoded before it. */
@@ -69,25 +67,28 @@ export class StagedTxn {
 
   #put(request: PutRequest): OpResult {
     this.#budget.weight += replacedWeight(this.#write.store, request);
-    return stagePutOp(this.#write, request, this.#respond);
+    return stagePutOp(this.#write, request, this.#room);
   }
 
   *#executeOnRange({ requestRange, requestDeleteRange }: RequestOp): Steps<OpResult> {
-    if (requestRange !== undefined) return this.#respond ? yield* this.#read(requestRange) : undefined;
+    const room = this.#room;
+    if (requestRange !== undefined) return room === undefined ? undefined : yield* this.#read(requestRange, room);
     if (requestDeleteRange === undefined) return undefined;
-    return yield* stageDeleteRange(this.#write, requestDeleteRange, this.#respond, this.#slice.keys);
+    return yield* stageDeleteRange(this.#write, requestDeleteRange, room, this.#slice.keys);
   }
 
-  *#read(request: RangeRequest): Steps<RangeResult> {
+  *#read(request: RangeRequest, room: ResponseRoom): Steps<RangeResult> {
     const { store, reader, counts, readRevision } = this.#write;
     counts.ranges++;
     const range = new LargeRange(store, request, request.revision > 0 ? request.revision : readRevision, this.#slice);
-    while (!range.prepare(reader)) yield;
+    let isPrepared = range.prepare(reader);
+    // An order by value holds all values before it knows how long its answer is.
+    for (; !isPrepared && room.fits(range.valueBytes); isPrepared = range.prepare(reader)) yield;
+    const bytes = isPrepared ? range.bodyBytes : range.valueBytes;
     const encoded = new EncodedPieces();
-    this.#rangeBytes += range.bodyBytes;
-    if (refuseResponse(this.#rangeBytes) === undefined) yield* this.#encode(range, encoded);
+    if (room.take(bytes)) yield* this.#encode(range, encoded);
     else {
-      encoded.skip(range.bodyBytes);
+      encoded.skip(bytes);
       yield;
     }
     range.close();

@@ -103,7 +103,7 @@ export function encodeTxnResponse(result: TxnResult, header: ResponseHeaderEncod
   return response;
 }
 
-/** The same bytes around the results that are `encoded` already, which are not copied. `refuseResponse` must have accepted its size. */
+/** The same bytes around the results that are `encoded` already, which are not copied. `refuseWriteResponse` must have accepted its size. */
 export function txnResponsePieces(result: TxnResult, header: ResponseHeaderEncoder, revision: number): EncodedPieces {
   const head = new Uint8Array(header.size(revision) + result.bodySize - result.opsSize);
   header.put(head, putSucceeded(result, head, head.length), revision);

@@ -20,7 +20,7 @@ import { checkPutOp, executePutOp } from "./put.ts";
 import { checkRangeOp, executeRange, type RangeResult, type RangeSlice } from "./range.ts";
 import { planRange, SMALL } from "./range-plan.ts";
 import type { ResponseHeaderEncoder } from "./response-header.ts";
-import { refuseResponse } from "./response-limit.ts";
+import { refuseResponse, refuseWriteResponse } from "./response-limit.ts";
 import { StagedTxn } from "./staged-txn.ts";
 import { flatOps, opsOf, pathOf, type TxnPath, TxnPathFinder } from "./txn-path.ts";
 import { encodeTxnResponse, type OpResult, TxnResult, txnResponsePieces } from "./txn-response.ts";
@@ -107,7 +107,7 @@ export class TxnInSteps implements WriteInSteps {
   #answer(result: TxnResult, events: readonly WatchEvent[], header: ResponseHeaderEncoder | undefined): Applied {
     const { revision } = this.#store;
     if (header === undefined) return new Applied(undefined, events, revision);
-    const refusal = refuseResponse(header.size(revision) + result.bodySize);
+    const refusal = refuseWriteResponse(this.#store, header.size(revision) + result.bodySize);
     if (refusal !== undefined) return new Applied(undefined, events, revision, refusal);
     const encode = result.hasEncoded ? txnResponsePieces : encodeTxnResponse;
     return new Applied(encode(result, header, revision), events, revision);

@@ -32,6 +32,8 @@ export interface StoreParts {
   readonly backend: Backend;
   readonly leases: LeaseHooks;
   readonly crc32c: Crc32c;
+  /** The most memory for the response of one write; default: no limit. What is written does not depend on it. */
+  readonly responseBytesMax?: number;
 }
 
 /** What a restart knows beyond the parts; {@link StoreRestore} makes it. */
@@ -45,6 +47,7 @@ export class Store {
   readonly backend: Backend;
   readonly index: KeyIndex;
   readonly leases: LeaseHooks;
+  readonly responseBytesMax: number;
   /** Hashes of the last compactions. */
   readonly hashes: HashHistory = new HashHistory();
   readonly counts: StoreCounts = new StoreCounts();
@@ -68,6 +71,7 @@ export class Store {
     this.backend = parts.backend;
     this.index = state.index;
     this.leases = parts.leases;
+    this.responseBytesMax = parts.responseBytesMax ?? Number.POSITIVE_INFINITY;
     this.#crc32c = parts.crc32c;
     this.#revision = state.revision;
     this.#compactRevision = state.compactRevision;

@@ -23,7 +23,7 @@ import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import { ElectionService } from "../../proto/generated/election.ts";
 import { LockService } from "../../proto/generated/lock.ts";
 import { AuthService, MaintenanceService } from "../../proto/generated/rpc.ts";
-import { clientBytes } from "../../server/memory-budget.ts";
+import { clientMemoryLimits } from "../../server/memory-budget.ts";
 import { KeyNamespace } from "../kv/key-namespace.ts";
 import { ClusterKv, type KvLayer } from "../kv/kv-layer.ts";
 import { kvProxy } from "../kv/kv-proxy.ts";
@@ -125,7 +125,10 @@ export class GrpcProxy {
       router: options.logsMessages ? loggedRouter(services.methods, logger) : services.methods,
       http: http.client,
       metrics,
-      clientMemory: new ClientMemory(clientBytes({ ...memoryLimits(), messageBytesMax: REQUEST_BYTES_MAX }), outside),
+      clientMemory: new ClientMemory(
+        clientMemoryLimits({ ...memoryLimits(), messageBytesMax: REQUEST_BYTES_MAX }),
+        outside,
+      ),
       limits: { messageBytesMax: REQUEST_BYTES_MAX, concurrentStreamsMax: options.concurrentStreamsMax },
       keepalive: options.keepalive,
     });

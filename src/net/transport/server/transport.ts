@@ -23,7 +23,7 @@ import type { UpgradeHandler } from "../http/upgrade.ts";
 import { FlushQueue } from "../http2/flush-queue.ts";
 import { HeldPings } from "../http2/held-pings.ts";
 import { DEFAULT_KEEPALIVE, type KeepaliveOptions } from "../http2/keepalive.ts";
-import { ClientMemory } from "../socket/client-memory.ts";
+import { ClientMemory, UNLIMITED } from "../socket/client-memory.ts";
 import { DEFAULT_LIMITS, type TransportLimits } from "../socket/limits.ts";
 import { socketInfo } from "../socket/socket-info.ts";
 import { InputBuffer } from "../socket/socket-input.ts";
@@ -91,7 +91,7 @@ export class Transport {
       },
     );
     this.#deadlines = new Deadlines(options.clock);
-    const clientMemory = options.clientMemory ?? new ClientMemory(Number.POSITIVE_INFINITY, options);
+    const clientMemory = options.clientMemory ?? new ClientMemory(UNLIMITED, options);
     this.#context = {
       router: options.router,
       http: options.http,

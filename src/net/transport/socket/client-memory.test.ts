@@ -5,7 +5,7 @@ import { type LogFields, SILENT_LOGGER } from "../../../io/logger.ts";
 import { Charge } from "./charge.ts";
 import { ClientMemory, type MemoryAccount } from "./client-memory.ts";
 
-/** A budget of a million bytes. */
+/** A budget of a million bytes, and eight for one answer. */
 function world(): {
   memory: ClientMemory;
   clock: HandClock;
@@ -17,7 +17,7 @@ function world(): {
   const evicted: string[] = [];
   const warned: (LogFields | undefined)[] = [];
   const logger = { ...SILENT_LOGGER, warn: (_: string, fields?: LogFields) => void warned.push(fields) };
-  const memory = new ClientMemory(1_000_000, { clock, logger });
+  const memory = new ClientMemory({ bytesMax: 1_000_000, answerBytesMax: 8_000_000 }, { clock, logger });
   const open = (name: string, onEvict?: () => void): MemoryAccount =>
     memory.open({
       remoteAddress: name,
@@ -66,7 +66,7 @@ test("a part that waits for many counts once, until the last has released it", (
   assert.equal(memory.bytes, 0);
 });
 
-test("one answer of any size comes on top of the budget, while it is held", () => {
+test("one answer comes on top of the budget, while it is held and up to its limit", () => {
   const { memory, clock, evicted, open } = world();
   const first = new Charge(open("first"));
   first.set("list", 5_000_000);
@@ -80,6 +80,9 @@ test("one answer of any size comes on top of the budget, while it is held", () =
   new Charge(open("watcher")).set("watches", 3_000_000);
   clock.settle();
   assert.deepEqual(evicted, ["second", "watcher"]);
+  new Charge(open("endless")).set("list", 8_400_000);
+  clock.settle();
+  assert.deepEqual(evicted, ["second", "watcher", "endless"]);
 });
 
 test("a charge replaces its amounts by kind, and counts nothing after its end or that of its account", () => {

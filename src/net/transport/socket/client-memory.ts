@@ -8,7 +8,7 @@
  *
  * Invariants:
  * - The sum is that of the open accounts, except that bytes which wait for several clients count once.
- * - The largest answer comes on top of the budget, so an answer of any size can be given.
+ * - The largest answer comes on top of the budget, up to a limit of its own.
  * - Nobody is evicted within the call that exceeds the budget.
  */
 import { TransientMap } from "../../../base/transient-map.ts";
@@ -29,24 +29,38 @@ export interface Evictable {
   evict(): void;
 }
 
+export interface ClientMemoryLimits {
+  /** The budget. */
+  readonly bytesMax: number;
+  /** How much of the largest answer does not count against it. */
+  readonly answerBytesMax: number;
+}
+
+export const UNLIMITED: ClientMemoryLimits = { bytesMax: Number.POSITIVE_INFINITY, answerBytesMax: 0 };
+
 export class ClientMemory {
   readonly bytesMax: number;
   /** Connections that were closed for want of memory. */
   evictions: number;
+  readonly #answerBytesMax: number;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #accounts: TransientSet<MemoryAccount>;
   /** In how many queues each waits. */
   readonly #parts: TransientMap<Uint8Array, number>;
   #bytes: number;
-  /** At least the largest answer that is held, and at most all. */
+  /** What does not count: at least the largest answer that is held, within its limit, and at most all. */
   #answerBytes: number;
   #isEvictionDue: boolean;
   #toldUntilMs: number;
 
-  constructor(bytesMax: number, outside: { readonly clock: Clock; readonly logger: Logger }) {
+  constructor(
+    { bytesMax, answerBytesMax }: ClientMemoryLimits,
+    outside: { readonly clock: Clock; readonly logger: Logger },
+  ) {
     this.bytesMax = bytesMax;
     this.evictions = 0;
+    this.#answerBytesMax = answerBytesMax;
     this.#clock = outside.clock;
     this.#logger = outside.logger;
     this.#accounts = new TransientSet();
@@ -105,7 +119,7 @@ export class ClientMemory {
 
   /** So many of the bytes that were added are one answer. */
   sawAnswer(bytes: number): void {
-    if (bytes > this.#answerBytes) this.#answerBytes = Math.min(bytes, this.#bytes);
+    if (bytes > this.#answerBytes) this.#answerBytes = Math.min(bytes, this.#bytes, this.#answerBytesMax);
   }
 
   closed(account: MemoryAccount): void {
