@@ -25,8 +25,8 @@ const { values: options } = parseArgs({
 });
 const megabytes = Number(options.megabytes);
 const LOOK_MS = 20;
-/** The member is done when its memory has not grown by 1 MiB for so long. */
-const QUIET_MS = 3000;
+/** How long the member is watched after all was sent. */
+const WATCHED_MS = 5000;
 const { put } = KVService;
 
 /** The most memory, and the longest put of another client. */
@@ -39,16 +39,14 @@ async function measure(command: readonly string[], hoarder: Hoarder): Promise<st
     const isKilled = (): boolean => child.exitCode !== null || child.signalCode !== null;
     let peakMiB = 0;
     let longestMs = 0;
-    let activeMs = Number.POSITIVE_INFINITY;
+    let sentMs = Number.POSITIVE_INFINITY;
     const hoarding = hoard(hoarder, port, 2 * megabytes * 2 ** 20, isKilled).finally(() => {
-      activeMs = performance.now();
+      sentMs = performance.now();
     });
     const looks = setInterval(() => {
-      const nowMiB = Math.round(group.anonymousBytes() / 2 ** 20);
-      if (nowMiB > peakMiB) activeMs = Math.max(activeMs, performance.now());
-      peakMiB = Math.max(peakMiB, nowMiB);
+      peakMiB = Math.max(peakMiB, Math.round(group.anonymousBytes() / 2 ** 20));
     }, LOOK_MS);
-    while (!isKilled() && performance.now() - activeMs < QUIET_MS) {
+    while (!isKilled() && performance.now() - sentMs < WATCHED_MS) {
       const startMs = performance.now();
       const answered = channel.unary(put.path, put.request.encode({ key: utf8("other") }), { timeoutMs: 10_000 });
       const tookMs = await answered.then(

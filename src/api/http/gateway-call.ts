@@ -206,7 +206,8 @@ export class GatewayCall implements ServerCall {
   #buffer(bytes: number): boolean {
     this.bufferedBytes += bytes;
     this.charge.set("unsent", this.bufferedBytes);
-    if (this.bufferedBytes < HIGH_WATER_BYTES) return true;
+    // A whole answer is not written before its call ends, so nothing would drain.
+    if (this.bufferedBytes < HIGH_WATER_BYTES || (this.#isUnary && this.#long === undefined)) return true;
     this.#wantsDrain = true;
     return false;
   }

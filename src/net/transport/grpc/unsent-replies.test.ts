@@ -6,20 +6,20 @@ import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
 import { SettingId } from "../../../codec/http2/settings.ts";
 import { TurnBudget } from "../../../io/turn-budget.ts";
 import type { GrpcMethod } from "./server-call.ts";
-import { UnsentReplies } from "./unsent-replies.ts";
+import { type RepliedCall, UnsentReplies } from "./unsent-replies.ts";
 
 test("calls go on in order and one at a time as replies leave; one that ends goes on at once", () => {
   const clock = new HandClock();
   const replies = new UnsentReplies(100, clock, new TurnBudget(clock));
-  const [first, ...later] = [60, 100, 10, 100, 100].map((bytes) => ({ bytes }));
+  const [first, ...later] = [100, 100, 10, 100, 100].map((queuedBytes) => ({ queuedBytes, sendWindow: 0 }));
   const served: number[] = [];
-  replies.add(first!, 100);
+  replies.add(first!);
   for (const [i, call] of later.entries())
     replies.wait(call, () => {
       served.push(i);
-      if (i < 3) replies.add(call, call.bytes);
+      if (i < 3) replies.add(call);
     });
-  const after = (ended: object | undefined): number[] => {
+  const after = (ended: RepliedCall | undefined): number[] => {
     if (ended !== undefined) replies.ended(ended);
     clock.settle();
     return served.splice(0);
@@ -28,6 +28,29 @@ test("calls go on in order and one at a time as replies leave; one that ends goe
   assert.equal(replies.isFull, true);
   replies.ended(later[2]!);
   assert.equal(replies.isFull, false);
+});
+
+test("a reply whose own window stays closed ceases to hold up others; one that moves, or waits for the connection, does not", () => {
+  for (const [sendWindow, takenBytes, expected] of [
+    [0, 0, true],
+    [0, 1, false],
+    [1, 0, false],
+  ] as const) {
+    const clock = new HandClock();
+    const replies = new UnsentReplies(100, clock, new TurnBudget(clock));
+    const unread = { queuedBytes: 1000, sendWindow };
+    let isServed = false;
+    replies.add(unread);
+    replies.wait({ queuedBytes: 0, sendWindow }, () => {
+      isServed = true;
+    });
+    for (let second = 0; second < 3; second++) {
+      unread.queuedBytes -= takenBytes;
+      clock.advance(1000);
+      clock.settle();
+    }
+    assert.deepEqual([isServed, clock.timers], [expected, expected ? 0 : 1]);
+  }
 });
 
 test("unread replies of unary calls congest their connection, and streams that nobody reads do not", async (t) => {

@@ -1,31 +1,48 @@
 /**
  * The replies to unary calls that wait for one client to take them, and the calls that wait meanwhile: a request of forty bytes may ask for a megabyte.
- * Streams do not count. An application may leave one unread for good, and still make other calls.
+ *
+ * What a client leaves unread for good must not stop its other calls. So streams do not count, and a reply ceases to when its own window stays closed: behind
+ * a proxy of HTTP/2, the other calls are those of other clients.
  */
 import { TransientMap } from "../../../base/transient-map.ts";
-import type { Clock } from "../../../io/clock.ts";
+import type { Clock, Timer } from "../../../io/clock.ts";
 import type { TurnBudget } from "../../../io/turn-budget.ts";
+import type { Http2Stream } from "../http2/http2-stream.ts";
+
+/** Between two looks for replies that stand still. */
+const STALL_MS = 1000;
+
+export type RepliedCall = Readonly<Pick<Http2Stream, "queuedBytes" | "sendWindow">>;
+
+interface UnsentReply {
+  /** All that had to wait: it is held until the last of it has left. */
+  readonly bytes: number;
+  /** What was left of it at the last look. */
+  seenBytes: number | undefined;
+}
 
 export class UnsentReplies {
   readonly #bytesMax: number;
   readonly #clock: Clock;
   readonly #turns: TurnBudget;
-  /** By call. */
-  readonly #replyBytes: TransientMap<object, number>;
-  /** By call, in order. */
-  readonly #waiting: TransientMap<object, () => void>;
+  readonly #replies: TransientMap<RepliedCall, UnsentReply>;
+  /** In order. */
+  readonly #waiting: TransientMap<RepliedCall, () => void>;
   #bytes: number;
   #isScheduled: boolean;
+  /** Runs while calls wait. */
+  #looks: Timer | undefined;
 
   /** `turns`: in which waiting calls go on. */
   constructor(bytesMax: number, clock: Clock, turns: TurnBudget) {
     this.#bytesMax = bytesMax;
     this.#clock = clock;
     this.#turns = turns;
-    this.#replyBytes = new TransientMap();
+    this.#replies = new TransientMap();
     this.#waiting = new TransientMap();
     this.#bytes = 0;
     this.#isScheduled = false;
+    this.#looks = undefined;
   }
 
   /** Another large reply should {@link wait}. */
@@ -33,30 +50,48 @@ export class UnsentReplies {
     return this.#bytes >= this.#bytesMax || this.#waiting.size > 0;
   }
 
-  /** The reply of this call is made, and so much of it has to wait. */
-  add(call: object, bytes: number): void {
-    this.#replyBytes.set(call, bytes);
-    this.#bytes += bytes;
+  /** The reply of this call is made, and some of it is queued. */
+  add(call: RepliedCall): void {
+    this.#replies.set(call, { bytes: call.queuedBytes, seenBytes: undefined });
+    this.#bytes += call.queuedBytes;
   }
 
   /** Calls back in a later turn: when there is room and earlier calls have had theirs, or when this one has ended. */
-  wait(call: object, goOn: () => void): void {
+  wait(call: RepliedCall, goOn: () => void): void {
     this.#waiting.set(call, goOn);
+    this.#looks ??= this.#clock.setRepeating(STALL_MS, () => this.#forgetStalled());
     this.#schedule();
   }
 
   /** Its reply has left, or never will. */
-  ended(call: object): void {
-    this.#bytes -= this.#replyBytes.take(call) ?? 0;
+  ended(call: RepliedCall): void {
+    this.#forget(call);
     const goOn = this.#waiting.take(call);
     if (goOn !== undefined) this.#turns.wait(goOn);
     this.#schedule();
   }
 
+  #forget(call: RepliedCall): void {
+    this.#bytes -= this.#replies.take(call)?.bytes ?? 0;
+  }
+
+  #forgetStalled(): void {
+    for (const call of this.#replies.keys()) {
+      const reply = this.#replies.get(call)!;
+      if (reply.seenBytes === call.queuedBytes && call.sendWindow <= 0) this.#forget(call);
+      else reply.seenBytes = call.queuedBytes;
+    }
+    this.#schedule();
+  }
+
   #schedule(): void {
-    if (this.#isScheduled || this.#waiting.size === 0 || this.#bytes >= this.#bytesMax) return;
-    this.#isScheduled = true;
-    this.#turns.wait(() => this.#letNextGo());
+    if (this.#waiting.size === 0) {
+      this.#looks?.cancel();
+      this.#looks = undefined;
+    } else if (!this.#isScheduled && this.#bytes < this.#bytesMax) {
+      this.#isScheduled = true;
+      this.#turns.wait(() => this.#letNextGo());
+    }
   }
 
   /** One at a time: its reply may take all the room. */

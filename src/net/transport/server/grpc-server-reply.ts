@@ -216,7 +216,7 @@ export abstract class GrpcServerReply extends Http2Stream {
       this.writeEnd();
       return;
     }
-    if (this.head.route?.kind === "unary") this.server.held.replies.add(this, this.queuedBytes);
+    if (this.head.route?.kind === "unary") this.server.held.replies.add(this);
     this.queueEnd();
     this.http2.schedule(this);
   }
