@@ -19,7 +19,7 @@ export function prepareProcess(): void {
 
 /**
  * V8 collects the whole heap when it, with the buffers outside of it, has grown by a share of what lived last time. Of a small heap that is little: puts of
- * 4 KiB had a collection every 200 ms. The share is set anew as the heap grows (docs/performance.md).
+ * 4 KiB had a collection every 200 ms. The share is set anew as the heap grows (docs/internals/tuning.md).
  */
 function paceCollections(memoryBytes: number): void {
   const heapBytes = getHeapStatistics().used_heap_size;

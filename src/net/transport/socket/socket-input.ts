@@ -7,7 +7,7 @@
  * Node offers this for sockets that connect (`onread` of net.connect); for accepted ones the same fields are set on the socket, found by
  * their descriptions on a socket made with `onread`. Where they are missing, and for TLS, chunks come as "data" events.
  *
- * Measured (etcd's benchmark, linearizable get, 100 clients): see docs/performance.md.
+ * Measured (etcd's benchmark, linearizable get, 100 clients): see ADR 0007.
  */
 import { Socket } from "node:net";
 import { unfilledBuffer } from "../../../base/platform.ts";
