@@ -76,7 +76,7 @@ for (const hoarder of HOARDERS.filter(({ needsContainer }) => !needsContainer)) 
 
 test("open calls and watches count for about what they take", async (t) => {
   const { port, counted } = await filledMember(t);
-  for (const name of ["calls without a request", "watches"]) {
+  for (const name of ["calls without a request", "watches", "watches of long keys"]) {
     const before = liveBytes();
     const sockets = await hoard(HOARDERS.find((each) => each.name === name)!, port, BUDGET_BYTES / 4);
     await untilSteady(counted);

@@ -16,6 +16,7 @@
  *                                        compacted            (any state) -- cancel --> gone
  * ```
  */
+import { isLongKey } from "../mvcc/long-keys.ts";
 import type { CatchUpBatch } from "./catch-up-batch.ts";
 import type { WatchResponse } from "./watch-response.ts";
 import type { WatchStream } from "./watch-stream.ts";
@@ -119,8 +120,9 @@ export class Watcher {
     this.interrupted = false;
   }
 
-  /** Its memory, about. */
+  /** Its memory, about. The index makes a range of a single key that is very long. */
   get heldBytes(): number {
-    return WATCHER_BYTES + this.key.length + (this.end?.length ?? 0);
+    const { key, end } = this;
+    return WATCHER_BYTES + key.length + (end?.length ?? (isLongKey(key) ? key.length : 0));
   }
 }
