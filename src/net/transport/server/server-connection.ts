@@ -291,6 +291,12 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.held.setBuffered(this.output.unsentBytes + this.blockBytes);
   }
 
+  /** A socket that held little does not tell when it is empty. */
+  override sweep(nowMs: number): void {
+    this.#countBuffered();
+    super.sweep(nowMs);
+  }
+
   #evict(): void {
     if (this.ended) this.destroy();
     else this.connectionError(Http2ErrorCode.EnhanceYourCalm, "the server holds too much memory for this connection");

@@ -42,6 +42,15 @@ test("the connections that hold the most are evicted in the next turn, and no mo
   );
 });
 
+test("who has held much since the last eviction goes before one that holds a little more for a moment", () => {
+  const { clock, evicted, open } = world();
+  for (let i = 0; i < 11; i++) open("hoarder").add(100_000);
+  clock.settle();
+  open("reader").add(150_000);
+  clock.settle();
+  assert.deepEqual(evicted, ["hoarder", "hoarder", "hoarder"]);
+});
+
 test("nobody is evicted for what was given back within the turn", () => {
   const { clock, evicted, open } = world();
   const account = open("a");

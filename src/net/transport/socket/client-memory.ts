@@ -127,8 +127,10 @@ export class ClientMemory {
   }
 
   #evict(): void {
-    const largestFirst = this.#isExceeded ? [...this.#accounts].sort((a, b) => b.bytes - a.bytes) : [];
-    for (const account of largestFirst) {
+    const weighed = this.#isExceeded
+      ? [...this.#accounts].map((account) => ({ account, weight: account.weigh() }))
+      : [];
+    for (const { account } of weighed.sort((a, b) => b.weight - a.weight)) {
       if (!this.#isExceeded) break;
       this.evictions++;
       this.#tell(account);
@@ -163,6 +165,7 @@ export class MemoryAccount {
   #ownBytes: number;
   /** Of parts, which others may retain too. */
   #partBytes: number;
+  #weighedBytes: number;
   #isClosed: boolean;
 
   /** Use {@link ClientMemory.open}. */
@@ -171,11 +174,20 @@ export class MemoryAccount {
     this.connection = connection;
     this.#ownBytes = 0;
     this.#partBytes = 0;
+    this.#weighedBytes = 0;
     this.#isClosed = false;
   }
 
   get bytes(): number {
     return this.#ownBytes + this.#partBytes;
+  }
+
+  /** For an eviction. What it held at the last one too counts twice: a client that reads holds an answer only for a moment. */
+  weigh(): number {
+    const { bytes } = this;
+    const lastingBytes = Math.min(bytes, this.#weighedBytes);
+    this.#weighedBytes = bytes;
+    return bytes + lastingBytes;
   }
 
   /** So many more, or fewer. */
