@@ -1,10 +1,11 @@
 /**
  * The clock of a member. What its turns need of the database they read at once (a put its previous value, watchers what they missed), and nobody above them
- * would catch it when the disk fails: it ends the member here, not the process that the member is in.
+ * would catch it when the disk fails: it ends the member here, not the process that the member is in. A turn that was due when a commit failed finds a database
+ * that takes no more writes.
  */
 import { type Clock, withTurns } from "../io/clock.ts";
 import { FileError } from "../io/file-system.ts";
-import { BoltDamagedError } from "../storage/bolt/errors.ts";
+import { BackendFatalError, BoltDamagedError } from "../storage/bolt/errors.ts";
 
 /** The disk gave no bytes, or wrong ones. */
 export function isReadFailure(error: unknown): error is FileError | BoltDamagedError {
@@ -17,7 +18,7 @@ export function readingTurns(clock: Clock, failed: (error: Error) => void): Cloc
       turn();
     } catch (error) {
       // Anything else is a bug, and keeps its stack.
-      if (!isReadFailure(error)) throw error;
+      if (!isReadFailure(error) && !(error instanceof BackendFatalError)) throw error;
       failed(error);
     }
   };
