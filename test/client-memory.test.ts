@@ -1,15 +1,17 @@
 /** What a member holds for its clients is bounded, whatever they do; those that behave are not harmed, and what they held is given back (ADR 0053). */
 import assert from "node:assert/strict";
+import { connect } from "node:net";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { utf8 } from "../src/base/bytes.ts";
 import { EtcdClient } from "../src/client/index.ts";
-import type { GrpcChannel } from "../src/net/transport/client/grpc-channel.ts";
+import type { CallOptions, GrpcChannel } from "../src/net/transport/client/grpc-channel.ts";
 import { KVService } from "../src/proto/generated/rpc.ts";
 import { startEtcd } from "../src/server/index.ts";
 import { dial } from "./bench/dial.ts";
 import { collectGarbage } from "./support/garbage.ts";
-import { fillForHoarders, HOARDERS, hoard } from "./support/hoarders.ts";
+import { fillForHoarders, HOARDERS } from "./support/hoarders.ts";
+import { type Hoarder, hoard } from "./support/hoarding.ts";
 import { http1 } from "./support/http-client.ts";
 import { until } from "./support/until.ts";
 
@@ -23,10 +25,14 @@ interface Counted {
   readonly closed_connections: number;
 }
 
-async function filledMember(t: TestContext): Promise<{
+async function filledMember(
+  t: TestContext,
+  hoarder?: Hoarder,
+): Promise<{
   url: string;
   port: number;
   channel: GrpcChannel;
+  asUser: CallOptions;
   counted(): Promise<Counted>;
 }> {
   const etcd = await startEtcd({ config: { clientMemoryBytes: BUDGET_BYTES, backendCacheBytes: MIB } });
@@ -35,10 +41,10 @@ async function filledMember(t: TestContext): Promise<{
     channel.close();
     return etcd.close();
   });
-  await fillForHoarders(channel);
+  const asUser = await fillForHoarders(channel, hoarder);
   const counted = async (): Promise<Counted> =>
     JSON.parse((await http1(`${etcd.clientUrl}/debug/vars`)).body).client_memory;
-  return { url: etcd.clientUrl, port: etcd.port, channel, counted };
+  return { url: etcd.clientUrl, port: etcd.port, channel, asUser, counted };
 }
 
 function liveBytes(): number {
@@ -61,26 +67,28 @@ async function untilSteady(counted: () => Promise<Counted>): Promise<void> {
 
 for (const hoarder of HOARDERS.filter(({ needsContainer }) => !needsContainer)) {
   test(`${hoarder.name}: the member holds no more than twice its budget, serves others, and gives all back`, async (t) => {
-    const { port, channel, counted } = await filledMember(t);
+    const { port, channel, asUser, counted } = await filledMember(t, hoarder);
     const before = liveBytes();
     const sockets = await hoard(hoarder, port, 8 * BUDGET_BYTES);
     t.after(() => sockets.map((socket) => socket.destroy()));
     await untilSteady(counted);
     const held = liveBytes() - before;
     assert.ok(held < 2 * BUDGET_BYTES, `${Math.round(held / MIB)} MiB are held`);
-    assert.ok((await channel.unary(range.path, LARGE_GET)).length > 1_000_000);
+    assert.ok((await channel.unary(range.path, LARGE_GET, asUser)).length > 1_000_000);
     for (const socket of sockets) socket.destroy();
     await until(async () => (await counted()).bytes === 0);
   });
 }
 
-test("open calls and watches count for about what they take", async (t) => {
+test("open calls, watches and observers count for about what they take", async (t) => {
   const { port, counted } = await filledMember(t);
-  for (const name of ["calls without a request", "watches", "watches of long keys"]) {
+  for (const hoarder of HOARDERS.filter(({ name }) => /^(calls without|watches|observers)/.test(name))) {
+    const { name } = hoarder;
     const before = liveBytes();
-    const sockets = await hoard(HOARDERS.find((each) => each.name === name)!, port, BUDGET_BYTES / 4);
+    const sockets = await hoard(hoarder, port, BUDGET_BYTES / 4);
     await untilSteady(counted);
     const share = (liveBytes() - before) / (await counted()).bytes;
+    t.diagnostic(`${name}: ${share.toFixed(2)}`);
     assert.ok(share > 0.5 && share < 1.5, `${name} take ${share.toFixed(2)} times what is counted`);
     for (const socket of sockets) socket.destroy();
     await until(async () => (await counted()).bytes === 0);
@@ -131,4 +139,22 @@ test("an answer above the budget is given, also to several watchers, and an even
   await writer.delete({ prefix: "giant/" });
   await Promise.all(giant);
   assert.equal((await counted()).closed_connections, 0);
+});
+
+// What llhttp holds is in no count of V8's.
+test("heads of HTTP/1.1 count while they arrive, and until their connection's next one", async (t) => {
+  const { port, counted } = await filledMember(t);
+  const socket = connect(port, "127.0.0.1").resume();
+  t.after(() => socket.destroy());
+  const head = "GET /version HTTP/1.1\r\nHost: test\r\n";
+  const long = `${head}Long: ${"x".repeat(1_000_000)}`;
+  const sendUntil = (text: string, isCounted: (bytes: number) => boolean): Promise<void> => {
+    socket.write(text);
+    return until(async () => isCounted((await counted()).bytes));
+  };
+  const isOne = (bytes: number): boolean => bytes > 850_000 && bytes < 1_100_000;
+  await sendUntil(long, isOne);
+  await sendUntil(`\r\n\r\n${long}`, (bytes) => isOne(bytes / 2));
+  await sendUntil("\r\nConnection: Upgrade\r\nUpgrade: other\r\n\r\n", isOne);
+  await sendUntil(`${head}\r\n`, (bytes) => bytes === 0);
 });

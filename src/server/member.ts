@@ -5,7 +5,7 @@
  * What decides or remembers is in those parts; here is who they are, in which order they begin and end, and where raft's output goes.
  */
 import { idHex } from "../base/bytes.ts";
-import type { EtcdError } from "../base/etcd-error.ts";
+import { type EtcdError, etcdError } from "../base/etcd-error.ts";
 import { minorVersionText } from "../base/semver.ts";
 import { type Settlement, settlement } from "../base/settlement.ts";
 import { TransientSet } from "../base/transient-set.ts";
@@ -39,6 +39,7 @@ import { publish } from "./publication.ts";
 import type { Leadership } from "./raft/leadership.ts";
 import type { LinearizableReads } from "./raft/linearizable-reads.ts";
 import { MemberRaft } from "./raft/member-raft.ts";
+import type { AskingCall } from "./raft/pending-requests.ts";
 import type { Proposer } from "./raft/proposer.ts";
 import type { SnapshotFiles } from "./snapshot/snapshot-files.ts";
 import { SnapshotInstaller } from "./snapshot/snapshot-installation.ts";
@@ -223,9 +224,12 @@ export class Member implements MemberHost {
     return this.#parts.dataDirWatch.refusal;
   }
 
-  linearizableRead(): Promise<void> {
+  linearizableRead(call?: AskingCall): Promise<void> {
     return new Promise((resolve, reject) =>
-      this.reads.add((error) => (error === undefined ? resolve() : reject(error))),
+      this.reads.add((error) => {
+        if (error === undefined && !call?.cancelled) resolve();
+        else reject(error ?? etcdError("Canceled"));
+      }, call),
     );
   }
 

@@ -12,7 +12,8 @@ import { parseArgs } from "node:util";
 import { utf8 } from "../../src/base/bytes.ts";
 import { KVService } from "../../src/proto/generated/rpc.ts";
 import { memoryGroup } from "../support/control-group.ts";
-import { fillForHoarders, HOARDERS, type Hoarder, hoard } from "../support/hoarders.ts";
+import { fillForHoarders, HOARDERS } from "../support/hoarders.ts";
+import { type Hoarder, hoard } from "../support/hoarding.ts";
 import { killAll, REAL_ETCD, sleep, start, work } from "./measured-server.ts";
 
 const { values: options } = parseArgs({
@@ -35,7 +36,7 @@ async function measure(command: readonly string[], hoarder: Hoarder): Promise<st
   if (typeof group === "string") throw new Error(group);
   try {
     const { child, channel, port } = await start("member", [...group.command, ...command], 23990);
-    await fillForHoarders(channel);
+    const asUser = await fillForHoarders(channel, hoarder);
     const isKilled = (): boolean => child.exitCode !== null || child.signalCode !== null;
     let peakMiB = 0;
     let longestMs = 0;
@@ -48,7 +49,10 @@ async function measure(command: readonly string[], hoarder: Hoarder): Promise<st
     }, LOOK_MS);
     while (!isKilled() && performance.now() - sentMs < WATCHED_MS) {
       const startMs = performance.now();
-      const answered = channel.unary(put.path, put.request.encode({ key: utf8("other") }), { timeoutMs: 10_000 });
+      const answered = channel.unary(put.path, put.request.encode({ key: utf8("other") }), {
+        ...asUser,
+        timeoutMs: 10_000,
+      });
       const tookMs = await answered.then(
         () => performance.now() - startMs,
         () => Number.POSITIVE_INFINITY,

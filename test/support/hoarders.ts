@@ -1,44 +1,32 @@
 /**
- * Clients that make a server hold memory for them: they ask and do not read, or begin and do not finish. Each sends a bounded number of requests to a port of
- * this machine. The server must have {@link fillForHoarders}' keys.
+ * Clients that make a server hold memory for them: they ask and do not read, begin and do not finish, or ask and go away. The server must have
+ * {@link fillForHoarders}' keys.
  */
-import { connect, type Socket } from "node:net";
 import { gzipSync } from "node:zlib";
 import { utf8 } from "../../src/base/bytes.ts";
-import { ENVELOPE_BYTES, writeEnvelope } from "../../src/codec/grpc/envelope.ts";
-import { CONNECTION_PREFACE, FrameFlag, FrameType, windowUpdateFrame } from "../../src/codec/http2/frame.ts";
-import { HpackEncoder } from "../../src/codec/http2/hpack-encoder.ts";
-import { SettingId, settingsFrame } from "../../src/codec/http2/settings.ts";
-import type { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
-import { KVService, WatchService } from "../../src/proto/generated/rpc.ts";
+import { FrameType } from "../../src/codec/http2/frame.ts";
+import type { CallOptions, GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
+import { ElectionService } from "../../src/proto/generated/election.ts";
+import { AuthService, KVService, WatchService } from "../../src/proto/generated/rpc.ts";
+import {
+  connectionsWith,
+  enveloped,
+  frames,
+  type Hoarder,
+  MEGABYTE,
+  opening,
+  streams,
+  WIDE_WINDOW_BYTES,
+} from "./hoarding.ts";
 import { frame } from "./raw-http2.ts";
 
-const MEGABYTE = 1_000_000;
-const FRAME_BYTES = 16_384;
-const WIDE_WINDOW_BYTES = 2 ** 30;
 const SMALL_KEYS = 50_000;
-/** A server that takes nothing for so long has stopped reading. */
-const STALL_MS = 1000;
 const { range, rangeStream, txn, put } = KVService;
+const { authenticate } = AuthService;
+const { observe } = ElectionService;
 
-export interface Hoarder {
-  readonly name: string;
-  /** What one request would make a server hold that has no bound, about. */
-  readonly bytesPerRequest: number;
-  /** Infinity: one for each request. */
-  readonly connections: number;
-  /** It sends more than etcd's windows allow, so etcd ends it for that. */
-  readonly needsOurWindows?: true;
-  /** What bounds it is the memory of the process, not the budget for clients. */
-  readonly needsContainer?: true;
-  /** It leaves what arrives in its socket. */
-  readonly readsNothing?: true;
-  /** For a new connection: what is sent first, and what for each request. */
-  begin(): { readonly first: Uint8Array; next(): Uint8Array };
-}
-
-/** The key "large" has a megabyte, and there are many keys below "small/". */
-export async function fillForHoarders(channel: GrpcChannel): Promise<void> {
+/** The key "large" has a megabyte, and there are many keys below "small/". Resolves to what another client's calls need. */
+export async function fillForHoarders(channel: GrpcChannel, hoarder?: Hoarder): Promise<CallOptions> {
   await channel.unary(put.path, put.request.encode({ key: utf8("large"), value: new Uint8Array(MEGABYTE) }));
   for (let first = 0; first < SMALL_KEYS; first += 125) {
     const success = Array.from({ length: 125 }, (_, i) => ({
@@ -46,52 +34,14 @@ export async function fillForHoarders(channel: GrpcChannel): Promise<void> {
     }));
     await channel.unary(txn.path, txn.request.encode({ success }));
   }
-}
-
-function enveloped(message: Uint8Array, isCompressed = false): Uint8Array {
-  const bytes = new Uint8Array(ENVELOPE_BYTES + message.length);
-  bytes.set(message, writeEnvelope(bytes, 0, message.length));
-  bytes[0] = Number(isCompressed);
-  return bytes;
-}
-
-function frames(type: number, id: number, bytes: Uint8Array, lastFlags = 0): Uint8Array[] {
-  return Array.from({ length: Math.ceil(bytes.length / FRAME_BYTES) }, (_, i) => {
-    const end = (i + 1) * FRAME_BYTES;
-    return frame(type, end >= bytes.length ? lastFlags : 0, id, bytes.subarray(end - FRAME_BYTES, end));
-  });
-}
-
-const opening = (windowBytes: number): Uint8Array =>
-  Buffer.concat([
-    CONNECTION_PREFACE,
-    settingsFrame([[SettingId.InitialWindowSize, windowBytes]]),
-    windowUpdateFrame(0, WIDE_WINDOW_BYTES),
-  ]);
-
-function headOf(encoder: HpackEncoder, path: string, extra: readonly string[] = []): Uint8Array {
-  const type = path.startsWith("/v3/") ? "application/json" : "application/grpc";
-  const fields = [":method", "POST", ":scheme", "http", ":path", path, ":authority", "test", "content-type", type];
-  return encoder.encode([...fields, ...extra]);
-}
-
-/** Each request is a stream with this body, or that for its number. */
-function streams(
-  path: string,
-  body: Uint8Array | ((id: number) => Uint8Array),
-  { ends = true, windowBytes = 0, extra = [] as readonly string[] } = {},
-): Hoarder["begin"] {
-  return () => {
-    const encoder = new HpackEncoder(4096);
-    let id = -1;
-    const next = (): Uint8Array => {
-      id += 2;
-      const head = frame(FrameType.Headers, FrameFlag.EndHeaders, id, headOf(encoder, path, extra));
-      const bytes = typeof body === "function" ? body(id) : body;
-      return Buffer.concat([head, ...frames(FrameType.Data, id, bytes, ends ? FrameFlag.EndStream : 0)]);
-    };
-    return { first: opening(windowBytes), next };
-  };
+  if (!hoarder?.needsAuth) return {};
+  const { userAdd, userGrantRole, authEnable } = AuthService;
+  const root = { name: "root", password: "secret" };
+  await channel.unary(userAdd.path, userAdd.request.encode(root));
+  await channel.unary(userGrantRole.path, userGrantRole.request.encode({ user: "root", role: "root" }));
+  await channel.unary(authEnable.path, new Uint8Array(0));
+  const login = await channel.unary(authenticate.path, authenticate.request.encode(root));
+  return { metadata: { token: authenticate.response.decode(login).token } };
 }
 
 /** Each request is a stream with so many watches, each of a key of its own. Its replies are read. */
@@ -103,10 +53,8 @@ function watches(count: number, keyBytes: number): Hoarder["begin"] {
   return streams(WatchService.watch.path, body, { windowBytes: WIDE_WINDOW_BYTES });
 }
 
-/** Each request is a connection with these bytes. */
-function connectionsWith(...parts: (string | Uint8Array)[]): Hoarder["begin"] {
-  const bytes = Buffer.concat(parts.map((part) => (typeof part === "string" ? utf8(part) : part)));
-  return () => ({ first: new Uint8Array(0), next: () => bytes });
+function observers(nameBytes: number): Hoarder["begin"] {
+  return streams(observe.path, (id) => enveloped(observe.request.encode({ name: utf8(`${id}`.padEnd(nameBytes)) })));
 }
 
 const LARGE = { key: utf8("large") };
@@ -119,6 +67,17 @@ const GETS = { requestTxn: { success: Array.from({ length: 50 }, () => ({ reques
 const WRITE_AND_2000_GETS = txn.request.encode({
   success: [{ requestPut: { key: utf8("k") } }, ...Array.from({ length: 40 }, () => GETS)],
 });
+const LONG_TEXT = "x".repeat(MEGABYTE);
+const putOf = (bytes: number): Uint8Array =>
+  enveloped(put.request.encode({ key: utf8("k"), value: new Uint8Array(bytes) }));
+/** The member waits for the login behind it. */
+const FUTURE_TOKEN = ["token", "aaaaaaaaaaaaaaaa.1000000000"];
+const loginOf = (password: string): Uint8Array => enveloped(authenticate.request.encode({ name: "root", password }));
+const EMPTY_GETS = {
+  requestTxn: { success: Array.from({ length: 60 }, () => ({ requestRange: { key: utf8("k") } })) },
+};
+const LONG_HEAD = `GET /version HTTP/1.1\r\nHost: test\r\nLong: ${LONG_TEXT}`;
+const ENDLESS_WATCH = '{"create_request":{"key":"aw=="}}';
 const EACH = Number.POSITIVE_INFINITY;
 const WEBSOCKET =
   "GET /v3/watch HTTP/1.1\r\nHost: test\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n" +
@@ -239,44 +198,77 @@ export const HOARDERS: readonly Hoarder[] = [
     begin: watches(1, 100_000),
   },
   { name: "watches", bytesPerRequest: 500_000, connections: 1, begin: watches(1000, 20) },
+  { name: "observers of elections", bytesPerRequest: 8000, connections: 1, begin: observers(20) },
+  {
+    name: "observers of elections with long names",
+    bytesPerRequest: 100_000,
+    connections: 1,
+    needsOurWindows: true,
+    begin: observers(100_000),
+  },
+  {
+    name: "half-sent heads of HTTP/1.1",
+    bytesPerRequest: MEGABYTE,
+    connections: EACH,
+    begin: connectionsWith(LONG_HEAD),
+  },
+  {
+    name: "long heads of HTTP/1.1 behind a watch",
+    bytesPerRequest: 10 * MEGABYTE,
+    connections: EACH,
+    begin: connectionsWith(
+      `POST /v3/watch HTTP/1.1\r\nHost: test\r\nContent-Length: ${ENDLESS_WATCH.length}\r\n\r\n${ENDLESS_WATCH}`,
+      `${LONG_HEAD}\r\n\r\n`.repeat(10),
+    ),
+  },
+  {
+    name: "puts of one frame with an unknown token",
+    bytesPerRequest: 16_000,
+    connections: 1,
+    needsAuth: true,
+    begin: streams(put.path, putOf(16_000), { extra: FUTURE_TOKEN }),
+  },
+  {
+    name: "transactions of many gets with an unknown token",
+    bytesPerRequest: MEGABYTE / 2,
+    connections: 1,
+    needsAuth: true,
+    begin: streams(txn.path, enveloped(txn.request.encode({ success: Array.from({ length: 30 }, () => EMPTY_GETS) })), {
+      extra: FUTURE_TOKEN,
+    }),
+  },
+  {
+    name: "transactions of many gets without a window",
+    bytesPerRequest: 40_000,
+    connections: 1,
+    begin: streams(txn.path, enveloped(txn.request.encode({ success: Array(128).fill({ requestRange: LARGE }) }))),
+  },
+  {
+    name: "cancelled puts with an unknown token",
+    bytesPerRequest: MEGABYTE,
+    connections: 1,
+    needsAuth: true,
+    needsOurWindows: true,
+    begin: streams(put.path, putOf(MEGABYTE), { cancels: true, extra: FUTURE_TOKEN }),
+  },
+  {
+    name: "cancelled logins with long passwords",
+    bytesPerRequest: MEGABYTE,
+    connections: 1,
+    needsAuth: true,
+    needsOurWindows: true,
+    begin: streams(authenticate.path, (id) => loginOf(id + LONG_TEXT), { cancels: true }),
+  },
+  {
+    name: "cancelled additions of users",
+    bytesPerRequest: MEGABYTE,
+    connections: 1,
+    needsAuth: true,
+    needsOurWindows: true,
+    begin: streams(
+      AuthService.userAdd.path,
+      enveloped(AuthService.userAdd.request.encode({ name: "u", password: "p", hashedPassword: LONG_TEXT })),
+      { cancels: true },
+    ),
+  },
 ];
-
-/**
- * Sends requests worth `bytes`, or as many as the server takes. Resolves to the sockets, which stay as they are; the caller destroys them.
- * `isOver` ends it early.
- */
-export async function hoard(
-  hoarder: Hoarder,
-  port: number,
-  bytes: number,
-  isOver: () => boolean = () => false,
-): Promise<Socket[]> {
-  const requests = Math.ceil(bytes / hoarder.bytesPerRequest);
-  const connections = Math.min(hoarder.connections, requests);
-  const sockets: Socket[] = [];
-  while (sockets.length < connections && !isOver()) {
-    const socket = connect(port, "127.0.0.1");
-    sockets.push(socket);
-    socket.on("error", () => undefined);
-    if (!hoarder.readsNothing) socket.resume();
-    const sender = hoarder.begin();
-    socket.write(sender.first);
-    for (let left = Math.ceil(requests / connections); left > 0 && !socket.destroyed && !isOver(); ) {
-      const batch = Array.from({ length: Math.min(left, Math.ceil(MEGABYTE / hoarder.bytesPerRequest)) }, sender.next);
-      left -= batch.length;
-      if (!(await written(socket, Buffer.concat(batch)))) break;
-    }
-  }
-  return sockets;
-}
-
-/** False when the server takes no more. */
-function written(socket: Socket, bytes: Uint8Array): Promise<boolean> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, STALL_MS, false);
-    socket.write(bytes, (error) => {
-      clearTimeout(timer);
-      setImmediate(resolve, !error);
-    });
-  });
-}

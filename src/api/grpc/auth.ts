@@ -29,7 +29,7 @@ export interface AuthServer {
   /** Checks the password, logs in through the log, gives the token. Rejects with an EtcdError. */
   login(username: string, password: string, call: ServerCall): Promise<string>;
   /** bcrypt hash in base64. Rejects with an EtcdError. */
-  hashPassword(password: string): Promise<string>;
+  hashPassword(password: string, call: ServerCall): Promise<string>;
 }
 
 /** DIVERGES: etcd puts it into the log, and every member ends there, at each start again. */
@@ -42,20 +42,23 @@ export function authMethods(gate: CallGate, server: AuthServer): Map<string, Grp
   const proposed = <Q extends object, R extends AuthResponse>(
     field: RequestField,
     method: MethodInfo<Q, R>,
-    prepare?: (request: Q) => Promise<Q>,
+    prepare?: (request: Q, call: ServerCall) => Promise<Q>,
   ): [path: string, method: GrpcMethod] =>
     unaryMethod(gate, method, async (request, identity, call) => {
-      const prepared = prepare === undefined ? request : await prepare(request);
+      const prepared = prepare === undefined ? request : await prepare(request, call);
       const answer = (await server.proposeAuth(field, method.request.encode(prepared), identity, call)) as R;
       answer.header = server.header();
       return answer;
     });
 
   /** With its hash in place of a password; what had none is left alone. */
-  const hashed = async <Q extends { password: string; hashedPassword: string }>(request: Q): Promise<Q> => ({
+  const hashed = async <Q extends { password: string; hashedPassword: string }>(
+    request: Q,
+    call: ServerCall,
+  ): Promise<Q> => ({
     ...request,
     password: "",
-    hashedPassword: await server.hashPassword(request.password),
+    hashedPassword: await server.hashPassword(request.password, call),
   });
 
   return new Map<string, GrpcMethod>([
@@ -71,16 +74,16 @@ export function authMethods(gate: CallGate, server: AuthServer): Map<string, Grp
         return AuthenticateResponse.create({ header: server.header(), token });
       },
     ),
-    proposed(RequestField.AuthUserAdd, AuthService.userAdd, async (request) => {
+    proposed(RequestField.AuthUserAdd, AuthService.userAdd, async (request, call) => {
       refuseLongName(request.name);
       // A password that will not be used has no business in the log either.
-      return request.options?.noPassword ? { ...request, password: "" } : hashed(request);
+      return request.options?.noPassword ? { ...request, password: "" } : hashed(request, call);
     }),
     proposed(RequestField.AuthUserGet, AuthService.userGet),
     proposed(RequestField.AuthUserList, AuthService.userList),
     proposed(RequestField.AuthUserDelete, AuthService.userDelete),
-    proposed(RequestField.AuthUserChangePassword, AuthService.userChangePassword, async (request) =>
-      request.password === "" ? request : hashed(request),
+    proposed(RequestField.AuthUserChangePassword, AuthService.userChangePassword, async (request, call) =>
+      request.password === "" ? request : hashed(request, call),
     ),
     proposed(RequestField.AuthUserGrantRole, AuthService.userGrantRole),
     proposed(RequestField.AuthUserRevokeRole, AuthService.userRevokeRole),

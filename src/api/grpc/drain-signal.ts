@@ -1,4 +1,5 @@
 /** Waits until a call takes more, or is gone. A drain that comes before somebody waits counts too. */
+import { whenCancelled } from "../../base/cancellation.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 
@@ -17,14 +18,8 @@ export class DrainSignal {
       this.#wake = undefined;
       waiting?.();
     };
-    const { onCancel } = call;
-    setCallbacks(call, {
-      onDrain: wake,
-      onCancel: () => {
-        onCancel?.();
-        wake();
-      },
-    });
+    setCallbacks(call, { onDrain: wake });
+    whenCancelled(call, wake);
   }
 
   /** What `send`, `beginMessage` or `continueMessage` returned. */

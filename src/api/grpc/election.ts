@@ -88,7 +88,7 @@ async function campaign(
   call: ServerCall,
   places: PlacesInLine,
 ): Promise<CampaignResponse> {
-  const scope = new WaitScope(call);
+  const scope = new WaitScope(call, name);
   const lease = await kv.sessionLease(givenLease);
   const prefix = linePrefix(name);
   const key = lineKey(prefix, lease);
@@ -161,7 +161,8 @@ function openObserve(gate: CallGate, kv: LocalKv, call: ServerCall): void {
       const request = decoded(call, LeaderRequest.decode, copied(message), malformedMessage);
       if (request === undefined) return;
       gate.identify(call, (identity, error) => {
-        if (error === undefined) void observe(new CallerKv(kv, identity, call), request.name, new ObserveSink(call));
+        if (error === undefined)
+          void observe(new CallerKv(kv, identity, call), request.name, new ObserveSink(call, request.name));
         else call.fail(localError(error));
       });
     },
@@ -174,9 +175,9 @@ class ObserveSink {
   readonly scope: WaitScope;
   readonly #drain: DrainSignal;
 
-  constructor(call: ServerCall) {
+  constructor(call: ServerCall, name: Uint8Array) {
     this.call = call;
-    this.scope = new WaitScope(call);
+    this.scope = new WaitScope(call, name);
     this.#drain = new DrainSignal(call);
   }
 

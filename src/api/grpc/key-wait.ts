@@ -19,12 +19,18 @@ import {
 import type { CallerKv } from "./caller-kv.ts";
 import type { LocalWatch } from "./local-kv.ts";
 
+/** What a waiting call holds: its watch and promises, and its name in prefixes, keys and the ends of ranges (`test/client-memory.test.ts`). */
+const WAIT_BYTES = 6144;
+const NAME_COPIES = 4;
+
 /** Ends the waiting of a call whose client went away, or that was failed for want of a leader. */
 export class WaitScope {
   readonly #call: ServerCall;
   #watch: LocalWatch | undefined;
 
-  constructor(call: ServerCall) {
+  /** `name`: of the lock or election. */
+  constructor(call: ServerCall, name: Uint8Array) {
+    call.charge.set("watches", WAIT_BYTES + NAME_COPIES * name.length);
     this.#call = call;
     this.#watch = undefined;
     setCallbacks(call, { onCancel: () => this.#watch?.close() });

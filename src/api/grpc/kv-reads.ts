@@ -19,6 +19,11 @@ import type { KvServer, TimedRead } from "./kv-server.ts";
 import { malformedMessage } from "./malformed-message.ts";
 import { copied, decoded } from "./received-message.ts";
 
+/** A decoded range or condition; its keys are views of the message. */
+const OPERATION_BYTES = 320;
+/** So many are part of what each open call counts for. */
+const UNCOUNTED_OPERATIONS_MAX = 4;
+
 export class KvReads {
   readonly #gate: CallGate;
   readonly #server: KvServer;
@@ -163,6 +168,8 @@ export class KvReads {
 
   /** An admitted and checked transaction of ranges alone. */
   txn(call: ServerCall, request: TxnRequest, startMs: number): void {
+    const operations = request.compare.length + request.success.length + request.failure.length;
+    if (operations > UNCOUNTED_OPERATIONS_MAX) call.charge.set("request", operations * OPERATION_BYTES);
     const span = txnSpan(call.span, request);
     const read: TimedRead = { type: "ReadonlyTxn", call, request, startMs, span, executedMs: -1 };
     this.#serve(read, isTxnSerializable(request), (identity) => {

@@ -170,16 +170,18 @@ function txnMethod(gate: CallGate, server: KvServer, reads: KvReads): UnaryMetho
         checkTxnRequest(request, server.txnOpsMax);
       };
       if (!isAdmitted(gate, call, check)) return;
-      if (isTxnReadonly(request)) {
-        reads.txn(call, request, startMs);
-        return;
-      }
-      identified(gate, call, (identity) => {
-        const waiting = new ProposedCall(call, txnSpan(call.span, request));
-        server.propose(RequestField.Txn, bytes, identity, waiting);
-      });
+      if (isTxnReadonly(request)) reads.txn(call, request, startMs);
+      else proposeTxn(gate, server, call, bytes);
     },
   };
+}
+
+/** Keeps only the bytes while a token is waited for: decoded, they may take forty times as much. */
+function proposeTxn(gate: CallGate, server: KvServer, call: ServerCall, bytes: Uint8Array): void {
+  identified(gate, call, (identity) => {
+    const span = call.span && txnSpan(call.span, TxnRequest.decode(bytes));
+    server.propose(RequestField.Txn, bytes, identity, new ProposedCall(call, span));
+  });
 }
 
 function compactMethod(gate: CallGate, server: KvServer): UnaryMethod {

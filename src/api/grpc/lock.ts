@@ -35,7 +35,7 @@ export function lockMethods(gate: CallGate, kv: LocalKv): Map<string, GrpcMethod
 }
 
 async function lock(request: LockRequest, kv: CallerKv, call: ServerCall, places: PlacesInLine): Promise<LockResponse> {
-  const scope = new WaitScope(call);
+  const scope = new WaitScope(call, request.name);
   const lease = await kv.sessionLease(request.lease);
   const prefix = linePrefix(request.name);
   const key = lineKey(prefix, lease);

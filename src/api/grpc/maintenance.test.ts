@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { FakeCall, OpenGate } from "../../../test/support/fake-call.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { type MaintenanceServer, maintenanceMethods } from "./maintenance.ts";
@@ -52,3 +53,34 @@ test("a learner tells its status and can be defragmented", () => {
   }
   assert.deepEqual(served, ["/etcdserverpb.Maintenance/Status", "/etcdserverpb.Maintenance/Defragment"]);
 });
+
+for (const [name, atOnce] of [
+  ["Defragment", 1],
+  ["Hash", 2],
+  ["HashKV", 2],
+  ["Snapshot", 4],
+] as const) {
+  test(`of many calls of ${name}, ${atOnce} work at once, and those that were given up meanwhile never begin`, async () => {
+    const ends: (() => void)[] = [];
+    const work = (): Promise<never> => new Promise((_resolve, reject) => ends.push(() => reject(new Error("done"))));
+    const pieces = { [Symbol.asyncIterator]: () => ({ next: work }) };
+    const snapshot = async () => ({ storageVersion: "", pieces, close: () => undefined });
+    const server = { defragment: work, hash: work, hashKv: work, snapshot } as unknown as MaintenanceServer;
+    const method = maintenanceMethods(new OpenGate(), server).get(`/etcdserverpb.Maintenance/${name}`)!;
+    const calls = Array.from({ length: 20 }, () => new FakeCall());
+    for (const call of calls) {
+      if (method.kind === "unary") method.handle(call, new Uint8Array(0));
+      else method.open(call);
+      call.onHalfClose?.();
+    }
+    await nextTurn();
+    assert.equal(ends.length, atOnce);
+    for (const call of calls.slice(0, -1)) call.cancel();
+    for (const end of ends) {
+      end();
+      await nextTurn();
+    }
+    assert.equal(ends.length, atOnce + 1);
+    assert.equal(calls.at(-1)!.error?.message, "done");
+  });
+}

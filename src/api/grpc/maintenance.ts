@@ -2,7 +2,9 @@
  * etcdserverpb.Maintenance: status, alarms, defragmentation, hashes, snapshots, leader transfer, downgrade
  * (etcd server/etcdserver/api/v3rpc/maintenance.go).
  */
+
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
+import { Semaphore } from "../../io/semaphore.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import {
   AlarmAction,
@@ -31,7 +33,15 @@ export interface MaintenanceServer extends SnapshotSource {
   downgrade(action: number, version: string, call: ServerCall): Promise<string>;
 }
 
+/** Each takes a slice of the event loop's turns. A monitor that gives up after seconds and asks again would add one after the other. */
+const HASHES_MAX = 2;
+/** Pieces of all snapshots that are read and hashed at once. A client that does not read has no place among them. */
+const SNAPSHOT_PIECES_MAX = 4;
+
 export function maintenanceMethods(gate: CallGate, server: MaintenanceServer): Map<string, GrpcMethod> {
+  const defragmentations = new Semaphore({ activeMax: 1 });
+  const hashes = new Semaphore({ activeMax: HASHES_MAX });
+  const pieceReads = new Semaphore({ activeMax: SNAPSHOT_PIECES_MAX });
   return new Map<string, GrpcMethod>([
     unaryMethod(gate, MaintenanceService.alarm, async (request, identity, call) => {
       if (request.action === AlarmAction.GET) gate.requireUser(identity);
@@ -44,20 +54,20 @@ export function maintenanceMethods(gate: CallGate, server: MaintenanceServer): M
       return { header: server.header(), ...server.status() };
     }),
     // DIVERGES: a learner can be defragmented too. Its file may be the one that reaches the quota, which stops the writes of the whole cluster.
-    unaryMethod(gate, { ...MaintenanceService.defragment, learnerMay: true }, async (_request, identity) => {
+    unaryMethod(gate, { ...MaintenanceService.defragment, learnerMay: true }, async (_request, identity, call) => {
       gate.requireAdmin(identity);
-      await server.defragment();
+      await defragmentations.run(() => server.defragment(), call);
       return DefragmentResponse.create();
     }),
-    unaryMethod(gate, MaintenanceService.hash, async (_request, identity) => {
+    unaryMethod(gate, MaintenanceService.hash, async (_request, identity, call) => {
       gate.requireAdmin(identity);
-      const { hash, revision } = await server.hash();
+      const { hash, revision } = await hashes.run(() => server.hash(), call);
       return { header: server.header(revision), hash };
     }),
-    unaryMethod(gate, MaintenanceService.hashKV, async (request, identity) => {
+    unaryMethod(gate, MaintenanceService.hashKV, async (request, identity, call) => {
       gate.requireAdmin(identity);
-      const { hash, compactRevision, hashRevision, revision } = await server.hashKv(request.revision);
-      return { header: server.header(revision), hash, compactRevision, hashRevision };
+      const { revision, ...hashed } = await hashes.run(() => server.hashKv(request.revision), call);
+      return { header: server.header(revision), ...hashed };
     }),
     unaryMethod(gate, MaintenanceService.moveLeader, async (request, identity, call) => {
       gate.requireAdmin(identity);
@@ -69,6 +79,9 @@ export function maintenanceMethods(gate: CallGate, server: MaintenanceServer): M
       const version = await server.downgrade(request.action, request.version, call);
       return { header: server.header(), version };
     }),
-    [MaintenanceService.snapshot.path, { kind: "stream", open: (call) => openSnapshot(gate, server, call) }],
+    [
+      MaintenanceService.snapshot.path,
+      { kind: "stream", open: (call) => openSnapshot(gate, server, pieceReads, call) },
+    ],
   ]);
 }

@@ -1,6 +1,7 @@
 /** The Snapshot call of etcdserverpb.Maintenance: the database file in blobs, then its SHA-256. What `etcdctl snapshot save` writes down. */
 import { utf8 } from "../../base/bytes.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
+import type { Semaphore } from "../../io/semaphore.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import {
   sizeOfBytesField,
@@ -36,7 +37,7 @@ export interface DatabaseSnapshot {
 const BLOB_BYTES = 32 * 1024;
 
 /** Sends nothing before the client has asked and half-closed. */
-export function openSnapshot(gate: CallGate, source: SnapshotSource, call: ServerCall): void {
+export function openSnapshot(gate: CallGate, source: SnapshotSource, pieceReads: Semaphore, call: ServerCall): void {
   const refusal = gate.admitStream(call, true);
   if (refusal !== undefined) {
     call.fail(refusal);
@@ -51,13 +52,17 @@ export function openSnapshot(gate: CallGate, source: SnapshotSource, call: Serve
           return source.snapshot((bytes) => call.lend(bytes));
         };
         if (error !== undefined) call.fail(error);
-        else void streamSnapshot(open, call);
+        else void streamSnapshot(open, pieceReads, call);
       });
     },
   });
 }
 
-async function streamSnapshot(open: () => Promise<DatabaseSnapshot>, call: ServerCall): Promise<void> {
+async function streamSnapshot(
+  open: () => Promise<DatabaseSnapshot>,
+  pieceReads: Semaphore,
+  call: ServerCall,
+): Promise<void> {
   const drain = new DrainSignal(call);
   let snapshot: DatabaseSnapshot | undefined;
   try {
@@ -69,7 +74,11 @@ async function streamSnapshot(open: () => Promise<DatabaseSnapshot>, call: Serve
       drain.sent(call.send(head.before, blob, head.after));
       return drain.wait();
     };
-    for await (const piece of snapshot.pieces) {
+    const pieces = snapshot.pieces[Symbol.asyncIterator]();
+    for (;;) {
+      const { done, value: piece } = await pieceReads.run(() => pieces.next(), call);
+      if (done) break;
+      call.charge.set("list", piece.length);
       for (let at = 0; at < piece.length && !call.finished; at += BLOB_BYTES) {
         const blob = piece.subarray(at, Math.min(piece.length, at + BLOB_BYTES));
         remaining -= blob.length;

@@ -3,7 +3,7 @@
  */
 import type { EtcdError } from "../../base/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
-import type { ServerCall, UnaryMethod } from "../../net/transport/grpc/server-call.ts";
+import { type ServerCall, SMALL_REQUEST_BYTES_MAX, type UnaryMethod } from "../../net/transport/grpc/server-call.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
 import { type CallGate, wireError } from "./call-gate.ts";
 import { decoded } from "./received-message.ts";
@@ -44,6 +44,8 @@ export function unaryMethod<Q extends object, R extends object>(
         call.fail(refusal);
         return;
       }
+      // The copy, and its texts.
+      if (bytes.length > SMALL_REQUEST_BYTES_MAX) call.charge.set("request", 2 * bytes.length);
       const serve = (identity: AuthInfo | undefined, error?: EtcdError): void => {
         if (error !== undefined) {
           call.fail(signature.identityError?.(request, error) ?? error);

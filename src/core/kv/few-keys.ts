@@ -37,8 +37,9 @@ export function hasShortAnswer({ index, revision }: Store, request: RangeRequest
   const ops = "key" in request ? [{ requestRange: request }] : [...request.success, ...request.failure];
   let weight = 0;
   for (const { requestRange } of ops) {
-    const { key, rangeEnd, countOnly, limit } = requestRange!;
-    if (!countOnly) weight += index.weighCollected(latin1(key), latin1(rangeEnd), revision, Math.max(0, limit), FEW);
+    const { key, rangeEnd, countOnly } = requestRange!;
+    if (!countOnly)
+      weight += index.weighCollected(latin1(key), latin1(rangeEnd), revision, fetchLimit(requestRange!), FEW);
     if (weight > SHORT_WEIGHT) return false;
   }
   return true;

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { FakeCall } from "../../../test/support/fake-call.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
@@ -158,6 +159,27 @@ test("equal checks at the same time share one bcrypt, and too many different one
   assert.equal(new Set(await Promise.all(same)).size, 1);
   assert.deepEqual(await Promise.all(others), ["AuthFailed", "AuthFailed", "AuthFailed"]);
   assert.equal(bcrypt.compares, 4);
+});
+
+test("logins that were given up cost no bcrypt and no entry, but one that has begun serves the next try", async () => {
+  let open = (): void => undefined;
+  bcrypt.gate = new Promise((resolve) => {
+    open = resolve;
+  });
+  const calls = ["right", "a", "b", "c"].map((password) => {
+    const call = new FakeCall();
+    return { call, outcome: authenticator.login("alice", password, call).catch((error: EtcdError) => error.kind) };
+  });
+  await nextTurn();
+  for (const { call, outcome } of calls) {
+    call.cancel();
+    assert.equal(await outcome, "Canceled");
+  }
+  open();
+  await nextTurn();
+  assert.deepEqual(proposed, []);
+  await authenticator.login("alice", "right");
+  assert.equal(bcrypt.compares, 1);
 });
 
 test("a login is repeated when users or roles changed while it went through the log", async () => {

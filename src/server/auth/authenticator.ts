@@ -7,6 +7,7 @@
  */
 
 import { latin1 } from "../../base/bytes.ts";
+import type { Cancellable } from "../../base/cancellation.ts";
 import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
 import type { AuthOutcome } from "../../core/apply/auth-requests.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
@@ -14,6 +15,7 @@ import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { AuthStore, TokenKeeper } from "../../core/auth/auth-store.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { Random } from "../../io/random.ts";
+import { SharedJobs } from "../../io/shared-jobs.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { base64 } from "../../proto/base64.ts";
@@ -26,7 +28,7 @@ import { VerifiedCredentials } from "./verified-credentials.ts";
 /** What a login needs of the server. */
 export interface LoginServer {
   /** Settles when this member has applied everything committed before the call; rejects with an EtcdError. */
-  linearizableRead(): Promise<void>;
+  linearizableRead(asker: Cancellable | undefined): Promise<void>;
   /** Proposes one request without credentials; settles when it was applied on this member, rejects with an EtcdError. */
   propose(field: RequestField, body: Uint8Array, span: Span | undefined): Promise<AuthOutcome>;
 }
@@ -48,7 +50,7 @@ export class Authenticator {
   readonly #passwords: PasswordHasher;
   readonly #verified: VerifiedCredentials;
   /** Password checks that run: equal ones share the answer. */
-  readonly #checks: Map<string, Promise<boolean>>;
+  readonly #checks: SharedJobs<boolean>;
   readonly #logger: Logger;
   readonly #server: LoginServer;
   readonly #clientCertAuth: boolean;
@@ -58,19 +60,19 @@ export class Authenticator {
     this.#tokens = options.tokens;
     this.#passwords = options.passwords;
     this.#verified = new VerifiedCredentials((length) => options.random.bytes(length));
-    this.#checks = new Map();
+    this.#checks = new SharedJobs();
     this.#logger = options.logger;
     this.#server = options.server;
     this.#clientCertAuth = options.clientCertAuth;
   }
 
   /** A token for the user. Rejects with an EtcdError. */
-  async login(username: string, password: string, span?: Span): Promise<string> {
-    await this.#server.linearizableRead();
+  async login(username: string, password: string, call?: ServerCall): Promise<string> {
+    await this.#server.linearizableRead(call);
     for (;;) {
-      const revision = await this.checkPassword(username, password);
+      const revision = await this.checkPassword(username, password, call);
       const request = InternalAuthenticateRequest.encode({ name: username, simpleToken: this.#tokens.newPrefix() });
-      const outcome = await this.#server.propose(RequestField.Authenticate, request, span);
+      const outcome = await this.#server.propose(RequestField.Authenticate, request, call?.span);
       if (!outcome.ok) throw etcdError(outcome.refusal);
       if (revision === this.#store.revision) {
         const { token } = outcome.response as AuthenticateResponse;
@@ -81,7 +83,7 @@ export class Authenticator {
   }
 
   /** The auth revision at which the password is right; rejects with an EtcdError when it is not. */
-  async checkPassword(username: string, password: string): Promise<number> {
+  async checkPassword(username: string, password: string, asker?: Cancellable): Promise<number> {
     const found = this.#store.credential(username);
     if (!found.ok) {
       const error = etcdError(found.refusal);
@@ -91,18 +93,21 @@ export class Authenticator {
     const { hash, revision } = found.value;
     const digest = this.#verified.digest(username, hash, password);
     if (this.#verified.has(revision, username, digest)) return revision;
-    if (!(await this.#compareOnce(latin1(digest), password, hash))) {
-      const error = etcdError("AuthFailed");
-      this.#warnOfLogin(username, error);
-      throw error;
-    }
-    this.#verified.remember(revision, username, digest);
-    return revision;
+    const check = async (askers: Cancellable): Promise<boolean> => {
+      const isRight = await this.#passwords.compare(password, hash, askers);
+      // Also if nobody waits any more: a client whose deadline is shorter than bcrypt gets in with its next try.
+      if (isRight) this.#verified.remember(revision, username, digest);
+      return isRight;
+    };
+    if (await this.#checks.run(latin1(digest), check, asker)) return revision;
+    const error = etcdError("AuthFailed");
+    this.#warnOfLogin(username, error);
+    throw error;
   }
 
   /** The bcrypt hash for a new password, in base64 as requests carry it. */
-  async hashPassword(password: string): Promise<string> {
-    return base64(await this.#passwords.hash(password));
+  async hashPassword(password: string, asker?: Cancellable): Promise<string> {
+    return base64(await this.#passwords.hash(password, asker));
   }
 
   /**
@@ -119,14 +124,15 @@ export class Authenticator {
       settle(this.#byCertificate(call), undefined);
       return;
     }
-    this.#tokens.identify(token, this.#store.revision, (info) => {
+    const identified = (info: AuthInfo | undefined): void => {
       if (info !== undefined) {
         settle(info, undefined);
         return;
       }
       this.#logger.warn("invalid auth token", { "token-fingerprint": tokenFingerprint(token) });
       settle(undefined, etcdError("InvalidAuthToken"));
-    });
+    };
+    this.#tokens.identify(token, this.#store.revision, identified, call);
   }
 
   /** The call uses its token until the returned function is called. */
@@ -147,15 +153,6 @@ export class Authenticator {
       return undefined;
     }
     return { username, revision };
-  }
-
-  #compareOnce(key: string, password: string, hash: Uint8Array): Promise<boolean> {
-    let running = this.#checks.get(key);
-    if (running === undefined) {
-      running = this.#passwords.compare(password, hash).finally(() => this.#checks.delete(key));
-      this.#checks.set(key, running);
-    }
-    return running;
   }
 
   #warnOfLogin(username: string, error: EtcdError): void {

@@ -1,17 +1,19 @@
 /**
  * bcrypt off the event loop: the native addon on the thread pool, or its JavaScript twin in slices where the addon does not load.
  * At most `active` hashes run at once, so that logins never starve file writes of pool threads, and at most `waiting` queue up;
- * beyond that a request is refused with etcd's own "too many requests".
+ * beyond that a request is refused with etcd's own "too many requests". One whose asker goes away leaves the queue.
  *
  * Hashes carry the prefix $2a$ as Go's do. Passwords count up to 72 bytes: longer ones cannot be set, and are cut when compared, as in Go.
  */
 
 import { createRequire } from "node:module";
 import { utf8, utf8Text } from "../../base/bytes.ts";
-import { etcdError, textError } from "../../base/etcd-error.ts";
+import type { Cancellable } from "../../base/cancellation.ts";
+import { textError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { Random } from "../../io/random.ts";
+import { Semaphore } from "../../io/semaphore.ts";
 
 const require = createRequire(import.meta.url);
 
@@ -87,10 +89,7 @@ export class PasswordHasher {
   readonly cost: number;
   readonly #bcrypt: Bcrypt;
   readonly #random: Random;
-  readonly #activeMax: number;
-  readonly #waitingMax: number;
-  #active: number;
-  readonly #waiting: (() => void)[];
+  readonly #threads: Semaphore;
 
   constructor(options: PasswordHasherOptions) {
     const { cost, logger } = options;
@@ -106,19 +105,16 @@ export class PasswordHasher {
     this.cost = isValid ? cost : BCRYPT_COST_DEFAULT;
     this.#bcrypt = options.bcrypt;
     this.#random = options.random;
-    this.#activeMax = options.active ?? 2;
-    this.#waitingMax = options.waiting ?? 2000;
-    this.#active = 0;
-    this.#waiting = [];
+    this.#threads = new Semaphore({ activeMax: options.active ?? 2, waitingMax: options.waiting ?? 2000 });
   }
 
   /** Hash with a fresh salt. Rejects for passwords beyond 72 bytes with the text of Go's bcrypt. */
-  async hash(password: string): Promise<Uint8Array> {
+  async hash(password: string, asker?: Cancellable): Promise<Uint8Array> {
     if (utf8(password).length > PASSWORD_BYTES_MAX) {
       throw textError(GrpcCode.Unknown, "bcrypt: password length exceeds 72 bytes");
     }
     const salt = this.#random.bytes(SALT_BYTES);
-    return utf8(await this.#run(() => this.#bcrypt.hash(password, salt, this.cost)));
+    return utf8(await this.#threads.run(() => this.#bcrypt.hash(password, salt, this.cost), asker));
   }
 
   /** As {@link hash}, at once: holds the loop. For entries of etcd before 3.5 only. */
@@ -127,24 +123,7 @@ export class PasswordHasher {
   }
 
   /** False also when `hash` is none of bcrypt's. Bytes behind the hash, often a line break, are ignored as in Go. */
-  compare(password: string, hash: Uint8Array): Promise<boolean> {
-    return this.#run(() => this.#bcrypt.compare(password, utf8Text(hash.subarray(0, HASH_BYTES))));
-  }
-
-  async #run<T>(work: () => Promise<T>): Promise<T> {
-    if (this.#active >= this.#activeMax) {
-      if (this.#waiting.length >= this.#waitingMax) throw etcdError("RequestTooManyRequests");
-      // Whoever ends hands its place over.
-      await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    } else {
-      this.#active++;
-    }
-    try {
-      return await work();
-    } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#active--;
-      else next();
-    }
+  compare(password: string, hash: Uint8Array, asker?: Cancellable): Promise<boolean> {
+    return this.#threads.run(() => this.#bcrypt.compare(password, utf8Text(hash.subarray(0, HASH_BYTES))), asker);
   }
 }

@@ -6,6 +6,7 @@
  * deadline, the bucket is corrected when it comes up.
  * Source of behaviour: etcd server/auth/simple_token.go.
  */
+import { type Cancellable, whenCancelled } from "../../base/cancellation.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 import type { Random } from "../../io/random.ts";
@@ -119,7 +120,7 @@ export class SimpleTokens implements TokenProvider {
     return Promise.resolve(assigned);
   }
 
-  identify(text: string, revision: number, settle: (info: AuthInfo | undefined) => void): void {
+  identify(text: string, revision: number, settle: (info: AuthInfo | undefined) => void, asker?: Cancellable): void {
     const username = this.#use(text);
     if (username !== undefined) {
       settle({ username, revision });
@@ -127,18 +128,21 @@ export class SimpleTokens implements TokenProvider {
     }
     const index = indexOf(text);
     // The login is the entry after the index in the token.
-    if (index === undefined || this.#appliedIndex.applied > index) {
+    if (index === undefined || this.#appliedIndex.applied > index || asker?.cancelled) {
       settle(undefined);
       return;
     }
     const finish = (): void => {
       timer.cancel();
       forget();
+      forgetAsker?.();
       const late = this.#use(text);
       settle(late === undefined ? undefined : { username: late, revision });
     };
     const timer = this.#clock.setTimer(UNKNOWN_TOKEN_WAIT_MS, finish);
     const forget = this.#appliedIndex.whenApplied(index + 1, finish);
+    // A stream that is ended for want of a leader is to say so, and not that its token is invalid.
+    const forgetAsker = asker && whenCancelled(asker, () => asker.cancelled && finish());
   }
 
   hold(text: string): () => void {

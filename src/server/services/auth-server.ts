@@ -38,18 +38,18 @@ export class MemberAuthServer implements AuthServer {
   }
 
   login(username: string, password: string, call: ServerCall): Promise<string> {
-    return this.#authenticator.login(username, password, call.span);
+    return this.#authenticator.login(username, password, call);
   }
 
-  hashPassword(password: string): Promise<string> {
-    return this.#authenticator.hashPassword(password);
+  hashPassword(password: string, call: ServerCall): Promise<string> {
+    return this.#authenticator.hashPassword(password, call);
   }
 }
 
 /** What logins ask of the member. */
 export function loginServer(member: Member): LoginServer {
   return {
-    linearizableRead: () => member.linearizableRead(),
+    linearizableRead: (asker) => member.linearizableRead(asker),
     async propose(field, body, span): Promise<AuthOutcome> {
       try {
         const { response } = await member.proposer.request(field, body, { span });

@@ -17,7 +17,7 @@ import type { Bucket } from "../../core/mvcc/backend.ts";
 import { Store } from "../../core/mvcc/store.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import type { UnaryMethod } from "../../net/transport/grpc/server-call.ts";
-import { PutRequest, RangeRequest, RangeResponse, TxnRequest } from "../../proto/generated/rpc.ts";
+import { PutRequest, RangeRequest, RangeResponse, SortOrder, TxnRequest } from "../../proto/generated/rpc.ts";
 import type { Member } from "../member.ts";
 import { MemberMetrics } from "../monitoring/member-metrics.ts";
 import { MemberKvServer } from "./kv-server.ts";
@@ -213,4 +213,39 @@ test("the read of a free lock and a RangeStream of one key do not wait behind lo
     await new Promise(setImmediate);
   }
   assert.deepEqual(served, ["lock", "stream"]);
+});
+
+test("a read that is cancelled does not stay behind the lists that wait", () => {
+  const { clock, nextTurn, pass } = steppedClock();
+  const slowRequests = { limits: { applyMs: 100, unaryMs: 100 } };
+  const member = { clock, config: {}, metrics: new MemberMetrics(), slowRequests, state: { store: filledStore() } };
+  const server = new MemberKvServer(member as unknown as Member);
+  const request = RangeRequest.create(ALL);
+  const slow = { type: "Range", request, startMs: clock.now(), executedMs: clock.now() } as TimedRead;
+  pass(4);
+  server.observe(slow, new Uint8Array(0), undefined);
+  const call = new FakeCall();
+  let told = 0;
+  server.waitTurn(() => told++, call, request);
+  assert.equal(told, 0);
+  call.cancel();
+  assert.equal(told, 1);
+  nextTurn();
+  assert.equal(told, 1);
+});
+
+test("on a congested connection, a read of one key waits if its order may find a large one", () => {
+  const store = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
+  store.beginWrite();
+  for (const key of ["k1", "k2", "k3"]) store.put(key, utf8(key), new Uint8Array(key === "k3" ? 1_000_000 : 1), 0n);
+  store.endWrite();
+  const server = new MemberKvServer({ clock: new NodeClock(), config: {}, state: { store } } as unknown as Member);
+  const waits = (request: Partial<RangeRequest>): boolean => {
+    const call = new FakeCall();
+    call.isCongested = true;
+    server.waitTurn(() => undefined, call, RangeRequest.create({ ...ALL, limit: 1, ...request }));
+    return call.delayed.length > 0;
+  };
+  assert.equal(waits({}), false);
+  assert.equal(waits({ sortOrder: SortOrder.DESCEND }), true);
 });

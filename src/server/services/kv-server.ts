@@ -1,6 +1,7 @@
 /** The KV service's view of a member: proposals, reads, quotas, big ranges in slices. */
 import { DrainSignal } from "../../api/grpc/drain-signal.ts";
 import type { KvServer, TimedRead, WaitingCall } from "../../api/grpc/kv-server.ts";
+import { earlyIfCancelled } from "../../base/cancellation.ts";
 import { type EtcdError, etcdError, throwRefusal } from "../../base/etcd-error.ts";
 import { KEY_VALUE_OVERHEAD_BYTES, putCostBytes, txnCostBytes } from "../../core/apply/quota-cost.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
@@ -33,8 +34,6 @@ const READS_MS_MIN = 1;
 const PIECE_MS = 0.5;
 /** How long a slow client may hold an old transaction. Meanwhile its pages are not used again, so the file grows by all of them that are replaced. */
 const PINNED_MS_MAX = 20_000;
-/** A decoded range or condition, without its keys. */
-const OPERATION_BYTES = 512;
 
 export class MemberKvServer implements KvServer {
   readonly txnOpsMax: number;
@@ -77,10 +76,13 @@ export class MemberKvServer implements KvServer {
   }
 
   #inTurn<E>(waiter: (error: E) => void, error: E, call: ServerCall, request: RangeRequest | TxnRequest): void {
-    if (!this.#reads.isSpent) this.#withRoom(waiter, error, call, request);
-    else if (readsFewKeys(this.store, request))
-      this.#overtaking.run(() => this.#withRoom(waiter, error, call, request));
-    else this.#reads.wait(() => this.#withRoom(waiter, error, call, request));
+    if (!this.#reads.isSpent || call.cancelled) this.#withRoom(waiter, error, call, request);
+    else if (readsFewKeys(this.store, request)) this.#overtaking.run(this.#queued(waiter, error, call, request));
+    else this.#reads.wait(this.#queued(waiter, error, call, request));
+  }
+
+  #queued<E>(waiter: (error: E) => void, error: E, call: ServerCall, request: RangeRequest | TxnRequest): () => void {
+    return earlyIfCancelled(call, () => this.#withRoom(waiter, error, call, request));
   }
 
   /** The last wait of a read: only now is it known what the reads before it have left for their client to take. */
@@ -89,7 +91,6 @@ export class MemberKvServer implements KvServer {
       waiter(error);
       return;
     }
-    call.charge.set("request", decodedBytes(request));
     call.afterCongestion(() => waiter(error));
   }
 
@@ -261,14 +262,4 @@ export class MemberKvServer implements KvServer {
   now(): number {
     return this.#member.clock.now();
   }
-}
-
-/** The memory of a read, about. */
-function decodedBytes(request: RangeRequest | TxnRequest): number {
-  if ("key" in request) return OPERATION_BYTES + request.key.length + request.rangeEnd.length;
-  let bytes = 0;
-  for (const { key, rangeEnd, value } of request.compare)
-    bytes += OPERATION_BYTES + key.length + rangeEnd.length + (value?.length ?? 0);
-  for (const op of [...request.success, ...request.failure]) bytes += decodedBytes(op.requestRange!);
-  return bytes;
 }

@@ -33,6 +33,9 @@ export interface StreamMethod {
 /** Largest run of {@link ServerCall.sendRun}: one DATA frame that every peer takes. */
 export const RUN_BYTES_MAX = 16_384;
 
+/** A request up to this size is part of what each open call counts for (ADR 0053). */
+export const SMALL_REQUEST_BYTES_MAX = 512;
+
 export interface ServerCall {
   readonly method: string;
   readonly connection: ConnectionInfo;
@@ -59,7 +62,7 @@ export interface ServerCall {
   readonly bufferedBytes: number;
   /** Bytes that may be sent, about, before `send` asks to wait. */
   readonly roomBytes: number;
-  /** For what the handler keeps that grows with what the client asks. The transport counts the call itself, and what is sent. */
+  /** For what the handler keeps that grows with what the client asks. The transport counts the call itself, a single request, and what is sent. */
   readonly charge: Charge;
   /** Its connection has megabytes of unary replies yet to send: a large one should be made {@link afterCongestion}. */
   readonly isCongested: boolean;

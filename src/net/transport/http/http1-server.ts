@@ -13,6 +13,7 @@ import type { TransportLimits } from "../socket/limits.ts";
 import { socketInfo } from "../socket/socket-info.ts";
 import { type HttpHandler, headerOf, serveExchange, splitTarget } from "./http-exchange.ts";
 import { type Http1Client, Http1Exchange } from "./http1-exchange.ts";
+import { LongHeads } from "./long-heads.ts";
 import type { UpgradeHandler } from "./upgrade.ts";
 import { takeUpload } from "./upload.ts";
 
@@ -36,10 +37,14 @@ export interface Http1ServerOptions {
   readonly uploadPath?: string | undefined;
 }
 
+interface Client extends Http1Client {
+  readonly heads: LongHeads;
+}
+
 export class Http1Server {
   readonly #server: Server;
   readonly #options: Http1ServerOptions;
-  readonly #clients: WeakMap<Socket, Http1Client>;
+  readonly #clients: WeakMap<Socket, Client>;
   /** The last one of each connection. */
   readonly #responses: WeakMap<Duplex, ServerResponse>;
   /** The last one that each connection has begun to serve. */
@@ -68,6 +73,7 @@ export class Http1Server {
     // Leaves it to each socket's `allowHalfOpen`. The switch is old, though not documented.
     Object.assign(this.#server, { httpAllowHalfOpen: true });
     this.#server.on("connection", leaveUpgradeBodies);
+    this.#server.on("connection", (socket: Socket) => this.#clientOf(socket).heads.follow(socket));
     this.#server.on("clientError", (error: ClientError, socket) => this.#onClientError(error, socket));
     if (upgrade !== undefined)
       this.#server.on("upgrade", (request: IncomingMessage, socket: Socket, first: Uint8Array) =>
@@ -96,6 +102,7 @@ export class Http1Server {
     const before = this.#responses.get(socket);
     this.#responses.set(socket, response);
     this.#limitUnanswered(socket, response);
+    this.#clients.get(socket)?.heads.ended(request, response);
     const serve = (): void => this.#serve(request, response, uploaded);
     // One at a time and a turn for each, as they come: others are served in between.
     if (before === undefined || before.writableFinished) serve();
@@ -114,14 +121,14 @@ export class Http1Server {
   }
 
   /** The socket is open. */
-  #clientOf(socket: Socket): Http1Client {
+  #clientOf(socket: Socket): Client {
     let client = this.#clients.get(socket);
     if (client === undefined) {
       const connection = socketInfo(socket);
       const { remoteAddress } = connection;
       const account = this.#options.clientMemory.open({ remoteAddress, evict: () => socket.destroy() });
       socket.once("close", () => account.close());
-      client = { connection, account };
+      client = { connection, account, heads: new LongHeads(account) };
       this.#clients.set(socket, client);
     }
     return client;
@@ -179,7 +186,8 @@ export class Http1Server {
     }
     if (socket.destroyed) return;
     if (first.length > 0) socket.unshift(first);
-    const { connection, account } = this.#clientOf(socket);
+    const { connection, account, heads } = this.#clientOf(socket);
+    heads.ended(request);
     const taken = upgrade({
       method: request.method ?? "GET",
       ...splitTarget(request.url ?? "/"),

@@ -7,7 +7,7 @@ import { GrpcCode } from "../../../base/grpc-code.ts";
 import { ENVELOPE_BYTES, isGathered, MessageReader, type MessageSink } from "../../../codec/grpc/envelope.ts";
 import type { DeadlineEntry } from "../grpc/deadlines.ts";
 import { type InflateOwner, InflateQueue } from "../grpc/inflate-queue.ts";
-import type { ServerCall } from "../grpc/server-call.ts";
+import { type ServerCall, SMALL_REQUEST_BYTES_MAX } from "../grpc/server-call.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 import { callRefusal } from "./call-refusal.ts";
 import { GrpcServerReply } from "./grpc-server-reply.ts";
@@ -157,7 +157,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
       if (this.#request === undefined) {
         // Its bytes may be lent; only the handler that is called in this turn may look at them where they are.
         this.#request = last || isGathered(message) ? message : message.slice();
-        if (!last) this.gather(message.length);
+        if (message.length > SMALL_REQUEST_BYTES_MAX) this.gather(message.length);
       }
       return !this.finished;
     }
@@ -170,6 +170,8 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
         return false;
       }
       this.#requestSeen = true;
+      if (message.length > SMALL_REQUEST_BYTES_MAX) this.gather(message.length);
+      if (this.finished) return false;
     }
     if (this.onMessage !== undefined) {
       try {

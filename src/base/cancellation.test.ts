@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FakeCall } from "../../test/support/fake-call.ts";
+import { earlyIfCancelled, whenCancelled } from "./cancellation.ts";
+
+test("listeners are told in order, behind the callback that was set, unless they were removed", () => {
+  const call = new FakeCall();
+  const told: string[] = [];
+  call.onCancel = () => told.push("own");
+  whenCancelled(call, () => told.push("first"));
+  const forget = whenCancelled(call, () => told.push("removed"));
+  whenCancelled(call, () => told.push("last"));
+  forget();
+  call.cancel();
+  assert.deepEqual(told, ["own", "first", "last"]);
+});
+
+test("a stream that waits a hundred thousand times does not pile up callbacks", () => {
+  const call = new FakeCall();
+  let told = 0;
+  for (let i = 0; i < 100_000; i++) whenCancelled(call, () => told++)();
+  call.cancel();
+  assert.equal(told, 0);
+});
+
+test("a queued step is done once, by whichever comes first of its turn and the cancellation", () => {
+  for (const isCancelledFirst of [true, false]) {
+    const call = new FakeCall();
+    let done = 0;
+    const events = [earlyIfCancelled(call, () => done++), () => call.cancel()];
+    for (const event of isCancelledFirst ? events.reverse() : events) {
+      event();
+      assert.equal(done, 1);
+    }
+  }
+});
