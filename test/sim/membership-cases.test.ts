@@ -188,6 +188,29 @@ test("the leader of two tells of its own removal at once: after a crash it would
   await cluster.await(removal, 200, "the removal");
 });
 
+test("the leader of two hands over before its removal, also if that was asked of a member that had just lost sight of it", async () => {
+  const { cluster, leader } = await clusterOf(2, 1);
+  await cluster.run(6000);
+  const { member, cluster: service } = cluster.nodes.find((node) => node !== leader)!.running!;
+  cluster.toBeRemoved.add(leader);
+  // A pre-vote, which the leader refuses.
+  member.node.campaign();
+  member.raft.driver.schedule();
+  await cluster.world.runWhile(() => member.leader !== NONE);
+  const removal = service.removeMember(leader.running!.member.memberId);
+  await cluster.await(removal, 3000, "the removal");
+  assert.ok(member.isLeader, "who is left leads already");
+});
+
+test("the leader of two is not removed while the other one does not take over", async () => {
+  const { cluster, leader } = await clusterOf(2, 1);
+  await cluster.run(6000);
+  const { member, cluster: service } = leader.running!;
+  member.transferLeader = () => undefined;
+  await assert.rejects(cluster.await(service.removeMember(member.memberId), 5000, "an answer"), /unhealthy cluster/);
+  assert.equal(member.state.cluster.members().length, 2);
+});
+
 test("a member goes on with voters that its database calls learners, as etcd 3.5.16 leaves them when they were promoted", async () => {
   const { cluster, leader } = await clusterOf(3, 1, { features: { ...CONFIG.features, InitialCorruptCheck: false } });
   const { memberId, state } = leader.running!.member;

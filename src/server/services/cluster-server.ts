@@ -76,7 +76,7 @@ export class MemberClusterServer implements ClusterServer {
       const refusal = refuseRemove(id, cluster.member(id), cluster.votingMembers(), this.#links, clock.now());
       if (refusal !== undefined) throw this.#refused("remove", refusal, { "requested-member-remove-id": idHex(id) });
     }
-    if (id === this.#member.leader) await this.#replaceLeader(id);
+    await this.#takeLeadershipFrom(id);
     try {
       return await this.#change(removeChange(id), call);
     } catch (error) {
@@ -90,6 +90,22 @@ export class MemberClusterServer implements ClusterServer {
    * DIVERGES: etcd removes a leader as it is. What others have sent on to it is lost then, they miss it for an election timeout, and who is left of two may never hear that
    * it was removed.
    */
+  async #takeLeadershipFrom(id: bigint): Promise<void> {
+    const member = this.#member;
+    const hasLeader = (): boolean => member.leader !== NONE;
+    await this.#until(hasLeader);
+    if (member.leader !== id) return;
+    await this.#replaceLeader(id);
+    await this.#until(hasLeader);
+    if (member.leader !== id || member.state.cluster.votingMembers().length !== 2) return;
+    if (!member.config.strictReconfigCheck) return;
+    member.logger.warn("rejecting member remove request; the only other voter has not taken over the leadership", {
+      "local-member-id": idHex(member.memberId),
+      "requested-member-remove-id": idHex(id),
+    });
+    throw etcdError("Unhealthy");
+  }
+
   async #replaceLeader(leader: bigint): Promise<void> {
     const member = this.#member;
     const { clock, config, memberId } = member;
@@ -210,10 +226,16 @@ export class MemberClusterServer implements ClusterServer {
    * A leader whose disk is slower than the others' has yet to apply a change that they have answered. DIVERGES: the next one waits for that; etcd checks
    * it against the members before, raft passes over it, and its client hears of a timeout.
    */
-  async #lastChangeApplied(): Promise<void> {
-    const { clock, config, node } = this.#member;
+  #lastChangeApplied(): Promise<void> {
+    const { node } = this.#member;
+    return this.#until(() => node.confChangeObstacle !== "unapplied change");
+  }
+
+  /** Or until the member stops. Rejects with Timeout. */
+  async #until(condition: () => boolean): Promise<void> {
+    const { clock, config } = this.#member;
     const endMs = clock.now() + requestTimeoutMs(config);
-    while (node.confChangeObstacle === "unapplied change" && !this.#member.isStopping) {
+    while (!condition() && !this.#member.isStopping) {
       if (clock.now() > endMs) throw etcdError("Timeout");
       await sleep(clock, POLL_MS);
     }
