@@ -42,7 +42,8 @@ export class CallerKv {
   }
 
   range(request: RangeRequest): Promise<RangeResponse> {
-    return during(rangeSpan(this.#call?.span, request), () => this.#kv.range(request, this.#identity));
+    const call = this.#call;
+    return during(rangeSpan(call?.span, request), () => this.#kv.range(request, this.#identity, call));
   }
 
   txn(request: TxnRequest): Promise<TxnResponse> {

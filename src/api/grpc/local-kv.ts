@@ -23,7 +23,7 @@ import type {
  */
 export interface LocalKv {
   /** Linearizable. */
-  range(request: RangeRequest, identity: AuthInfo | undefined): Promise<RangeResponse>;
+  range(request: RangeRequest, identity: AuthInfo | undefined, call?: ServerCall): Promise<RangeResponse>;
   txn(request: TxnRequest, identity: AuthInfo | undefined, span?: Span, call?: ServerCall): Promise<TxnResponse>;
   deleteRange(
     request: DeleteRangeRequest,

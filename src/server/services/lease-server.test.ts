@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { HandClock } from "../../../test/support/fake-call.ts";
+import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { settlement } from "../../base/settlement.ts";
@@ -37,6 +37,44 @@ test("a list of very many leases takes several turns", async () => {
   );
   assert.ok(turns > 3);
 });
+
+for (const kind of ["leases", "keys"] as const) {
+  test(`of many long lists of ${kind} two are made in a turn, and none for calls that were given up`, async (t) => {
+    const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 1 });
+    lessor.promote(0, 0, 100);
+    for (let i = 1; i <= 1000; i++) {
+      lessor.grant(BigInt(i), 60, 0);
+      lessor.attach(1n, `k${i}`);
+    }
+    const clock = new HandClock();
+    const member = {
+      clock,
+      config: { electionTicks: 10, heartbeatIntervalMs: 100, keysPerStep: 500 },
+      isLeader: true,
+      appliedIndex: 0,
+      node: { basicStatus: () => ({ hardState: { commit: 0 } }) },
+      state: { lessor, auth: { enabled: false } },
+    };
+    const server = new MemberLeaseServer(member as unknown as Member, NO_PEER_REQUESTS);
+    const made = t.mock.method(lessor, kind === "leases" ? "list" : "visibleKeys").mock;
+    const calls = Array.from({ length: 50 }, () => new FakeCall());
+    const outcomes = Promise.allSettled(
+      calls.map((call) =>
+        kind === "leases"
+          ? server.leaseLeases(undefined, call)
+          : server.leaseTimeToLive({ id: 1n, keys: true }, undefined, call),
+      ),
+    );
+    await nextTurn();
+    clock.turn();
+    await nextTurn();
+    assert.equal(made.callCount(), 2);
+    for (const call of calls.slice(10)) call.cancel();
+    while (clock.turn()) await nextTurn();
+    assert.equal((await outcomes).filter(({ status }) => status === "fulfilled").length, 10);
+    assert.equal(made.callCount(), 10);
+  });
+}
 
 test("a long deletion detaches its keys step by step, and their lease names them until its end", async (t) => {
   const backend = new MemoryBackend();
@@ -91,7 +129,7 @@ function follower() {
     state: { auth: {}, cluster: { member: (id: bigint) => ({ id, peerURLs: ["http://leader:2380"] }) } },
   };
   const server = new MemberLeaseServer(member as unknown as Member, { ...NO_PEER_REQUESTS, leaseTimeToLive });
-  const call = { cancelled: false };
+  const call = new FakeCall();
   const ids = Array.from({ length: 1000 }, (_, i) => BigInt(i + 1));
   const answers = Promise.all(
     ids.map(async (id) => (await server.leaseTimeToLive({ id, keys: false }, undefined, call)).id),

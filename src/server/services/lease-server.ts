@@ -1,43 +1,36 @@
 /** The Lease service's view of a member: grants and revocations through raft, renewals and times on the leader or by asking it. */
 import type { LeaseServer, RenewSettle } from "../../api/grpc/lease-server.ts";
-import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { EtcdError, etcdError, textError, throwRefusal } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { NOT_RENEWED } from "../../codec/lease-batch.ts";
 import { LEASE_COST_BYTES } from "../../core/apply/quota-cost.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
-import { type AttachedKeys, refuseLeaseRead, refuseLeaseRenew } from "../../core/auth/request-permission.ts";
+import { type AttachedKeys, refuseLeaseRenew } from "../../core/auth/request-permission.ts";
 import { CheckpointClearing } from "../../core/lease/lease-checkpoints.ts";
-import { decodeLeaseKeys, encodeLeaseKeys, type LeaseTime } from "../../core/lease/lease-time.ts";
-import { inTurns, yieldTurn } from "../../io/clock.ts";
+import type { LeaseTime } from "../../core/lease/lease-time.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import {
   LeaseCheckpointRequest,
   LeaseGrantRequest,
   LeaseGrantResponse,
-  LeaseLeasesResponse,
   LeaseRevokeRequest,
   LeaseRevokeResponse,
   type LeaseTimeToLiveRequest,
   type ResponseHeader,
 } from "../../proto/generated/rpc.ts";
 import { fitsOrRaisesAlarm } from "../apply/no-space-alarm.ts";
-import { whenApplied } from "../apply/when-applied.ts";
+import { committedApplied } from "../apply/when-applied.ts";
 import type { Member } from "../member.ts";
 import type { PeerRequests } from "../peer-transport.ts";
 import type { AskingCall } from "../raft/pending-requests.ts";
 import { ForwardedRenewals } from "./forwarded-renewals.ts";
 import { ForwardedTimes } from "./forwarded-times.ts";
 import { answerOfLeader } from "./leader-answer.ts";
+import { LeaseReads } from "./lease-reads.ts";
 
-const APPLY_WAIT_MS = 1000;
 /** Each takes some kilobytes, and looks for a leader again and again while there is none. */
 const WAITING_RENEWALS_MAX = 4096;
-/** Of a list: a few milliseconds. */
-const LEASES_PER_SLICE = 5000;
-/** Permission checks in one turn, for each key that a write handles in one: a check costs a tenth as much. */
-const CHECKS_PER_KEY = 10;
 
 /** A call, or what stands for one: which trace it belongs to, and whether anybody still waits. */
 export type LeaseCall = Pick<ServerCall, "span"> & AskingCall;
@@ -52,6 +45,7 @@ export class MemberLeaseServer implements LeaseServer {
   readonly #member: Member;
   readonly #peerRequests: PeerRequests;
   readonly #attachedKeys: AttachedKeys;
+  readonly #reads: LeaseReads;
   /** To the leader that was asked last. */
   #forwarded: Forwarded | undefined;
   #waitingRenewals: number;
@@ -60,6 +54,7 @@ export class MemberLeaseServer implements LeaseServer {
     this.#member = member;
     this.#peerRequests = peerRequests;
     this.#attachedKeys = (lease) => member.state.lessor.lookup(lease)?.keys;
+    this.#reads = new LeaseReads(member, this.#attachedKeys, (peerUrls) => this.#forwardedTo(peerUrls).times);
     this.#forwarded = undefined;
     this.#waitingRenewals = 0;
   }
@@ -162,7 +157,7 @@ export class MemberLeaseServer implements LeaseServer {
   /** Likewise, as `PeerServer.renewLeases`. */
   async renewBatch(ids: readonly bigint[]): Promise<number[]> {
     const member = this.#member;
-    if (!member.config.features.FastLeaseKeepAlive) await this.#waitApplied();
+    if (!member.config.features.FastLeaseKeepAlive) await committedApplied(member);
     const leads = member.isLeader && (await member.leadership.confirm());
     const { lessor } = member.state;
     if (!leads || !lessor.isPrimary) throw etcdError("NotPrimaryLessor");
@@ -198,7 +193,7 @@ export class MemberLeaseServer implements LeaseServer {
   async #renewHere(id: bigint, check: () => void): Promise<number | undefined> {
     const member = this.#member;
     const { lessor } = member.state;
-    if (!lessor.has(id) || !member.config.features.FastLeaseKeepAlive) await this.#waitApplied();
+    if (!lessor.has(id) || !member.config.features.FastLeaseKeepAlive) await committedApplied(member);
     check();
     for (;;) {
       const renewed = lessor.renew(id, member.clock.now());
@@ -228,70 +223,21 @@ export class MemberLeaseServer implements LeaseServer {
     clearing.applied();
   }
 
-  /**
-   * Until everything committed now is applied; rejects with TimeoutWaitAppliedIndex. Raft itself is asked what that is: the others' disks may have
-   * committed, and they applied, what this one still writes.
-   */
-  #waitApplied(): Promise<void> {
-    const member = this.#member;
-    const target = member.node.basicStatus().hardState.commit;
-    if (member.appliedIndex >= target) return Promise.resolve();
-    return new Promise((resolve, reject) => {
-      const forget = whenApplied(member, target, () => {
-        timer.cancel();
-        resolve();
-      });
-      const timer = member.clock.setTimer(APPLY_WAIT_MS, () => {
-        forget();
-        reject(etcdError("TimeoutWaitAppliedIndex"));
-      });
-    });
-  }
-
-  async leaseTimeToLive(
+  leaseTimeToLive(
     request: LeaseTimeToLiveRequest,
     identity: AuthInfo | undefined,
-    call?: AskingCall,
+    call?: ServerCall,
   ): Promise<LeaseTime> {
-    const { auth } = this.#member.state;
-    const { revision } = auth;
-    if (request.keys) await this.#checkRead([request.id], identity);
-    const response = await this.timeToLive(request, call);
-    if (request.keys && auth.enabled) {
-      this.#refuseChanged(revision);
-      // DIVERGES: etcd's answer may name keys that were attached after it had checked, or that this member has yet to hear of (ADR 0020).
-      await this.#checkRead([request.id], identity, () => decodeLeaseKeys(response.keys));
-      this.#refuseChanged(revision);
-    }
-    return response;
+    return this.#reads.checkedTimeToLive(request, identity, call);
   }
 
-  /** Rejects with LeaseNotFound. Permissions were checked. */
-  timeToLive(request: LeaseTimeToLiveRequest, call?: AskingCall): Promise<LeaseTime> {
-    return answerOfLeader(this.#member, {
-      here: () => this.#timeToLiveHere(request),
-      check: () => undefined,
-      call,
-      ask: (peerUrls, isWanted) => this.#forwardedTo(peerUrls).times.ask(request, isWanted),
-    });
+  /** For another member, which has checked its caller. Rejects with LeaseNotFound. */
+  timeToLive(request: LeaseTimeToLiveRequest): Promise<LeaseTime> {
+    return this.#reads.timeToLive(request);
   }
 
-  /** Undefined: no longer the primary. */
-  async #timeToLiveHere(request: LeaseTimeToLiveRequest): Promise<LeaseTime | undefined> {
-    const member = this.#member;
-    await this.#waitApplied();
-    const lease = member.state.lessor.lookup(request.id);
-    if (lease === undefined) throw etcdError("LeaseNotFound");
-    if (!member.state.lessor.isPrimary) return undefined;
-    return {
-      id: request.id,
-      ttl: lease.remainingSeconds(member.clock.now()),
-      grantedTTL: lease.ttlSeconds,
-      keys:
-        request.keys && lease.keys !== undefined
-          ? await inTurns(member.clock, encodeLeaseKeys(member.state.lessor.visibleKeys(lease)))
-          : EMPTY_BYTES,
-    };
+  leaseLeases(identity: AuthInfo | undefined, call?: ServerCall): Promise<Uint8Array> {
+    return this.#reads.list(identity, call);
   }
 
   now(): number {
@@ -300,38 +246,5 @@ export class MemberLeaseServer implements LeaseServer {
 
   nextTurn(callback: () => void): void {
     this.#member.clock.nextTurn(callback);
-  }
-
-  async leaseLeases(identity: AuthInfo | undefined): Promise<Uint8Array> {
-    const { clock, state } = this.#member;
-    const { revision } = state.auth;
-    const all = await inTurns(clock, state.lessor.list(LEASES_PER_SLICE));
-    const slices: Uint8Array[] = [];
-    for (let at = 0; at === 0 || at < all.length; at += LEASES_PER_SLICE) {
-      if (at > 0) await yieldTurn(clock);
-      const leases = all.slice(at, at + LEASES_PER_SLICE).map(({ id }) => ({ id }));
-      await this.#checkRead(
-        leases.map(({ id }) => id),
-        identity,
-      );
-      slices.push(LeaseLeasesResponse.encode({ leases }));
-    }
-    this.#refuseChanged(revision);
-    return concatBytes(slices);
-  }
-
-  async #checkRead(
-    leases: readonly bigint[],
-    identity: AuthInfo | undefined,
-    attached: (lease: bigint) => Iterable<string> | undefined = this.#attachedKeys,
-  ): Promise<void> {
-    const { clock, config, state } = this.#member;
-    const check = refuseLeaseRead(state.auth, identity, attached, leases, config.keysPerStep * CHECKS_PER_KEY);
-    throwRefusal(await inTurns(clock, check));
-  }
-
-  #refuseChanged(authRevision: number): void {
-    const { auth } = this.#member.state;
-    if (auth.enabled && authRevision !== auth.revision) throw etcdError("AuthOldRevision");
   }
 }

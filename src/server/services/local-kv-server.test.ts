@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { FakeCall } from "../../../test/support/fake-call.ts";
 import { NoLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import type { WatchService } from "../../api/grpc/watch.ts";
@@ -13,7 +14,7 @@ import { MemberKvServer } from "./kv-server.ts";
 import type { MemberLeaseServer } from "./lease-server.ts";
 import { MemberLocalKv } from "./local-kv-server.ts";
 
-test("a thousand who stand in line for a lock look at the line over many turns", async () => {
+test("a thousand who stand in line for a lock look at the line over many turns, unless they have gone by then", async () => {
   let nowMs = 0;
   let turns = 0;
   const member = {
@@ -40,4 +41,8 @@ test("a thousand who stand in line for a lock look at the line over many turns",
   const answers = await Promise.all(Array.from({ length: 1000 }, () => local.range(line, undefined)));
   assert.equal(answers.length, 1000);
   assert.ok(turns >= 250, `${turns} turns`);
+  const call = new FakeCall();
+  const late = local.range(line, undefined, call);
+  call.cancel();
+  await assert.rejects(late, /canceled/);
 });

@@ -36,10 +36,9 @@ export class MemberLocalKv implements LocalKv {
     this.#watches = parts.watches;
   }
 
-  async range(request: RangeRequest, identity: AuthInfo | undefined): Promise<RangeResponse> {
+  async range(request: RangeRequest, identity: AuthInfo | undefined, call?: ServerCall): Promise<RangeResponse> {
     checkRangeRequest(request);
-    await this.#member.linearizableRead();
-    return await this.#kv.readInTurn(request, () => {
+    return await this.#read(request, call, () => {
       this.#kv.checkRange(identity, request);
       const response = encodeRangeResponse(executeRange(this.#kv.store, request), this.#kv.header);
       this.#kv.checkIdentityFresh(identity);
@@ -50,8 +49,7 @@ export class MemberLocalKv implements LocalKv {
   async txn(request: TxnRequest, identity: AuthInfo | undefined, span?: Span, call?: ServerCall): Promise<TxnResponse> {
     checkTxnRequest(request, this.#kv.txnOpsMax);
     if (isTxnReadonly(request)) {
-      await this.#member.linearizableRead();
-      return await this.#kv.readInTurn(request, () => {
+      return await this.#read(request, call, () => {
         this.#kv.checkTxn(identity, request);
         const response = executeReadonlyTxn(this.#kv.store, request, this.#kv.header);
         this.#kv.checkIdentityFresh(identity);
@@ -65,6 +63,14 @@ export class MemberLocalKv implements LocalKv {
       call,
     });
     return TxnResponse.decode(response);
+  }
+
+  async #read<T>(request: RangeRequest | TxnRequest, call: ServerCall | undefined, read: () => T): Promise<T> {
+    await this.#member.linearizableRead(call);
+    return await this.#kv.readInTurn(request, () => {
+      if (call?.cancelled) throw etcdError("Canceled");
+      return read();
+    });
   }
 
   async deleteRange(

@@ -1,0 +1,136 @@
+/** What clients ask about leases: the time to live, with the keys, and the list of all. Long answers are made in slices, a few at a time. */
+import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
+import { etcdError, throwRefusal } from "../../base/etcd-error.ts";
+import type { AuthInfo } from "../../core/auth/auth-info.ts";
+import { type AttachedKeys, refuseLeaseRead } from "../../core/auth/request-permission.ts";
+import { decodeLeaseKeys, encodeLeaseKeys, type LeaseTime } from "../../core/lease/lease-time.ts";
+import { inTurns, yieldTurn } from "../../io/clock.ts";
+import { Semaphore } from "../../io/semaphore.ts";
+import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
+import { LeaseLeasesResponse, type LeaseTimeToLiveRequest } from "../../proto/generated/rpc.ts";
+import { committedApplied } from "../apply/when-applied.ts";
+import type { Member } from "../member.ts";
+import type { ForwardedTimes } from "./forwarded-times.ts";
+import { answerOfLeader } from "./leader-answer.ts";
+
+/** Of a list: a few milliseconds. */
+const LEASES_PER_SLICE = 5000;
+/** Lists of more leases or keys wait in line. */
+const SHORT_LIST_MAX = 32;
+const LISTS_AT_ONCE = 2;
+/** Permission checks in one turn, for each key that a write handles in one: a check costs a tenth as much. */
+const CHECKS_PER_KEY = 10;
+
+export class LeaseReads {
+  readonly #member: Member;
+  readonly #attachedKeys: AttachedKeys;
+  readonly #timesOf: (leaderUrls: readonly string[]) => ForwardedTimes;
+  readonly #lists: Semaphore;
+
+  constructor(member: Member, attachedKeys: AttachedKeys, timesOf: (leaderUrls: readonly string[]) => ForwardedTimes) {
+    this.#member = member;
+    this.#attachedKeys = attachedKeys;
+    this.#timesOf = timesOf;
+    this.#lists = new Semaphore({ activeMax: LISTS_AT_ONCE });
+  }
+
+  async checkedTimeToLive(
+    request: LeaseTimeToLiveRequest,
+    identity: AuthInfo | undefined,
+    call?: ServerCall,
+  ): Promise<LeaseTime> {
+    const { auth } = this.#member.state;
+    const { revision } = auth;
+    const check = (attached?: () => Iterable<string>): Promise<void> =>
+      this.#inLine(this.#listedKeys(request), call, () => this.#checkRead([request.id], identity, attached));
+    if (request.keys && auth.enabled) await check();
+    const response = await this.timeToLive(request, call);
+    if (request.keys && auth.enabled) {
+      this.#refuseChanged(revision);
+      // DIVERGES: etcd's answer may name keys that were attached after it had checked, or that this member has yet to hear of (ADR 0020).
+      await check(() => decodeLeaseKeys(response.keys));
+      this.#refuseChanged(revision);
+    }
+    return response;
+  }
+
+  /** Rejects with LeaseNotFound. Permissions were checked. */
+  timeToLive(request: LeaseTimeToLiveRequest, call?: ServerCall): Promise<LeaseTime> {
+    return answerOfLeader(this.#member, {
+      here: async () => {
+        await committedApplied(this.#member);
+        return this.#inLine(this.#listedKeys(request), call, () => this.#timeToLiveHere(request));
+      },
+      check: () => undefined,
+      call,
+      ask: (peerUrls, isWanted) => this.#timesOf(peerUrls).ask(request, isWanted),
+    });
+  }
+
+  /** Undefined: no longer the primary. */
+  async #timeToLiveHere(request: LeaseTimeToLiveRequest): Promise<LeaseTime | undefined> {
+    const member = this.#member;
+    const lease = member.state.lessor.lookup(request.id);
+    if (lease === undefined) throw etcdError("LeaseNotFound");
+    if (!member.state.lessor.isPrimary) return undefined;
+    return {
+      id: request.id,
+      ttl: lease.remainingSeconds(member.clock.now()),
+      grantedTTL: lease.ttlSeconds,
+      keys:
+        request.keys && lease.keys !== undefined
+          ? await inTurns(member.clock, encodeLeaseKeys(member.state.lessor.visibleKeys(lease)))
+          : EMPTY_BYTES,
+    };
+  }
+
+  #listedKeys({ id, keys }: LeaseTimeToLiveRequest): number {
+    return keys ? (this.#member.state.lessor.lookup(id)?.keys?.size ?? 0) : 0;
+  }
+
+  /** Each long list takes a slice of every turn, so only a few are made at once, and each begins in a turn of its own. */
+  #inLine<T>(entries: number, call: ServerCall | undefined, make: () => Promise<T>): Promise<T> {
+    if (entries <= SHORT_LIST_MAX) return make();
+    return this.#lists.run(() => yieldTurn(this.#member.clock).then(make), call);
+  }
+
+  /** All but the header of a LeaseLeasesResponse. */
+  list(identity: AuthInfo | undefined, call?: ServerCall): Promise<Uint8Array> {
+    const { lessor, auth } = this.#member.state;
+    // With permissions, the keys of all of them are looked at.
+    return this.#inLine(auth.enabled ? Number.POSITIVE_INFINITY : lessor.size, call, () => this.#listLeases(identity));
+  }
+
+  async #listLeases(identity: AuthInfo | undefined): Promise<Uint8Array> {
+    const { clock, state } = this.#member;
+    const { revision } = state.auth;
+    const all = await inTurns(clock, state.lessor.list(LEASES_PER_SLICE));
+    const slices: Uint8Array[] = [];
+    for (let at = 0; at === 0 || at < all.length; at += LEASES_PER_SLICE) {
+      if (at > 0) await yieldTurn(clock);
+      const leases = all.slice(at, at + LEASES_PER_SLICE).map(({ id }) => ({ id }));
+      await this.#checkRead(
+        leases.map(({ id }) => id),
+        identity,
+      );
+      slices.push(LeaseLeasesResponse.encode({ leases }));
+    }
+    this.#refuseChanged(revision);
+    return concatBytes(slices);
+  }
+
+  async #checkRead(
+    leases: readonly bigint[],
+    identity: AuthInfo | undefined,
+    attached: (lease: bigint) => Iterable<string> | undefined = this.#attachedKeys,
+  ): Promise<void> {
+    const { clock, config, state } = this.#member;
+    const check = refuseLeaseRead(state.auth, identity, attached, leases, config.keysPerStep * CHECKS_PER_KEY);
+    throwRefusal(await inTurns(clock, check));
+  }
+
+  #refuseChanged(authRevision: number): void {
+    const { auth } = this.#member.state;
+    if (auth.enabled && authRevision !== auth.revision) throw etcdError("AuthOldRevision");
+  }
+}
