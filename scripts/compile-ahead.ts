@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { setFlagsFromString } from "node:v8";
+import { restoreFlags } from "../src/cli/v8-flags.ts";
 import { compare, EtcdClient, op } from "../src/client/index.ts";
 import { codeFile, loadBundle, sealCode } from "../src/io/node/compiled-code.ts";
 
@@ -63,8 +63,7 @@ async function useServerProgram(): Promise<void> {
     while (!(await isHealthy(`${dataDir}.client`))) await sleep(20);
     await useServer(client);
   }
-  // The program has changed this flag for itself (src/cli/server-process.ts); V8 takes only code that was made with the flags of the start.
-  setFlagsFromString("--heap-growing-percent=0");
+  restoreFlags();
 }
 
 /** What the API server of Kubernetes asks for, and etcdctl. */
