@@ -277,3 +277,15 @@ test("a client that does not read its keepalives is neither sent to nor read fro
     Array.from({ length: 300 }, (_, i) => `${i + 1}:60@1`),
   );
 });
+
+test("renewals that wait for a client which does not read count against its memory until they are begun", (t) => {
+  const w = new World();
+  const call = w.keepAlive();
+  const charged = t.mock.method(call.charge, "set").mock;
+  call.room = 1;
+  for (let i = 0; i <= 1000; i++) renew(call, 1n);
+  assert.deepEqual(charged.calls.at(-1)?.arguments, ["request", 32_000]);
+  call.drain(2000);
+  for (const turn of w.turns) turn();
+  assert.deepEqual(charged.calls.at(-1)?.arguments, ["request", 0]);
+});
