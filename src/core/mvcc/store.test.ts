@@ -353,3 +353,15 @@ test("restore refuses damaged entries and takes odd ones that etcd takes", () =>
   assert.equal(store.index.count("\0", FROM_KEY, store.revision), 0);
   assert.equal(store.index.check(), undefined);
 });
+
+// Those of a connection with 15,000 transactions of large ranges end in one turn. A search in a list for each would not end in time.
+test("two million holds of a revision end with the last release", () => {
+  const f = new Fixture();
+  const holds = 2_000_000;
+  for (let i = 0; i < holds; i++) f.store.hold(1);
+  for (let i = 1; i < holds; i++) f.store.release(1);
+  assert.deepEqual([f.store.isHeldBelow(1), f.store.isHeldBelow(2)], [false, true]);
+  f.store.release(1);
+  assert.equal(f.store.isHeldBelow(2), false);
+  assert.throws(() => f.store.release(1), /released once/);
+});

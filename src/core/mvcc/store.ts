@@ -63,8 +63,8 @@ export class Store {
   #writing: boolean;
   #events: WatchEvent[];
   #compactions: CompactionJob[];
-  /** Held revisions, one entry for each hold. */
-  #holds: number[];
+  /** How often each revision is held. */
+  readonly #holds: Map<number, number>;
 
   /** A store over an empty backend, or over one whose entries `state` was restored from. */
   constructor(parts: StoreParts, state: StoreState = { index: new KeyIndex(), revision: 1, compactRevision: -1 }) {
@@ -78,7 +78,7 @@ export class Store {
     this.#writing = false;
     this.#events = [];
     this.#compactions = [];
-    this.#holds = [];
+    this.#holds = new Map();
   }
 
   /** Revision of the last finished transaction. */
@@ -288,18 +288,20 @@ export class Store {
    * so it holds the revision of that one. Every hold is released exactly once.
    */
   hold(revision: number): void {
-    this.#holds.push(revision);
+    this.#holds.set(revision, (this.#holds.get(revision) ?? 0) + 1);
   }
 
   release(revision: number): void {
-    const at = this.#holds.indexOf(revision);
-    assert(at >= 0, "a hold is released once");
-    this.#holds.splice(at, 1);
+    const holds = this.#holds.get(revision);
+    assert(holds !== undefined, "a hold is released once");
+    if (holds > 1) this.#holds.set(revision, holds - 1);
+    else this.#holds.delete(revision);
   }
 
   /** True while a revision below this one is held. */
   isHeldBelow(revision: number): boolean {
-    return this.#holds.some((held) => held < revision);
+    for (const held of this.#holds.keys()) if (held < revision) return true;
+    return false;
   }
 
   // --- Hashing -----------------------------------------------------------------------------------------------------------------
