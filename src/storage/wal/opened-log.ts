@@ -15,8 +15,11 @@ import { SEGMENT_BYTES, type WalOptions } from "./wal-options.ts";
 import type { WalProblem } from "./wal-problem.ts";
 import { ContentsCollector, selectSegments, type WalContents, type WalStart, walExists } from "./wal-reader.ts";
 
-/** Of the end of a log that is opened: the log stops at the first write that fails, and few are longer. */
-const WRITTEN_AGAIN_BYTES = 256 * 1024;
+/** More than the record of an entry, and a hard state behind it, take beside its data. */
+const ENTRY_OVERHEAD_BYTES = 128;
+/** For the other records of a write, and for the block that it begins in. */
+const UNSURE_MARGIN_BYTES = 256 * 1024;
+const REWRITE_PIECE_BYTES = 1 << 20;
 
 /** A log that can be appended to. */
 export interface OpenedLog {
@@ -105,9 +108,10 @@ export async function openLog(
     const problem = tooShort(end, lastIndex, reach) ?? end.problem ?? collector.missing(directory);
     if (problem !== undefined) return { ok: false, problem };
     const segments = await allEnded(files.map(segmentOf));
-    const [last] = await allEnded([reserveTail(segments.pop()!, options), makeDurable(options, files, end.offset)]);
-    segments.push(last);
     const contents = collector.contents();
+    const unsure = { start: Math.max(0, end.offset - unsureBytes(contents, reach)), end: end.offset };
+    const [last] = await allEnded([reserveTail(segments.pop()!, options), makeDurable(options, files, unsure)]);
+    segments.push(last);
     const { metadata, hardState } = contents;
     isOpen = true;
     return { ok: true, log: { segments, tail: { ...end, isNew: false }, metadata, hardState, lastIndex }, contents };
@@ -143,18 +147,33 @@ async function reserveTail(tail: Segment, { segmentBytes = SEGMENT_BYTES, log }:
   }
 }
 
+/** How much of the log's end may be of a write that the disk refused. The log stops at the first such write, and entry `reach` was durable before it. */
+function unsureBytes({ entries }: WalContents, reach: number): number {
+  if (reach === 0) return Number.POSITIVE_INFINITY;
+  let bytes = UNSURE_MARGIN_BYTES;
+  for (const { index, data } of entries) if (index > reach) bytes += data.length + ENTRY_OVERHEAD_BYTES;
+  return bytes;
+}
+
 /**
  * Makes durable what was read, before the member promises anything on it. What a killed process wrote, names of files too, may be only in the system's memory: it
  * can be read, but a power failure takes it, and later writes make only themselves durable. What the disk refused stays there even through a sync, because the
- * system takes it for written: so the end of the log is written again.
+ * system takes it for written: so the `unsure` part of the last segment is written again.
  */
-async function makeDurable(options: WalOptions, files: readonly SegmentFile[], end: number): Promise<void> {
+async function makeDurable(
+  options: WalOptions,
+  files: readonly SegmentFile[],
+  unsure: { readonly start: number; readonly end: number },
+): Promise<void> {
   if (options.noSync === true) return;
   const { file: tail } = files.at(-1)!;
-  const last = new Uint8Array(Math.min(end, WRITTEN_AGAIN_BYTES));
-  await tail.read(last, end - last.length);
+  const memory = new Uint8Array(Math.min(unsure.end - unsure.start, REWRITE_PIECE_BYTES));
   try {
-    await tail.writev([last], end - last.length);
+    for (let at = unsure.start; at < unsure.end; at += memory.length) {
+      const piece = memory.subarray(0, unsure.end - at);
+      const readBytes = await tail.read(piece, at);
+      await tail.writev([piece.subarray(0, readBytes)], at);
+    }
   } catch (error) {
     // Where nothing is written in place.
     if (!isOutOfSpace(error)) throw error;

@@ -208,6 +208,28 @@ describe("a crash at every operation", () => {
     }
   });
 
+  it("keeps what follows a refused write of any length, whether or not the start knows an entry to be durable", async () => {
+    for (const reach of [0, 5]) {
+      for (let seed = 1; seed <= 4; seed++) {
+        const s = await simulation(seed);
+        const found = await s.clock.runUntil(
+          (async () => {
+            const wal = await Wal.create(optionsOf(s, 4_000_000), METADATA);
+            for (let index = 1; index <= 5; index++) await wal.save(undefined, [entry(index, 1, 1000)]);
+            s.disk.inject({ operations: ["datasync"], path: ".wal", code: "EIO" });
+            await assert.rejects(wal.save(undefined, [entry(6, 1, 1_500_000), entry(7, 1, 1_000_000)]));
+            const next = s.disk.crash({ powerLoss: false });
+            const again = await Wal.open(optionsOf(s, 4_000_000, next), ALL, reach);
+            assert.ok(again.ok, "it opens");
+            await again.wal.save(undefined, [entry(8, 1, 1000)]);
+            return (await contentsOf(next.crash())).entries.length;
+          })(),
+        );
+        assert.equal(found, 8, `reach ${reach}, seed ${seed}`);
+      }
+    }
+  });
+
   it("loses saves when nothing is synced: the check bites", async () => {
     await assert.rejects(async () => {
       for (let operations = 30; operations < 80; operations++) await crashAfter(operations, operations, true, true);
