@@ -81,7 +81,8 @@ export async function createLog(options: WalOptions, metadata: Uint8Array): Prom
 
 /**
  * Opens a log for appending, from the segment of a snapshot on, and reads what is in it. A problem leaves every file as it was; a torn one goes away
- * by {@link repairWal} and opening again. With `reach` a log that ends before that index is a problem (`short`), also when its end is torn.
+ * by {@link repairWal} and opening again. With `reach` a log that ends before that index is a problem (`short`), also when its end is torn. What
+ * follows that entry is written again; with 0, the whole last segment.
  * With `tail`, what was read while the snapshot was looked for is not read again. Rejects with FileError.
  */
 export async function openLog(

@@ -4,8 +4,8 @@ import type { MemoryAccount } from "./client-memory.ts";
 /**
  * - `frames`: of HTTP/2 or WebSocket, that have arrived and were not taken
  * - `request`: as it arrives, or while it waits
- * - `watches`: those of a stream
- * - `list`: what an answer in pieces is made from
+ * - `watches`: those of a stream, or the wait of a lock or an election
+ * - `list`: what an answer in pieces is made from, or the piece of a snapshot
  * - `unsent`: messages of an answer, where the transport does not queue them itself
  */
 export type ChargeKind = "frames" | "request" | "watches" | "list" | "unsent";
