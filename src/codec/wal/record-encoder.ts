@@ -198,3 +198,13 @@ export class RecordEncoder {
     this.#open = this.#end;
   }
 }
+
+/** More than the frame, the record's head and the numbers of an entry or a hard state take. */
+export const RECORD_OVERHEAD_BYTES_MAX = 64;
+
+/** No fewer bytes than the records of these entries take. */
+export function entryRecordBytesMax(entries: readonly Entry[]): number {
+  let bytes = 0;
+  for (let i = 0; i < entries.length; i++) bytes += entries[i]!.data.length + RECORD_OVERHEAD_BYTES_MAX;
+  return bytes;
+}

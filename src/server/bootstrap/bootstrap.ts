@@ -19,6 +19,7 @@ import { type Entry, EntryType, type HardState, type Peer } from "../../core/raf
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import type { ConfState } from "../../proto/generated/raft.ts";
 import { newestSnapshotEntry, type ReadTail } from "../../storage/wal/newest-snapshot.ts";
+import type { AppliedEntry } from "../../storage/wal/opened-log.ts";
 import { repairWal } from "../../storage/wal/repair.ts";
 import { Wal } from "../../storage/wal/wal.ts";
 import type { WalOptions } from "../../storage/wal/wal-options.ts";
@@ -134,7 +135,7 @@ export async function bootstrapRestart(
   database: OpenDatabase,
 ): Promise<BootstrappedRaft> {
   const start: KnownSnapshot = snapshot ?? { index: 0, term: 0, confState: undefined, tail: undefined };
-  const log = await openWal(environment, start, knownIndex(environment.config, database));
+  const log = await openWal(environment, start, appliedEntry(environment.config, database));
   try {
     return await restartFromLog(environment, start, log, database);
   } catch (error) {
@@ -185,17 +186,17 @@ async function restartFromLog(
 }
 
 /**
- * An entry that the log must hold because it was applied to the database. Other members send again what a log has lost (etcd applies entries before they are
+ * The last entry that was applied to the database, and whether the log must hold it. Other members send again what a log has lost (etcd applies entries before they are
  * durable in a follower's own log); the only voter has nobody to ask, and would take new entries for those that it has applied.
  */
-function knownIndex(config: MemberConfig, database: OpenDatabase): number {
+function appliedEntry(config: MemberConfig, database: OpenDatabase): AppliedEntry {
   const voters = [...loadMembers(database.backend).values()].filter((member) => !member.isLearner);
-  return voters.length <= 1 || config.forceNewCluster ? database.consistent.index : 0;
+  return { index: database.consistent.index, isRequired: voters.length <= 1 || config.forceNewCluster };
 }
 
 /** Makes what can be read of the log durable, as every start does before it promises anything. */
 export async function syncLog(environment: MemberEnvironment, start: KnownSnapshot): Promise<void> {
-  const { wal } = await openWal(environment, start, 0);
+  const { wal } = await openWal(environment, start, undefined);
   await wal.close();
 }
 
@@ -204,14 +205,18 @@ interface OpenLog {
   readonly contents: WalContents;
 }
 
-async function openWal(environment: MemberEnvironment, start: KnownSnapshot, reach: number): Promise<OpenLog> {
+async function openWal(
+  environment: MemberEnvironment,
+  start: KnownSnapshot,
+  applied: AppliedEntry | undefined,
+): Promise<OpenLog> {
   const options = walOptions(environment);
-  let opened = await Wal.open(options, start, reach, start.tail);
+  let opened = await Wal.open(options, start, applied, start.tail);
   if (!opened.ok && opened.problem.kind === "torn") {
     const repaired = await repairWal(environment.fileSystem, environment.dirs.wal, environment.logger);
     if (!repaired.ok) throw new BootstrapError(`failed to repair the WAL: ${problemText(repaired.problem)}`);
     environment.logger.info("repaired WAL", { path: repaired.path, "truncated-at": repaired.truncatedAt });
-    opened = await Wal.open(options, start, reach);
+    opened = await Wal.open(options, start, applied);
   }
   if (!opened.ok) throw new BootstrapError(problemText(opened.problem));
   return { wal: opened.wal, contents: opened.contents };

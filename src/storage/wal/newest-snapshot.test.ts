@@ -70,7 +70,7 @@ test("a log that is opened with what the look for its snapshot has read is as it
       const plain = await Wal.open(options, start);
       if (plain.ok) await plain.wal.close();
       const { tail } = newest;
-      const withTail = await Wal.open(options, start, 0, tail);
+      const withTail = await Wal.open(options, start, undefined, tail);
       assert.equal(withTail.ok, plain.ok, `round ${round}`);
       if (!withTail.ok || !plain.ok) return;
       assert.deepEqual(withTail.contents, plain.contents, `round ${round}`);
@@ -83,7 +83,7 @@ test("a log that is opened with what the look for its snapshot has read is as it
       const next: Entry = { type: 0, term: 99, index: withTail.wal.lastIndex + 1, data: new Uint8Array(3) };
       await withTail.wal.save({ term: 99, vote: 1n, commit: 0 }, [next]);
       await withTail.wal.close();
-      const later = await Wal.open(options, start, 0, tail);
+      const later = await Wal.open(options, start, undefined, tail);
       assert.ok(later.ok);
       assert.deepEqual(later.contents.entries.at(-1), next);
       await later.wal.close();

@@ -15,11 +15,16 @@ import { SEGMENT_BYTES, type WalOptions } from "./wal-options.ts";
 import type { WalProblem } from "./wal-problem.ts";
 import { ContentsCollector, selectSegments, type WalContents, type WalStart, walExists } from "./wal-reader.ts";
 
-/** More than the record of an entry, and a hard state behind it, take beside its data. */
-const ENTRY_OVERHEAD_BYTES = 128;
 /** For the other records of a write, and for the block that it begins in. */
 const UNSURE_MARGIN_BYTES = 256 * 1024;
 const REWRITE_PIECE_BYTES = 1 << 20;
+
+/** The last entry that the database has seen. It was durable in the log before that, unless a follower of etcd wrote the two. */
+export interface AppliedEntry {
+  readonly index: number;
+  /** No other member would send it again: a log that ends before it is a problem (`short`), also when its end is torn. */
+  readonly isRequired: boolean;
+}
 
 /** A log that can be appended to. */
 export interface OpenedLog {
@@ -81,14 +86,13 @@ export async function createLog(options: WalOptions, metadata: Uint8Array): Prom
 
 /**
  * Opens a log for appending, from the segment of a snapshot on, and reads what is in it. A problem leaves every file as it was; a torn one goes away
- * by {@link repairWal} and opening again. With `reach` a log that ends before that index is a problem (`short`), also when its end is torn. What
- * follows that entry is written again; with 0, the whole last segment.
+ * by {@link repairWal} and opening again. What follows the `applied` entry is written again; without one, the whole last segment.
  * With `tail`, what was read while the snapshot was looked for is not read again. Rejects with FileError.
  */
 export async function openLog(
   options: WalOptions,
   start: WalStart,
-  reach: number,
+  applied: AppliedEntry | undefined,
   tail: ReadTail | undefined,
 ): Promise<OpenResult> {
   const { fileSystem, directory } = options;
@@ -106,11 +110,12 @@ export async function openLog(
     const collector = isRead ? tail.collector : new ContentsCollector(start);
     const end = isRead ? tail.end : await readSegments(files, crc32c, collector);
     const { lastIndex } = collector;
-    const problem = tooShort(end, lastIndex, reach) ?? end.problem ?? collector.missing(directory);
+    const short = applied?.isRequired ? tooShort(end, lastIndex, applied.index) : undefined;
+    const problem = short ?? end.problem ?? collector.missing(directory);
     if (problem !== undefined) return { ok: false, problem };
     const segments = await allEnded(files.map(segmentOf));
     const contents = collector.contents();
-    const unsure = { start: Math.max(0, end.offset - unsureBytes(contents, reach)), end: end.offset };
+    const unsure = { start: Math.max(0, end.offset - unsureBytes(collector, applied)), end: end.offset };
     const [last] = await allEnded([reserveTail(segments.pop()!, options), makeDurable(options, files, unsure)]);
     segments.push(last);
     const { metadata, hardState } = contents;
@@ -148,12 +153,11 @@ async function reserveTail(tail: Segment, { segmentBytes = SEGMENT_BYTES, log }:
   }
 }
 
-/** How much of the log's end may be of a write that the disk refused. The log stops at the first such write, and entry `reach` was durable before it. */
-function unsureBytes({ entries }: WalContents, reach: number): number {
-  if (reach === 0) return Number.POSITIVE_INFINITY;
-  let bytes = UNSURE_MARGIN_BYTES;
-  for (const { index, data } of entries) if (index > reach) bytes += data.length + ENTRY_OVERHEAD_BYTES;
-  return bytes;
+/** How much of the log's end may be of a write that the disk refused. The log stops at the first such write, and the applied entry was durable before it. */
+function unsureBytes(log: ContentsCollector, applied: AppliedEntry | undefined): number {
+  if (applied === undefined) return Number.POSITIVE_INFINITY;
+  // A hard state, which is smaller, may stand behind each entry.
+  return 2 * log.bytesAfter(applied.index) + UNSURE_MARGIN_BYTES;
 }
 
 /**

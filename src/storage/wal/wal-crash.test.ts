@@ -209,7 +209,7 @@ describe("a crash at every operation", () => {
   });
 
   it("keeps what follows a refused write of any length, whether or not the start knows an entry to be durable", async () => {
-    for (const reach of [0, 5]) {
+    for (const applied of [undefined, { index: 5, isRequired: false }]) {
       for (let seed = 1; seed <= 4; seed++) {
         const s = await simulation(seed);
         const found = await s.clock.runUntil(
@@ -219,15 +219,50 @@ describe("a crash at every operation", () => {
             s.disk.inject({ operations: ["datasync"], path: ".wal", code: "EIO" });
             await assert.rejects(wal.save(undefined, [entry(6, 1, 1_500_000), entry(7, 1, 1_000_000)]));
             const next = s.disk.crash({ powerLoss: false });
-            const again = await Wal.open(optionsOf(s, 4_000_000, next), ALL, reach);
+            const again = await Wal.open(optionsOf(s, 4_000_000, next), ALL, applied);
             assert.ok(again.ok, "it opens");
             await again.wal.save(undefined, [entry(8, 1, 1000)]);
             return (await contentsOf(next.crash())).entries.length;
           })(),
         );
-        assert.equal(found, 8, `reach ${reach}, seed ${seed}`);
+        assert.equal(found, 8, `applied ${applied?.index}, seed ${seed}`);
       }
     }
+  });
+
+  it("keeps what follows a refused write whose entries a later leader has replaced in the same write", async () => {
+    const s = await simulation(1);
+    const steps = async (): Promise<number> => {
+      const wal = await Wal.create(optionsOf(s, 4_000_000), METADATA);
+      await wal.save(undefined, [entry(1, 1, 1000)]);
+      s.disk.inject({ operations: ["datasync"], path: ".wal", code: "EIO" });
+      await assert.rejects(wal.save(undefined, [entry(2, 1, 2_000_000), entry(2, 2, 1000)]));
+      const next = s.disk.crash({ powerLoss: false });
+      const again = await Wal.open(optionsOf(s, 4_000_000, next), ALL, { index: 1, isRequired: false });
+      assert.ok(again.ok, "it opens");
+      await again.wal.save(undefined, [entry(3, 2, 1000)]);
+      return (await contentsOf(next.crash())).entries.length;
+    };
+    assert.equal(await s.clock.runUntil(steps()), 3);
+  });
+
+  it("does not write again what was applied, but for a margin", async () => {
+    const s = await simulation(1);
+    const operationsOfStart = async (index: number): Promise<number> => {
+      const before = s.disk.operations;
+      const again = await Wal.open(optionsOf(s, 9_000_000), ALL, { index, isRequired: false });
+      assert.ok(again.ok, "it opens");
+      await again.wal.close();
+      return s.disk.operations - before;
+    };
+    const steps = async (): Promise<void> => {
+      const wal = await Wal.create(optionsOf(s, 9_000_000), METADATA);
+      for (let index = 1; index <= 8; index++) await wal.save(undefined, [entry(index, 1, 1_000_000)]);
+      await wal.close();
+      const spared = (await operationsOfStart(0)) - (await operationsOfStart(8));
+      assert.ok(spared >= 7, `${spared} operations fewer for 8 MB`);
+    };
+    await s.clock.runUntil(steps());
   });
 
   it("loses saves when nothing is synced: the check bites", async () => {

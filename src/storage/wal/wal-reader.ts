@@ -6,6 +6,7 @@ import { equalBytes } from "../../base/bytes.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { decodeEntry, decodeHardState, decodeSnapshot, type WalSnapshot } from "../../codec/wal/record-data.ts";
+import { entryRecordBytesMax } from "../../codec/wal/record-encoder.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import type { Entry, HardState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
@@ -134,6 +135,7 @@ export class ContentsCollector implements RecordVisitor {
   #metadata: Uint8Array | undefined;
   #hardState: HardState | undefined;
   #lastIndex: number;
+  #replacedBytes: number;
   #matched: boolean;
 
   constructor(start: WalStart) {
@@ -143,6 +145,7 @@ export class ContentsCollector implements RecordVisitor {
     this.#metadata = undefined;
     this.#hardState = undefined;
     this.#lastIndex = 0;
+    this.#replacedBytes = 0;
     this.#matched = false;
   }
 
@@ -157,6 +160,11 @@ export class ContentsCollector implements RecordVisitor {
 
   get start(): WalStart {
     return this.#start;
+  }
+
+  /** No fewer bytes than the records of the entries after `index` take, with all that a later leader has replaced. */
+  bytesAfter(index: number): number {
+    return this.#replacedBytes + entryRecordBytesMax(this.#entries.slice(Math.max(0, index - this.#start.index)));
   }
 
   /** Goes on as if it had started from this snapshot, whose record was seen: it is not before the present start. */
@@ -207,7 +215,7 @@ export class ContentsCollector implements RecordVisitor {
     // An entry of a later term replaces that of a leader which lost, and all after it (Raft paper, figure 7).
     // DIVERGES: also when it is at or before the start. In etcd an entry of the lost leader would stand behind a snapshot of a later term, and the
     // member would vote for others that have it and lack what the snapshot holds.
-    this.#entries.length = Math.max(0, offset);
+    this.#keep(Math.max(0, offset));
     if (offset >= 0) this.#entries.push(entry);
     else if (offset === -1) this.#startTerm = entry.term;
     return undefined;
@@ -218,7 +226,7 @@ export class ContentsCollector implements RecordVisitor {
     // What a lost leader had added behind the place of a later one's snapshot. Raft dropped it, and --force-new-cluster would commit it.
     const offset = snapshot.index - this.#start.index;
     const term = offset === 0 ? this.#startTerm : this.#entries[offset - 1]?.term;
-    if (term !== undefined && term !== snapshot.term) this.#entries.length = offset;
+    if (term !== undefined && term !== snapshot.term) this.#keep(offset);
     if (offset !== 0) return undefined;
     if (snapshot.term !== this.#start.term) {
       const reason = `snapshot ${snapshot.index} has term ${snapshot.term}, not ${this.#start.term}`;
@@ -226,6 +234,10 @@ export class ContentsCollector implements RecordVisitor {
     }
     this.#matched = true;
     return undefined;
+  }
+
+  #keep(count: number): void {
+    if (count < this.#entries.length) this.#replacedBytes += entryRecordBytesMax(this.#entries.splice(count));
   }
 
   /** After all records: the snapshot that should have been among them. */

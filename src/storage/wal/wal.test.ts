@@ -235,7 +235,12 @@ describe("Wal", () => {
       await wal.close();
       const newest = await newestSnapshotEntry(s.disk, DIRECTORY, { index: 6, term: 2 });
       assert.ok(newest.ok && newest.tail !== undefined);
-      const again = await Wal.open(optionsOf(s), { index: 6, term: 2 }, 0, readsAhead ? newest.tail : undefined);
+      const again = await Wal.open(
+        optionsOf(s),
+        { index: 6, term: 2 },
+        undefined,
+        readsAhead ? newest.tail : undefined,
+      );
       assert.ok(again.ok);
       assert.deepEqual(plain(again.contents.entries), []);
       await again.wal.close();

@@ -18,20 +18,17 @@ import { type Settlement, settlement } from "../../base/settlement.ts";
 import { segmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { encodeSnapshot, type WalSnapshot } from "../../codec/wal/record-data.ts";
-import { RecordEncoder } from "../../codec/wal/record-encoder.ts";
+import { entryRecordBytesMax, RECORD_OVERHEAD_BYTES_MAX, RecordEncoder } from "../../codec/wal/record-encoder.ts";
 import type { File } from "../../io/file-system.ts";
 import type { Entry, HardState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
 import type { ReadTail } from "./newest-snapshot.ts";
-import { createLog, type OpenedLog, openLog } from "./opened-log.ts";
+import { type AppliedEntry, createLog, type OpenedLog, openLog } from "./opened-log.ts";
 import { type PreparedSegment, SegmentPipeline } from "./segment-pipeline.ts";
 import { type Chunk, type Segment, SegmentWriter } from "./segment-writer.ts";
 import { SEGMENT_BYTES, type WalOptions } from "./wal-options.ts";
 import { type WalProblem, WalWriteError } from "./wal-problem.ts";
 import type { WalContents, WalStart } from "./wal-reader.ts";
-
-/** More than the frame, the record's head and the entry's numbers take. */
-const ENTRY_OVERHEAD_BYTES_MAX = 64;
 
 export type WalOpenResult =
   | { readonly ok: true; readonly wal: Wal; readonly contents: WalContents }
@@ -86,8 +83,13 @@ export class Wal {
   }
 
   /** Opens a log for appending and gives what is in it, see {@link openLog}. Rejects with FileError. */
-  static async open(options: WalOptions, start: WalStart, reach = 0, tail?: ReadTail): Promise<WalOpenResult> {
-    const opened = await openLog(options, start, reach, tail);
+  static async open(
+    options: WalOptions,
+    start: WalStart,
+    applied?: AppliedEntry,
+    tail?: ReadTail,
+  ): Promise<WalOpenResult> {
+    const opened = await openLog(options, start, applied, tail);
     return opened.ok ? { ok: true, wal: new Wal(options, opened.log), contents: opened.contents } : opened;
   }
 
@@ -218,8 +220,7 @@ export class Wal {
 
   /** Begins the next segment when the batch may not fit into what is reserved of this one. */
   #makeRoom(entries: readonly Entry[]): void {
-    let bytes = ENTRY_OVERHEAD_BYTES_MAX;
-    for (let i = 0; i < entries.length; i++) bytes += entries[i]!.data.length + ENTRY_OVERHEAD_BYTES_MAX;
+    const bytes = entryRecordBytesMax(entries) + RECORD_OVERHEAD_BYTES_MAX;
     const length = this.#offset + this.#encoder.length;
     if (length + bytes > this.#target.reservedBytes / 2) this.#pipeline.hurry();
     if (length + bytes <= this.#target.reservedBytes) return;
