@@ -47,6 +47,17 @@ test("programs that follow each other share a thread, and a thread that was lost
   assert.equal(workers.length, 2);
 });
 
+test("a large heap needs no thread, large buffers do", async (t) => {
+  const workers = startedWorkers(t);
+  const spare = new ProgramThread(0);
+  const held: unknown[] = Array.from({ length: 2500 }, () => new Array(10_000).fill(0.5));
+  await runOnDescriptor(...exitWith(0), spare);
+  assert.equal(workers.length, 0);
+  held.push(Buffer.alloc(200e6, 1));
+  await runOnDescriptor(...exitWith(0), spare);
+  assert.equal(workers.length, 1, `with ${held.length} things held`);
+});
+
 test("an idle thread ends, but not under a program that comes just then", async (t) => {
   const workers = startedWorkers(t);
   const brief = new ProgramThread(0);

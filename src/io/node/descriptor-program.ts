@@ -2,15 +2,20 @@
  * Runs a small program of the operating system on one of our open files: the way to flock(2) and fallocate(2), which Node does not offer.
  * The child inherits the descriptor as its number 3, so it works on our open file description.
  *
- * Starting a child copies the page tables of this process and holds the loop meanwhile: about 1 ms in a small process and 11 ms at 0.5 GB,
- * 21 ms at 1 GB resident (Linux 6.18, Node 20). From {@link LARGE_PROCESS_BYTES} on, a worker thread starts the child instead; then
- * the loop only waits for page faults, half as long.
+ * Starting a child copies the page tables of what it inherits, and holds the loop meanwhile: 2 to 3 ms for each 100 MB. From {@link INHERITED_BYTES_MAX} on,
+ * a worker thread starts the child instead; then the loop only waits for page faults, less than half as long.
  */
 import { spawn } from "node:child_process";
 import { Worker } from "node:worker_threads";
 import { memoryUsage } from "./memory-usage.ts";
 
-const LARGE_PROCESS_BYTES = 200e6;
+const INHERITED_BYTES_MAX = 200e6;
+
+/** V8 keeps its heap from children (MADV_DONTFORK). Its many mappings still take a fifth of the time that other memory does, on Node 20 to 26. */
+function inheritedBytes(): number {
+  const { rss, heapTotal } = memoryUsage();
+  return rss - 0.8 * heapTotal;
+}
 
 /** How a program ended. `missing`: it is not installed (or may not be run). */
 export type ProgramEnd =
@@ -25,7 +30,7 @@ export function runOnDescriptor(
   fd: number,
   thread?: ProgramThread,
 ): Promise<ProgramEnd> {
-  if (thread !== undefined && memoryUsage().rss >= LARGE_PROCESS_BYTES) return thread.run(program, args, fd);
+  if (thread !== undefined && inheritedBytes() >= INHERITED_BYTES_MAX) return thread.run(program, args, fd);
   // Node tells of some failures to start by an event, and throws others: ENOMEM, say.
   return new Promise<ProgramEnd>((resolve) => {
     const child = spawn(program, args, { stdio: ["ignore", "ignore", "ignore", fd] });
