@@ -40,9 +40,10 @@ export class MemberChanges {
     const { cluster, random, any, isActive } = this.#tools;
     const lost = cluster.nodes[random.integer(cluster.nodes.length)]!;
     const id = this.#memberOf(lost)?.id;
-    const voters = any()?.running?.member.state.cluster.votingMembers().length ?? 0;
-    // The others must be able to decide without it.
-    if (this.#replacing || this.#removing || id === undefined || voters < 3) return;
+    const voters = any()?.running?.member.state.cluster.votingMembers() ?? [];
+    // The others must be able to decide without it. Until a new voter has published itself, a crash may make a majority forget that it was added.
+    const isBearable = voters.length >= 3 && voters.every(({ clientURLs }) => clientURLs.length > 0);
+    if (this.#replacing || this.#removing || id === undefined || !isBearable) return;
     this.#replacing = true;
     cluster.crash(lost, true);
     cluster.forget(lost);
