@@ -129,7 +129,8 @@ export class Authenticator {
         settle(info, undefined);
         return;
       }
-      this.#logger.warn("invalid auth token", { "token-fingerprint": tokenFingerprint(token) });
+      // The token of a call that has gone may not have been looked at.
+      if (!call.cancelled) this.#logger.warn("invalid auth token", { "token-fingerprint": tokenFingerprint(token) });
       settle(undefined, etcdError("InvalidAuthToken"));
     };
     this.#tokens.identify(token, this.#store.revision, identified, call);

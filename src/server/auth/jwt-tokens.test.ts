@@ -4,8 +4,9 @@ import { generateKeyPairSync, type KeyObject } from "node:crypto";
 import { before, test } from "node:test";
 import { decodeJwt, decodeProtectedHeader, SignJWT } from "jose";
 import { HandClock } from "../../../test/support/fake-call.ts";
+import type { Cancellable } from "../../base/cancellation.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
-import { SILENT_LOGGER } from "../../io/logger.ts";
+import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import type { SimpleTokens } from "./simple-tokens.ts";
 import { createTokenProvider } from "./token-options.ts";
 import { AuthOptionsError, type TokenProvider } from "./token-provider.ts";
@@ -34,13 +35,13 @@ before(() => {
 
 let clock = new HandClock();
 
-function provider(text: string): Promise<TokenProvider> {
+function provider(text: string, logger: Logger = SILENT_LOGGER): Promise<TokenProvider> {
   return createTokenProvider({
     text,
     simpleTtlMs: 0,
     clock,
     random: { integer: () => 0, u64: () => 0n, bytes: (length) => new Uint8Array(length) },
-    logger: SILENT_LOGGER,
+    logger,
     appliedIndex: { applied: 0, whenApplied: () => () => undefined },
     async readFile(path) {
       const file = files.get(path);
@@ -50,8 +51,8 @@ function provider(text: string): Promise<TokenProvider> {
   });
 }
 
-function identify(tokens: TokenProvider, token: string): Promise<AuthInfo | undefined> {
-  return new Promise((resolve) => tokens.identify(token, 1, resolve));
+function identify(tokens: TokenProvider, token: string, asker?: Cancellable): Promise<AuthInfo | undefined> {
+  return new Promise((resolve) => tokens.identify(token, 1, resolve, asker));
 }
 
 const USABLE: readonly [string, string][] = [
@@ -195,4 +196,26 @@ test("simple is the other kind, an empty text means nobody can log in", async ()
   const none = await provider("");
   assert.equal(await identify(none, "x.1"), undefined);
   await assert.rejects(none.issue("", "abc", 1), /authentication failed/);
+});
+
+test("few signatures are checked at a time, and none for a call that was cancelled while it waited", async () => {
+  let refusals = 0;
+  const tokens = await provider("jwt,sign-method=ES256,priv-key=ec.key", { ...SILENT_LOGGER, warn: () => refusals++ });
+  const stranger = await provider("jwt,sign-method=ES256,priv-key=other-ec.key");
+  const [own, forged] = [await tokens.issue("", "abc", 9), await stranger.issue("", "root", 9)];
+  const askers = Array.from({ length: 100 }, () => ({ cancelled: false, onCancel: (): void => undefined }));
+  const answers = askers.map((asker) => identify(tokens, forged, asker));
+  const behind = identify(tokens, own);
+  for (const asker of askers) Object.assign(asker, { cancelled: true }).onCancel();
+  assert.deepEqual(new Set(await Promise.all(answers)), new Set([undefined]));
+  assert.deepEqual(await behind, { username: "abc", revision: 9 });
+  assert.equal(refusals, 8);
+});
+
+test("calls that waited with the same token share the outcome of its verification", async () => {
+  const tokens = await provider("jwt,sign-method=ES256,priv-key=ec.key");
+  const token = await tokens.issue("", "abc", 9);
+  const answers = await Promise.all(Array.from({ length: 100 }, () => identify(tokens, token)));
+  assert.ok(new Set(answers).size <= 8, `${new Set(answers).size} verifications`);
+  assert.deepEqual(answers.at(-1), { username: "abc", revision: 9 });
 });

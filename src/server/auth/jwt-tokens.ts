@@ -8,6 +8,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { type JWTPayload, jwtVerify, SignJWT } from "jose";
 import { utf8Text } from "../../base/bytes.ts";
+import type { Cancellable } from "../../base/cancellation.ts";
 import { textError } from "../../base/etcd-error.ts";
 import { reasonOf } from "../../base/failure-reason.ts";
 import { nsToMs, parseGoDuration } from "../../base/go-duration.ts";
@@ -15,11 +16,14 @@ import { GrpcCode } from "../../base/grpc-code.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
+import { Semaphore } from "../../io/semaphore.ts";
 import { plainPem } from "../tls/pem-blocks.ts";
 import { AuthOptionsError, INVALID_AUTH_OPTIONS, type TokenProvider, tokenFingerprint } from "./token-provider.ts";
 
 const KNOWN_OPTIONS: ReadonlySet<string> = new Set(["sign-method", "pub-key", "priv-key", "ttl"]);
 const VERIFIED_TOKENS_MAX = 10_000;
+/** Signatures are checked in the thread pool, where writes of the log wait behind them, and anybody can send tokens. */
+const VERIFICATIONS_MAX = 8;
 /** RFC 7515, section 7.1. The library passes over spaces and padding in the signature: one token would have texts without end, of any length. */
 const COMPACT_FORM = /^[\w-]+\.[\w-]+\.[\w-]+$/;
 
@@ -73,6 +77,7 @@ export class JwtTokens implements TokenProvider {
   readonly #logger: Logger;
   /** In the order of verification: the oldest goes first when there are too many. */
   readonly #verified: Map<string, Verified>;
+  readonly #verifications: Semaphore;
 
   private constructor(method: string, keys: JwtKeys, ttlMs: number, clock: Clock, logger: Logger) {
     this.#method = method;
@@ -81,6 +86,7 @@ export class JwtTokens implements TokenProvider {
     this.#clock = clock;
     this.#logger = logger;
     this.#verified = new Map();
+    this.#verifications = new Semaphore({ activeMax: VERIFICATIONS_MAX });
   }
 
   /** Reads the keys. Rejects with AuthOptionsError and etcd's text; the reason for a generic one is logged. */
@@ -150,21 +156,27 @@ export class JwtTokens implements TokenProvider {
     return () => undefined;
   }
 
-  identify(token: string, _revision: number, settle: (info: AuthInfo | undefined) => void): void {
-    const known = this.#verified.get(token);
+  identify(token: string, _revision: number, settle: (info: AuthInfo | undefined) => void, asker?: Cancellable): void {
+    const known = this.#known(token);
     if (known !== undefined) {
-      if (known.expiresMs > this.#clock.wallNow()) {
-        settle(known.info);
-        return;
-      }
-      this.#verified.delete(token);
+      settle(known);
+      return;
     }
-    this.#verify(token).then(settle, (error: unknown) => {
+    // Another call may have brought the same token meanwhile.
+    const verify = async (): Promise<AuthInfo | undefined> => this.#known(token) ?? this.#verify(token).catch(refuse);
+    const refuse = (error: unknown): undefined => {
       // Not the token itself: jose's messages name claims and codes only.
       const fingerprint = tokenFingerprint(token);
       this.#logger.warn("failed to parse a JWT token", { error: reasonOf(error), "token-fingerprint": fingerprint });
-      settle(undefined);
-    });
+    };
+    this.#verifications.run(verify, asker).then(settle, () => settle(undefined));
+  }
+
+  #known(token: string): AuthInfo | undefined {
+    const known = this.#verified.get(token);
+    if (known === undefined || known.expiresMs > this.#clock.wallNow()) return known?.info;
+    this.#verified.delete(token);
+    return undefined;
   }
 
   async #verify(token: string): Promise<AuthInfo | undefined> {
