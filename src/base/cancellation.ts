@@ -7,6 +7,12 @@ export interface Cancellable {
   onCancel: (() => void) | undefined;
 }
 
+/** One that waits in a queue which clients share. */
+export interface Asker extends Cancellable {
+  /** Where it comes from, as `host:port`. */
+  readonly connection?: { readonly remoteAddress: string } | undefined;
+}
+
 interface Announcer {
   (): void;
   readonly listeners?: Set<() => void>;

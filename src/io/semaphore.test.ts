@@ -2,12 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { FakeCall } from "../../test/support/fake-call.ts";
+import type { Asker } from "../base/cancellation.ts";
 import { type Settlement, settlement } from "../base/settlement.ts";
 import { Semaphore } from "./semaphore.ts";
 
 function jobsOf(semaphore: Semaphore) {
   const begun = new Map<string, Settlement<string>>();
-  const run = (name: string, call?: FakeCall): Promise<string> =>
+  const run = (name: string, call?: Asker): Promise<string> =>
     semaphore.run(() => begun.set(name, settlement()).get(name)!.promise, call).catch((error: Error) => error.message);
   return { begun, run };
 }
@@ -46,4 +47,26 @@ test("who goes away gives up the place in the queue, but not a job that has begu
   begun.get("second")!.resolve("done");
   assert.equal(await second, "done");
   assert.deepEqual([...begun.keys()], ["first", "second"]);
+});
+
+const from = (remoteAddress: string): Asker => ({
+  cancelled: false,
+  onCancel: undefined,
+  connection: { remoteAddress },
+});
+
+test("hosts take turns, from however many ports they ask", async () => {
+  const semaphore = new Semaphore({ activeMax: 1 });
+  const addresses = ["a:1", "a:2", "a:3", "a:4", "[::1]:1", "[::1]:2", "b:1"];
+  const order: string[] = [];
+  await Promise.all(addresses.map((address) => semaphore.run(async () => order.push(address), from(address))));
+  assert.deepEqual(order, ["a:1", "a:2", "[::1]:1", "b:1", "a:3", "[::1]:2", "a:4"]);
+});
+
+test("a full queue refuses the host that has most of it, until the shares are even", async () => {
+  const semaphore = new Semaphore({ activeMax: 1, waitingMax: 4 });
+  const addresses = ["a:0", "a:1", "a:2", "a:3", "a:4", "a:5", "b:1", "b:2", "b:3"];
+  const outcomes = await Promise.allSettled(addresses.map((address) => semaphore.run(nextTurn, from(address))));
+  const refused = addresses.filter((_, i) => outcomes[i]!.status === "rejected");
+  assert.deepEqual(refused, ["a:1", "a:2", "a:5", "b:3"]);
 });

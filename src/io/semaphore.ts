@@ -1,49 +1,66 @@
-/** Lets a limited number of jobs run at once. The others wait in order, and leave when their asker goes away. */
-import { type Cancellable, whenCancelled } from "../base/cancellation.ts";
-import { etcdError } from "../base/etcd-error.ts";
+/**
+ * Lets a limited number of jobs run at once. The others wait, and leave when their asker goes away. The hosts of the askers take turns, so one that floods the
+ * queue delays little but its own jobs, which begin in order.
+ */
+import { type Asker, whenCancelled } from "../base/cancellation.ts";
+import { type EtcdError, etcdError } from "../base/etcd-error.ts";
+import { FairQueue } from "../base/fair-queue.ts";
+
+/** Ends a wait: the job begins, unless it is refused. */
+type Waiter = (refusal?: EtcdError) => void;
+
+/** Its address without the port. */
+function hostOf(asker: Asker | undefined): string {
+  return asker?.connection?.remoteAddress.replace(/:\d+$/, "") ?? "";
+}
 
 export class Semaphore {
   readonly #activeMax: number;
   readonly #waitingMax: number;
-  readonly #waiting: Set<() => void>;
+  readonly #waiting: FairQueue<Waiter>;
   #active: number;
 
   constructor(limits: { readonly activeMax: number; readonly waitingMax?: number }) {
     this.#activeMax = limits.activeMax;
     this.#waitingMax = limits.waitingMax ?? Number.POSITIVE_INFINITY;
-    this.#waiting = new Set();
+    this.#waiting = new FairQueue();
     this.#active = 0;
   }
 
-  /** A job that has begun is done to its end. Rejects with Canceled or RequestTooManyRequests for one that has not. */
-  async run<T>(job: () => Promise<T>, asker?: Cancellable): Promise<T> {
+  /**
+   * A job that has begun is done to its end. One that has not is rejected with Canceled, or with RequestTooManyRequests when the queue is full and its host
+   * has most of the places.
+   */
+  async run<T>(job: () => Promise<T>, asker?: Asker): Promise<T> {
     if (this.#active < this.#activeMax) this.#active++;
     else await this.#place(asker);
     try {
       return await job();
     } finally {
       // Whoever ends hands its place over.
-      const [next] = this.#waiting;
+      const next = this.#waiting.shift();
       if (next === undefined) this.#active--;
       else next();
     }
   }
 
-  #place(asker: Cancellable | undefined): Promise<void> {
+  #place(asker: Asker | undefined): Promise<void> {
     if (asker?.cancelled) throw etcdError("Canceled");
-    if (this.#waiting.size >= this.#waitingMax) throw etcdError("RequestTooManyRequests");
+    const host = hostOf(asker);
+    if (this.#waiting.size >= this.#waitingMax) {
+      const displaced = this.#waiting.displaceFor(host);
+      if (displaced === undefined) throw etcdError("RequestTooManyRequests");
+      displaced(etcdError("RequestTooManyRequests"));
+    }
     return new Promise((resolve, reject) => {
-      const leave = (): void => {
-        this.#waiting.delete(begin);
-        reject(etcdError("Canceled"));
-      };
-      const forget = asker && whenCancelled(asker, leave);
-      const begin = (): void => {
-        this.#waiting.delete(begin);
+      const waiter: Waiter = (refusal) => {
+        this.#waiting.delete(host, waiter);
         forget?.();
-        resolve();
+        if (refusal === undefined) resolve();
+        else reject(refusal);
       };
-      this.#waiting.add(begin);
+      const forget = asker && whenCancelled(asker, () => waiter(etcdError("Canceled")));
+      this.#waiting.add(host, waiter);
     });
   }
 }

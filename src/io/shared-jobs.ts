@@ -1,9 +1,9 @@
 /** Those who ask for the same at the same time share one job (Go's singleflight). It is cancelled when the last of them has gone away. */
-import { type Cancellable, whenCancelled } from "../base/cancellation.ts";
+import { type Asker, whenCancelled } from "../base/cancellation.ts";
 import { etcdError } from "../base/etcd-error.ts";
 import { type Settlement, settlement } from "../base/settlement.ts";
 
-interface Job<T> extends Cancellable {
+interface Job<T> extends Asker {
   cancelled: boolean;
   readonly outcomes: Set<Settlement<T>>;
 }
@@ -12,9 +12,9 @@ export class SharedJobs<T> {
   readonly #jobs: Map<string, Job<T>> = new Map();
 
   /** `start` is called unless a job of this key runs. Rejects with Canceled as soon as the asker goes away. */
-  async run(key: string, start: (askers: Cancellable) => Promise<T>, asker?: Cancellable): Promise<T> {
+  async run(key: string, start: (askers: Asker) => Promise<T>, asker?: Asker): Promise<T> {
     if (asker?.cancelled) throw etcdError("Canceled");
-    const job = this.#jobs.get(key) ?? this.#start(key, start);
+    const job = this.#jobs.get(key) ?? this.#start(key, start, asker);
     const outcome = settlement<T>();
     job.outcomes.add(outcome);
     const leave = (): void => {
@@ -33,8 +33,8 @@ export class SharedJobs<T> {
     }
   }
 
-  #start(key: string, start: (askers: Cancellable) => Promise<T>): Job<T> {
-    const job: Job<T> = { cancelled: false, onCancel: undefined, outcomes: new Set() };
+  #start(key: string, start: (askers: Asker) => Promise<T>, first: Asker | undefined): Job<T> {
+    const job: Job<T> = { cancelled: false, onCancel: undefined, connection: first?.connection, outcomes: new Set() };
     const end = (settle: (outcome: Settlement<T>) => void): void => {
       this.#forget(key, job);
       for (const outcome of job.outcomes) settle(outcome);

@@ -297,3 +297,15 @@ test("verified credentials are bound to user, hash, password and revision", () =
   const other = new VerifiedCredentials((length) => new Uint8Array(length));
   assert.notDeepEqual(other.digest("alice", utf8("h"), "p"), digest("alice", "h", "p"));
 });
+
+test("a host that fills the queue with wrong passwords does not keep another one from logging in", async () => {
+  const check = (password: string, remoteAddress: string) =>
+    authenticator.checkPassword("alice", password, {
+      cancelled: false,
+      onCancel: undefined,
+      connection: { remoteAddress },
+    });
+  const guesses = Promise.allSettled(["a", "b", "c", "d", "e"].map((guess, port) => check(guess, `10.0.0.9:${port}`)));
+  assert.equal(await check("right", "10.0.0.1:1"), store.revision);
+  await guesses;
+});

@@ -7,7 +7,7 @@
  */
 
 import { latin1 } from "../../base/bytes.ts";
-import type { Cancellable } from "../../base/cancellation.ts";
+import type { Asker, Cancellable } from "../../base/cancellation.ts";
 import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
 import type { AuthOutcome } from "../../core/apply/auth-requests.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
@@ -83,7 +83,7 @@ export class Authenticator {
   }
 
   /** The auth revision at which the password is right; rejects with an EtcdError when it is not. */
-  async checkPassword(username: string, password: string, asker?: Cancellable): Promise<number> {
+  async checkPassword(username: string, password: string, asker?: Asker): Promise<number> {
     const found = this.#store.credential(username);
     if (!found.ok) {
       const error = etcdError(found.refusal);
@@ -93,7 +93,7 @@ export class Authenticator {
     const { hash, revision } = found.value;
     const digest = this.#verified.digest(username, hash, password);
     if (this.#verified.has(revision, username, digest)) return revision;
-    const check = async (askers: Cancellable): Promise<boolean> => {
+    const check = async (askers: Asker): Promise<boolean> => {
       const isRight = await this.#passwords.compare(password, hash, askers);
       // Also if nobody waits any more: a client whose deadline is shorter than bcrypt gets in with its next try.
       if (isRight) this.#verified.remember(revision, username, digest);
@@ -106,7 +106,7 @@ export class Authenticator {
   }
 
   /** The bcrypt hash for a new password, in base64 as requests carry it. */
-  async hashPassword(password: string, asker?: Cancellable): Promise<string> {
+  async hashPassword(password: string, asker?: Asker): Promise<string> {
     return base64(await this.#passwords.hash(password, asker));
   }
 

@@ -8,7 +8,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { type JWTPayload, jwtVerify, SignJWT } from "jose";
 import { utf8Text } from "../../base/bytes.ts";
-import type { Cancellable } from "../../base/cancellation.ts";
+import type { Asker } from "../../base/cancellation.ts";
 import { textError } from "../../base/etcd-error.ts";
 import { reasonOf } from "../../base/failure-reason.ts";
 import { nsToMs, parseGoDuration } from "../../base/go-duration.ts";
@@ -156,7 +156,7 @@ export class JwtTokens implements TokenProvider {
     return () => undefined;
   }
 
-  identify(token: string, _revision: number, settle: (info: AuthInfo | undefined) => void, asker?: Cancellable): void {
+  identify(token: string, _revision: number, settle: (info: AuthInfo | undefined) => void, asker?: Asker): void {
     const known = this.#known(token);
     if (known !== undefined) {
       settle(known);

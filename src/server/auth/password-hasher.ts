@@ -1,14 +1,14 @@
 /**
  * bcrypt off the event loop: the native addon on the thread pool, or its JavaScript twin in slices where the addon does not load.
  * At most `active` hashes run at once, so that logins never starve file writes of pool threads, and at most `waiting` queue up;
- * beyond that a request is refused with etcd's own "too many requests". One whose asker goes away leaves the queue.
+ * beyond that a request of the host that has most of them is refused with etcd's own "too many requests". One whose asker goes away leaves the queue.
  *
  * Hashes carry the prefix $2a$ as Go's do. Passwords count up to 72 bytes: longer ones cannot be set, and are cut when compared, as in Go.
  */
 
 import { createRequire } from "node:module";
 import { utf8, utf8Text } from "../../base/bytes.ts";
-import type { Cancellable } from "../../base/cancellation.ts";
+import type { Asker } from "../../base/cancellation.ts";
 import { textError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import type { Logger } from "../../io/logger.ts";
@@ -109,7 +109,7 @@ export class PasswordHasher {
   }
 
   /** Hash with a fresh salt. Rejects for passwords beyond 72 bytes with the text of Go's bcrypt. */
-  async hash(password: string, asker?: Cancellable): Promise<Uint8Array> {
+  async hash(password: string, asker?: Asker): Promise<Uint8Array> {
     if (utf8(password).length > PASSWORD_BYTES_MAX) {
       throw textError(GrpcCode.Unknown, "bcrypt: password length exceeds 72 bytes");
     }
@@ -123,7 +123,7 @@ export class PasswordHasher {
   }
 
   /** False also when `hash` is none of bcrypt's. Bytes behind the hash, often a line break, are ignored as in Go. */
-  compare(password: string, hash: Uint8Array, asker?: Cancellable): Promise<boolean> {
+  compare(password: string, hash: Uint8Array, asker?: Asker): Promise<boolean> {
     return this.#threads.run(() => this.#bcrypt.compare(password, utf8Text(hash.subarray(0, HASH_BYTES))), asker);
   }
 }

@@ -1,6 +1,6 @@
 /** What kinds of tokens have in common (etcd auth.TokenProvider). */
 import { createHash } from "node:crypto";
-import type { Cancellable } from "../../base/cancellation.ts";
+import type { Asker } from "../../base/cancellation.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 
 export interface TokenProvider {
@@ -18,7 +18,7 @@ export interface TokenProvider {
    * Whose token it is, undefined when it is not valid. `revision` is the present auth revision. May settle before it returns, and waits for nothing long once
    * the asker has gone away.
    */
-  identify(token: string, revision: number, settle: (info: AuthInfo | undefined) => void, asker?: Cancellable): void;
+  identify(token: string, revision: number, settle: (info: AuthInfo | undefined) => void, asker?: Asker): void;
   /** A token that ends after a time without use is in use until the returned function is called. */
   hold(token: string): () => void;
 }
