@@ -6,6 +6,7 @@ import type { CallListener } from "../../net/transport/client/grpc-client-call.t
 import type { GrpcMethod, ServerCall, UnaryMethod } from "../../net/transport/grpc/server-call.ts";
 import type { MethodInfo } from "../../proto/message-codec.ts";
 import { CallScope } from "../call-scope.ts";
+import { chargeRequest } from "../held-bytes.ts";
 import { statusOf, type Upstream } from "../upstream.ts";
 
 /** Each method of a service, unary or with a stream of replies. */
@@ -26,6 +27,7 @@ export function forwardUnary(upstream: Upstream, path: string): UnaryMethod {
     handle(call, message) {
       // The message is a view of a receive buffer, and the call may have to wait.
       const request = message.slice();
+      chargeRequest(call, request);
       upstream.unary(path, request, CallScope.of(call)).then(
         (reply) => call.reply(reply),
         (error: unknown) => call.fail(statusOf(error)),
@@ -42,6 +44,7 @@ function replyStream(upstream: Upstream, path: string): GrpcMethod {
       setCallbacks(call, {
         onMessage: (message) => {
           const request = message.slice();
+          chargeRequest(call, request);
           call.onMessage = undefined;
           void pass(upstream, path, request, call, scope);
         },

@@ -23,6 +23,7 @@ import {
 } from "../../proto/generated/rpc.ts";
 import type { MessageCodec, MethodInfo } from "../../proto/message-codec.ts";
 import { CallScope } from "../call-scope.ts";
+import { chargeRequest, decodedTxnBytes } from "../held-bytes.ts";
 import { writesOf } from "../leasing/leasing-requests.ts";
 import type { ProxyCounters } from "../proxy-counters.ts";
 import { statusOf, type Upstream } from "../upstream.ts";
@@ -52,7 +53,10 @@ export function kvProxy(options: KvProxyOptions): Map<string, GrpcMethod> {
       KVService.deleteRange.path,
       method(DeleteRangeRequest, (request, bytes, scope) => proxy.deleteRange(request, bytes, scope)),
     ],
-    [KVService.txn.path, method(TxnRequest, (request, bytes, scope) => proxy.txn(request, bytes, scope))],
+    [
+      KVService.txn.path,
+      method(TxnRequest, (request, bytes, scope) => proxy.txn(request, bytes, scope), decodedTxnBytes),
+    ],
     [
       KVService.compact.path,
       method(CompactionRequest, (request, bytes, scope) => proxy.compact(request, bytes, scope)),
@@ -71,6 +75,7 @@ export function kvProxy(options: KvProxyOptions): Map<string, GrpcMethod> {
 function method<Q extends object>(
   codec: MessageCodec<Q>,
   answer: (request: Q, bytes: Uint8Array, scope: CallScope) => Promise<Uint8Array>,
+  decodedBytes?: (request: Q) => number,
 ): GrpcMethod {
   return {
     kind: "unary",
@@ -83,6 +88,7 @@ function method<Q extends object>(
         call.fail(malformedRequest(error));
         return;
       }
+      chargeRequest(call, bytes, decodedBytes?.(request));
       void reply(call, answer(request, bytes, CallScope.of(call)));
     },
   };

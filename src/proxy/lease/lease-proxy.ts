@@ -16,6 +16,7 @@ import {
 } from "../../proto/generated/rpc.ts";
 import { CallScope } from "../call-scope.ts";
 import { forwardUnary } from "../grpc/forwarding.ts";
+import { chargeRequest } from "../held-bytes.ts";
 import type { KeyNamespace } from "../kv/key-namespace.ts";
 import { SharedLinks } from "../shared-links.ts";
 import { UnansweredRequests } from "../unanswered-requests.ts";
@@ -100,6 +101,7 @@ function timeToLive(upstream: Upstream, space: KeyNamespace): GrpcMethod {
   return {
     kind: "unary",
     handle(call, message) {
+      chargeRequest(call, message);
       answer(message.slice(), CallScope.of(call)).then(
         (reply) => call.reply(reply),
         (error: unknown) => call.fail(statusOf(error)),

@@ -20,6 +20,7 @@ import {
   WatchService,
 } from "../../proto/generated/rpc.ts";
 import { CallScope } from "../call-scope.ts";
+import { watchBytes } from "../held-bytes.ts";
 import type { KvLayer } from "../kv/kv-layer.ts";
 import type { ProxyCounters } from "../proxy-counters.ts";
 import { UnansweredRequests } from "../unanswered-requests.ts";
@@ -49,6 +50,8 @@ const TOO_FAR_BEHIND = {
 };
 /** Of both ends of a range. Members take messages of 512 KiB at least, and end the stream that all watches of a token share at one that is too large. */
 const KEY_BYTES_MAX = 256 * 1024;
+/** Decoded, with its promises; beside its bytes. */
+const WAITING_REQUEST_BYTES = 768;
 /** Between two attempts to ask a cluster that is away. */
 const RETRY_MS = 100;
 const NO_HEADER: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
@@ -79,6 +82,8 @@ class WatchProxyStream implements ClientStream {
   readonly #watches: Map<number, ClientWatch>;
   /** Requests are taken one after the other: a permission may have to be asked for. */
   #queue: Promise<void>;
+  /** Of the watches, and of the requests in the queue. */
+  #heldBytes: number;
   #nextId: number;
   #closed: boolean;
 
@@ -91,6 +96,7 @@ class WatchProxyStream implements ClientStream {
     this.#logger = logger;
     this.#watches = new Map();
     this.#queue = Promise.resolve();
+    this.#heldBytes = 0;
     this.#nextId = 0;
     this.#closed = false;
   }
@@ -103,7 +109,13 @@ class WatchProxyStream implements ClientStream {
         const request = decoded(this, WatchRequest.decode, message.slice(), malformedMessage);
         if (request === undefined) return;
         unanswered.add();
-        this.#queue = this.#queue.then(() => this.#handle(request)).then(() => unanswered.answered());
+        const bytes = WAITING_REQUEST_BYTES + message.length;
+        this.#hold(bytes);
+        const answered = (): void => {
+          this.#hold(-bytes);
+          unanswered.answered();
+        };
+        this.#queue = this.#queue.then(() => this.#handle(request)).then(answered);
       },
       onHalfClose: () => {
         this.#queue = this.#queue.then(() => this.fail({ code: GrpcCode.Canceled, message: "context canceled" }));
@@ -111,8 +123,13 @@ class WatchProxyStream implements ClientStream {
     });
   }
 
-  forget({ id }: ClientWatch): void {
-    this.#watches.delete(id);
+  forget(watch: ClientWatch): void {
+    if (this.#watches.delete(watch.id)) this.#hold(-watchBytes(watch));
+  }
+
+  #hold(moreBytes: number): void {
+    this.#heldBytes += moreBytes;
+    this.#call.charge.set("watches", this.#heldBytes);
   }
 
   fail(status: { readonly code: GrpcCode; readonly message: string }): void {
@@ -155,6 +172,7 @@ class WatchProxyStream implements ClientStream {
     const id = request.watchId === 0 ? this.#freeId() : request.watchId;
     const watch = new ClientWatch({ id, request, token, requireLeader, stream: this });
     this.#watches.set(watch.id, watch);
+    this.#hold(watchBytes(watch));
     this.#ranges.add(watch);
     this.#logger.debug("create watcher", {
       key: utf8Text(request.key),
