@@ -5,7 +5,7 @@ import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { removeChange } from "../../src/core/membership/conf-change-context.ts";
 import { createMember } from "../../src/core/membership/member.ts";
 import { saveMember } from "../../src/core/membership/membership-store.ts";
-import { EntryType, NONE } from "../../src/core/raft/types.ts";
+import { EntryType, MessageType, NONE, newMessage } from "../../src/core/raft/types.ts";
 import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
 import { PutRequest } from "../../src/proto/generated/rpc.ts";
 import { CONFIG } from "./cluster.ts";
@@ -175,6 +175,16 @@ async function stalledRemoval(whom: "leader" | "follower") {
   leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 3000 });
   return { cluster, member, removal };
 }
+
+test("the leader of two syncs the removal of the other one first, also if it steps down in the turn of the commit", async () => {
+  const { cluster, member } = await stalledRemoval("follower");
+  const from = member.state.cluster.members().find(({ id }) => id !== member.memberId)!.id;
+  const term = member.node.basicStatus().hardState.term + 1;
+  member.node.step({ ...newMessage(MessageType.MsgAppResp, member.memberId), from, term });
+  const isAlone = (): boolean => member.state.cluster.members().length === 1;
+  assert.ok(!(await cluster.runUntil(isAlone, 2900)), "not applied while the log stands still");
+  assert.ok(await cluster.runUntil(() => isAlone() && member.isLeader, 20_000), "it leads afterwards");
+});
 
 test("the leader of two keeps its leadership while it syncs the removal of the other one", async () => {
   const { cluster, member, removal } = await stalledRemoval("follower");

@@ -39,8 +39,8 @@ export class CommitBarrier {
   }
 
   /** Raft is ready with a new hard state, which the log is given in this turn. No message of that Ready has left yet. */
-  hardStateChanged(): void {
-    if (this.#isClosed || !this.#isLeftAlone()) return;
+  hardStateChanged(hasSteppedDown: boolean): void {
+    if (this.#isClosed || !this.#isLeftAlone(hasSteppedDown)) return;
     this.#isClosed = true;
     this.#clock.nextTurn(() => {
       this.#owner.sync().then(
@@ -51,14 +51,14 @@ export class CommitBarrier {
     });
   }
 
-  /** By a removal that this leader has committed, and not applied yet. */
-  #isLeftAlone(): boolean {
+  /** By a removal that this leader has committed, and not applied yet. It may have stepped down in the turn of that commit. */
+  #isLeftAlone(hasSteppedDown: boolean): boolean {
     const node = this.#node;
-    if (node.voterCount !== 2 || node.confChangeObstacle !== "unapplied change") return false;
-    const { applied, config } = node.status();
+    if (node.voterCount !== 2 || !(hasSteppedDown || node.confChangeObstacle === "unapplied change")) return false;
+    const { applied, config, hardState } = node.status();
     const other = config.confState().voters.find((id) => id !== node.id);
-    return node.entriesAfter(applied).some(({ type, data }) => {
-      if (type !== EntryType.EntryConfChange) return false;
+    return node.entriesAfter(applied).some(({ type, index, data }) => {
+      if (type !== EntryType.EntryConfChange || index > hardState.commit) return false;
       const change = ConfChange.decode(data);
       return change.type === ConfChangeType.ConfChangeRemoveNode && change.nodeId === other;
     });

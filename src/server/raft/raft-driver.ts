@@ -256,6 +256,7 @@ export class RaftDriver {
   /** True when it had entries to apply. */
   #processReady(): boolean {
     const ready = this.#node.ready();
+    const wasLeader = this.#leader === this.#id;
     if (ready.softState !== undefined) {
       this.#leader = ready.softState.lead;
       this.#consumer.softState({ leader: ready.softState.lead, isLeader: ready.softState.lead === this.#id });
@@ -265,7 +266,7 @@ export class RaftDriver {
       }
     }
     for (const { requestCtx, index } of ready.readStates) this.#consumer.readState(requestCtx, index);
-    if (ready.hardState !== undefined) this.#barrier.hardStateChanged();
+    if (ready.hardState !== undefined) this.#barrier.hardStateChanged(wasLeader && this.#leader !== this.#id);
     const work: Message[] = [];
     for (const message of ready.messages) {
       if (message.to === LOCAL_APPEND_THREAD || message.to === LOCAL_APPLY_THREAD) work.push(message);
