@@ -78,6 +78,7 @@ const EMPTY_GETS = {
 };
 const LONG_HEAD = `GET /version HTTP/1.1\r\nHost: test\r\nLong: ${LONG_TEXT}`;
 const ENDLESS_WATCH = '{"create_request":{"key":"aw=="}}';
+const GETS_AS_JSON = JSON.stringify({ success: Array(16).fill({ request_range: { key: btoa("large") } }) });
 const EACH = Number.POSITIVE_INFINITY;
 const WEBSOCKET =
   "GET /v3/watch HTTP/1.1\r\nHost: test\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n" +
@@ -104,6 +105,17 @@ export const HOARDERS: readonly Hoarder[] = [
     connections: 1,
     begin: streams("/v3/kv/range", utf8(`{"key":"${btoa("large")}"}`)),
   },
+  ...["HTTP/1.0", "HTTP/1.1"].map(
+    (version): Hoarder => ({
+      name: `gets as JSON over ${version} that stay in the socket`,
+      bytesPerRequest: 16 * MEGABYTE,
+      connections: EACH,
+      readsNothing: true,
+      begin: connectionsWith(
+        `POST /v3/kv/txn ${version}\r\nHost: test\r\nContent-Length: ${GETS_AS_JSON.length}\r\n\r\n${GETS_AS_JSON}`,
+      ),
+    }),
+  ),
   {
     name: "transactions that write and get, without a window",
     bytesPerRequest: MEGABYTE,

@@ -13,6 +13,8 @@ import { jsonPieces, wholeJson } from "./json-pieces.ts";
 const JSON_TYPE = "application/json";
 /** A client that reads as fast as it is written to would never make the writer wait. */
 const WRITTEN_BYTES_PER_TURN = 512 * 1024;
+/** A piece of JSON holds a whole value, however large: as it came, as text, and as bytes. */
+const PIECE_COPIES = 3;
 /** What the metadata of an answered call becomes. */
 const ANSWERED: Readonly<Record<string, string>> = {
   "content-type": JSON_TYPE,
@@ -166,7 +168,10 @@ export class GatewayAnswer implements GatewayReceiver {
   async #respondInPieces(message: ArrivingMessage): Promise<void> {
     const codec = this.#route.response as MessageCodec<object>;
     this.#start();
-    for await (const text of jsonPieces(codec, message, this.#clock)) await this.#exchange.write(utf8(text));
+    for await (const text of jsonPieces(codec, message, this.#clock)) {
+      this.#exchange.charge.set("json", PIECE_COPIES * text.length);
+      await this.#exchange.write(utf8(text));
+    }
     this.#exchange.end();
   }
 
