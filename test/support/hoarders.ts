@@ -219,6 +219,13 @@ export const HOARDERS: readonly Hoarder[] = [
     begin: observers(100_000),
   },
   {
+    name: "pipelined requests of HTTP/1.1 whose answers stay in the socket",
+    bytesPerRequest: 8 * MEGABYTE,
+    connections: EACH,
+    readsNothing: true,
+    begin: connectionsWith("GET /metrics HTTP/1.1\r\nHost: test\r\n\r\n".repeat(1500)),
+  },
+  {
     name: "half-sent heads of HTTP/1.1",
     bytesPerRequest: MEGABYTE,
     connections: EACH,

@@ -22,6 +22,8 @@ const CHECK_INTERVAL_MS = 1000;
 const IDLE_TIMEOUT_MS = 120_000;
 /** Requests of one connection that wait for their answers, from which on no more are read: Go's server reads one at a time. */
 const UNANSWERED_MAX = 100;
+/** What node:http makes of a request. One read may bring thousands. */
+const PIPELINED_BYTES = 4096;
 /** How long a connection waits for a response after the client has closed its half. */
 const HALF_CLOSED_MS_MAX = 1000;
 
@@ -136,8 +138,11 @@ export class Http1Server {
 
   #limitUnanswered(socket: ReadSocket, response: ServerResponse): void {
     const count = (by: number): number => {
-      const unanswered = (this.#unanswered.get(socket) ?? 0) + by;
+      const before = this.#unanswered.get(socket) ?? 0;
+      const unanswered = before + by;
       this.#unanswered.set(socket, unanswered);
+      // Those behind the one that is being served.
+      if (Math.min(before, unanswered) > 0) this.#clients.get(socket)?.account.add(by * PIPELINED_BYTES);
       return unanswered;
     };
     // Past node:http, which knows nothing of it: its own pause ends with the next answer.
