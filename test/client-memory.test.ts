@@ -158,3 +158,20 @@ test("heads of HTTP/1.1 count while they arrive, and until their connection's ne
   await sendUntil("\r\nConnection: Upgrade\r\nUpgrade: other\r\n\r\n", isOne);
   await sendUntil(`${head}\r\n`, (bytes) => bytes === 0);
 });
+
+test("a body of HTTP/1.1 that nobody reads yet counts with each of its chunks", async (t) => {
+  const { port, counted } = await filledMember(t);
+  const socket = connect(port, "127.0.0.1").resume();
+  t.after(() => socket.destroy());
+  const watch = '{"create_request":{"key":"aw=="}}';
+  socket.write(`POST /v3/watch HTTP/1.1\r\nHost: test\r\nContent-Length: ${watch.length}\r\n\r\n${watch}`);
+  socket.write(
+    `POST /v3/kv/put HTTP/1.1\r\nHost: test\r\nTransfer-Encoding: chunked\r\n\r\n${"1\r\n \r\n".repeat(10_000)}`,
+  );
+  await untilSteady(counted);
+  // Node 26 joins the chunks of one read.
+  const { bytes } = await counted();
+  assert.ok(bytes > (parseInt(process.versions.node, 10) < 24 ? 2_000_000 : 10_000), `${bytes} bytes`);
+  socket.destroy();
+  await until(async () => (await counted()).bytes === 0);
+});

@@ -11,6 +11,7 @@ import { Charge } from "../socket/charge.ts";
 import type { ClientMemory } from "../socket/client-memory.ts";
 import type { TransportLimits } from "../socket/limits.ts";
 import { socketInfo } from "../socket/socket-info.ts";
+import { CountedRequest } from "./counted-request.ts";
 import { type HttpHandler, headerOf, serveExchange, splitTarget } from "./http-exchange.ts";
 import { type Http1Client, Http1Exchange } from "./http1-exchange.ts";
 import { LongHeads } from "./long-heads.ts";
@@ -44,7 +45,7 @@ interface Client extends Http1Client {
 }
 
 export class Http1Server {
-  readonly #server: Server;
+  readonly #server: Server<typeof CountedRequest>;
   readonly #options: Http1ServerOptions;
   readonly #clients: WeakMap<Socket, Client>;
   /** The last one of each connection. */
@@ -69,8 +70,13 @@ export class Http1Server {
         connectionsCheckingInterval: Math.min(CHECK_INTERVAL_MS, limits.http1HeaderTimeoutMs),
         maxHeaderSize: limits.headerListBytesMax,
         keepAliveTimeout: IDLE_TIMEOUT_MS,
+        IncomingMessage: CountedRequest,
       },
-      (request, response) => this.#onRequest(request, response),
+      (request, response) => {
+        request.countIn(this.#clients.get(request.socket)?.account);
+        response.once("close", () => request.countIn(undefined));
+        this.#onRequest(request, response);
+      },
     );
     // Leaves it to each socket's `allowHalfOpen`. The switch is old, though not documented.
     Object.assign(this.#server, { httpAllowHalfOpen: true });
