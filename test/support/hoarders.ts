@@ -177,6 +177,12 @@ export const HOARDERS: readonly Hoarder[] = [
     begin: streams("/v3/kv/put", HALF_JSON, { ends: false }),
   },
   {
+    name: "JSON of many empty operations",
+    bytesPerRequest: 4 * MEGABYTE,
+    connections: 10,
+    begin: streams("/v3/kv/txn", utf8(`{"success":[${"{},".repeat(100_000)}{}]}`)),
+  },
+  {
     name: "half-sent JSON over HTTP/1.1",
     bytesPerRequest: MEGABYTE,
     connections: EACH,

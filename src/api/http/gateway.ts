@@ -11,6 +11,7 @@ import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { LongJobs } from "../../io/long-jobs.ts";
+import { Semaphore } from "../../io/semaphore.ts";
 import type { Tracer } from "../../net/tracing/tracer.ts";
 import type { GrpcMethod, GrpcRouter } from "../../net/transport/grpc/server-call.ts";
 import { ClientGoneError, type HttpExchange, type HttpHandler } from "../../net/transport/http/http-exchange.ts";
@@ -37,11 +38,18 @@ export interface GatewayOptions {
 const BODY_TIMEOUT_MS = 300_000;
 /** JSON may be longer than the message: base64, escapes, white space. */
 const JSON_FACTOR = 4;
+/** Of large requests, at a time. */
+const CONVERSIONS_MAX = 2;
 
 /** The handler of everything below /v3/. */
 export function gatewayHandler(options: GatewayOptions): HttpHandler {
   const { clock } = options;
-  const inputs = { bytesMax: options.messageBytesMax * JSON_FACTOR, clock, jobs: new LongJobs(clock) };
+  const inputs = {
+    bytesMax: options.messageBytesMax * JSON_FACTOR,
+    clock,
+    jobs: new LongJobs(clock),
+    conversions: new Semaphore({ activeMax: CONVERSIONS_MAX }),
+  };
   return (exchange) => {
     const route = GATEWAY_ROUTES.get(exchange.path);
     const method = route === undefined ? undefined : options.methods.get(route.path);
@@ -60,7 +68,7 @@ export function gatewayHandler(options: GatewayOptions): HttpHandler {
       return;
     }
     const announcedBytes = Number(exchange.header("content-length")) || 0;
-    const body = { pieces: exchange.bodyStream(), announcedBytes, charge: exchange.charge };
+    const body = { pieces: exchange.bodyStream(), announcedBytes, charge: exchange.charge, asker: exchange };
     const input = new JsonInput(body, route.request as MessageCodec<object>, inputs);
     // A timeout of zero counts as none, as in grpc-gateway.
     const request = new GatewayRequest(exchange, route, input, options, timeoutMs === 0 ? undefined : timeoutMs);

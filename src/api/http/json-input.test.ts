@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as settled } from "node:timers/promises";
+import { FakeCall } from "../../../test/support/fake-call.ts";
 import { steppedClock } from "../../../test/support/stepped-clock.ts";
 import { utf8 } from "../../base/bytes.ts";
 import type { Clock } from "../../io/clock.ts";
 import { LongJobs } from "../../io/long-jobs.ts";
 import { NodeClock } from "../../io/node/clock.ts";
+import { Semaphore } from "../../io/semaphore.ts";
 import { Charge } from "../../net/transport/socket/charge.ts";
 import { TxnRequest } from "../../proto/generated/rpc.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
@@ -34,9 +36,9 @@ function openStream(text: string, pieceBytes: number, clock: Clock, jobs = new L
     assert.fail("waits for more than was sent");
   })();
   return new JsonInput(
-    { pieces: source, announcedBytes: 0, charge: new Charge() },
+    { pieces: source, announcedBytes: 0, charge: new Charge(), asker: new FakeCall() },
     TxnRequest as MessageCodec<object>,
-    { bytesMax: 1 << 20, clock, jobs },
+    { bytesMax: 1 << 20, clock, jobs, conversions: new Semaphore({ activeMax: 2 }) },
   );
 }
 
@@ -68,12 +70,13 @@ test("others get their turn while a request of very many small messages is read"
       yield body;
     })();
     const input = new JsonInput(
-      { pieces: source, announcedBytes: 0, charge: new Charge() },
+      { pieces: source, announcedBytes: 0, charge: new Charge(), asker: new FakeCall() },
       TxnRequest as MessageCodec<object>,
       {
         bytesMax: 1 << 20,
         clock,
         jobs: new LongJobs(clock),
+        conversions: new Semaphore({ activeMax: 2 }),
       },
     );
     const read = await input.next();

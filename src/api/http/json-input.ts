@@ -2,9 +2,13 @@
  * Messages from the bodies of gateway requests: the values of a stream of JSON one after the other, each turned into the bytes of its
  * protobuf message. Refusals have the words of Go's encoding/json (not JSON) and protojson (not this message).
  */
+import type { Asker } from "../../base/cancellation.ts";
+import { EtcdError } from "../../base/etcd-error.ts";
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
 import type { LongJobs } from "../../io/long-jobs.ts";
+import type { Semaphore } from "../../io/semaphore.ts";
+import { ClientGoneError } from "../../net/transport/http/http-exchange.ts";
 import type { Charge } from "../../net/transport/socket/charge.ts";
 import { readJsonMessage } from "../../proto/json-reader.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
@@ -24,6 +28,8 @@ export interface JsonSource {
   readonly announcedBytes: number;
   /** Has the value that is arriving, or else the last one: whoever got its message may keep that. */
   readonly charge: Charge;
+  /** A large value that waits for its conversion is dropped when this one goes away. */
+  readonly asker: Asker;
 }
 
 export interface JsonInputOptions {
@@ -32,6 +38,8 @@ export interface JsonInputOptions {
   readonly clock: Clock;
   /** Shared by all inputs: hundreds of large requests hold the event loop no longer than one. */
   readonly jobs: LongJobs;
+  /** For large values, shared too: one that is being converted may take twenty times its size. */
+  readonly conversions: Semaphore;
 }
 
 export type InputResult =
@@ -42,13 +50,15 @@ export type InputResult =
   /** The value is larger than allowed. */
   | { readonly kind: "oversized" };
 
-/** Reads messages of one type. `next` must be awaited before it is called again. Rejects with what the source rejects with. */
+/** Reads messages of one type. `next` must be awaited before it is called again. Rejects with what the source rejects with, or with ClientGoneError. */
 export class JsonInput {
   readonly #source: AsyncIterator<Uint8Array>;
   readonly #codec: MessageCodec<object>;
   readonly #bytesMax: number;
   readonly #clock: Clock;
   readonly #jobs: LongJobs;
+  readonly #conversions: Semaphore;
+  readonly #asker: Asker;
   readonly #announcedBytes: number;
   readonly #charge: Charge;
   readonly #scanner: JsonScanner;
@@ -66,6 +76,8 @@ export class JsonInput {
     this.#bytesMax = options.bytesMax;
     this.#clock = options.clock;
     this.#jobs = options.jobs;
+    this.#conversions = options.conversions;
+    this.#asker = source.asker;
     this.#charge = source.charge;
     this.#scanner = new JsonScanner();
     this.#buffer = new GrowingBytes();
@@ -127,15 +139,19 @@ export class JsonInput {
   }
 
   async #messageOf(value: Uint8Array): Promise<InputResult> {
-    const steps = encodeJson(this.#codec, value);
-    try {
+    const isLong = value.length > SHORT_BYTES;
+    const convert = async (): Promise<InputResult> => {
+      const steps = encodeJson(this.#codec, value);
       for (;;) {
-        const step = value.length > SHORT_BYTES ? await this.#jobs.run(() => steps.next()) : steps.next();
+        const step = isLong ? await this.#jobs.run(() => steps.next()) : steps.next();
         if (step.done) return { kind: "message", bytes: step.value };
       }
+    };
+    try {
+      return await (isLong ? this.#conversions.run(convert, this.#asker) : convert());
     } catch (error) {
       if (error instanceof ProtoError) return { kind: "error", reason: error.message };
-      throw error;
+      throw error instanceof EtcdError ? new ClientGoneError("the client went away") : error;
     }
   }
 }
