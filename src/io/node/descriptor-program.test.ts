@@ -50,7 +50,8 @@ test("programs that follow each other share a thread, and a thread that was lost
 test("a large heap needs no thread, large buffers do", async (t) => {
   const workers = startedWorkers(t);
   const spare = new ProgramThread(0);
-  const held: unknown[] = Array.from({ length: 2500 }, () => new Array(10_000).fill(0.5));
+  const numbers = Array.from({ length: 10_000 }, () => 0.5);
+  const held: unknown[] = Array.from({ length: 2500 }, () => numbers.slice());
   await runOnDescriptor(...exitWith(0), spare);
   assert.equal(workers.length, 0);
   held.push(Buffer.alloc(200e6, 1));
