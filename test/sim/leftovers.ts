@@ -5,7 +5,8 @@ import type { LongCalls } from "./long-calls.ts";
 import type { SimulatedNode } from "./node.ts";
 import { Violation } from "./violation.ts";
 
-const END_MS = 30_000;
+/** A member with a slow disk may have ten compactions of several seconds each before it. */
+const END_MS = 60_000;
 /** Some clients take a backup of several megabytes at a few blobs a second. */
 const ANSWER_MS = 60_000;
 
