@@ -151,6 +151,7 @@ export class JsonInput {
       return await (isLong ? this.#conversions.run(convert, this.#asker) : convert());
     } catch (error) {
       if (error instanceof ProtoError) return { kind: "error", reason: error.message };
+      // The only such error here is the queue's Canceled.
       throw error instanceof EtcdError ? new ClientGoneError("the client went away") : error;
     }
   }
