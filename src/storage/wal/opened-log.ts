@@ -17,9 +17,11 @@ import { ContentsCollector, selectSegments, type WalContents, type WalStart, wal
 
 /** For the other records of a write, and for the block that it begins in. */
 const UNSURE_MARGIN_BYTES = 256 * 1024;
+/** A follower of etcd applies a batch of committed entries while it writes them: this much (its `maxSizePerMsg`), or one entry. */
+const APPLIED_EARLY_BYTES_MAX = 1 << 20;
 const REWRITE_PIECE_BYTES = 1 << 20;
 
-/** The last entry that the database has seen. It was durable in the log before that, unless a follower of etcd wrote the two. */
+/** The last entry that the database has seen. It was durable in the log before that; with a follower of etcd, one of the last few was. */
 export interface AppliedEntry {
   readonly index: number;
   /** No other member would send it again: a log that ends before it is a problem (`short`), also when its end is torn. */
@@ -86,7 +88,7 @@ export async function createLog(options: WalOptions, metadata: Uint8Array): Prom
 
 /**
  * Opens a log for appending, from the segment of a snapshot on, and reads what is in it. A problem leaves every file as it was; a torn one goes away
- * by {@link repairWal} and opening again. What follows the `applied` entry is written again; without one, the whole last segment.
+ * by {@link repairWal} and opening again. The log is written again from shortly before the `applied` entry; without one, the whole last segment.
  * With `tail`, what was read while the snapshot was looked for is not read again. Rejects with FileError.
  */
 export async function openLog(
@@ -153,11 +155,12 @@ async function reserveTail(tail: Segment, { segmentBytes = SEGMENT_BYTES, log }:
   }
 }
 
-/** How much of the log's end may be of a write that the disk refused. The log stops at the first such write, and the applied entry was durable before it. */
+/** How much of the log's end may be of a write that the disk refused. The log stops at the first such write, and so does the application of its entries. */
 function unsureBytes(log: ContentsCollector, applied: AppliedEntry | undefined): number {
   if (applied === undefined) return Number.POSITIVE_INFINITY;
+  const durableIndex = log.indexBeforeBatch(applied.index, APPLIED_EARLY_BYTES_MAX);
   // A hard state, which is smaller, may stand behind each entry.
-  return 2 * log.bytesAfter(applied.index) + UNSURE_MARGIN_BYTES;
+  return 2 * log.bytesAfter(durableIndex) + UNSURE_MARGIN_BYTES;
 }
 
 /**

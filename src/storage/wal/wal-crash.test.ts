@@ -230,6 +230,27 @@ describe("a crash at every operation", () => {
     }
   });
 
+  it("keeps what follows a refused write of which a follower of etcd had applied the first entries", async () => {
+    // One entry of any size, or as many as make a MiB.
+    for (const sizes of [[1_500_000], [400_000, 300_000, 300_000], new Array<number>(20_000).fill(30)]) {
+      const s = await simulation(1);
+      const last = 1 + sizes.length;
+      const steps = async (): Promise<number> => {
+        const wal = await Wal.create(optionsOf(s, 4_000_000), METADATA);
+        await wal.save(undefined, [entry(1, 1, 1000)]);
+        s.disk.inject({ operations: ["datasync"], path: ".wal", code: "EIO" });
+        const refused = sizes.map((bytes, i) => entry(2 + i, 1, bytes));
+        await assert.rejects(wal.save(undefined, refused));
+        const next = s.disk.crash({ powerLoss: false });
+        const again = await Wal.open(optionsOf(s, 4_000_000, next), ALL, { index: last, isRequired: false });
+        assert.ok(again.ok, "it opens");
+        await again.wal.save(undefined, [entry(last + 1, 1, 1000)]);
+        return (await contentsOf(next.crash())).entries.length;
+      };
+      assert.equal(await s.clock.runUntil(steps()), last + 1, `${sizes.length} entries`);
+    }
+  });
+
   it("keeps what follows a refused write whose entries a later leader has replaced in the same write", async () => {
     const s = await simulation(1);
     const steps = async (): Promise<number> => {
@@ -260,7 +281,7 @@ describe("a crash at every operation", () => {
       for (let index = 1; index <= 8; index++) await wal.save(undefined, [entry(index, 1, 1_000_000)]);
       await wal.close();
       const spared = (await operationsOfStart(0)) - (await operationsOfStart(8));
-      assert.ok(spared >= 7, `${spared} operations fewer for 8 MB`);
+      assert.ok(spared >= 5, `${spared} operations fewer for 8 MB`);
     };
     await s.clock.runUntil(steps());
   });

@@ -167,6 +167,16 @@ export class ContentsCollector implements RecordVisitor {
     return this.#replacedBytes + entryRecordBytesMax(this.#entries.slice(Math.max(0, index - this.#start.index)));
   }
 
+  /** The last index before a batch of entries that ends with `index`: as many as have `bytes` of data together, but at least one. */
+  indexBeforeBatch(index: number, bytes: number): number {
+    let before = Math.min(index - this.#start.index, this.#entries.length);
+    for (let left = bytes, isFirst = true; before > 0; before--, isFirst = false) {
+      left -= this.#entries[before - 1]!.data.length;
+      if (left < 0 && !isFirst) break;
+    }
+    return this.#start.index + before;
+  }
+
   /** Goes on as if it had started from this snapshot, whose record was seen: it is not before the present start. */
   moveStart(snapshot: WalStart): void {
     this.#entries.splice(0, snapshot.index - this.#start.index);
