@@ -232,7 +232,7 @@ describe("a crash at every operation", () => {
 
   it("keeps what follows a refused write of which a follower of etcd had applied the first entries", async () => {
     // One entry of any size, or as many as make a MiB.
-    for (const sizes of [[1_500_000], [400_000, 300_000, 300_000], new Array<number>(20_000).fill(30)]) {
+    for (const sizes of [[1_500_000], [400_000, 300_000, 300_000], Array.from({ length: 20_000 }, () => 30)]) {
       const s = await simulation(1);
       const last = 1 + sizes.length;
       const steps = async (): Promise<number> => {
