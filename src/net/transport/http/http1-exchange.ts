@@ -37,12 +37,6 @@ function writtenHeaders(...groups: readonly Readonly<Record<string, string>>[]):
   return written;
 }
 
-/** Of one connection. */
-export interface Http1Client {
-  readonly connection: ConnectionInfo;
-  readonly account: MemoryAccount;
-}
-
 export class Http1Exchange implements HttpExchange {
   readonly method: string;
   path: string;
@@ -65,7 +59,7 @@ export class Http1Exchange implements HttpExchange {
   constructor(
     request: IncomingMessage,
     response: ServerResponse,
-    { connection, account }: Http1Client,
+    { connection, account }: { readonly connection: ConnectionInfo; readonly account: MemoryAccount },
     uploaded: AsyncIterable<Uint8Array> | undefined,
   ) {
     const { path, query } = splitTarget(request.url ?? "/");

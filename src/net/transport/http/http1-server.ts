@@ -10,21 +10,16 @@ import type { Logger } from "../../../io/logger.ts";
 import { Charge } from "../socket/charge.ts";
 import type { ClientMemory } from "../socket/client-memory.ts";
 import type { TransportLimits } from "../socket/limits.ts";
-import { socketInfo } from "../socket/socket-info.ts";
 import { CountedRequest } from "./counted-request.ts";
 import { type HttpHandler, headerOf, serveExchange, splitTarget } from "./http-exchange.ts";
-import { type Http1Client, Http1Exchange } from "./http1-exchange.ts";
-import { LongHeads } from "./long-heads.ts";
+import { Http1Client } from "./http1-client.ts";
+import type { Http1Exchange } from "./http1-exchange.ts";
 import type { UpgradeHandler } from "./upgrade.ts";
 import { takeUpload } from "./upload.ts";
 
 /** How often half-sent requests are looked for. */
 const CHECK_INTERVAL_MS = 1000;
 const IDLE_TIMEOUT_MS = 120_000;
-/** Requests of one connection that wait for their answers, from which on no more are read: Go's server reads one at a time. */
-const UNANSWERED_MAX = 100;
-/** What node:http makes of a request. One read may bring thousands. */
-const PIPELINED_BYTES = 4096;
 /** How long a connection waits for a response after the client has closed its half. */
 const HALF_CLOSED_MS_MAX = 1000;
 
@@ -40,27 +35,15 @@ export interface Http1ServerOptions {
   readonly uploadPath?: string | undefined;
 }
 
-interface Client extends Http1Client {
-  readonly heads: LongHeads;
-}
-
 export class Http1Server {
   readonly #server: Server<typeof CountedRequest>;
   readonly #options: Http1ServerOptions;
-  readonly #clients: WeakMap<Socket, Client>;
-  /** The last one of each connection. */
-  readonly #responses: WeakMap<Duplex, ServerResponse>;
-  /** The last one that each connection has begun to serve. */
-  readonly #exchanges: WeakMap<Socket, Http1Exchange>;
-  readonly #unanswered: WeakMap<Socket, number>;
+  readonly #clients: WeakMap<Duplex, Http1Client>;
   #draining: boolean;
 
   constructor(options: Http1ServerOptions) {
     this.#options = options;
     this.#clients = new WeakMap();
-    this.#responses = new WeakMap();
-    this.#exchanges = new WeakMap();
-    this.#unanswered = new WeakMap();
     this.#draining = false;
     const { limits, upgrade } = options;
     this.#server = createServer(
@@ -72,11 +55,7 @@ export class Http1Server {
         keepAliveTimeout: IDLE_TIMEOUT_MS,
         IncomingMessage: CountedRequest,
       },
-      (request, response) => {
-        request.countIn(this.#clients.get(request.socket)?.account);
-        response.once("close", () => request.countIn(undefined));
-        this.#onRequest(request, response);
-      },
+      (request, response) => this.#onRequest(request, response),
     );
     // Leaves it to each socket's `allowHalfOpen`. The switch is old, though not documented.
     Object.assign(this.#server, { httpAllowHalfOpen: true });
@@ -106,21 +85,18 @@ export class Http1Server {
   }
 
   #onRequest(request: IncomingMessage, response: ServerResponse, uploaded?: AsyncIterable<Uint8Array>): void {
-    const { socket } = request;
-    const before = this.#responses.get(socket);
-    this.#responses.set(socket, response);
-    this.#limitUnanswered(socket, response);
-    this.#clients.get(socket)?.heads.ended(request, response);
-    const serve = (): void => this.#serve(request, response, uploaded);
+    const client = this.#clientOf(request.socket);
+    const before = client.lastResponse;
+    client.arrived(request, response);
+    const serve = (): void => {
+      if (!request.socket.destroyed) this.#serve(client.begin(request, response, uploaded), response);
+    };
     // One at a time and a turn for each, as they come: others are served in between.
     if (before === undefined || before.writableFinished) serve();
     else before.on("finish", () => this.#options.clock.nextTurn(serve));
   }
 
-  #serve(request: IncomingMessage, response: ServerResponse, uploaded: AsyncIterable<Uint8Array> | undefined): void {
-    if (request.socket.destroyed) return;
-    const exchange = new Http1Exchange(request, response, this.#clientOf(request.socket), uploaded);
-    this.#exchanges.set(request.socket, exchange);
+  #serve(exchange: Http1Exchange, response: ServerResponse): void {
     response.on("finish", () => {
       // The connection counts as idle a little later.
       if (this.#draining) this.#options.clock.nextTurn(() => this.#server.closeIdleConnections());
@@ -128,35 +104,14 @@ export class Http1Server {
     serveExchange(exchange, this.#options.http, this.#options.logger);
   }
 
-  /** The socket is open. */
-  #clientOf(socket: Socket): Client {
+  /** The first time, the socket is open. */
+  #clientOf(socket: Socket): Http1Client {
     let client = this.#clients.get(socket);
     if (client === undefined) {
-      const connection = socketInfo(socket);
-      const { remoteAddress } = connection;
-      const account = this.#options.clientMemory.open({ remoteAddress, evict: () => socket.destroy() });
-      socket.once("close", () => account.close());
-      client = { connection, account, heads: new LongHeads(account) };
+      client = new Http1Client(socket, this.#options.clientMemory);
       this.#clients.set(socket, client);
     }
     return client;
-  }
-
-  #limitUnanswered(socket: ReadSocket, response: ServerResponse): void {
-    const count = (by: number): number => {
-      const before = this.#unanswered.get(socket) ?? 0;
-      const unanswered = before + by;
-      this.#unanswered.set(socket, unanswered);
-      // Those behind the one that is being served.
-      if (Math.min(before, unanswered) > 0) this.#clients.get(socket)?.account.add(by * PIPELINED_BYTES);
-      return unanswered;
-    };
-    // Past node:http, which knows nothing of it: its own pause ends with the next answer.
-    if (count(1) >= UNANSWERED_MAX) socket._handle?.readStop();
-    response.on("finish", () => {
-      // The last one may wait for the rest of its body.
-      if (count(-1) === 1 && socket._handle?.reading === true) socket._handle.readStart();
-    });
   }
 
   /**
@@ -164,8 +119,8 @@ export class Http1Server {
    * answered. In all other states the socket ends now.
    */
   #onClientEnd(socket: Socket): void {
-    const exchange = this.#exchanges.get(socket);
-    if (exchange === undefined || exchange.hasResponded || this.#unanswered.get(socket) !== 1) return;
+    const exchange = this.#clients.get(socket)?.onlyUnanswered;
+    if (exchange === undefined) return;
     socket.allowHalfOpen = true;
     const timer = this.#options.clock.setTimer(HALF_CLOSED_MS_MAX, () => socket.destroy());
     socket.once("close", () => timer.cancel());
@@ -174,7 +129,7 @@ export class Http1Server {
 
   #onClientError(error: ClientError, socket: Duplex): void {
     const code = error.code ?? "";
-    const response = this.#responses.get(socket);
+    const response = this.#clients.get(socket)?.lastResponse;
     if (code.startsWith("HPE_") && response?.req.complete === true && !response.writableFinished) {
       // What is wrong came behind a whole request, which is answered first.
       response.shouldKeepAlive = false;
@@ -190,7 +145,7 @@ export class Http1Server {
   }
 
   #onUpgrade(upgrade: UpgradeHandler, request: IncomingMessage, socket: Socket, first: Uint8Array): void {
-    const before = this.#responses.get(socket);
+    const before = this.#clients.get(socket)?.lastResponse;
     if (before !== undefined && !before.writableFinished) {
       before.on("finish", () => this.#onUpgrade(upgrade, request, socket, first));
       return;
@@ -224,10 +179,6 @@ export class Http1Server {
     this.#server.close();
     this.#server.closeAllConnections();
   }
-}
-
-interface ReadSocket extends Socket {
-  readonly _handle?: { readonly reading: boolean; readStart(): void; readStop(): void } | null;
 }
 
 interface ParsedSocket extends Socket {
