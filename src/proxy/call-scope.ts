@@ -4,7 +4,7 @@
  *   const scope = CallScope.of(call);
  *   const stop = scope.onCancel(() => upstreamCall.cancel());
  */
-import { setCallbacks } from "../base/set-callbacks.ts";
+import { type Cancellable, whenCancelled } from "../base/cancellation.ts";
 import type { Clock } from "../io/clock.ts";
 import type { ServerCall } from "../net/transport/grpc/server-call.ts";
 
@@ -16,55 +16,43 @@ export class CallScope {
   readonly apiVersion: string | undefined;
   /** On the clock; undefined: none. */
   readonly deadlineMs: number | undefined;
-  #cancelled: boolean;
-  readonly #listeners: Set<() => void>;
+  /** None: the proxy's own work, which nobody cancels. */
+  readonly #call: Cancellable | undefined;
 
   constructor(options: {
     readonly token: string;
     readonly requireLeader: boolean;
     readonly apiVersion?: string | undefined;
     readonly deadlineMs?: number | undefined;
+    readonly call?: Cancellable;
   }) {
     this.token = options.token;
     this.requireLeader = options.requireLeader;
     this.apiVersion = options.apiVersion;
     this.deadlineMs = options.deadlineMs;
-    this.#cancelled = false;
-    this.#listeners = new Set();
+    this.#call = options.call;
   }
 
-  /** Takes over the call's `onCancel`. */
+  /** The call's own `onCancel` is not to be set afterwards. */
   static of(call: ServerCall): CallScope {
-    const scope = new CallScope({
+    return new CallScope({
       token: call.metadata("token") ?? "",
       requireLeader: call.metadata("hasleader") === "true",
       apiVersion: call.metadata("client-api-version"),
       deadlineMs: call.deadlineMs,
+      call,
     });
-    setCallbacks(call, { onCancel: () => scope.cancel() });
-    return scope;
   }
 
   get cancelled(): boolean {
-    return this.#cancelled;
+    return this.#call?.cancelled === true;
   }
 
   /** Calls back once when the client has gone or its deadline passed (at once if it has); returns what takes that back. */
   onCancel(callback: () => void): () => void {
-    if (this.#cancelled) {
-      callback();
-      return () => undefined;
-    }
-    this.#listeners.add(callback);
-    return () => this.#listeners.delete(callback);
-  }
-
-  cancel(): void {
-    if (this.#cancelled) return;
-    this.#cancelled = true;
-    const listeners = [...this.#listeners];
-    this.#listeners.clear();
-    for (const listener of listeners) listener();
+    if (this.#call?.cancelled === false) return whenCancelled(this.#call, callback);
+    if (this.cancelled) callback();
+    return () => undefined;
   }
 
   /** Milliseconds until the deadline; undefined: none. */
