@@ -1,11 +1,9 @@
 /** What the proxy holds for a client while the cluster works, for the budget of all clients (ADR 0053). The fixed sizes were measured on Node 20; the numbers of copies are estimates. */
 import type { ServerCall } from "../net/transport/grpc/server-call.ts";
-import type { TxnRequest, WatchCreateRequest } from "../proto/generated/rpc.ts";
+import type { WatchCreateRequest } from "../proto/generated/rpc.ts";
 
 /** The call to the cluster, and the promises that wait for it. */
 const UPSTREAM_CALL_BYTES = 3 * 1024;
-/** A decoded operation or condition. */
-const OPERATION_BYTES = 336;
 /** With a watch at the cluster of its own. */
 const WATCH_BYTES = 1536;
 /** In the request, in the name of its range, and on the way to the cluster. */
@@ -14,14 +12,6 @@ const KEY_COPIES = 3;
 /** Counts a request that is passed on, until its call ends. */
 export function chargeRequest(call: Pick<ServerCall, "charge">, message: Uint8Array, decodedBytes = 0): void {
   call.charge.set("request", UPSTREAM_CALL_BYTES + 2 * message.length + decodedBytes);
-}
-
-/** Of a transaction that is decoded, beside the bytes of its keys and values. */
-export function decodedTxnBytes({ compare, success, failure }: TxnRequest): number {
-  let bytes = (compare.length + success.length + failure.length) * OPERATION_BYTES;
-  for (const { requestTxn } of [...success, ...failure])
-    if (requestTxn !== undefined) bytes += decodedTxnBytes(requestTxn);
-  return bytes;
 }
 
 export function watchBytes({ key, rangeEnd }: Pick<WatchCreateRequest, "key" | "rangeEnd">): number {

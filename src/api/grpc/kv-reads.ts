@@ -10,6 +10,7 @@ import { encodeRangeResponse } from "../../core/kv/range.ts";
 import { planRange } from "../../core/kv/range-plan.ts";
 import { checkRangeRequest, checkRangeStreamRequest } from "../../core/kv/request-validation.ts";
 import { isTxnSerializable, planReadonlyTxn } from "../../core/kv/txn.ts";
+import { decodedTxnBytes } from "../../core/kv/txn-size.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { RangeRequest, type TxnRequest } from "../../proto/generated/rpc.ts";
@@ -19,8 +20,6 @@ import type { KvServer, TimedRead } from "./kv-server.ts";
 import { malformedMessage } from "./malformed-message.ts";
 import { copied, decoded } from "./received-message.ts";
 
-/** A decoded range or condition; its keys are views of the message. */
-const OPERATION_BYTES = 320;
 /** So many are part of what each open call counts for. */
 const UNCOUNTED_OPERATIONS_MAX = 4;
 
@@ -169,7 +168,7 @@ export class KvReads {
   /** An admitted and checked transaction of ranges alone. */
   txn(call: ServerCall, request: TxnRequest, startMs: number): void {
     const operations = request.compare.length + request.success.length + request.failure.length;
-    if (operations > UNCOUNTED_OPERATIONS_MAX) call.charge.set("request", operations * OPERATION_BYTES);
+    if (operations > UNCOUNTED_OPERATIONS_MAX) call.charge.set("request", decodedTxnBytes(request));
     const span = txnSpan(call.span, request);
     const read: TimedRead = { type: "ReadonlyTxn", call, request, startMs, span, executedMs: -1 };
     this.#serve(read, isTxnSerializable(request), (identity) => {

@@ -1,4 +1,5 @@
-/** Whether a transaction has more operations than allowed, told from its bytes: to decode a million empty ones takes a fifth of a second. */
+/** How large a transaction is: whether it has more operations than allowed, and what they take in memory. */
+import type { TxnRequest } from "../../proto/generated/rpc.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
 import { NESTING_MAX, Reader } from "../../proto/reader.ts";
 
@@ -9,7 +10,21 @@ const FAILURE = 3;
 /** Tag of the nested transaction in a RequestOp. */
 const REQUEST_TXN_TAG = 0x22;
 
-/** As `checkTxnRequest` counts. False for malformed bytes too: decoding says what is wrong with them. */
+/** A decoded operation or condition, measured on Node 20. */
+const OPERATION_BYTES = 336;
+
+/** The memory of a decoded transaction, beside its keys and values, which are views of the message. */
+export function decodedTxnBytes({ compare, success, failure }: TxnRequest): number {
+  let bytes = (compare.length + success.length + failure.length) * OPERATION_BYTES;
+  for (const { requestTxn } of [...success, ...failure])
+    if (requestTxn !== undefined) bytes += decodedTxnBytes(requestTxn);
+  return bytes;
+}
+
+/**
+ * As `checkTxnRequest` counts, but told from the bytes: to decode a million empty operations takes a fifth of a second. False for malformed bytes too: decoding
+ * says what is wrong with them.
+ */
 export function hasTooManyOps(txn: Uint8Array, opsMax: number): boolean {
   try {
     return exceeds(txn, opsMax, 0);

@@ -5,6 +5,7 @@
 import { malformedRequest } from "../../api/grpc/malformed-message.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
+import { decodedTxnBytes } from "../../core/kv/txn-size.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { fieldEnd } from "../../proto/field.ts";
@@ -23,7 +24,7 @@ import {
 } from "../../proto/generated/rpc.ts";
 import type { MessageCodec, MethodInfo } from "../../proto/message-codec.ts";
 import { CallScope } from "../call-scope.ts";
-import { chargeRequest, decodedTxnBytes } from "../held-bytes.ts";
+import { chargeRequest } from "../held-bytes.ts";
 import { writesOf } from "../leasing/leasing-requests.ts";
 import type { ProxyCounters } from "../proxy-counters.ts";
 import { statusOf, type Upstream } from "../upstream.ts";
