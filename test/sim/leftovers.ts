@@ -5,8 +5,7 @@ import type { LongCalls } from "./long-calls.ts";
 import type { SimulatedNode } from "./node.ts";
 import { Violation } from "./violation.ts";
 
-/** A member with a slow disk may have ten compactions of several seconds each before it. */
-const END_MS = 60_000;
+const END_MS = 30_000;
 /** Some clients take a backup of several megabytes at a few blobs a second. */
 const ANSWER_MS = 60_000;
 

@@ -54,11 +54,8 @@ const INDEX_ENTRIES_PER_STEP = 256;
  *     job.deleteBatch(true);
  */
 export class CompactionJob {
-  readonly revision: number;
-  /** Keys of the backend from here on are not looked at. */
-  readonly end: Uint8Array;
   readonly #store: CompactedStore;
-  readonly #plan: CompactionPlan;
+  #plan: CompactionPlan;
   readonly #hasher: KeyValueHasher;
   readonly #kv: KeyValueReader = new KeyValueReader();
   readonly #kept = { kept: 0 };
@@ -74,15 +71,29 @@ export class CompactionJob {
   constructor(store: CompactedStore, crc32c: Crc32c, plan: CompactionPlan) {
     this.#store = store;
     this.#plan = plan;
-    this.revision = plan.revision;
     this.#hasher = new KeyValueHasher(crc32c);
-    this.end = revisionKey(plan.revision + 1, 0).subarray(0, 8);
     this.#indexKey = "";
     this.#indexStarted = false;
     this.#batchEntries = 0;
     this.#doomed = [];
     this.#deleted = 0;
     this.#hash = undefined;
+  }
+
+  /** The target. It may rise until the job's turn has come. */
+  get revision(): number {
+    return this.#plan.revision;
+  }
+
+  /** Keys of the backend from here on are not looked at. */
+  get end(): Uint8Array {
+    return revisionKey(this.revision + 1, 0).subarray(0, 8);
+  }
+
+  /** Does a later compaction instead, which deletes all that this one would. No hash is lost: that of a job that waited is never kept. */
+  raise(plan: CompactionPlan): void {
+    assert(!this.#indexStarted && !this.#plan.previousDone, "only a compaction that waits for another is raised");
+    this.#plan = plan;
   }
 
   get isDone(): boolean {

@@ -248,6 +248,26 @@ test("compactions run one after another; a held revision lets none above it begi
   );
 });
 
+test("compactions that wait are done as one, and leave what each after the other would", () => {
+  const [queued, each] = [new Fixture(), new Fixture()];
+  for (const f of [queued, each])
+    for (let i = 0; i < 60; i++) f.write(i % 9 === 8 ? del(`k${i % 7}`) : put(`k${i % 7}`, `${i}`));
+  // 37 and 46 are deletions.
+  const revisions = [10, 20, 37, 40, 46];
+  const jobs = revisions.map((revision) => queued.store.scheduleCompaction(revision));
+  queued.backend.endBatch();
+  const ended: number[] = [];
+  for (let job = queued.store.compaction; job !== undefined; job = queued.store.compaction)
+    if (compactionStep(queued.store, 3) === CompactionStep.Done) ended.push(job.revision);
+  assert.deepEqual(ended, [10, 46]);
+  assert.ok(jobs.every(({ isDone }) => isDone));
+  for (const revision of revisions) each.compact(revision);
+  assert.deepEqual(queued.stored(), each.stored());
+  assert.deepEqual(readCompactionMarks(queued.backend), readCompactionMarks(each.backend));
+  assert.deepEqual(jobs.at(-1)!.hash, each.store.hashes.list().at(-1));
+  assert.deepEqual(queued.store.hashes.list(), each.store.hashes.list().slice(0, 1));
+});
+
 test("a restart finds the same store, at every step of an interrupted compaction, and finishes it", async () => {
   for (let interruptAt = 0; interruptAt < 30; interruptAt++) {
     const f = new Fixture();

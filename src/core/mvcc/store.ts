@@ -62,6 +62,7 @@ export class Store {
   #compactRevision: number;
   #writing: boolean;
   #events: WatchEvent[];
+  /** The one that runs, and one that waits. */
   #compactions: CompactionJob[];
   /** How often each revision is held. */
   readonly #holds: Map<number, number>;
@@ -254,7 +255,8 @@ export class Store {
 
   /**
    * Accepts a compaction: from now on older reads are refused, and the target is recorded in the backend as part of the open batch.
-   * The caller then runs the job's steps (see {@link CompactionJob.step}). Jobs run one after another.
+   * The caller then runs the job's steps (see {@link CompactionJob.step}). Jobs run one after another. If one waits already, it takes this
+   * target and is returned again. DIVERGES: etcd reads the whole database for each, and never catches up with compactions that come faster.
    * Throws Compacted for a revision at or below the last one, FutureRev for one that does not exist yet.
    */
   scheduleCompaction(revision: number): CompactionJob {
@@ -265,9 +267,11 @@ export class Store {
     const previous = this.#compactRevision;
     this.#compactRevision = revision;
     writeScheduledCompact(this.backend, revision);
-    const job = new CompactionJob(this, this.#crc32c, { revision, previous, previousDone });
-    this.#compactions.push(job);
-    return job;
+    const plan = { revision, previous, previousDone };
+    const [, waiting] = this.#compactions;
+    if (waiting === undefined) this.#compactions.push(new CompactionJob(this, this.#crc32c, plan));
+    else waiting.raise(plan);
+    return this.#compactions.at(-1)!;
   }
 
   /** The oldest compaction that is not done: the one whose steps may run. */

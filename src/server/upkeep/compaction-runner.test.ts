@@ -127,6 +127,26 @@ test("a compaction changes its reader now and then, and still sees each entry on
   await backend.close();
 });
 
+test("compactions that are done as one are counted as one", async () => {
+  const { backend, clock, runner, store, job, settled } = await start(10);
+  const runs = [runner.run(job, backend)];
+  for (let i = 0; i < 5; i++) {
+    store.beginWrite();
+    store.put("k0", utf8("k0"), utf8("later"), 0n);
+    store.endWrite();
+    runs.push(runner.run(store.scheduleCompaction(store.revision), backend));
+    backend.endBatch();
+  }
+  const done = Promise.all(runs);
+  while (store.compaction !== undefined) {
+    await settled(done);
+    clock.advance(10);
+  }
+  await done;
+  assert.deepEqual([runner.totalMs.count, runner.keysTotal], [2, 875]);
+  await backend.close();
+});
+
 test("batches that delete little keep their pauses, and share their commits", async (t) => {
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   const store = new Store({ backend, leases: new NoLeases(), crc32c });

@@ -46,7 +46,8 @@ export class CompactionRunner {
   /** The database in use: jobs on another one end. */
   #backend: CompactedBackend | undefined;
   readonly #pauses: Pauses;
-  #running: Promise<void>;
+  /** The last job that was given, and its end. */
+  #last: { readonly job: CompactionJob; readonly done: Promise<void> } | undefined;
 
   constructor(options: {
     clock: Clock;
@@ -68,7 +69,7 @@ export class CompactionRunner {
     this.#stopped = false;
     this.#backend = undefined;
     this.#pauses = new Pauses(options.clock);
-    this.#running = Promise.resolve();
+    this.#last = undefined;
   }
 
   /** This database took the place of the one before. */
@@ -78,18 +79,21 @@ export class CompactionRunner {
     this.#pauses.end();
   }
 
-  /** Resolves when the job's deletions are done (not yet necessarily durable); rejects when the runner stops before, or the database is replaced. */
+  /** Resolves when the job's deletions are done (not yet necessarily durable); rejects when the runner stops before, or the database is replaced. A job may be given again. */
   run(job: CompactionJob, backend: CompactedBackend): Promise<void> {
     this.moveTo(backend);
-    const done = this.#running.then(() => this.#steps(job, backend));
-    this.#running = done.catch(() => undefined);
-    return done;
+    if (this.#last?.job !== job) this.#last = { job, done: this.#idle().then(() => this.#steps(job, backend)) };
+    return this.#last.done;
   }
 
   stop(): Promise<void> {
     this.#stopped = true;
     this.#pauses.end();
-    return this.#running;
+    return this.#idle();
+  }
+
+  async #idle(): Promise<void> {
+    await this.#last?.done.catch(() => undefined);
   }
 
   #isOver(backend: CompactedBackend): boolean {
