@@ -46,8 +46,9 @@ export class CompactionRunner {
   /** The database in use: jobs on another one end. */
   #backend: CompactedBackend | undefined;
   readonly #pauses: Pauses;
-  /** The last job that was given, and its end. */
-  #last: { readonly job: CompactionJob; readonly done: Promise<void> } | undefined;
+  #running: Promise<void>;
+  /** Weak: a job keeps its store, which a snapshot may replace. */
+  readonly #ends: WeakMap<CompactionJob, Promise<void>>;
 
   constructor(options: {
     clock: Clock;
@@ -69,7 +70,8 @@ export class CompactionRunner {
     this.#stopped = false;
     this.#backend = undefined;
     this.#pauses = new Pauses(options.clock);
-    this.#last = undefined;
+    this.#running = Promise.resolve();
+    this.#ends = new WeakMap();
   }
 
   /** This database took the place of the one before. */
@@ -82,18 +84,18 @@ export class CompactionRunner {
   /** Resolves when the job's deletions are done (not yet necessarily durable); rejects when the runner stops before, or the database is replaced. A job may be given again. */
   run(job: CompactionJob, backend: CompactedBackend): Promise<void> {
     this.moveTo(backend);
-    if (this.#last?.job !== job) this.#last = { job, done: this.#idle().then(() => this.#steps(job, backend)) };
-    return this.#last.done;
+    const known = this.#ends.get(job);
+    if (known !== undefined) return known;
+    const done = this.#running.then(() => this.#steps(job, backend));
+    this.#ends.set(job, done);
+    this.#running = done.catch(() => undefined);
+    return done;
   }
 
   stop(): Promise<void> {
     this.#stopped = true;
     this.#pauses.end();
-    return this.#idle();
-  }
-
-  async #idle(): Promise<void> {
-    await this.#last?.done.catch(() => undefined);
+    return this.#running;
   }
 
   #isOver(backend: CompactedBackend): boolean {
