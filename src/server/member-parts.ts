@@ -6,7 +6,6 @@ import { BootstrapError } from "./bootstrap/bootstrap-error.ts";
 import type { MemberConfig } from "./member-config.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
 import type { MemberHost } from "./member-host.ts";
-import type { OpenDatabase } from "./member-state.ts";
 import { NO_PEER_REQUESTS, NO_PEERS, type PeerRequests, type PeerTransport } from "./peer-transport.ts";
 import type { DataDirWatch } from "./upkeep/data-dir-watch.ts";
 
@@ -33,7 +32,6 @@ export interface MemberParts extends MemberEnvironment {
   /** Undefined without distributed tracing. */
   readonly tracer: Tracer | undefined;
   readonly raft: BootstrappedRaft;
-  readonly database: OpenDatabase;
   readonly dataDirWatch: DataDirWatch;
   readonly tokens: TokenKeeper;
   readonly network: MemberNetwork;

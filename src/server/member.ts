@@ -87,8 +87,9 @@ export class Member implements MemberHost {
   #published: boolean;
   #stopping: boolean;
 
-  constructor(parts: MemberParts) {
-    const { config, clock, random, logger, raft, database, network } = parts;
+  /** `database` is not among the parts, which are kept: its key index must go when a snapshot replaces it. */
+  constructor(parts: MemberParts, database: OpenDatabase) {
+    const { config, clock, random, logger, raft, network } = parts;
     const { memberId, clusterId, storage } = raft;
     this.#parts = parts;
     this.config = config;

@@ -65,16 +65,8 @@ export async function runMember(
   });
   const { database, raft, isRestarted } = await openDataDir(environment, network);
   try {
-    member = new Member({
-      ...environment,
-      database,
-      raft,
-      dataDirWatch,
-      tokens: tokenKeeper(tokens, passwords),
-      network,
-      tracer,
-      onEnd,
-    });
+    const keeper = tokenKeeper(tokens, passwords);
+    member = new Member({ ...environment, raft, dataDirWatch, tokens: keeper, network, tracer, onEnd }, database);
   } catch (error) {
     tokens.disable();
     await raft.wal.close();
