@@ -22,6 +22,7 @@ import { detectStorageVersion } from "../core/version/storage-version.ts";
 import { inTurns, yieldTurn } from "../io/clock.ts";
 import type { ResponseHeader } from "../proto/generated/rpc.ts";
 import { BoltBackend } from "../storage/bolt/backend.ts";
+import type { BackendOptions } from "../storage/bolt/backend-options.ts";
 import { crc32c } from "../storage/crc32c.ts";
 import { type ConsistentIndex, loadConsistentIndex } from "./apply/consistent-index.ts";
 import { entryCheck } from "./entry-check.ts";
@@ -59,7 +60,7 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
   const startMs = clock.now();
   const parts = new LateParts(config.writeResponseBytes);
   const restore = new StoreRestore(parts);
-  const backend = await BoltBackend.open({
+  const options: BackendOptions = {
     fileSystem,
     clock,
     logger,
@@ -70,7 +71,6 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
     batchBytes: config.backendBatchBytes,
     unsafeNoFsync: config.unsafeNoFsync,
     cacheBytes: config.backendCacheBytes,
-    visit: entryCheck(path, restore),
     onFatal: environment.onFatal,
     onOutOfSpace: (outOfSpace) => {
       if (outOfSpace) logger.warn("the disk is full: writes are refused until there is space again", { path });
@@ -83,7 +83,8 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
       defragment: (seconds) => metrics.backendDefragSeconds.observe(seconds),
       snapshot: (seconds) => metrics.backendSnapshotSeconds.observe(seconds),
     },
-  });
+  };
+  const backend = await BoltBackend.open(options, entryCheck(path, restore));
   logger.info("opened backend db", { path, took: `${(clock.now() - startMs).toFixed(3)}ms` });
   const lessor = new Lessor({
     backend,

@@ -1,5 +1,5 @@
 /** V8's collector, run by hand. */
-import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
+import { getHeapSpaceStatistics, queryObjects, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
 setFlagsFromString("--expose-gc");
@@ -8,6 +8,11 @@ const gc = runInNewContext("gc") as (options?: { type: "minor" }) => void;
 /** Of the whole heap. */
 export function collectGarbage(): void {
   gc();
+}
+
+/** How many objects of a class are no garbage. */
+export function instancesOf(kind: { readonly prototype: object }): number {
+  return queryObjects(kind as () => void, { format: "count" });
 }
 
 function oldBytes(): number {

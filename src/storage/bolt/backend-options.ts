@@ -2,7 +2,6 @@
 import type { Clock } from "../../io/clock.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
-import type { EntryVisitor } from "./bolt-open.ts";
 
 /** Durations in seconds, as etcd's histograms take them. */
 export interface BackendObserver {
@@ -34,8 +33,6 @@ export interface BackendOptions {
   readonly isStart?: boolean;
   /** Page size of a new file; default 4096. Existing files keep theirs. */
   readonly pageSize?: number;
-  /** Sees every entry in key order, bucket by bucket, while the file is opened: the key index is built in the same pass. */
-  readonly visit?: EntryVisitor;
   /** The disk failed: nothing is written any more. */
   readonly onFatal?: (error: Error) => void;
   /** The disk is full (true), or has space again (false). */

@@ -40,7 +40,7 @@ test("a fresh backend is small, keeps what it committed and shows it after a reo
   assert.equal(utf8Text(backend.get(Bucket.Key, utf8("key-00000007"))!), "value 7");
   await backend.close();
   let seen = 0;
-  const again = await BoltBackend.open({ ...opts, visit: (bucket) => void (bucket === "key" && seen++) });
+  const again = await BoltBackend.open(opts, (bucket) => void (bucket === "key" && seen++));
   assert.equal(seen, 2000);
   let count = 0;
   again.scan(Bucket.Key, utf8("key-00000100"), utf8("key-00000200"), () => void count++);

@@ -14,6 +14,7 @@ import type { Logger } from "../../io/logger.ts";
 import { type HashIgnore, hashOf } from "./backend-hash.ts";
 import { type BackendOptions, CACHE_BYTES_MAX } from "./backend-options.ts";
 import { BoltFile } from "./bolt-file.ts";
+import type { EntryVisitor } from "./bolt-open.ts";
 import { removeLeftovers, wasNeverCreated } from "./database-path.ts";
 import { Defragmentation } from "./defragment.ts";
 import { BackendClosedError, BackendOutOfSpaceError, BoltLockedError } from "./errors.ts";
@@ -61,9 +62,9 @@ export class BoltBackend implements Backend {
 
   /**
    * Opens or creates the file, locks it, creates etcd's buckets. Rejects with {@link BoltLockedError}, BoltDamagedError,
-   * BoltUnsupportedError or FileError.
+   * BoltUnsupportedError or FileError. `visit` sees every entry in key order, bucket by bucket: the key index is built in the same pass. It is not kept.
    */
-  static async open(options: BackendOptions): Promise<BoltBackend> {
+  static async open(options: BackendOptions, visit?: EntryVisitor): Promise<BoltBackend> {
     const { fileSystem, path } = options;
     const file = await fileSystem.open(path, "write");
     try {
@@ -76,7 +77,7 @@ export class BoltBackend implements Backend {
         if (sync) await fileSystem.syncDirectory(parentOf(path));
       }
       const settings = { clock: options.clock, cache: options.cacheBytes ?? CACHE_BYTES_MAX, unsafeNoFsync: !sync };
-      const bolt = await BoltFile.open(file, settings, options.visit);
+      const bolt = await BoltFile.open(file, settings, visit);
       if (bolt.damagedMeta !== undefined)
         options.logger.warn("a meta page of the database is damaged: the other one counts", {
           path,
