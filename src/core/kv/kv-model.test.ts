@@ -266,7 +266,6 @@ class Run {
     const { dice, model } = this;
     const low = Math.max(1, model.compactRevision);
     const revision = low + dice.below(model.revision - low + 1);
-    if (model.at(revision).length === 0) return; // Then nothing would be kept and deleted entries count, in etcd too.
     const { hash, compactRevision } = await this.hash(revision);
     if (compactRevision !== this.store.compactRevision) return;
     this.finishCompactions();

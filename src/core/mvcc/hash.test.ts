@@ -177,6 +177,26 @@ test("a tombstone at the last compaction is in no hash: members of older etcd ve
   assert.equal(hashes.size, 2);
 });
 
+test("the hash of a store without keys is that of a finished compaction, however far that has come", async () => {
+  const store = freshStore();
+  for (let i = 0; i < 30; i++) put(store, pickKey(i), String(i));
+  store.beginWrite();
+  store.deleteRange("a", "z");
+  store.endWrite();
+  const job = store.scheduleCompaction(20);
+  store.backend.endBatch();
+  const hashes = new Set<number>();
+  do hashes.add((await hashAt(store, 0)).hash);
+  while (compactionStep(store, 3, job) !== CompactionStep.Done);
+  // With nothing to keep, etcd hashes all that is stored.
+  const stored = new KeyValueHasher(crc32c);
+  store.backend.scan(Bucket.Key, EMPTY_BYTES, undefined, (key, value) => {
+    stored.add(key);
+    stored.add(value);
+  });
+  assert.deepEqual([...hashes.add((await hashAt(store, 0)).hash)], [stored.sum()]);
+});
+
 test("entries of any length are hashed whole", () => {
   const hasher = new KeyValueHasher(crc32c);
   let plain = crc32c(utf8("key"), 0);

@@ -1,8 +1,10 @@
 /**
  * Hashes of the key space that members compare (etcd server/storage/mvcc/hash.go): CRC32C over the bucket name and the raw backend keys
  * and values up to a revision, in order. Left out: revisions at or below the last compaction that a compaction at the hashed revision
- * would not keep (unless it would keep nothing at all), and a tombstone exactly at the last compaction. So members agree however far
- * their deletion of compacted entries has come.
+ * would not keep, and a tombstone exactly at the last compaction. So members agree however far their deletion of compacted entries has come.
+ *
+ * If no key exists at the hashed revision, what the last compaction keeps counts instead. DIVERGES: etcd then hashes whatever is stored, which is the
+ * same only once that compaction has ended. Until then its members disagree, and may raise the alarm CORRUPT.
  */
 import { assert } from "../../base/assert.ts";
 import { utf8 } from "../../base/bytes.ts";
@@ -116,11 +118,9 @@ export class HashJob {
     const main = mainOf(key);
     if (main <= compactRevision) {
       if (main === compactRevision && isTombstoneKey(key)) return;
-      if (this.#keepsAny) {
-        if (!this.#kv.parse(value)) return;
-        const entry = this.#store.index.get(this.#kv.key);
-        if (entry?.keepsAt(revision, main, subOf(key)) !== true) return;
-      }
+      if (!this.#kv.parse(value)) return;
+      const entry = this.#store.index.get(this.#kv.key);
+      if (entry?.keepsAt(this.#keepsAny ? revision : compactRevision, main, subOf(key)) !== true) return;
     }
     this.#hasher.add(key);
     this.#hasher.add(value);
