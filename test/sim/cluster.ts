@@ -163,6 +163,8 @@ export class SimulatedCluster {
   /** Starts a node that is not running. It may end before it has started; then it is to be started again. */
   start(node: SimulatedNode): void {
     const options = { network: memberNetwork(this.network, node), config: this.#options.drawConfig?.() ?? {} };
+    const { electionTicks, heartbeatIntervalMs } = { ...node.config, ...options.config };
+    this.shared.electionsMs.add(electionTicks * heartbeatIntervalMs);
     node.start(options).catch((error: unknown) => {
       if (isDiskError(error) && this.#faulty.has(node)) {
         node.end ??= error as Error;

@@ -42,6 +42,8 @@ export class ClientWorld {
   readonly calls: Map<string, TimedCall[]>;
   /** Those that are waited for. */
   readonly #open: Set<Call>;
+  /** The election timeouts that members were started with. */
+  readonly electionsMs: Set<number>;
   #order: number;
   answered: number;
   unanswered: number;
@@ -59,9 +61,18 @@ export class ClientWorld {
     this.acknowledgedRevision = 1;
     this.calls = new Map();
     this.#open = new Set();
+    this.electionsMs = new Set();
     this.#order = 0;
     this.answered = 0;
     this.unanswered = 0;
+  }
+
+  /**
+   * How much too early a lease may end; 0 if all members have one election timeout. A leader that is cut off renews for up to two of its own. Its
+   * successor waits for one of its own, and adds another to all leases (ADR 0031).
+   */
+  get leaseSlackMs(): number {
+    return 2 * (Math.max(...this.electionsMs) - Math.min(...this.electionsMs));
   }
 
   nextOrder(): number {

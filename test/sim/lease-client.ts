@@ -70,7 +70,7 @@ export class LeaseClient {
     if (lease.isRevoked) return;
     const earliestMs = Math.max(lease.renewedMs + lease.ttlMs * (1 - DRIFT_MAX), lease.toldMs);
     this.#shared.findings.check(
-      atMs >= earliestMs,
+      atMs >= earliestMs - this.#shared.leaseSlackMs,
       () =>
         `${this.#name}: lease of ${key} ended at ${atMs.toFixed(0)} ms; renewed at ${lease.renewedMs.toFixed(0)} for ${lease.ttlMs} ms, and said to live until ${lease.toldMs.toFixed(0)}`,
     );

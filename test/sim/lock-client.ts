@@ -104,7 +104,7 @@ export class LockClients {
       const other = this.#holders.get(kind);
       const lostMs = other === undefined ? 0 : other.renewedMs + other.ttlMs * (1 - DRIFT_MAX);
       findings.check(
-        other === undefined || other.isOver || world.now() >= lostMs,
+        other === undefined || other.isOver || world.now() >= lostMs - this.#shared.leaseSlackMs,
         () => `${kind.name} is held by ${session.lease}, and by ${other!.lease} until ${lostMs.toFixed(0)} ms`,
       );
       this.#holders.set(kind, session);
