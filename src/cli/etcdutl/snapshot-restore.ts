@@ -120,16 +120,8 @@ async function rewriteDatabase(
   const noteLatest = (bucket: string, key: Uint8Array): void => {
     if (bucket === Bucket.Key && isRevisionKey(key)) latest = mainOf(key);
   };
-  const backend = await opened(
-    BoltBackend.open({
-      fileSystem,
-      clock,
-      logger,
-      path,
-      cacheBytes: CACHE_BYTES,
-      ...(revisionBump > 0 ? { visit: noteLatest } : {}),
-    }),
-  );
+  const options = { fileSystem, clock, logger, path, cacheBytes: CACHE_BYTES };
+  const backend = await opened(BoltBackend.open(options, revisionBump > 0 ? noteLatest : undefined));
   try {
     logger.info("Trimming membership information from the backend...", { caller: "schema/membership.go" });
     trimMembership(backend);
