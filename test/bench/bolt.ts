@@ -25,15 +25,17 @@ function key(i: number): Uint8Array {
 
 const clock = new NodeClock();
 const open = (name: string, visit?: () => void): Promise<BoltBackend> =>
-  BoltBackend.open({
-    fileSystem: new NodeFileSystem(),
-    clock,
-    logger: SILENT_LOGGER,
-    path: path.join(directory, name),
-    batchIntervalMs: 1e6,
-    batchLimit: 1e9,
-    ...(visit === undefined ? {} : { visit }),
-  });
+  BoltBackend.open(
+    {
+      fileSystem: new NodeFileSystem(),
+      clock,
+      logger: SILENT_LOGGER,
+      path: path.join(directory, name),
+      batchIntervalMs: 1e6,
+      batchLimit: 1e9,
+    },
+    visit,
+  );
 
 function threadCpuMicros(): number {
   const usage = (process as { threadCpuUsage?: () => NodeJS.CpuUsage }).threadCpuUsage?.();
