@@ -281,7 +281,7 @@ describe("a crash at every operation", () => {
       for (let index = 1; index <= 8; index++) await wal.save(undefined, [entry(index, 1, 1_000_000)]);
       await wal.close();
       const spared = (await operationsOfStart(0)) - (await operationsOfStart(8));
-      assert.ok(spared >= 5, `${spared} operations fewer for 8 MB`);
+      assert.ok(spared >= 7, `${spared} operations fewer for 8 MB`);
     };
     await s.clock.runUntil(steps());
   });
