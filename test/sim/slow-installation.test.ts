@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { databaseFileName } from "../../src/codec/snap/snapshot-file.ts";
-import { checkSame, fallBehind, laggingFollower } from "./lagging-follower.ts";
-import { put } from "./serving-cluster.ts";
+import { checkSame, fallBehind, laggingFollower, SNAPSHOTS } from "./lagging-follower.ts";
+import { clusterOf, put } from "./serving-cluster.ts";
 
 const INSTALLATION_MS = 8000;
 
@@ -72,4 +72,29 @@ test("entries that a second snapshot has replaced leave their room to those behi
   }
   await checkSame(cluster, leader, follower);
   assert.equal(mock.callCount(), 1);
+});
+
+test("a second snapshot may come while the database that the first one replaces is behind its writes", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, { ...SNAPSHOTS, backendBatchBytes: 1000 });
+  const follower = cluster.nodes.find((node) => node !== leader)!;
+  const { member } = follower.running!;
+  const { backend } = member.state;
+  await cluster.run(1000);
+  cluster.blameDisk(follower);
+  // Two commits, with two syncs each.
+  follower.disk.inject({ operations: ["datasync"], path: "snap/db", stallMs: INSTALLATION_MS, times: 4 });
+  for (const key of ["in the first commit", "in the second", "applied just before the snapshot"]) {
+    await put(cluster, leader, key, "v".repeat(1000));
+    await cluster.run(1000);
+  }
+  await fallBehind(cluster, leader, follower);
+  assert.ok(await cluster.runUntil(() => member.metrics.snapshotApplyInProgress > 0, 2 * INSTALLATION_MS));
+  follower.disk.inject({ operations: ["read"], path: "snap/db", stallMs: INSTALLATION_MS });
+  const first = member.node.pendingSnapshotIndex;
+  await fallBehind(cluster, leader, follower);
+  assert.ok(await cluster.runUntil(() => member.node.pendingSnapshotIndex > first, 5000));
+  assert.ok(backend.isBehind && member.state.backend === backend);
+  await cluster.run(2 * INSTALLATION_MS);
+  assert.equal(follower.running?.member, member);
+  await checkSame(cluster, leader, follower);
 });

@@ -167,7 +167,8 @@ export class ApplyLoop {
     this.#busy = true;
     let job = this.#jobs[0];
     while (job !== undefined && !this.#stopped) {
-      if (this.#state.backend.isBehind) {
+      // A snapshot asks for its turn without entries, maybe while an earlier one is being installed: it must not stay queued.
+      if (job.entries.length > 0 && this.#state.backend.isBehind) {
         this.#pause = this.#clock.setTimer(CATCH_UP_MS, this.#run);
         return;
       }
