@@ -153,3 +153,30 @@ test("writers that outpace a defragmentation are asked to wait, until its end at
   await backend.close();
   assert.deepEqual([wasBehind, isBehind], [true, false]);
 });
+
+test("a commit that finds no space for its second meta page is in the copy as a whole", async () => {
+  const disk = new MemoryDisk();
+  const backend = await BoltBackend.open(options(disk, { batchIntervalMs: 1e6 }));
+  put(backend, 0, 20_000, "a");
+  const done = backend.defragment();
+  await backend.commit();
+  // As the consistent index: each commit changes this key.
+  put(backend, 0, 1, "b");
+  await backend.commit();
+  put(backend, 0, 2, "c");
+  const { file } = backend;
+  const { state } = file;
+  disk.onOperation = (operation, path) => {
+    if (operation === "write" && path === PATH && file.state !== state) throw new FileError(operation, path, "ENOSPC");
+  };
+  await assert.rejects(backend.commit({ bothMetaPages: true }), BackendOutOfSpaceError);
+  await done;
+  disk.onOperation = undefined;
+  const crashed = new MemoryDisk();
+  crashed.setContents(PATH, disk.contents(PATH));
+  await backend.close();
+  const again = await BoltBackend.open(options(crashed));
+  const first = dump(again).split(",", 2);
+  await again.close();
+  assert.deepEqual(first, ["k000000=2c0", "k000001=2c1"]);
+});

@@ -65,7 +65,7 @@ export class GroupCommit {
   #fatal: BackendFatalError | undefined;
   #closed: boolean;
 
-  /** `onCommitted` hears what each commit has brought into the file; the buffer is cleared afterwards. */
+  /** `onCommitted` hears what each commit has brought into the file, and must not keep the buffer. */
   constructor(file: BoltFile, options: BackendOptions, onCommitted: (buffer: WriteBuffer) => void) {
     this.count = 0;
     this.#options = options;
@@ -224,6 +224,7 @@ export class GroupCommit {
   async #commitBuffer(buffer: WriteBuffer, bothMetaPages: boolean): Promise<Error | undefined> {
     const startMs = this.#options.clock.now();
     const observer = this.#options.observer;
+    const bucketsBefore = this.#file.state.buckets;
     try {
       const times = await this.#file.commit(buffer.buckets, { bothMetaPages });
       this.#committing = undefined;
@@ -240,6 +241,8 @@ export class GroupCommit {
         this.#options.logger.warn("no space left to commit the backend, keeping the writes in memory", {
           path: this.#options.path,
         });
+        // Only the second meta page found none: the file has the writes, and a copy of it must not get just some of them.
+        if (this.#file.state.buckets !== bucketsBefore) this.#onCommitted(buffer);
         this.#buffer.mergeUnder(buffer);
         this.#committing = undefined;
         this.#setOutOfSpace(true);
