@@ -271,3 +271,20 @@ test("a checkpoint that is proposed while a renewal clears the last one does not
     }
   }
 });
+
+test("a new leader does not deny a lease whose grant it has yet to apply", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, {}, { busy: false });
+  const others = cluster.nodes.filter((node) => node !== leader);
+  for (const node of others) {
+    node.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 200, times: 1000 });
+    cluster.blameDisk(node);
+  }
+  const granted = leader.running!.leases.leaseGrant({ id: 77n, ttl: 60 }, undefined, { span: undefined });
+  await cluster.run(100);
+  // The others have the entry, and never hear from this leader that it is committed.
+  for (const { name } of others) cluster.network.block(leader.name, name);
+  await cluster.await(granted, 1000, "the grant");
+  leader.process.kill();
+  const times = others.map(({ running }) => running!.leases.leaseTimeToLive({ id: 77n, keys: false }, undefined));
+  for (const { grantedTTL } of await cluster.await(Promise.all(times), 7000, "the times")) assert.equal(grantedTTL, 60);
+});

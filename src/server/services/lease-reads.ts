@@ -67,12 +67,13 @@ export class LeaseReads {
     });
   }
 
-  /** Undefined: no longer the primary. */
+  /** Undefined: not the primary, or not yet. */
   async #timeToLiveHere(request: LeaseTimeToLiveRequest): Promise<LeaseTime | undefined> {
     const member = this.#member;
+    // DIVERGES: etcd looks for the lease first. A new leader may not know yet that its grant is committed.
+    if (!member.state.lessor.isPrimary) return undefined;
     const lease = member.state.lessor.lookup(request.id);
     if (lease === undefined) throw etcdError("LeaseNotFound");
-    if (!member.state.lessor.isPrimary) return undefined;
     return {
       id: request.id,
       ttl: lease.remainingSeconds(member.clock.now()),
