@@ -8,7 +8,7 @@ import { AuthWorld } from "./auth-clients.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { SimulatedRequests } from "./peer-requests.ts";
-import { clusterOf, grant } from "./serving-cluster.ts";
+import { clusterOf, grant, settled } from "./serving-cluster.ts";
 
 /** What a renewal at this member answers within 100 ms, alone or in a batch. */
 async function renewedAtOnce(cluster: SimulatedCluster, { running }: SimulatedNode): Promise<number | undefined> {
@@ -287,4 +287,26 @@ test("a new leader does not deny a lease whose grant it has yet to apply", async
   leader.process.kill();
   const times = others.map(({ running }) => running!.leases.leaseTimeToLive({ id: 77n, keys: false }, undefined));
   for (const { grantedTTL } of await cluster.await(Promise.all(times), 7000, "the times")) assert.equal(grantedTTL, 60);
+});
+
+test("a new leader that is still applying an earlier term does not renew a lease that expired in it", async (t) => {
+  const { cluster, leader } = await clusterOf(3, 1, {}, { busy: false });
+  const [second, third] = cluster.nodes.filter((node) => node !== leader).map(({ running }) => running!);
+  const { member, leases } = third!;
+  await grant(cluster, leader, 77n, 3);
+  await settled(cluster);
+  let lastIndex = member.appliedIndex;
+  t.mock.getter(member.state.backend, "isBehind", () => member.appliedIndex >= lastIndex);
+  leader.running!.member.transferLeader(second!.member.memberId);
+  assert.ok(await cluster.runUntil(() => second!.member.metrics.leasesExpired === 1, 10_000));
+  second!.member.transferLeader(member.memberId);
+  assert.ok(await cluster.runUntil(() => member.isLeader, 1000));
+  // Its database takes the first entry of the second leader, and is behind again.
+  lastIndex++;
+  await cluster.run(100);
+  assert.ok(member.appliedIndex >= lastIndex && member.state.lessor.has(77n));
+  const refused = assert.rejects(leases.renew(77n, undefined), { kind: "LeaseNotFound" });
+  await cluster.run(100);
+  t.mock.restoreAll();
+  await cluster.await(refused, 1000, "the renewal");
 });

@@ -82,9 +82,10 @@ export class MemberEffects implements ApplyEffects {
     });
   }
 
-  firstCommitInTerm(): void {
-    const { clock, isLeader, reads } = this.#member;
-    if (isLeader) this.#promote();
+  firstCommitInTerm(term: number): void {
+    const { clock, isLeader, node, reads } = this.#member;
+    // DIVERGES: etcd takes the first entry of an earlier leader for its own, and renews leases whose expiry is further on in the log.
+    if (isLeader && term === node.basicStatus().hardState.term) this.#promote();
     reads.firstCommitInTerm();
     clock.nextTurn(() => this.#versions.monitor());
   }

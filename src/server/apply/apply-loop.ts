@@ -41,7 +41,7 @@ export interface ApplyEffects {
   membershipChanged(change: MembershipChange): void;
   compactionAccepted(job: CompactionJob): void;
   /** The first entry of a leader: everything of earlier terms is applied. */
-  firstCommitInTerm(): void;
+  firstCommitInTerm(term: number): void;
   /** A write was beyond the quota: raises the alarm, then calls back. */
   raiseNoSpace(then: () => void): void;
   snapshotForced(): void;
@@ -227,7 +227,7 @@ export class ApplyLoop {
       } else if (term !== this.#appliedTerm) {
         // DIVERGES: later empty entries of a term are changes of the configuration that raft passed over. etcd prolongs all leases for each of them, also
         // those whose revocation is in the log.
-        this.#effects.firstCommitInTerm();
+        this.#effects.firstCommitInTerm(term);
       }
     }
     this.#appliedIndex = index;
