@@ -9,9 +9,21 @@ import { RequestField } from "../../src/core/apply/raft-request.ts";
 import type { AuthInfo } from "../../src/core/auth/auth-info.ts";
 import { AuthStore } from "../../src/core/auth/auth-store.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
-import { AuthRoleAddRequest, RangeRequest } from "../../src/proto/generated/rpc.ts";
+import {
+  AuthenticateRequest,
+  AuthenticateResponse,
+  AuthRoleAddRequest,
+  AuthUserGrantRoleRequest,
+  AuthUserRevokeRoleRequest,
+  PutRequest,
+  RangeRequest,
+  WatchCreateRequest,
+  WatchRequest,
+  WatchResponse,
+} from "../../src/proto/generated/rpc.ts";
 import type { RunningMember } from "../../src/server/running-member.ts";
 import { MemberLocalKv } from "../../src/server/services/local-kv-server.ts";
+import { FakeCall } from "../support/fake-call.ts";
 import { AuthWorld } from "./auth-clients.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import type { Fault } from "./faults.ts";
@@ -142,4 +154,38 @@ test("who waits in line for a lock reads on while users and roles change", async
     cluster.await(local.range(RangeRequest.create({ key: utf8("key") }), identity), 5000, "a read");
   await range(local.lasting(caller));
   await assert.rejects(range(caller), /revision of auth store is old/);
+});
+
+test("a watch gets nothing that was written after its permission was revoked, though both are applied in one turn", async () => {
+  const { cluster, leader } = await clusterOf(1, 1, {}, { busy: false });
+  await cluster.await(new AuthWorld(cluster, cluster.random.fork()).setUp(), 10_000, "the users");
+  const { member, methods, watches } = leader.running!;
+  const { auth } = member.state;
+  const propose = (field: RequestField, request: Uint8Array, revision = auth.revision): Promise<unknown> =>
+    member.proposer.request(field, request, { identity: { username: "root", revision } });
+  const grant = AuthUserGrantRoleRequest.encode({ user: "alice", role: "root" });
+  await cluster.await(propose(RequestField.AuthUserGrantRole, grant), 1000, "the role");
+  const login = new FakeCall();
+  const authenticate = methods.get("/etcdserverpb.Auth/Authenticate")!;
+  assert.ok(authenticate.kind === "unary");
+  authenticate.handle(login, AuthenticateRequest.encode({ name: "alice", password: "alice" }));
+  assert.ok(await cluster.runUntil(() => login.ended, 1000));
+  const call = new FakeCall();
+  call.metadata = (name) => (name === "token" ? AuthenticateResponse.decode(login.sent[0]!).token : undefined);
+  watches.open(call);
+  const key = utf8("key");
+  call.onMessage!(WatchRequest.encode({ createRequest: WatchCreateRequest.create({ key }) }));
+  const revoked = propose(
+    RequestField.AuthUserRevokeRole,
+    AuthUserRevokeRoleRequest.encode({ name: "alice", role: "root" }),
+  );
+  // As from a member that has applied the revocation already.
+  const written = propose(RequestField.Put, PutRequest.encode({ key }), auth.revision + 1);
+  await cluster.await(Promise.all([revoked, written]), 1000, "the revocation and the put");
+  await cluster.run(100);
+  const replies = call.sent.map((message) => WatchResponse.decode(message));
+  assert.deepEqual(
+    replies.map(({ canceled, events }) => (canceled ? "canceled" : `${events.length} events`)),
+    ["0 events", "canceled"],
+  );
 });

@@ -57,6 +57,8 @@ export class MemberEffects implements ApplyEffects {
   }
 
   notify(events: readonly WatchEvent[], revision: number): void {
+    // An earlier entry of this slice may have taken a watcher's permission.
+    this.#tellAuthChange();
     this.#member.hub.notify(events, revision);
   }
 
@@ -109,15 +111,9 @@ export class MemberEffects implements ApplyEffects {
   }
 
   advanced(index: number): void {
-    const { clock, onApplied, onAuthChange, reads, state } = this.#member;
+    const { clock, onApplied, reads, state } = this.#member;
     reads.applied(index);
-    const { revision, enabled } = state.auth;
-    // Switching authentication on does not raise the revision.
-    if (revision !== this.#authRevision || enabled !== this.#isAuthEnabled) {
-      this.#authRevision = revision;
-      this.#isAuthEnabled = enabled;
-      for (const listener of onAuthChange) listener();
-    }
+    this.#tellAuthChange();
     const { version } = state.cluster;
     if (version !== this.#clusterVersion) {
       const before = this.#clusterVersion;
@@ -128,6 +124,15 @@ export class MemberEffects implements ApplyEffects {
       clock.nextTurn(() => this.#versions.updateStorageVersion());
     }
     for (const listener of onApplied) listener(index);
+  }
+
+  #tellAuthChange(): void {
+    const { revision, enabled } = this.#member.state.auth;
+    // Switching authentication on does not raise the revision.
+    if (revision === this.#authRevision && enabled === this.#isAuthEnabled) return;
+    this.#authRevision = revision;
+    this.#isAuthEnabled = enabled;
+    for (const listener of this.#member.onAuthChange) listener();
   }
 
   applied(request: RaftRequestReader, payload: Uint8Array, tookMs: number, result: ApplyResult): void {
