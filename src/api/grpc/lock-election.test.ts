@@ -192,6 +192,19 @@ test("a waiter who goes away leaves the line; one whose lease ended is told so",
   assert.deepEqual([expired.error?.code, expired.error?.message], [2, "mutex: session is expired"]);
 });
 
+test("a waiter whose key was deleted and written again waits at the new place", async () => {
+  const w = new World();
+  await w.run(LOCK, LockRequest.encode({ name, lease: 0x10n }));
+  const early = await w.run(LOCK, LockRequest.encode({ name, lease: 0x20n }));
+  const other = await w.run(LOCK, LockRequest.encode({ name, lease: 0x30n }));
+  await w.run(UNLOCK, UnlockRequest.encode({ key: utf8("n/20") }));
+  const late = await w.run(LOCK, LockRequest.encode({ name, lease: 0x20n }));
+  await w.run(UNLOCK, UnlockRequest.encode({ key: utf8("n/10") }));
+  assert.deepEqual([other.ended, early.ended, late.ended], [true, false, false]);
+  await w.run(UNLOCK, UnlockRequest.encode({ key: utf8("n/30") }));
+  assert.deepEqual([lockOf(early), lockOf(late)], ["n/20@8", "n/20@8"]);
+});
+
 test("who goes away while its key is written, and asks again, has its place", async () => {
   const w = new World();
   const asks: [path: string, request: (lease: bigint) => Uint8Array][] = [

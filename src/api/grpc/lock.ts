@@ -52,7 +52,7 @@ async function lock(request: LockRequest, kv: CallerKv, call: ServerCall, places
       }),
     );
     scope.throwIfOver();
-    const own = acquired.succeeded
+    let own = acquired.succeeded
       ? acquired.header!.revision
       : firstKv(acquired.responses[0]!.responseRange)!.createRevision;
     const first = firstKv(acquired.responses[1]!.responseRange);
@@ -62,9 +62,14 @@ async function lock(request: LockRequest, kv: CallerKv, call: ServerCall, places
     const waiting = kv.lasting();
     // Who stops waiting leaves the line, outside of the call, which may be over.
     place.giveUp = () => waiting.outsideOfCall().deleteRange(DeleteRangeRequest.create({ key }));
-    await waitDeletes(waiting, prefix, own - 1, scope);
-    const { kvs, header } = await scope.answered(waiting.range(RangeRequest.create({ key })));
-    if (kvs.length > 0) return LockResponse.create({ header, key });
+    for (;;) {
+      await waitDeletes(waiting, prefix, own - 1, scope);
+      const { kvs, header } = await scope.answered(waiting.range(RangeRequest.create({ key })));
+      if (kvs[0] === undefined) break;
+      if (kvs[0].createRevision === own) return LockResponse.create({ header, key });
+      // DIVERGES: the key was deleted and written again, maybe behind others. etcd gives the lock to this call, and to the first of those.
+      own = kvs[0].createRevision;
+    }
     place.giveUp = undefined;
     throw textError(GrpcCode.Unknown, "mutex: session is expired");
   });
