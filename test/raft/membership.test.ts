@@ -183,6 +183,24 @@ test("entries commit that a smaller configuration has a majority for (Raft thesi
   assert.deepEqual(leader.appliedTexts, ["x"]);
 });
 
+test("what a smaller configuration has a majority for already commits with the change, and the others hear of it", () => {
+  const group = new Group(4);
+  group.campaign(1);
+  const leader = group.get(1);
+  leader.raw.proposeConfChange(newConfChange(ConfChangeRemoveNode, 4n));
+  leader.propose("x");
+  leader.take();
+  const index = leader.storage.lastIndex();
+  leader.answers(MessageType.MsgAppResp, { from: 2n, term: 1, index });
+  assert.equal(leader.commit, 1);
+  const told = leader.answers(MessageType.MsgAppResp, { from: 3n, term: 1, index: index - 1 });
+  assert.deepEqual([configOf(leader), leader.appliedTexts], ["voters=(1 2 3)", ["x"]]);
+  assert.deepEqual(
+    told.filter(({ commit }) => commit === index).map(({ to }) => to),
+    [2n, 3n],
+  );
+});
+
 test("a proposal with a malformed change is dropped as a whole (untrusted bytes from peers)", () => {
   const leader = lone();
   const last = leader.storage.lastIndex();

@@ -339,6 +339,16 @@ test("replication waits for a snapshot under way and resumes with the report on 
   }
 });
 
+test("a candidate takes the snapshot of a leader of its term, and follows it (Raft paper, 5.2 and 7)", () => {
+  const member = new Member(2n, [1n, 2n, 3n]);
+  member.raw.campaign();
+  const confState = member.raw.status().config.confState();
+  const snapshot = { data: new Uint8Array(0), metadata: { confState, index: 9, term: 1 } };
+  const [answer] = member.answers(MessageType.MsgSnap, { from: 1n, term: 1, snapshot });
+  assert.deepEqual([answer?.type, answer?.index, answer?.reject], [MessageType.MsgAppResp, 9, false]);
+  assert.deepEqual([member.lead, member.commit, member.storage.firstIndex()], [1n, 9, 10]);
+});
+
 test("a snapshot that is older than the log or not for this member is ignored (Raft paper, 7)", () => {
   const follower = new Member(2n, [1n, 2n], { logTerms: [1, 1, 1], hardState: { term: 1, commit: 2 } });
   const snapshot = (index: number, voters: bigint[]) => ({

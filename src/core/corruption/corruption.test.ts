@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KeyValueHash } from "../mvcc/hash.ts";
-import { judgeCompactHash, uncheckedHashes } from "./compact-hash-check.ts";
+import { judgeCompactHash, uncheckedHashes, WHOLE_CLUSTER } from "./compact-hash-check.ts";
 import { judgeInitially } from "./initial-check.ts";
 import type { PeerHash, PeerHashAnswer } from "./peer-hash.ts";
 import { judgePeriodically } from "./periodic-check.ts";
@@ -52,6 +52,14 @@ test("a follower is compared with the leader's first hash if they stand behind t
   assert.equal(periodically(first, second, 2, peer(2n, 1, 1, 1)).corrupt, undefined);
   assert.equal(periodically(first, second, 2, peer(666n, 2, 1, 1)).corrupt, 666n);
   assert.equal(periodically(first, second, 2, peer(666n, 9, 2, 1)).corrupt, undefined);
+});
+
+test("the hash of a follower behind another compaction is no vote for the leader or against it", () => {
+  const own = hash(1, 1, 1);
+  const differing = peer(2n, 2, 1, 1);
+  assert.equal(periodically(own, own, 1, differing, peer(3n, 2, 1, 1)).corrupt, 1n);
+  for (const value of [1, 2])
+    assert.equal(periodically(own, own, 1, differing, peer(3n, value, 0, 1)).corrupt, WHOLE_CLUSTER);
 });
 
 test("several corrupt followers raise one alarm, for the first of them", () => {

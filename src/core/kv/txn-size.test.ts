@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { utf8 } from "../../base/bytes.ts";
+import { concatBytes, utf8 } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/etcd-error.ts";
 import { Compare, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { checkTxnRequest } from "./request-validation.ts";
-import { hasTooManyOps } from "./txn-size.ts";
+import { decodedTxnBytes, hasTooManyOps } from "./txn-size.ts";
 
 const key = utf8("k");
 
@@ -36,4 +36,21 @@ test("the bytes of a transaction tell whether it has too many operations, nested
     }
   }
   assert.equal(hasTooManyOps(new Uint8Array([0x0a, 0x05]), 1), false);
+});
+
+test("unknown fields are no operations", () => {
+  const compare = TxnRequest.encode(TxnRequest.create({ compare: [Compare.create({ key })] }));
+  // Field 9 with bytes, and the number of the conditions with a varint.
+  for (const unknown of [Uint8Array.of(0x4a, 0), Uint8Array.of(0x08, 0)]) {
+    assert.equal(hasTooManyOps(concatBytes([unknown, compare, unknown]), 1), false);
+    assert.equal(hasTooManyOps(concatBytes([compare, unknown, compare]), 1), true);
+  }
+});
+
+test("the memory of a transaction includes the operations of nested ones", () => {
+  const flat = TxnRequest.create({ compare: [Compare.create({ key })], failure: [RequestOp.create()] });
+  const nesting = RequestOp.create({ requestTxn: flat });
+  const nested = TxnRequest.create({ success: [nesting], failure: [nesting] });
+  assert.ok(decodedTxnBytes(flat) > 0);
+  assert.equal(decodedTxnBytes(nested), 3 * decodedTxnBytes(flat));
 });

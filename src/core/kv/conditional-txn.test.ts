@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MapLeases } from "../../../test/support/map-leases.ts";
+import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { concatBytes, utf8 } from "../../base/bytes.ts";
+import { crc32c } from "../../codec/crc32c.ts";
+import { Compare, CompareTarget, RangeRequest, RequestOp, TxnRequest, TxnResponse } from "../../proto/generated/rpc.ts";
+import { Store } from "../mvcc/store.ts";
+import { ConditionalTxn } from "./conditional-txn.ts";
+import { ResponseHeaderEncoder } from "./response-header.ts";
+import { planReadonlyTxn } from "./txn.ts";
+
+const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n });
+const all = { key: utf8("k"), rangeEnd: utf8("l") };
+
+/** Lists ten keys if none was written twice, and else asks for a revision of the future. The condition takes several slices. */
+function answer({ isLastRewritten }: { isLastRewritten: boolean }): TxnResponse {
+  const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c });
+  store.beginWrite();
+  for (let i = 0; i < 10; i++) store.put(`k${i}`, utf8(`k${i}`), utf8("v"), 0n);
+  store.endWrite();
+  store.beginWrite();
+  if (isLastRewritten) store.put("k9", utf8("k9"), utf8("v"), 0n);
+  store.endWrite();
+  const request = TxnRequest.create({
+    compare: [Compare.create({ ...all, target: CompareTarget.VERSION, version: 1 })],
+    success: [RequestOp.create({ requestRange: RangeRequest.create(all) })],
+    failure: [RequestOp.create({ requestRange: RangeRequest.create({ ...all, revision: 99 }) })],
+  });
+  const { large } = planReadonlyTxn(store, request, header, { keys: 2, bytes: 1000, entries: 1000 });
+  assert.ok(large instanceof ConditionalTxn);
+  try {
+    while (!large.prepare(store.backend));
+    const pieces: Uint8Array[] = [];
+    while (!large.isWritten) pieces.push(large.nextPiece(store.backend, header)!);
+    return TxnResponse.decode(concatBytes(pieces));
+  } finally {
+    large.close();
+  }
+}
+
+test("a revision that does not exist is no error in the branch that is not taken", () => {
+  const { succeeded, responses } = answer({ isLastRewritten: false });
+  assert.deepEqual([succeeded, responses[0]?.responseRange?.kvs.length], [true, 10]);
+});
+
+test("it is the answer when the last key of the condition leads to its branch", () => {
+  assert.throws(() => answer({ isLastRewritten: true }), { kind: "FutureRev" });
+});
