@@ -223,3 +223,20 @@ test("a full disk is tried again by itself", async () => {
   await checked(backend);
   await backend.close();
 });
+
+test("a meta page without space does not leave the backend out of space when no write waits that would end that", async () => {
+  const disk = new MemoryDisk();
+  const backend = await BoltBackend.open(options(disk));
+  put(backend, 0, 10, "a");
+  await backend.commit();
+  let behind: Promise<void> | undefined;
+  disk.onOperation = () => {
+    behind ??= backend.commit();
+  };
+  disk.failAt("write", 1, "ENOSPC");
+  await assert.rejects(backend.commit({ bothMetaPages: true }), BackendOutOfSpaceError);
+  await behind;
+  const { outOfSpace } = backend;
+  await backend.close();
+  assert.equal(outOfSpace, false);
+});

@@ -210,7 +210,7 @@ export class GroupCommit {
       const error = await this.#commitBuffer(buffer, bothMetaPages);
       if (error === undefined) waiters?.resolve();
       else waiters?.reject(error);
-      if (error instanceof BackendOutOfSpaceError) {
+      if (this.#outOfSpace) {
         this.#wanted = false;
         break;
       }
@@ -245,7 +245,8 @@ export class GroupCommit {
         if (this.#file.state.buckets !== bucketsBefore) this.#onCommitted(buffer);
         this.#buffer.mergeUnder(buffer);
         this.#committing = undefined;
-        this.#setOutOfSpace(true);
+        // Only a commit ends that state: without writes to try again it would last, as a member refuses new ones.
+        this.#setOutOfSpace(!this.#buffer.isEmpty);
         return cause;
       }
       return this.fail(cause);
