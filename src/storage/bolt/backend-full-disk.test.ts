@@ -240,3 +240,25 @@ test("a meta page without space does not leave the backend out of space when no 
   await backend.close();
   assert.equal(outOfSpace, false);
 });
+
+test("the pages of a reader that leaves during a commit without space serve the next one", async () => {
+  const disk = new MemoryDisk();
+  const backend = await BoltBackend.open(options(disk));
+  put(backend, 0, 10_000, "a");
+  const reader = await backend.pin();
+  put(backend, 0, 10_000, "b");
+  await backend.commit({ bothMetaPages: true });
+  disk.capacityBytes = disk.contents(PATH).length;
+  put(backend, 0, 9000, "c");
+  disk.onOperation = (operation) => {
+    if (operation === "truncate") reader.release();
+  };
+  await assert.rejects(backend.commit(), BackendOutOfSpaceError);
+  assert.equal(backend.openReaders, 0);
+  try {
+    await backend.commit();
+    await checked(backend);
+  } finally {
+    await backend.close();
+  }
+});

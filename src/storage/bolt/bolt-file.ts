@@ -218,6 +218,8 @@ export class BoltFile {
       throw foundNoSpace(error) ? new BackendOutOfSpaceError(this.file.path, error) : error;
     } finally {
       this.#committing = false;
+      // For readers that left meanwhile: their pages may be the room that this commit lacked.
+      this.#release();
       this.pager.cache.trim();
     }
     return { buildMs, writeMs: this.#clock.now() - startMs - buildMs };
