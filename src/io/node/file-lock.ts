@@ -10,12 +10,13 @@
  * Processes of other containers have ids that mean nothing here: the file names a socket beside it too, which answers as long as its process lives.
  */
 import { randomBytes } from "node:crypto";
-import { link, open, readFile, readlink, rename, unlink } from "node:fs/promises";
+import { link, readFile, readlink, rename, unlink, writeFile } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import { basename, dirname, join } from "node:path";
 import { FileError, type LockOptions } from "../file-system.ts";
 import type { Logger } from "../logger.ts";
 import { type ProgramEnd, type ProgramThread, runOnDescriptor } from "./descriptor-program.ts";
+import { codeOf, fileError } from "./file-error.ts";
 
 export interface LockTarget extends Required<Pick<LockOptions, "flockOnly">> {
   readonly fd: number;
@@ -131,9 +132,9 @@ async function takeLockFile(lockFile: string): Promise<LockFile | undefined> {
   const mine = `${lockFile}.${process.pid}.${randomBytes(6).toString("hex")}`;
   const socketName = `${basename(mine)}.s`;
   const socket = await listenAt(`${mine}.s`);
-  await writeSmall(mine, `${process.pid} ${await processStart(process.pid)} ${socketName}\n`);
   let isTaken = false;
   try {
+    await writeSmall(mine, `${process.pid} ${await processStart(process.pid)} ${socketName}\n`);
     for (;;) {
       // link() fails when the name exists and the content is complete at once: no reader sees a half-written owner.
       isTaken = await succeeds(() => link(mine, lockFile), "EEXIST", lockFile);
@@ -152,8 +153,8 @@ async function takeLockFile(lockFile: string): Promise<LockFile | undefined> {
       await unlink(stale);
     }
   } finally {
-    await unlink(mine);
     if (!isTaken) socket?.close();
+    await succeeds(() => unlink(mine), "ENOENT", mine);
   }
 }
 
@@ -221,11 +222,10 @@ async function readSmall(path: string): Promise<string | undefined> {
 }
 
 async function writeSmall(path: string, text: string): Promise<void> {
-  const file = await open(path, "w", 0o600);
   try {
-    await file.writeFile(text);
-  } finally {
-    await file.close();
+    await writeFile(path, text, { mode: 0o600 });
+  } catch (error) {
+    throw fileError("lock", path, error as NodeJS.ErrnoException);
   }
 }
 
@@ -235,8 +235,7 @@ async function succeeds(operation: () => Promise<void>, unless: string, path: st
     await operation();
     return true;
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === unless) return false;
-    throw new FileError("lock", path, code ?? "EIO", error);
+    if (codeOf(error) === unless) return false;
+    throw fileError("lock", path, error as NodeJS.ErrnoException);
   }
 }

@@ -14,7 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { smallFileSystem } from "../../../test/support/small-file-system.ts";
+import { fill, smallFileSystem } from "../../../test/support/small-file-system.ts";
 import { FileError } from "../file-system.ts";
 import { SILENT_LOGGER } from "../logger.ts";
 import { NodeFileSystem } from "./file-system.ts";
@@ -303,6 +303,19 @@ describe("NodeFileSystem", () => {
       (await fileSystem.list(folder)).filter((each) => each.includes(".lock")),
       [],
     );
+  });
+
+  it("without flock(1), a lock on a full disk fails as any write does, and leaves nothing behind", async (t) => {
+    const disk = smallFileSystem(1);
+    if (typeof disk === "string") return t.skip(disk);
+    t.after(disk.remove);
+    const file = await new NodeFileSystem({ flockProgram: null }).open(join(disk.path, "segment"), "create");
+    fill(join(disk.path, "ballast"));
+    await assert.rejects(file.lock(), failsWith("ENOSPC"));
+    assert.deepEqual(await fileSystem.list(disk.path), ["ballast", "segment"]);
+    await fileSystem.remove(join(disk.path, "ballast"));
+    assert.equal(await file.lock(), true);
+    await file.close();
   });
 
   it("without flock(1), sees a flock held by another program", {
