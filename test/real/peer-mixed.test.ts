@@ -4,7 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { type Kind, ProcessCluster } from "./process-cluster.ts";
+import { setTimeout as pause } from "node:timers/promises";
+import { type Kind, ProcessCluster, type ProcessMember } from "./process-cluster.ts";
 import { etcdctl, eventually, missing, mustRun } from "./reference.ts";
 
 const skip = missing("etcd", "etcdctl", "benchmark");
@@ -136,3 +137,23 @@ for (const mix of mixes) {
     });
   });
 }
+
+test("a member applies no entry twice that is in the database of an etcd which was killed before it knew it committed", {
+  skip,
+  timeout: 120_000,
+}, async (t) => {
+  const cluster = await ProcessCluster.start(["real", "real", "ours"], { flags: ["--snapshot-count=100"] });
+  t.after(() => cluster.close());
+  const [sender, other, behind] = cluster.members;
+  await cluster.moveLeader(sender!);
+  await cluster.stop(behind!, "SIGKILL");
+  load(cluster, 300);
+  etcdctl(sender!.url, "put", "last", "once");
+  // The database is committed by then. The commit index would reach the log with the next entry.
+  await pause(500);
+  for (const member of [other!, sender!]) await cluster.stop(member, "SIGKILL");
+  for (const member of [sender!, behind!]) cluster.spawn(member, "existing");
+  await cluster.ready();
+  const stored = ({ url }: ProcessMember): string => etcdctl(url, "get", "last", "-w", "fields").split('"Key"')[1]!;
+  assert.equal(stored(behind!), stored(sender!));
+});

@@ -17,7 +17,7 @@ import { decodeV2Membership } from "../support/v2-membership.ts";
 import { AuthWorld } from "./auth-clients.ts";
 import { checkSame, fallBehind, laggingFollower, SNAPSHOTS } from "./lagging-follower.ts";
 import type { LogLine } from "./node.ts";
-import { clusterOf, compact, put } from "./serving-cluster.ts";
+import { clusterOf, compact, put, settled } from "./serving-cluster.ts";
 
 test("a follower that loses its power after it has installed a snapshot still has it (etcd issue 10219)", async () => {
   for (let seed = 1; seed <= 5; seed++) {
@@ -327,4 +327,21 @@ test("a RangeStream that failed is read no further, as for a client that asked f
   call.drain(Number.POSITIVE_INFINITY);
   await cluster.run(1000);
   assert.equal(call.sent.length, 1);
+});
+
+test("entries behind a snapshot that its database holds already are not applied again", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
+  const follower = cluster.nodes.find((node) => node !== leader)!;
+  const { peers, state } = leader.running!.member;
+  const send = peers.sendSnapshot.bind(peers);
+  // As from an etcd that was killed before its log said that the last entry is committed.
+  peers.sendSnapshot = (message, database) => {
+    const { data, metadata } = message.snapshot!;
+    return send({ ...message, snapshot: { data, metadata: { ...metadata!, index: metadata!.index - 1 } } }, database);
+  };
+  // The checker expects no state to be ahead of its index.
+  follower.running!.member.onApplied.clear();
+  await fallBehind(cluster, leader, follower);
+  await settled(cluster);
+  assert.equal(follower.running!.member.state.store.revision, state.store.revision);
 });

@@ -2,7 +2,7 @@
  * Applies committed entries in order, in slices that do not hold the loop (etcd server/etcdserver/server.go: applyAll, apply).
  *
  * Invariants:
- * - Entries at or below the consistent index were applied before the restart: only raft's bookkeeping sees them.
+ * - Entries at or below the consistent index were applied before the restart, or by the sender of the database: only raft's bookkeeping sees them.
  * - A slice ends with the consistent index in the same batch of the backend as the effects of its entries.
  * - Whoever waits for a configuration change hears of it after raft knows that it is applied, else the next one would be refused.
  * - While the database is behind, nothing is applied until it has caught up: writers wait, and memory stays bounded.
@@ -23,7 +23,7 @@ import { ConfChange } from "../../proto/generated/raft.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
 import type { MemberState } from "../member-state.ts";
 import type { PendingRequests, PendingSlot } from "../raft/pending-requests.ts";
-import { saveConfState, saveConsistentIndex } from "./consistent-index.ts";
+import { loadConsistentIndex, saveConfState, saveConsistentIndex } from "./consistent-index.ts";
 
 /** Longest slice, milliseconds. */
 const SLICE_MS = 4;
@@ -147,14 +147,17 @@ export class ApplyLoop {
     if (!this.#busy) this.#run();
   }
 
-  /** A snapshot took the place of everything up to its index. */
+  /**
+   * A snapshot took the place of everything up to its index. Its database may hold more: an etcd that was killed sends it with the commit index of its
+   * log, which may be older.
+   */
   restored(state: MemberState, { index, term, confState }: AppliedPosition): void {
     assert(this.#jobs.length === 0, "a snapshot is installed between applied entries");
     this.#state = state;
     this.#confState = confState;
     this.#appliedIndex = index;
     this.#appliedTerm = term;
-    this.#consistentIndex = index;
+    this.#consistentIndex = Math.max(index, loadConsistentIndex(state.backend).index);
   }
 
   stop(): void {
