@@ -345,3 +345,28 @@ test("entries behind a snapshot that its database holds already are not applied 
   await settled(cluster);
   assert.equal(follower.running!.member.state.store.revision, state.store.revision);
 });
+
+test("a member that was added while a snapshot waited for the disk is still known after a crash", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, { ...SNAPSHOTS, strictReconfigCheck: false });
+  const follower = cluster.nodes.find((node) => node !== leader)!;
+  const { member } = follower.running!;
+  // The follower has the addition, and cannot apply it yet.
+  follower.disk.inject({ operations: ["datasync"], path: "snap/db", stallMs: 7000 });
+  cluster.blameDisk(follower);
+  while (!member.state.backend.isBehind) await put(cluster, leader, "key", "v".repeat(10_000));
+  const added = createMember({ id: 7n, peerURLs: ["http://127.0.0.1:20500"], isLearner: true });
+  await cluster.await(leader.running!.cluster.addMember(added), 1000, "the addition");
+  for (let i = 0; i < 12; i++) await put(cluster, leader, "key", "value");
+  await fallBehind(cluster, leader, follower);
+  // The file of the leader's snapshot takes longer than those of its own that follow.
+  follower.disk.inject({ operations: ["datasync"], path: ".snap.tmp", stallMs: 1e6 });
+  assert.ok(await cluster.runUntil(() => member.node.pendingSnapshotIndex > 0, 1000));
+  assert.equal(member.state.cluster.member(added.id), undefined);
+  assert.ok(await cluster.runUntil(() => member.state.cluster.member(added.id) !== undefined, 5000));
+  await cluster.run(1000);
+  cluster.crash(follower, true);
+  cluster.network.isolate(follower);
+  cluster.start(follower);
+  assert.ok(await cluster.runUntil(() => follower.alive, 30_000));
+  assert.deepEqual(follower.running!.member.confState.learners, [added.id]);
+});

@@ -13,7 +13,9 @@ import type { ApplyResult, EntryContext } from "../../core/apply/applier.ts";
 import { RaftRequestReader } from "../../core/apply/raft-request.ts";
 import { translateV2Request } from "../../core/apply/v2-request.ts";
 import type { MembershipChange } from "../../core/membership/cluster.ts";
+import { confStateOf } from "../../core/membership/conf-state-json.ts";
 import { membershipError } from "../../core/membership/membership-error.ts";
+import { loadMembers } from "../../core/membership/membership-store.ts";
 import type { CompactionJob } from "../../core/mvcc/compaction.ts";
 import type { WatchEvent } from "../../core/mvcc/watch-event.ts";
 import { type ConfState, type Entry, EntryType } from "../../core/raft/types.ts";
@@ -295,9 +297,12 @@ export class ApplyLoop {
       error = membershipError(refusal);
       this.#logger.error("Validation on configuration change failed", { error: error.message });
     } else {
-      this.#confState = this.#effects.applyConfChange(change, entry.index) ?? this.#confState;
+      const applied = cluster.apply(change);
+      // Raft may be ahead. A snapshot of our own still has to name the members at its index: a start drops all others.
+      this.#confState =
+        this.#effects.applyConfChange(change, entry.index) ?? confStateOf([...loadMembers(backend).values()]);
       saveConfState(backend, this.#confState);
-      this.#effects.membershipChanged(cluster.apply(change));
+      this.#effects.membershipChanged(applied);
     }
     const id = change.id;
     if (id >> 48n !== BigInt(this.#requestPrefix)) return;
