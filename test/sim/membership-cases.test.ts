@@ -400,3 +400,20 @@ test("a member that was replaced before its first entry cannot know that, and a 
   await settle(cluster, new Nemesis(cluster, { random: cluster.random.fork(), faults: [], meanMs: 1000 }));
   assert.deepEqual([cluster.nodes.length, cluster.nodes.includes(stale)], [3, false]);
 });
+
+test("an addition that was refused, because a member has that ID, does not change its vote at the next start", async () => {
+  for (const isLearner of [true, false]) {
+    const { cluster, leader } = await clusterOf(3, 1, { strictReconfigCheck: false });
+    const service = leader.running!.cluster;
+    // The same URL has the same ID within a second.
+    const added = createMember({ id: 7n, peerURLs: ["http://127.0.0.1:20500"], isLearner });
+    await cluster.await(service.addMember(added), 1000, "the addition");
+    const again = service.addMember({ ...added, isLearner: !isLearner });
+    await assert.rejects(cluster.await(again, 1000, "an answer"), /member ID already exist/);
+    await cluster.run(500);
+    cluster.crash(leader, false);
+    cluster.start(leader);
+    assert.ok(await cluster.runUntil(() => leader.alive, 10_000));
+    assert.deepEqual(leader.running!.member.confState.learners, isLearner ? [added.id] : []);
+  }
+});

@@ -8,6 +8,7 @@
 import { idHex, utf8 } from "../../base/bytes.ts";
 import { decodeSnapshotFile, snapshotFileName } from "../../codec/snap/snapshot-file.ts";
 import type { WalSnapshot } from "../../codec/wal/record-data.ts";
+import { parseConfChangeContext } from "../../core/membership/conf-change-context.ts";
 import { loadMembers, loadRemovedIds, saveMember } from "../../core/membership/membership-store.ts";
 import { type Backend, Bucket } from "../../core/mvcc/backend.ts";
 import { type Entry, EntryType } from "../../core/raft/types.ts";
@@ -42,18 +43,22 @@ export function correctMembers(
 ): void {
   // A log that has lost entries of the database does not know who they added.
   if ((index > 0 && confState === undefined) || consistent.index > (entries.at(-1)?.index ?? index)) return;
+  const members = loadMembers(backend);
   const removed = loadRemovedIds(backend);
   const learners = new Map<bigint, boolean>();
   for (const id of confState?.voters ?? []) learners.set(id, false);
   for (const id of confState?.learners ?? []) learners.set(id, true);
   for (const entry of entries) {
     if (entry.type !== EntryType.EntryConfChange || entry.index > consistent.index) continue;
-    const { type, nodeId } = ConfChange.decode(entry.data);
-    if (type === ConfChangeType.ConfChangeAddNode) learners.set(nodeId, false);
-    else if (type === ConfChangeType.ConfChangeAddLearnerNode) learners.set(nodeId, true);
-    else if (type === ConfChangeType.ConfChangeRemoveNode && removed.has(nodeId)) learners.delete(nodeId);
+    const { type, nodeId, context } = ConfChange.decode(entry.data);
+    const asLearner = type === ConfChangeType.ConfChangeAddLearnerNode;
+    if (asLearner || type === ConfChangeType.ConfChangeAddNode) {
+      // Of two additions of one ID, one was refused. Only the database knows which.
+      const isRepeated = learners.has(nodeId) && parseConfChangeContext(context)?.isPromote !== true;
+      learners.set(nodeId, isRepeated ? members.get(nodeId)?.isLearner === true : asLearner);
+    } else if (type === ConfChangeType.ConfChangeRemoveNode && removed.has(nodeId)) learners.delete(nodeId);
   }
-  for (const member of loadMembers(backend).values()) {
+  for (const member of members.values()) {
     const isLearner = learners.get(member.id);
     if (isLearner === undefined) backend.delete(Bucket.Members, utf8(idHex(member.id)));
     else if (isLearner !== member.isLearner) saveMember(backend, { ...member, isLearner });
