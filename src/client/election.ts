@@ -38,16 +38,15 @@ export class Election {
   async #campaign(value: Bytes, options: CampaignOptions): Promise<Leadership> {
     const { signal } = options;
     const queueLease = await QueueLease.take(this.#queue, options);
-    let key: QueueKey | undefined;
     try {
-      key = await queueLease.join(value, signal);
+      const key = await queueLease.join(value, signal);
       const leadership = new Leadership(this.#queue.space, key, queueLease);
       // The lease was a candidate before, with another value.
       if (!equalBytes(key.valueBytes, toBytes(value))) await leadership.proclaim(value, { signal });
       await this.#queue.waitForHead(key, queueLease.lease, signal);
       return leadership;
     } catch (error) {
-      await queueLease.abandon(key);
+      await queueLease.abandon();
       throw error;
     }
   }

@@ -24,6 +24,14 @@ export interface LeaseRenewals {
   keepAliveOnce(id: bigint, options: CallOptions): Promise<number>;
 }
 
+/** @internal A place in the queue of a lock or an election, which all calls with one lease share. */
+export interface Place {
+  /** Calls of this client that stand there, or are on their way. */
+  calls: number;
+  /** What the last of them has to take back, if anything; without a revision: whatever is there. */
+  key: { readonly keyBytes: Uint8Array; readonly revision?: number } | undefined;
+}
+
 /** A lease that is renewed by itself until it is revoked, released or lost: `await client.lease(seconds)`. */
 export class Lease extends EventEmitter<LeaseEventMap> {
   /** Random unless one was asked for. */
@@ -40,8 +48,8 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   renewAtMs: number;
   /** @internal When the renewals were asked for that have no answer yet, of the clock. */
   askedAtMs: number[];
-  /** @internal By the key of a place in a queue on it: how many calls of this client stand there. */
-  readonly places: Map<string, number>;
+  /** @internal Its places in queues, by their keys. */
+  readonly places: Map<string, Place>;
   /** @internal Places in queues on this lease that are being given up: who joins with it again would find such a place, and lose it. */
   leaving: Promise<void> | undefined;
 

@@ -51,16 +51,15 @@ export class Lock {
     const { signal } = options;
     const queue = new Queue(space, name);
     const queueLease = await QueueLease.take(queue, options);
-    let key: QueueKey | undefined;
     try {
-      key = await queueLease.join("", signal);
+      const key = await queueLease.join("", signal);
       const isHead = key.head === undefined || key.head.createRevision === key.revision;
       if (!isHead && options.wait === false)
         throw new EtcdError("Locked", GrpcCode.FailedPrecondition, "the lock is held by somebody else");
       if (!isHead) await queue.waitForHead(key, queueLease.lease, signal);
       return new Lock(key, queueLease);
     } catch (error) {
-      await queueLease.abandon(key);
+      await queueLease.abandon();
       throw error;
     }
   }

@@ -1,8 +1,9 @@
 /** Places in line for a lock that stand on a lease of the caller. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout as delay, setImmediate as turn } from "node:timers/promises";
 import { CutProxy } from "../../test/support/cut-proxy.ts";
+import { until } from "../../test/support/until.ts";
 import { startEtcd } from "../server/index.ts";
 import type { EtcdError } from "./errors.ts";
 import { EtcdClient } from "./etcd-client.ts";
@@ -124,4 +125,48 @@ test("a call that does not wait for a lock leaves the place of one that waits wi
   assert.equal(typeof (await waiting), "object");
   await client.close();
   await etcd.close();
+});
+
+test("a lock that is given up and asked for again at once with the same lease has one holder", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const lease = await client.lease(60);
+  const given = new AbortController();
+  const first = client.lock("door", { lease, signal: given.signal });
+  await turn();
+  given.abort();
+  const second = client.lock("door", { lease });
+  await assert.rejects(first, { kind: "Aborted" });
+  const lock = await second;
+  await assert.rejects(client.lock("door", { wait: false }), { kind: "Locked" });
+  await lock.release();
+  assert.equal(await client.count({ prefix: "door/" }), 0);
+});
+
+test("a campaign that is given up while it waits, and begun again at once with the same lease, is elected", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const election = client.election("office");
+  const leadership = await election.campaign("other");
+  const lease = await client.lease(60);
+  const given = new AbortController();
+  const first = election.campaign("one", { lease, signal: given.signal });
+  await until(async () => (await client.count({ prefix: "office/" })) === 2);
+  given.abort();
+  const second = election.campaign("one", { lease });
+  await assert.rejects(first, { kind: "Aborted" });
+  await Promise.all([leadership.resign(), second]);
+  assert.equal((await election.leader())?.value, "one");
+});
+
+test("calls with one lease that all give up while they join leave no place behind", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const lease = await client.lease(60);
+  const given = new AbortController();
+  const joining = [1, 2, 3].map(() => client.lock("door", { lease, signal: given.signal }));
+  await turn();
+  given.abort();
+  await Promise.all(joining.map((one) => assert.rejects(one, { kind: "Aborted" })));
+  assert.equal(await client.count({ prefix: "door/" }), 0);
 });

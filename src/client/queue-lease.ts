@@ -6,7 +6,7 @@ import { latin1 } from "../base/bytes.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import { abortedError, EtcdError } from "./errors.ts";
 import type { Bytes } from "./key-value.ts";
-import type { Lease } from "./lease.ts";
+import type { Lease, Place } from "./lease.ts";
 import { repeated, settledOrAborted } from "./patience.ts";
 import type { LeftKey, Queue, QueueKey } from "./queue.ts";
 
@@ -17,6 +17,8 @@ export class QueueLease {
   readonly lease: Lease;
   readonly #queue: Queue;
   readonly #isOwn: boolean;
+  /** While this call is counted there. */
+  #place: Place | undefined;
   /** A lease of its own has ended here once it is to be revoked, also when the cluster has yet to hear of that. */
   #isRevoking: boolean;
   #hasLeft: boolean;
@@ -25,6 +27,7 @@ export class QueueLease {
     this.#queue = queue;
     this.lease = lease;
     this.#isOwn = isOwn;
+    this.#place = undefined;
     this.#isRevoking = false;
     this.#hasLeft = false;
   }
@@ -39,10 +42,7 @@ export class QueueLease {
     },
   ): Promise<QueueLease> {
     const { lease, signal } = options;
-    if (lease !== undefined) {
-      if (lease.leaving !== undefined) await settledOrAborted(lease.leaving, signal);
-      return new QueueLease(queue, lease, false);
-    }
+    if (lease !== undefined) return new QueueLease(queue, lease, false);
     // A lease whose grant was not heard of ends by itself.
     const grant = (): Promise<Lease> => queue.space.lease(options.ttlSeconds ?? TTL_SECONDS, { signal });
     return new QueueLease(queue, await repeated(queue.space, grant, signal), true);
@@ -50,24 +50,24 @@ export class QueueLease {
 
   /**
    * Stands in line. A transaction that is broken off may take effect all the same, and its place would hold up everybody behind it for as long as
-   * the caller's lease lives: it is taken back, unless another call stands there with the same lease.
+   * the caller's lease lives: {@link abandon} takes it back.
    */
   async join(value: Bytes, signal: AbortSignal | undefined): Promise<QueueKey> {
     const { lease } = this;
     const isGivenUp = (): boolean => signal?.aborted === true;
+    // Before the request: another call that gives up meanwhile would delete the key that this one finds.
+    const place = this.#enter();
+    if (lease.leaving !== undefined) await settledOrAborted(lease.leaving, signal);
     if (isGivenUp()) throw abortedError(signal!);
-    const keyBytes = this.#queue.keyOf(lease);
-    const place = latin1(keyBytes);
     let key: QueueKey | undefined;
     try {
       key = await this.#queue.join(lease, value, signal);
       if (isGivenUp()) throw abortedError(signal!);
-      lease.places.set(place, (lease.places.get(place) ?? 0) + 1);
+      place.key = key;
       return key;
     } catch (error) {
       const isInDoubt = isAway(error) || isGivenUp();
-      const isShared = key?.isShared === true || lease.places.has(place);
-      if (!this.#isOwn && isInDoubt && !isShared) await this.abandon({ keyBytes });
+      if (isInDoubt && key?.isShared !== true) place.key = { keyBytes: this.#queue.keyOf(lease) };
       throw error;
     }
   }
@@ -75,7 +75,7 @@ export class QueueLease {
   /** Gives the place up: whoever waits next moves up. May be called more than once, also after it has failed. */
   async leave(key: QueueKey): Promise<void> {
     if (this.#hasLeft || (this.lease.isEnded && !this.#isRevoking)) return;
-    this.lease.places.delete(latin1(key.keyBytes));
+    this.#exit();
     this.#isRevoking = this.#isOwn;
     // Revoking the lease deletes the key.
     if (this.#isOwn) await this.lease.revoke();
@@ -84,27 +84,40 @@ export class QueueLease {
   }
 
   /**
-   * Leaves nothing behind after a failure; should that fail too, the lease ends by itself. `key`: undefined before it was made. A place on the
-   * caller's lease is given up by the last call that stands there, for as long as it takes, but the caller does not wait for that.
+   * Leaves nothing behind after a failure; should that fail too, the lease ends by itself. A place on the caller's lease is given up by the last call
+   * that stands there, for as long as it takes, but the caller does not wait for that.
    */
-  async abandon(key: LeftKey | undefined): Promise<void> {
+  async abandon(): Promise<void> {
     const { lease } = this;
+    const key = this.#exit();
     if (this.#isOwn) {
       await this.#orRelease(lease.revoke({ timeoutMs: ABANDON_TIMEOUT_MS }));
     } else if (key !== undefined) {
-      const place = latin1(key.keyBytes);
-      const stay = (lease.places.get(place) ?? 1) - 1;
-      if (stay > 0) {
-        lease.places.set(place, stay);
-        return;
-      }
-      lease.places.delete(place);
       const leaving = this.#orRelease(this.#leaveAtLast(key));
       // With those of other locks that go at the same time.
       const others = lease.leaving;
       lease.leaving = leaving.then(() => others);
       await settledOrAborted(leaving, AbortSignal.timeout(ABANDON_TIMEOUT_MS));
     }
+  }
+
+  /** Counts this call among those at the lease's place. */
+  #enter(): Place {
+    const name = latin1(this.#queue.keyOf(this.lease));
+    const place = this.lease.places.get(name) ?? { calls: 0, key: undefined };
+    this.lease.places.set(name, place);
+    place.calls++;
+    this.#place = place;
+    return place;
+  }
+
+  /** Counts it no more. The last call gets the key that is to be deleted. */
+  #exit(): LeftKey | undefined {
+    const place = this.#place;
+    this.#place = undefined;
+    if (place === undefined || --place.calls > 0) return undefined;
+    this.lease.places.delete(latin1(this.#queue.keyOf(this.lease)));
+    return place.key;
   }
 
   /** Outlasts a server that is away for longer than the client's timeout: the caller's lease does too. */
