@@ -170,3 +170,34 @@ test("calls with one lease that all give up while they join leave no place behin
   await Promise.all(joining.map((one) => assert.rejects(one, { kind: "Aborted" })));
   assert.equal(await client.count({ prefix: "door/" }), 0);
 });
+
+test("a lock that two calls hold with one lease goes to others when both have released it", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const lease = await client.lease(60);
+  const first = await client.lock("door", { lease });
+  const second = await client.lock("door", { lease });
+  await first.release();
+  await first.release();
+  assert.ok(second.isHeld);
+  await assert.rejects(client.lock("door", { wait: false }), { kind: "Locked" });
+  await second.release();
+  assert.equal(await client.count({ prefix: "door/" }), 0);
+});
+
+test("who asks for a lock while its release with the same lease is under way does not get the place that is about to go", async (t) => {
+  await using etcd = await startEtcd();
+  const proxy = await CutProxy.start(etcd.port);
+  t.after(() => proxy.close());
+  await using client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` });
+  const lease = await client.lease(60);
+  const first = await client.lock("door", { lease });
+  proxy.freeze();
+  const releasing = first.release();
+  client.setEndpoints(etcd.clientUrl);
+  const second = client.lock("door", { lease });
+  await delay(100);
+  proxy.cut();
+  await Promise.all([releasing, second]);
+  await assert.rejects(client.lock("door", { wait: false }), { kind: "Locked" });
+});

@@ -72,14 +72,19 @@ export class QueueLease {
     }
   }
 
-  /** Gives the place up: whoever waits next moves up. May be called more than once, also after it has failed. */
+  /**
+   * Gives the place up, unless another call stands there with the same lease: whoever waits next moves up. May be called more than once, also after it
+   * has failed.
+   */
   async leave(key: QueueKey): Promise<void> {
     if (this.#hasLeft || (this.lease.isEnded && !this.#isRevoking)) return;
-    this.#exit();
+    // After a failure others may have come to the place since.
+    (this.#place ?? this.#enter()).key ??= key;
+    const last = this.#exit();
     this.#isRevoking = this.#isOwn;
     // Revoking the lease deletes the key.
     if (this.#isOwn) await this.lease.revoke();
-    else await this.#queue.leave(key);
+    else if (last !== undefined) await this.#announced(this.#queue.leave(last));
     this.#hasLeft = true;
   }
 
@@ -93,12 +98,16 @@ export class QueueLease {
     if (this.#isOwn) {
       await this.#orRelease(lease.revoke({ timeoutMs: ABANDON_TIMEOUT_MS }));
     } else if (key !== undefined) {
-      const leaving = this.#orRelease(this.#leaveAtLast(key));
-      // With those of other locks that go at the same time.
-      const others = lease.leaving;
-      lease.leaving = leaving.then(() => others);
+      const leaving = this.#announced(this.#orRelease(this.#leaveAtLast(key)));
       await settledOrAborted(leaving, AbortSignal.timeout(ABANDON_TIMEOUT_MS));
     }
+  }
+
+  /** Who joins with the lease waits for this, however it ends, and for the places in other queues that go at the same time. */
+  #announced(leaving: Promise<void>): Promise<void> {
+    const others = this.lease.leaving;
+    this.lease.leaving = Promise.allSettled([leaving]).then(() => others);
+    return leaving;
   }
 
   /** Counts this call among those at the lease's place. */
