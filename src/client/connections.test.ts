@@ -18,7 +18,7 @@ import { GrpcCode } from "../base/grpc-code.ts";
 import type { Timer } from "../io/clock.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import type { GrpcMethod, ServerCall } from "../net/transport/grpc/server-call.ts";
-import { KVService, WatchService } from "../proto/generated/rpc.ts";
+import { AuthService, KVService, LeaseService, WatchService } from "../proto/generated/rpc.ts";
 import { DEFAULT_SERVER_CONFIG } from "../server/default-config.ts";
 import { startEtcd } from "../server/index.ts";
 import type { CallOptions } from "./call-options.ts";
@@ -105,6 +105,25 @@ test("what a learner refuses goes to another endpoint", async () => {
   } finally {
     await learner.transport.close(0);
   }
+});
+
+test("a login and a single renewal that a learner refuses go to another endpoint", async (t) => {
+  const refuse = (call: ServerCall): void => call.fail(etcdError("NotSupportedForLearner"));
+  const learner = await echoTransport({
+    router: new Map<string, GrpcMethod>([
+      [AuthService.authenticate.path, { kind: "unary", handle: refuse }],
+      [LeaseService.leaseGrant.path, { kind: "unary", handle: refuse }],
+      [LeaseService.leaseKeepAlive.path, { kind: "stream", clientStreams: true, open: refuse }],
+    ]),
+  });
+  t.after(() => learner.transport.close(0));
+  await using etcd = await startEtcd();
+  const learnerUrl = `127.0.0.1:${learner.port}`;
+  await using client = new EtcdClient({ endpoints: learnerUrl, auth: { username: "root", password: "x" } });
+  await assert.rejects(client.lease(60), { kind: "NotSupportedForLearner" });
+  client.setEndpoints([learnerUrl, etcd.clientUrl]);
+  const lease = await client.lease(60);
+  for (let i = 0; i < 4; i++) assert.equal(await lease.keepAliveOnce(), 60);
 });
 
 test("while connections break all the time no read fails and no write happens twice", async () => {

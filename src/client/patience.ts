@@ -8,18 +8,21 @@ const ATTEMPTS_MAX = 20;
 /** Node's timers take whole milliseconds up to this many, 25 days. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-/** Repeats what may be repeated while the answer is Unavailable. `pacer`: waits before a repetition. */
-export async function repeated<T>(
-  pacer: { pause(attempt: number): Promise<void> },
-  step: () => Promise<T>,
-  signal?: AbortSignal,
-): Promise<T> {
+interface Pacer {
+  /** Waits before a repetition. */
+  pause(attempt: number): Promise<void>;
+  /** For steps that do not themselves go to another endpoint with what a learner refuses. */
+  readonly pool?: { hasOtherFor(error: EtcdError): boolean };
+}
+
+/** Repeats what may be repeated while the answer is Unavailable, or another endpoint may give a better one. */
+export async function repeated<T>(pacer: Pacer, step: () => Promise<T>, signal?: AbortSignal): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await step();
     } catch (error) {
-      const passing =
-        error instanceof EtcdError && error.code === GrpcCode.Unavailable && error.kind !== "ClientClosed";
+      if (!(error instanceof EtcdError) || error.kind === "ClientClosed") throw error;
+      const passing = error.code === GrpcCode.Unavailable || pacer.pool?.hasOtherFor(error) === true;
       if (!passing || attempt >= ATTEMPTS_MAX) throw error;
       if (signal?.aborted === true) throw abortedError(signal);
       await pacer.pause(attempt);

@@ -246,8 +246,8 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
         this.#attempts++;
         // One for each caller: its stack is theirs.
         const error = new EtcdError(shared.kind, shared.code, shared.message, shared);
-        // A server that cannot be reached is tried again, as it is for a call without a token.
-        if (error.code === GrpcCode.Unavailable) this.#failed(error);
+        // A server that cannot be reached is tried again, and a learner passed over, as for a call without a token.
+        if (error.code === GrpcCode.Unavailable || this.#caller.pool.hasOtherFor(error)) this.#failed(error);
         else this.#fail(error);
       },
     );
