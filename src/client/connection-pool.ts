@@ -35,6 +35,8 @@ class Connection {
   nextDialMs: number;
   backoffMs: number;
   failure: EtcdError | undefined;
+  /** A dial has failed since callers began to wait: it is dialled again, but they do not wait for that to fail too. */
+  hasFailedWaiters: boolean;
 
   constructor(endpoint: Endpoint) {
     this.endpoint = endpoint;
@@ -44,6 +46,7 @@ class Connection {
     this.nextDialMs = 0;
     this.backoffMs = 0;
     this.failure = undefined;
+    this.hasFailedWaiters = false;
   }
 
   get isUp(): boolean {
@@ -131,6 +134,7 @@ export class ConnectionPool {
       onChannel(channel, undefined);
       return () => undefined;
     }
+    if (this.#waiting.size === 0) for (const connection of this.#connections) connection.hasFailedWaiters = false;
     this.#waiting.add(onChannel);
     this.#dialAll();
     return () => {
@@ -151,14 +155,12 @@ export class ConnectionPool {
 
   #dialAll(): void {
     let soonest = Number.POSITIVE_INFINITY;
-    let dialing = false;
     for (const connection of this.#connections) {
       this.#dial(connection);
-      if (connection.dialing !== undefined) dialing = true;
-      else soonest = Math.min(soonest, connection.nextDialMs);
+      if (connection.dialing === undefined) soonest = Math.min(soonest, connection.nextDialMs);
     }
-    if (dialing || this.#waiting.size === 0) return;
-    // All are in their backoff: the callers wait for the first one to end.
+    if (soonest === Number.POSITIVE_INFINITY || this.#waiting.size === 0) return;
+    // When the first backoff ends, also while others are dialled: a machine that is off keeps its dial for the whole timeout.
     this.#disarm();
     const delayMs = Math.max(1, soonest - this.#options.clock.now());
     this.#retry = this.#options.clock.setTimer(delayMs, () => {
@@ -209,6 +211,7 @@ export class ConnectionPool {
       const failure = (): EtcdError =>
         new EtcdError("NotConnected", GrpcCode.Unavailable, message, { unprocessed: true, cause });
       connection.failure = failure();
+      connection.hasFailedWaiters = true;
       this.#dialFailed(failure);
       throw connection.failure;
     }
@@ -252,9 +255,13 @@ export class ConnectionPool {
     for (const onChannel of waiting) onChannel(channel, undefined);
   }
 
-  /** When the last dial under way has failed, all who wait hear of it. */
+  /** When all that are being dialled have failed once, all who wait hear of it. */
   #dialFailed(failure: () => EtcdError): void {
-    if (this.#connections.some(({ dialing }) => dialing !== undefined)) return;
+    if (this.#connections.some(({ dialing, hasFailedWaiters }) => dialing !== undefined && !hasFailedWaiters)) {
+      if (this.#waiting.size > 0) this.#dialAll();
+      return;
+    }
+    this.#disarm();
     const waiting = [...this.#waiting];
     this.#waiting.clear();
     for (const onChannel of waiting) onChannel(undefined, failure());

@@ -383,6 +383,23 @@ test("a call that waits for an endpoint goes to those that take its place", asyn
   }
 });
 
+test("an endpoint that comes back is dialled again while the dial to another one gets no answer", async (t) => {
+  const silent = createServer((socket) => socket.resume()).listen(0, "127.0.0.1");
+  await once(silent, "listening");
+  await using etcd = await startEtcd();
+  const proxy = await CutProxy.start(etcd.port);
+  t.after(() => silent.close());
+  t.after(() => proxy.close());
+  const endpoints = [(silent.address() as AddressInfo).port, proxy.port].map((port) => `127.0.0.1:${port}`);
+  proxy.refuses = true;
+  await using hasty = new EtcdClient({ endpoints, dialTimeoutMs: 300, attemptsMax: 1 });
+  await using client = new EtcdClient({ endpoints, dialTimeoutMs: 60_000, timeoutMs: 10_000 });
+  const writing = client.put("k", "1");
+  await assert.rejects(hasty.get("k"), { kind: "NotConnected" });
+  proxy.refuses = false;
+  assert.equal((await writing).header.revision, 2);
+});
+
 test("a closed client waits for no answer, also from an endpoint that is none of its own any more", async () => {
   const etcd = await startEtcd();
   const proxy = await CutProxy.start(etcd.port);
