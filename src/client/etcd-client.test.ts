@@ -230,7 +230,8 @@ test("a lease is kept alive until it is revoked, and its end is told", async () 
   other.on("lost", (error) => {
     told = error;
   });
-  await client.leases.revoke(other.id);
+  await using stranger = new EtcdClient({ endpoints: etcd.clientUrl });
+  await stranger.leases.revoke(other.id);
   for (let i = 0; told === undefined && i < 300; i++) await delay(10);
   assert.ok(told instanceof EtcdError && told.kind === "LeaseLost");
   assert.equal(await kindOf(other.keepAliveOnce()), "LeaseNotFound");

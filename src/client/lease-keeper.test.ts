@@ -123,3 +123,15 @@ test("a closed client keeps no lease alive", async () => {
   await client.close();
   assert.equal(client.leases.keepAlive(1n, 10).error?.kind, "ClientClosed");
 });
+
+test("a lease ends at once when its own client revokes it by its number, or a single renewal does not find it", async () => {
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  await using other = new EtcdClient({ endpoints: etcd.clientUrl });
+  const lock = await client.lock("door");
+  await client.leases.revoke(lock.lease.id);
+  const lease = await client.lease(60);
+  await other.leases.revoke(lease.id);
+  await assert.rejects(lease.keepAliveOnce(), { kind: "LeaseNotFound" });
+  assert.deepEqual([lock.isHeld, lock.signal.aborted], [false, true]);
+  assert.deepEqual([lease.isCertain, lease.signal.aborted], [false, true]);
+});

@@ -76,6 +76,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
 
   /** A lease that is gone already is revoked as well: so the call may be repeated. */
   async revokeId(id: bigint, options: CallOptions): Promise<void> {
+    this.#ended(id);
     try {
       await this.#caller.unary(LeaseService.leaseRevoke, { id }, "read", options);
     } catch (error) {
@@ -93,7 +94,10 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   async #renewOnce(id: bigint, options: CallOptions): Promise<number> {
     const askedAtMs = this.nowMs();
     for await (const { ttl } of replies(this.#caller, LeaseService.leaseKeepAlive, { id }, options)) {
-      if (ttl <= 0) throw new EtcdError("LeaseNotFound", GrpcCode.NotFound, "etcdserver: requested lease not found");
+      if (ttl <= 0) {
+        this.#ended(id);
+        throw new EtcdError("LeaseNotFound", GrpcCode.NotFound, "etcdserver: requested lease not found");
+      }
       this.#leases.get(id)?.onRenewed(ttl, askedAtMs);
       return ttl;
     }
