@@ -16,7 +16,7 @@ import { FakeCall } from "../support/fake-call.ts";
 import { decodeV2Membership } from "../support/v2-membership.ts";
 import { AuthWorld } from "./auth-clients.ts";
 import { checkSame, fallBehind, laggingFollower, SNAPSHOTS } from "./lagging-follower.ts";
-import type { LogLine } from "./node.ts";
+import type { LogLine, SimulatedNode } from "./node.ts";
 import { clusterOf, compact, put, settled } from "./serving-cluster.ts";
 
 test("a follower that loses its power after it has installed a snapshot still has it (etcd issue 10219)", async () => {
@@ -54,6 +54,27 @@ test("a received database takes the place of the old one when the log durably ha
     cluster.start(follower);
     await checkSame(cluster, leader, follower);
   }
+});
+
+test("a follower that stopped while it saved a snapshot, and then got the entries from another leader, starts again", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, { snapshotCount: 10_000, snapshotCatchupEntries: 2 });
+  const [follower, next] = cluster.nodes.filter((node) => node !== leader) as [SimulatedNode, SimulatedNode];
+  Object.assign(next.running!.member.config, { snapshotCatchupEntries: 5000 });
+  await fallBehind(cluster, leader, follower, async () => {
+    // Several messages, and several segments of the log.
+    for (let i = 0; i < 60; i++) await put(cluster, leader, "key", "v".repeat(50_000));
+  });
+  // The record of the snapshot gets into its log, and the commit index behind that does not.
+  follower.disk.inject({ operations: ["datasync"], path: ".snap.tmp", stallMs: 1000 });
+  assert.ok(await cluster.runUntil(() => follower.running!.member.node.pendingSnapshotIndex > 0, 10_000));
+  await cluster.await(follower.stop(), 5000, "the stop");
+  leader.running!.member.transferLeader(next.running!.member.memberId);
+  assert.ok(await cluster.runUntil(() => next.running!.member.isLeader, 2000));
+  cluster.start(follower);
+  await checkSame(cluster, next, follower);
+  await cluster.await(follower.stop(), 5000, "the stop");
+  cluster.start(follower);
+  await checkSame(cluster, next, follower);
 });
 
 test("a member that stops while it writes a database that it receives gives the file back", async () => {

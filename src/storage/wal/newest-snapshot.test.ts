@@ -1,7 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../test/sim/random.ts";
-import { ALL, CONF_STATE, DIRECTORY, METADATA, optionsOf, simulation } from "../../../test/support/simulated-wal.ts";
+import {
+  ALL,
+  CONF_STATE,
+  DIRECTORY,
+  entries,
+  METADATA,
+  optionsOf,
+  simulation,
+} from "../../../test/support/simulated-wal.ts";
+import { sleep } from "../../io/clock.ts";
 import type { Entry } from "../../proto/generated/raft.ts";
 import { newestSnapshotEntry } from "./newest-snapshot.ts";
 import { Wal } from "./wal.ts";
@@ -20,13 +29,13 @@ async function writeLog(options: WalOptions, random: SeededRandom): Promise<void
       term++;
       last = commit + random.integer(last - commit + 1);
     }
-    const entries: Entry[] = [];
+    const batch: Entry[] = [];
     for (let count = random.integer(5); count > 0; count--) {
-      entries.push({ type: 0, term, index: ++last, data: new Uint8Array(random.integer(300)) });
+      batch.push({ type: 0, term, index: ++last, data: new Uint8Array(random.integer(300)) });
       termOf[last] = term;
     }
     commit += random.integer(last - commit + 1);
-    await wal.save({ term, vote: 1n, commit }, entries);
+    await wal.save({ term, vote: 1n, commit }, batch);
     if (random.integer(12) === 0) {
       // Applied already, though the log has not heard of the commit.
       if (random.integer(2) === 0) commit = last;
@@ -92,4 +101,28 @@ test("a log that is opened with what the look for its snapshot has read is as it
   }
   assert.ok(reused > 200, `${reused} logs were read once`);
   assert.ok(ofSeveralSegments > 20, `${ofSeveralSegments} of them have several segments`);
+});
+
+test("a snapshot whose place the log has reached by entries afterwards does not count, in whichever segments they are", async () => {
+  for (const bytes of [10, 500, 4000]) {
+    const s = await simulation(1);
+    const check = async (): Promise<void> => {
+      const wal = await Wal.create(optionsOf(s), METADATA);
+      const own = { index: 3, term: 1, confState: CONF_STATE };
+      const received = { ...own, index: 20 };
+      await wal.save({ term: 1, vote: 1n, commit: 5 }, entries(1, 5));
+      for (const snapshot of [own, received]) await wal.saveSnapshot(snapshot);
+      for (let index = 6; index < 30; index++) {
+        // The next segment is prepared.
+        await sleep(s.clock, 100);
+        await wal.save({ term: 1, vote: 1n, commit: index }, entries(index, 1, 1, bytes));
+      }
+      await wal.close();
+      for (const expected of [own, received]) {
+        const newest = await newestSnapshotEntry(s.disk, DIRECTORY, expected);
+        assert.deepEqual(newest.ok && newest.snapshot, own, `entries of ${bytes} bytes`);
+      }
+    };
+    await s.clock.runUntil(check());
+  }
 });

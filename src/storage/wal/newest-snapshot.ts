@@ -43,6 +43,7 @@ export async function newestSnapshotEntry(
   if (found !== undefined) return found;
   let snapshots: WalSnapshot[] = [];
   let commit: number | undefined;
+  let lowestLaterIndex = Number.POSITIVE_INFINITY;
   for (const [i, path] of selected.paths.reverse().entries()) {
     const collector = new SnapshotCollector();
     const { problem } = await reading(fileSystem, [path], (segments) =>
@@ -51,6 +52,8 @@ export async function newestSnapshotEntry(
     if (problem !== undefined && problem.kind !== "torn") return { ok: false, problem };
     // A segment begins with the hard state: nearly always the newest one tells what is committed.
     commit ??= collector.commit;
+    collector.entryFollows(lowestLaterIndex);
+    lowestLaterIndex = collector.lowestIndex;
     snapshots = [...collector.snapshots, ...snapshots];
     const snapshot = newestOf(snapshots, commit);
     if (snapshot !== undefined) return { ok: true, snapshot, tail: undefined };
@@ -110,6 +113,11 @@ class TailCollector extends SnapshotCollector {
       return problem;
     }
     if (problem !== undefined) this.#contents = undefined;
+    else if (type === RecordType.Entry) {
+      // It is decoded already.
+      this.entryFollows(contents.lastIndex);
+      return undefined;
+    }
     const own = super.record(type, bytes, start, end);
     // What is before a committed snapshot need not be kept until the end.
     if (type === RecordType.Snapshot && own === undefined) this.#moveStart();

@@ -262,27 +262,50 @@ export class ContentsCollector implements RecordVisitor {
   }
 }
 
-/** Gathers the snapshots, committed or not. */
+/**
+ * Gathers the snapshots, committed or not, but none that an entry at or before its index follows. The member has ended between the record of such a one and the
+ * commit index that makes it count, and gone on from its old log.
+ *
+ * DIVERGES: in etcd it counts once the commit index has come so far. The database may be behind it then, or its record in a segment that a start does not read.
+ */
 export class SnapshotCollector implements RecordVisitor {
-  readonly snapshots: WalSnapshot[];
+  snapshots: WalSnapshot[];
   /** Of the last hard state. */
   commit: number | undefined;
+  /** Of all entries. */
+  lowestIndex: number;
+  /** No snapshot has a higher index. */
+  #snapshotIndexMax: number;
 
   constructor() {
     this.snapshots = [];
     this.commit = undefined;
+    this.lowestIndex = Number.POSITIVE_INFINITY;
+    this.#snapshotIndexMax = 0;
   }
 
   record(type: number, bytes: Uint8Array, start: number, end: number): RecordProblem | undefined {
-    if (type === RecordType.Snapshot) {
+    if (type === RecordType.Entry) {
+      const entry = decodeEntry(bytes, start, end);
+      if (entry !== undefined) this.entryFollows(entry.index);
+    } else if (type === RecordType.Snapshot) {
       const snapshot = decodeSnapshot(bytes, start, end);
       if (snapshot === undefined) return { kind: "damaged", reason: "malformed snapshot record" };
       this.snapshots.push(snapshot);
+      this.#snapshotIndexMax = Math.max(this.#snapshotIndexMax, snapshot.index);
     } else if (type === RecordType.State) {
       const state = decodeHardState(bytes, start, end);
       if (state === undefined) return { kind: "damaged", reason: "malformed hard state" };
       this.commit = state.commit;
     }
     return undefined;
+  }
+
+  /** An entry with this index stands behind all that was seen. */
+  entryFollows(index: number): void {
+    if (index < this.lowestIndex) this.lowestIndex = index;
+    if (index > this.#snapshotIndexMax) return;
+    this.snapshots = this.snapshots.filter((snapshot) => snapshot.index < index);
+    this.#snapshotIndexMax = index - 1;
   }
 }
