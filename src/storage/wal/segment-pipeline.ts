@@ -123,6 +123,8 @@ export class SegmentPipeline {
 
   async #prepareFile(): Promise<PreparedSegment> {
     const { fileSystem, directory, segmentBytes } = this.#options;
+    // What a killed process had prepared under the other name may hold the very room that is missing.
+    if (this.#count === 0 && this.outOfSpace) await fileSystem.remove(`${directory}/1.tmp`);
     // Not the name that was published last: its file may not be renamed yet.
     const path = `${directory}/${this.#count % 2}.tmp`;
     // Emptied, because a crash may have left an old one with records in it.

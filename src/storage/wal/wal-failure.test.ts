@@ -107,6 +107,19 @@ describe("Wal", () => {
     assert.deepEqual(s.disk.openPaths("all"), []);
   });
 
+  simulated("gets back the room of the next segment that a killed process had prepared", async (s) => {
+    const first = await Wal.create(optionsOf(s), METADATA);
+    await sleep(s.clock, 100);
+    for (let i = 1; i <= 7; i++) await first.save(undefined, [entry(i, 1, 900)]);
+    await sleep(s.clock, 100);
+    assert.ok((await s.disk.list(DIRECTORY)).includes("1.tmp"));
+    s.disk.capacityBytes = s.disk.usedBytes;
+    const { wal } = await opened(optionsOf(s, 4096, s.disk.crash({ powerLoss: false })));
+    await sleep(s.clock, 5000);
+    assert.equal(wal.outOfSpace, false);
+    await wal.close();
+  });
+
   simulated("says every minute that no next segment can be prepared, and goes on in the present one", async (s) => {
     const lines: string[] = [];
     const log = { ...SILENT_LOGGER, error: (message: string) => void lines.push(message) };
