@@ -123,6 +123,13 @@ export class ConnectionPool {
     return undefined;
   }
 
+  /** As {@link ready}, but not this one. */
+  readyBesides(channel: GrpcChannel | undefined): GrpcChannel | undefined {
+    let other = this.ready();
+    if (other === channel) other = this.ready();
+    return other === channel ? undefined : other;
+  }
+
   /** Gives a connection when there is one, or the error when no endpoint could be reached. Returns what takes the request back. */
   whenReady(onChannel: OnChannel): () => void {
     if (this.#closed) {

@@ -1,5 +1,6 @@
 /** What a program may believe of a lease: never more than the server does. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { CutProxy } from "../../test/support/cut-proxy.ts";
@@ -134,4 +135,29 @@ test("a lease ends at once when its own client revokes it by its number, or a si
   await assert.rejects(lease.keepAliveOnce(), { kind: "LeaseNotFound" });
   assert.deepEqual([lock.isHeld, lock.signal.aborted], [false, true]);
   assert.deepEqual([lease.isCertain, lease.signal.aborted], [false, true]);
+});
+
+test("renewals move to another endpoint when theirs falls silent, long before a ping finds that out", async () => {
+  const proxy = await CutProxy.start(etcd.port);
+  const silent = `127.0.0.1:${proxy.port}`;
+  const clock = new JumpingClock();
+  await using client = new EtcdClient({ endpoints: silent, clock, keepaliveIntervalMs: 1e6 });
+  const lease = await client.lease(60);
+  const renewal = (): Promise<unknown> => {
+    clock.aheadMs += 20_000;
+    return once(lease, "renewed", { signal: AbortSignal.timeout(20_000) });
+  };
+  try {
+    await renewal();
+    client.setEndpoints([silent, etcd.clientUrl]);
+    proxy.freeze();
+    const moved = renewal();
+    while (lease.askedAtMs.length === 0) await delay(10);
+    clock.aheadMs += 10_000;
+    await moved;
+    await renewal();
+  } finally {
+    lease.release();
+    await proxy.close();
+  }
 });

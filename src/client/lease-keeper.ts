@@ -2,9 +2,13 @@
  * Keeps the leases of a client alive, all on one stream: each is renewed when a third of its time has passed (as clientv3), again after half
  * a second while no answer comes. Only the server's word ends a lease: after a restart of the server it has its full time again, whatever our
  * clock says.
+ *
+ * A member that is paused or switched off ends no stream, and a ping takes longer to find that out than many a lease lives. So an overdue renewal is also
+ * asked of another endpoint, and the stream moves there if that one answers first.
  */
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { Timer } from "../io/clock.ts";
+import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../net/transport/client/grpc-client-call.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../proto/generated/rpc.ts";
 import type { CallOptions } from "./call-options.ts";
@@ -16,11 +20,21 @@ import { channelFor, replies } from "./reply-stream.ts";
 import { isStaleToken } from "./token-keeper.ts";
 
 const TICK_MS = 500;
+/** A renewal is overdue after this share of its lease's time, which leaves half of it. */
+const OVERDUE_SHARE = 1 / 6;
+/** For the answer of another endpoint; then the next one is asked. */
+const PROBE_TIMEOUT_MS = 2000;
+/** A member that has lost its leader would keep the renewals for as long as many a lease lives; with this it ends the stream. */
+const METADATA = { hasleader: "true" };
 
 export class LeaseKeeper implements CallListener, LeaseRenewals {
   readonly #caller: Caller;
   readonly #leases: Map<bigint, Lease>;
   #call: GrpcClientCall | undefined;
+  /** Of the last stream. */
+  #channel: GrpcChannel | undefined;
+  /** An overdue renewal at another endpoint. */
+  #probe: GrpcClientCall | undefined;
   /** That the last stream was opened with. */
   #token: string | undefined;
   #opening: boolean;
@@ -30,6 +44,8 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#caller = caller;
     this.#leases = new Map();
     this.#call = undefined;
+    this.#channel = undefined;
+    this.#probe = undefined;
     this.#token = undefined;
     this.#opening = false;
     this.#ticker = undefined;
@@ -119,8 +135,32 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   #look(lease: Lease, now: number): void {
     lease.checkTime(now);
     if (lease.renewAtMs > now) return;
-    if (this.#call === undefined) this.#open();
-    else this.#renew(lease, now);
+    if (this.#call === undefined) {
+      this.#open();
+      return;
+    }
+    this.#renew(lease, now);
+    if (now - lease.askedAtMs[0]! > lease.ttlSeconds * 1000 * OVERDUE_SHARE) this.#askElsewhere(lease);
+  }
+
+  #askElsewhere(lease: Lease): void {
+    const other = this.#probe === undefined ? this.#caller.pool.readyBesides(this.#channel) : undefined;
+    if (other === undefined) return;
+    const [askedAtMs] = lease.askedAtMs;
+    const listener: CallListener = {
+      onMessage: () => {
+        this.#probe?.cancel();
+        if (lease.askedAtMs[0] === askedAtMs) this.#openOn(other);
+      },
+      onEnd: () => {
+        this.#probe = undefined;
+      },
+    };
+    this.#probe = other.open(LeaseService.leaseKeepAlive.path, listener, {
+      metadata: METADATA,
+      timeoutMs: PROBE_TIMEOUT_MS,
+    });
+    this.#probe.send(LeaseKeepAliveRequest.encode({ id: lease.id }));
   }
 
   #renew(lease: Lease, now: number): void {
@@ -148,10 +188,16 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     const { tokens } = this.#caller;
     if (tokens?.isMissing === true) await tokens.renew();
     const channel = await channelFor(this.#caller, undefined);
+    this.#openOn(channel);
+  }
+
+  /** In place of the present stream, if there is one. */
+  #openOn(channel: GrpcChannel): void {
     if (this.#leases.size === 0 || this.#caller.isClosed) return;
-    // A member that has lost its leader would keep the renewals for as long as many a lease lives; with this it ends the stream.
-    this.#token = tokens?.token;
-    this.#call = channel.open(LeaseService.leaseKeepAlive.path, this, { metadata: { hasleader: "true" } });
+    this.#call?.cancel();
+    this.#token = this.#caller.tokens?.token;
+    this.#channel = channel;
+    this.#call = channel.open(LeaseService.leaseKeepAlive.path, this, { metadata: METADATA });
     const now = this.nowMs();
     for (const lease of this.#leases.values()) {
       lease.askedAtMs = [];
@@ -195,6 +241,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     const call = this.#call;
     this.#call = undefined;
     call?.cancel();
+    this.#probe?.cancel();
   }
 
   /** The client was closed: nothing is renewed any more. */
