@@ -1,7 +1,7 @@
 /** The other tests of the engine trust the checker's silence. Here it has to find what was planted. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clock, options, PATH, put } from "../../../test/support/disk-backend.ts";
+import { checked, clock, options, PATH, put } from "../../../test/support/disk-backend.ts";
 import { MemoryDisk } from "../../../test/support/memory-disk.ts";
 import { decodeBucketValue } from "../../codec/bolt/bucket-value.ts";
 import { flagsAndCount, PAGE_HEADER_BYTES, PageFlag, putU64, wordsOf } from "../../codec/bolt/layout.ts";
@@ -125,4 +125,18 @@ test("pages that the map in memory has lost, or would give out a second time, ar
   const { unused, meta } = image;
   assert.equal(await image.problems(unused.slice(1)), `page ${unused[0]} is lost: neither in use nor free in memory`);
   assert.equal(await image.problems([...unused, meta.root]), `page ${meta.root} is in use, and free in memory`);
+});
+
+test("the pages of a stored freelist are in use when its file is opened, and not lost by the first commit", async () => {
+  const image = await Image.create();
+  const [freelist, ...listed] = image.unused;
+  image.setFreelist(listed);
+  const disk = new MemoryDisk();
+  disk.setContents(PATH, image.bytes);
+  const backend = await BoltBackend.open(options(disk));
+  assert.equal(backend.file.freePages.isFree(freelist!), false);
+  put(backend, 0, 10, "new ");
+  await backend.commit();
+  await checked(backend);
+  await backend.close();
 });

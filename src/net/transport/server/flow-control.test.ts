@@ -1,9 +1,11 @@
 /** The windows of RFC 9113 section 5.2, seen frame by frame, and the fairness of the sender within them. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { type EchoTransport, echoTransport } from "../../../../test/support/echo-transport.ts";
-import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
-import { FrameFlag, FrameType, pingFrame } from "../../../codec/http2/frame.ts";
+import { frame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
+import { until } from "../../../../test/support/until.ts";
+import { FRAME_HEADER_BYTES, FrameFlag, FrameType, Http2ErrorCode, pingFrame } from "../../../codec/http2/frame.ts";
 import { SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
 
 let server: EchoTransport;
@@ -198,5 +200,43 @@ test("a held ping is acknowledged with the next reply once much was sent: the cl
   await bigReply(raw, 5);
   await smallCall(raw, 7);
   assert.equal(raw.frames.filter(isAck).length, 1);
+  raw.destroy();
+});
+
+test("a deadline in the middle of a message resets the stream: trailers would pass for the end of its bytes", async () => {
+  const raw = await RawHttp2.connect(server.port, [[SettingId.InitialWindowSize, 10]]);
+  raw.send(raw.callHeaders(1, "/test.Echo/Big", ["grpc-timeout", "200m"]), raw.message(1, Buffer.from("5000000 1000")));
+  assert.equal(await raw.resetCode(1), Http2ErrorCode.Cancel);
+  assert.ok(!raw.frames.some((f) => f.streamId === 1 && (f.flags & FrameFlag.EndStream) !== 0));
+  raw.destroy();
+});
+
+test("a client that was read no further because it took no replies is served again once it does", async () => {
+  const raw = await RawHttp2.connect(server.port);
+  const request = Buffer.from(`9 ${"~".repeat(1000)}`);
+  const ids = Array.from({ length: 30_000 }, (_, i) => 2 * i + 1);
+  raw.socket.pause();
+  // Failures know no windows, and these are longer than what the system holds for a socket.
+  for (const id of ids) raw.send(raw.callHeaders(id, "/test.Echo/Fail"), raw.message(id, request));
+  for (let unsent = -1; unsent !== raw.socket.writableLength; await delay(200)) unsent = raw.socket.writableLength;
+  assert.ok(raw.socket.writableLength > 0);
+  raw.socket.resume();
+  await until(() => raw.frames.findLast((f) => f.type === FrameType.Headers)?.streamId === ids.at(-1));
+  raw.destroy();
+});
+
+test("the text of a failure that is longer than a frame arrives whole (section 6.10)", async () => {
+  const raw = await RawHttp2.connect(server.port);
+  const text = "0123456789".repeat(5000);
+  const request = raw.message(1, Buffer.from(`9 ${text}`)).subarray(FRAME_HEADER_BYTES);
+  raw.send(raw.callHeaders(1, "/test.Echo/Fail"));
+  for (let at = 0; at < request.length; at += 10_000)
+    raw.send(frame(FrameType.Data, 0, 1, request.subarray(at, at + 10_000)));
+  raw.send(frame(FrameType.Data, FrameFlag.EndStream, 1, new Uint8Array(0)));
+  await raw.next((f) => f.type === FrameType.Continuation && f.flags === FrameFlag.EndHeaders);
+  const parts = raw.frames.filter((f) => f.type === FrameType.Headers || f.type === FrameType.Continuation);
+  assert.equal(parts[0]!.flags, FrameFlag.EndStream);
+  assert.ok(parts.every(({ payload }) => payload.length <= 16_384));
+  assert.ok(raw.fields({ ...parts[0]!, payload: Buffer.concat(parts.map(({ payload }) => payload)) }).includes(text));
   raw.destroy();
 });
