@@ -168,8 +168,6 @@ export class IncomingSockets {
 
   /** Reads until HTTP/1.1 and HTTP/2 can be told apart, then hands the socket over. */
   #accept(socket: Socket, onSilentEnd?: () => void): void {
-    // Node leaves a TLS socket open whose records break.
-    socket.on("error", () => socket.destroy());
     const decide = (bytes: Uint8Array): (() => void) | undefined => {
       if (!mayBePreface(bytes)) return () => this.#taker.acceptHttp1(socket, bytes);
       return bytes.length >= PREFACE_BYTES ? () => this.#taker.acceptHttp2(socket, bytes) : undefined;

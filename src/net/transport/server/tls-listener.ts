@@ -83,6 +83,8 @@ export class TlsListener {
   }
 
   #onSecured(socket: TLSSocket): void {
+    // Node leaves a socket open whose records break. Its older releases, such as 20.19, do not listen for errors any more.
+    socket.on("error", () => socket.destroy());
     const below = socketBelow(socket);
     if (below !== undefined) this.#unsecured.delete(below);
     const verdict = this.#tls.verifyPeer?.(peerChain(socket), withoutMapping(socket.remoteAddress ?? ""));

@@ -25,6 +25,7 @@ import {
   SERVER_CERTIFICATE,
   SERVER_KEY,
 } from "../../../../test/support/test-certificates.ts";
+import { until } from "../../../../test/support/until.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { CONNECTION_PREFACE } from "../../../codec/http2/frame.ts";
 import { settingsFrame } from "../../../codec/http2/settings.ts";
@@ -171,6 +172,20 @@ test("a further check can refuse a certificate that the CA vouches for", async (
   const channel = await dial(server.port, { ca: CA_CERTIFICATE });
   channel.close();
   await server.transport.close(100);
+});
+
+test("a connection may be reset while its certificate is being checked", async () => {
+  let isChecking = false;
+  const verifyPeer = (): Promise<undefined> => {
+    isChecking = true;
+    return new Promise(ignore);
+  };
+  const server = await listen({ requestCert: true, verifyPeer });
+  const below = connectTcp(server.port, "127.0.0.1");
+  (await handshake(server.port, { ...CLIENT, socket: below })).on("error", ignore);
+  await until(() => isChecking);
+  below.resetAndDestroy();
+  await until(() => server.transport.metrics.connections === 0);
 });
 
 test("a client cannot change its certificate by another handshake on the same connection", async () => {
