@@ -23,8 +23,10 @@ import {
   windowUpdateFrame,
 } from "../../../codec/http2/frame.ts";
 import { SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
+import { SILENT_LOGGER } from "../../../io/logger.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { GrpcChannel } from "../client/grpc-channel.ts";
+import { ClientMemory } from "../socket/client-memory.ts";
 
 let server: EchoTransport;
 let bystander: GrpcChannel;
@@ -280,6 +282,23 @@ test("what comes behind a message that was refused for the connection's limit is
   raw.send(frame(FrameType.Data, FrameFlag.EndStream, 3, new Uint8Array(0)));
   await raw.settle();
   assert.ok(raw.frames.some((f) => f.type === FrameType.Data && f.streamId === 3));
+  raw.destroy();
+});
+
+test("when memory gets tight, a stream of small messages goes on beside the large requests of its connection", async () => {
+  const clientMemory = new ClientMemory({ bytesMax: 1_000_000, answerBytesMax: 0 }, { clock, logger: SILENT_LOGGER });
+  const own = await startOwn({ limits: { messageBytesMax: 1000 }, clientMemory });
+  const raw = await RawHttp2.connect(own.port);
+  for (const id of [1, 3, 5]) raw.send(raw.callHeaders(id, "/test.Echo/Hang"), raw.message(id, new Uint8Array(900)));
+  await raw.settle();
+  clientMemory.open({ remoteAddress: "another", evict: () => assert.fail() }).add(800_000);
+  const small = raw.message(7, HELLO).subarray(FRAME_HEADER_BYTES);
+  const frames = [Buffer.concat([small, small]), small.subarray(0, 7), small.subarray(7)];
+  raw.send(raw.callHeaders(7, "/test.Echo/Bidi"), ...frames.map((payload) => frame(FrameType.Data, 0, 7, payload)));
+  raw.send(raw.callHeaders(9, "/test.Echo/Hang"), raw.message(9, new Uint8Array(900)));
+  await raw.settle();
+  assert.equal(raw.frames.filter((f) => f.type === FrameType.Data && f.streamId === 7).length, 3);
+  assert.equal(own.open.size, 4);
   raw.destroy();
 });
 

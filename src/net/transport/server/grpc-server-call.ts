@@ -186,7 +186,8 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   gather(bytes: number): void {
     if (this.finished) return;
     this.#gathered += bytes;
-    if (!this.server.held.gather(bytes)) {
+    // Not for what other calls hold: a stream of watches or renewals would end with its next small message.
+    if (!this.server.held.gather(bytes) && bytes > 0 && this.#gathered > SMALL_REQUEST_BYTES_MAX) {
       this.refuse(GrpcCode.ResourceExhausted, "grpc: too many bytes of unfinished requests");
     }
   }
