@@ -3,9 +3,13 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { type EchoTransport, echoTransport } from "../../../../test/support/echo-transport.ts";
 import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
-import { forEachMessage } from "../../../codec/grpc/envelope.ts";
-import { FrameFlag, FrameType, pingFrame } from "../../../codec/http2/frame.ts";
+import { ENVELOPE_BYTES, forEachMessage, writeEnvelope } from "../../../codec/grpc/envelope.ts";
+import { FrameFlag, FrameType, pingFrame, windowUpdateFrame } from "../../../codec/http2/frame.ts";
 import { SettingId } from "../../../codec/http2/settings.ts";
+import { NodeClock } from "../../../io/node/clock.ts";
+import { RUN_BYTES_MAX } from "../grpc/server-call.ts";
+
+const MEASURING = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
 
 let server: EchoTransport;
 before(async () => {
@@ -84,4 +88,38 @@ test("a client that takes runs and does not come to acknowledge a PING gets 64 K
   await ended(raw);
   expectMessages(raw, 3000, 95);
   raw.destroy();
+});
+
+test("a client is not taken for a flood because it acknowledges our PINGs, however fast they come", async (t) => {
+  // No time passes in which the connection's allowance would grow again.
+  const clock = new (class extends NodeClock {
+    override now(): number {
+      return 1;
+    }
+  })();
+  const own = await echoTransport({ clock });
+  t.after(() => own.transport.destroy());
+  const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 1 << 30]]);
+  raw.socket.setNoDelay(true);
+  raw.openWindow(0, 1 << 30);
+  raw.send(raw.callHeaders(1, "/test.Echo/Bidi"));
+  await raw.settle();
+  const [call] = own.open;
+  const run = new Uint8Array(RUN_BYTES_MAX);
+  writeEnvelope(run, 0, RUN_BYTES_MAX - ENVELOPE_BYTES);
+  raw.acknowledges = false;
+  for (let trip = 0; trip < 4500; trip++) {
+    raw.frames.length = 0;
+    call!.sendRun(run, 1);
+    call!.sendRun(run, 1);
+    const { payload } = await raw.next((f) => f.type === FrameType.Ping && f.flags === 0);
+    // As Go's client, which measures the path when DATA arrives.
+    raw.send(
+      windowUpdateFrame(0, 2 * run.length),
+      windowUpdateFrame(1, 2 * run.length),
+      pingFrame(MEASURING, false),
+      pingFrame(payload, true),
+    );
+    await raw.next((f) => f.type === FrameType.Ping && f.flags === FrameFlag.Ack);
+  }
 });

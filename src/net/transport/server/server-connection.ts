@@ -319,7 +319,11 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   }
 
   get roundTrips(): RoundTrips {
-    this.#roundTrips ??= new RoundTrips(this.clock, () => this.writeFrame(pingFrame(ROUND_TRIP_PING, false)));
+    this.#roundTrips ??= new RoundTrips(this.clock, () => {
+      // The most that its acknowledgement costs.
+      this.budget.earn(10);
+      this.writeFrame(pingFrame(ROUND_TRIP_PING, false));
+    });
     return this.#roundTrips;
   }
 
