@@ -80,3 +80,20 @@ test("a client that reads slowly gets the whole of its last reply", async () => 
   await closed;
   rmSync(folder, { recursive: true });
 });
+
+test("so does one of HTTP/1.1", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-drain-"));
+  const socketPath = join(folder, "socket");
+  const body = "x".repeat(1_000_000);
+  const server = await echoTransport({ http: (exchange) => exchange.respond(200, {}, body) }, undefined, {
+    socketPath,
+  });
+  const socket = connect(socketPath);
+  socket.write("GET / HTTP/1.1\r\nHost: test\r\n\r\n");
+  await once(socket, "readable");
+  const closed = server.transport.close(100_000);
+  const received = (await socket.toArray()).join("");
+  await closed;
+  rmSync(folder, { recursive: true });
+  assert.equal(received.split("\r\n\r\n")[1]!.length, body.length);
+});
