@@ -7,6 +7,7 @@ import { frame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
 import { until } from "../../../../test/support/until.ts";
 import { FRAME_HEADER_BYTES, FrameFlag, FrameType, Http2ErrorCode, pingFrame } from "../../../codec/http2/frame.ts";
 import { SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
+import { ServerConnection } from "./server-connection.ts";
 
 let server: EchoTransport;
 before(async () => {
@@ -211,17 +212,24 @@ test("a deadline in the middle of a message resets the stream: trailers would pa
   raw.destroy();
 });
 
-test("a client that was read no further because it took no replies is served again once it does", async () => {
+test("a client that was read no further because it took no replies is served again once it does", async (t) => {
+  const { mock } = t.mock.method(ServerConnection.prototype, "flush");
   const raw = await RawHttp2.connect(server.port);
-  const request = Buffer.from(`9 ${"~".repeat(1000)}`);
-  const ids = Array.from({ length: 30_000 }, (_, i) => 2 * i + 1);
+  const connection = mock.calls.at(-1)!.this as { readonly readPaused: boolean };
+  mock.restore();
   raw.socket.pause();
-  // Failures know no windows, and these are longer than what the system holds for a socket.
-  for (const id of ids) raw.send(raw.callHeaders(id, "/test.Echo/Fail"), raw.message(id, request));
-  for (let unsent = -1; unsent !== raw.socket.writableLength; await delay(200)) unsent = raw.socket.writableLength;
-  assert.ok(raw.socket.writableLength > 0);
+  let id = -1;
+  // Failures know no windows.
+  const ask = (): void =>
+    raw.send(raw.callHeaders((id += 2), "/test.Echo/Fail"), raw.message(id, Buffer.from(`9 ${"~".repeat(10_000)}`)));
+  await until(() => {
+    for (let i = 0; i < 10; i++) ask();
+    return connection.readPaused;
+  }, "the pause");
+  await delay(50);
+  ask();
   raw.socket.resume();
-  await until(() => raw.frames.findLast((f) => f.type === FrameType.Headers)?.streamId === ids.at(-1));
+  await until(() => raw.frames.some(({ streamId }) => streamId === id), "the last reply");
   raw.destroy();
 });
 
