@@ -3,6 +3,7 @@ import { etcdError } from "../../src/base/etcd-error.ts";
 import type { GrpcCode } from "../../src/base/grpc-code.ts";
 import { ENVELOPE_BYTES, writeEnvelope } from "../../src/codec/grpc/envelope.ts";
 import type { GrpcMethod, GrpcRouter, ServerCall } from "../../src/net/transport/grpc/server-call.ts";
+import { GrpcServerReply } from "../../src/net/transport/server/grpc-server-reply.ts";
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 const numbers = (message: Uint8Array): number[] => text(message).split(" ").map(Number);
@@ -55,7 +56,7 @@ function replyLater(call: ServerCall, message: Uint8Array): void {
 
 /** The request names a header. */
 function replyWithMetadata(call: ServerCall, message: Uint8Array): void {
-  call.setHeader("x-reply", "yes");
+  if (call instanceof GrpcServerReply) call.setHeader("x-reply", "yes");
   call.reply(Buffer.from(String(call.metadata(text(message)))));
 }
 

@@ -90,7 +90,6 @@ export class FakeCall implements ServerCall {
   afterCongestion(goOn: () => void): void {
     this.delayed.push(goOn);
   }
-  setHeader(): void {}
   pauseReceiving(): void {
     this.receiving = false;
   }

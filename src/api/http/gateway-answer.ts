@@ -138,15 +138,7 @@ export class GatewayAnswer implements GatewayReceiver {
   #start(): void {
     if (this.#started) return;
     this.#started = true;
-    this.#exchange.start(200, this.#answeredHeaders());
-  }
-
-  #answeredHeaders(): Readonly<Record<string, string>> {
-    const extra = this.#call.headers;
-    if (extra.length === 0) return ANSWERED;
-    const headers: Record<string, string> = { ...ANSWERED };
-    for (const [name, value] of extra) headers[`grpc-metadata-${name}`] = value;
-    return headers;
+    this.#exchange.start(200, ANSWERED);
   }
 
   #write(line: Uint8Array): void {
@@ -162,7 +154,7 @@ export class GatewayAnswer implements GatewayReceiver {
     // The other requests at hand are read first, and all answers leave in a row: 1.1 to 1.6 times the gets (test/bench/beside-floods.ts).
     await yieldTurn(this.#clock);
     if (json === undefined) await this.#respondInPieces(ArrivingMessage.of(parts));
-    else this.#exchange.respond(200, this.#answeredHeaders(), json);
+    else this.#exchange.respond(200, ANSWERED, json);
   }
 
   async #respondInPieces(message: ArrivingMessage): Promise<void> {

@@ -50,7 +50,6 @@ export class GatewayCall implements ServerCall {
   onCancel: (() => void) | undefined;
   onDrain: (() => void) | undefined;
   bufferedBytes: number;
-  readonly headers: [name: string, value: string][];
   readonly #header: (name: string) => string | undefined;
   readonly #receiver: GatewayReceiver;
   readonly #metrics: TransportMetrics;
@@ -91,7 +90,6 @@ export class GatewayCall implements ServerCall {
     this.onCancel = undefined;
     this.onDrain = undefined;
     this.bufferedBytes = 0;
-    this.headers = [];
     this.#header = options.header;
     this.#receiver = options.receiverOf(this);
     this.#metrics = options.metrics;
@@ -280,10 +278,6 @@ export class GatewayCall implements ServerCall {
     this.#finish(error.code, error.message);
     this.resumeReceiving();
     this.#receiver.end({ code: error.code, message: error.message });
-  }
-
-  setHeader(key: string, value: string): void {
-    if (!this.#finished) this.headers.push([key, value]);
   }
 
   pauseReceiving(): void {

@@ -181,9 +181,6 @@ class LoggedCall implements ServerCall {
   end(): void {
     this.#call.end();
   }
-  setHeader(key: string, value: string): void {
-    this.#call.setHeader(key, value);
-  }
   pauseReceiving(): void {
     this.#call.pauseReceiving();
   }

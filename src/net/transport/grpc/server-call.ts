@@ -97,8 +97,6 @@ export interface ServerCall {
   /** Ends the call with an error; sends trailers-only when nothing was sent yet. */
   fail(error: { readonly code: GrpcCode; readonly message: string }): void;
 
-  /** Extra response metadata; before the first send only. */
-  setHeader(key: string, value: string): void;
   /** Stops and restarts the giving of flow-control credit for received messages (stream calls). */
   pauseReceiving(): void;
   resumeReceiving(): void;

@@ -80,6 +80,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     return this.server.held.isCongested;
   }
 
+  /** Extra response metadata; before the first send only. */
   setHeader(key: string, value: string): void {
     if (this.#headersSent || this.finished) return;
     this.#extraHeaders ??= [];
