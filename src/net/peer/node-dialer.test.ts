@@ -129,3 +129,12 @@ it("probes of a peer share a connection: the round trip that they measure is not
     server.close();
   }
 });
+
+it("a port that cannot exist fails the response like any other address, so that the peer's next URL gets its turn", async () => {
+  const dialer = new NodeDialer({ clock: new NodeClock(), dialTimeoutMs: DIAL_TIMEOUT_MS });
+  for (const isStream of [false, true]) {
+    const url = "http://127.0.0.1:65536/raft";
+    await assert.rejects(dialer.dial({ method: "GET", url, headers: {}, body: undefined, isStream }).response, /65536/);
+  }
+  dialer.close();
+});

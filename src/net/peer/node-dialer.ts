@@ -83,7 +83,7 @@ export class NodeDialer implements PeerDialer {
   /** Undefined for a URL that makes no sense: the usual way says why. */
   #dialStream({ url, method, headers }: DialRequest): Dialed | undefined {
     const parsed = parseGoUrl(url);
-    if (!parsed.ok) return undefined;
+    if (!parsed.ok || Number(parsed.url.port) > 0xffff) return undefined;
     const { host, hostname, port, path } = parsed.url;
     const fields = Object.entries({ Host: host, ...headers }).map(([name, value]) => `${name}: ${value}\r\n`);
     const { localAddress } = this.#options;
