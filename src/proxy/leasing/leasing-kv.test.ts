@@ -8,7 +8,7 @@ import { utf8, utf8Text } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
-import { Event, KeyValue } from "../../proto/generated/kv.ts";
+import { Event, EventType, KeyValue } from "../../proto/generated/kv.ts";
 import * as rpc from "../../proto/generated/rpc.ts";
 import { CallScope } from "../call-scope.ts";
 import type { KvLayer } from "../kv/kv-layer.ts";
@@ -30,7 +30,7 @@ const revoked = (modRevision: number, lease = OWN_LEASE): KeyValue =>
 
 async function leasing(t: TestContext) {
   const clock = new HandClock();
-  const txns: { resolve(reply: rpc.TxnResponse): void; reject(error: Error): void }[] = [];
+  const txns: { request: rpc.TxnRequest; resolve(reply: rpc.TxnResponse): void; reject(error: Error): void }[] = [];
   const watches: { readonly startRevision: number; readonly listener: UpstreamListener }[] = [];
   const lease = Object.assign(new EventEmitter(), {
     id: OWN_LEASE,
@@ -39,7 +39,7 @@ async function leasing(t: TestContext) {
   });
   const below: Pick<KvLayer, "range" | "txn"> = {
     range: async () => rpc.RangeResponse.create({ kvs: [stored("of the cluster")] }),
-    txn: () => new Promise((resolve, reject) => txns.push({ resolve, reject })),
+    txn: (request) => new Promise((resolve, reject) => txns.push({ request, resolve, reject })),
   };
   const kv = new LeasingKv({
     below: below as KvLayer,
@@ -58,6 +58,7 @@ async function leasing(t: TestContext) {
   listener.onResponse(rpc.WatchResponse.create({ created: true }));
   const played = {
     kv,
+    below,
     lease,
     txns,
     watches,
@@ -144,4 +145,24 @@ test("a write waits for an owner from now on: the revision at which that was fir
   await proxy.answer(0, 100, revoked(7, 6n));
   await proxy.answer(proxy.txns.length - 1, 101);
   assert.equal(proxy.watches[1]!.startRevision, 102);
+});
+
+test("a range is not deleted before its owners have let go, though the watch that waits for them ends", async (t) => {
+  const proxy = await leasing(t);
+  proxy.below.range = async () => rpc.RangeResponse.create({ kvs: [revoked(7, 6n)] });
+  const isDeleting = (): boolean => proxy.txns.at(-1)!.request.success[0]!.requestDeleteRange !== undefined;
+  void proxy.kv.deleteRange(rpc.DeleteRangeRequest.create({ key: KEY, rangeEnd: utf8("l") }), scope());
+  const ends: ((listener: UpstreamListener) => void)[] = [
+    (listener) => listener.onRefused(NO_LEADER),
+    (listener) => listener.onResponse(rpc.WatchResponse.create({ canceled: true, compactRevision: 200 })),
+    (listener) => listener.onResponse(rpc.WatchResponse.create({ events: [Event.create({ type: EventType.DELETE })] })),
+  ];
+  await nextTurn();
+  for (const [number, end] of ends.entries()) {
+    assert.equal(isDeleting(), false);
+    await proxy.answer(number, 100 + number);
+    end(proxy.watches.at(-1)!.listener);
+    await nextTurn();
+  }
+  assert.equal(isDeleting(), true);
 });

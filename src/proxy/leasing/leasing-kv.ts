@@ -247,14 +247,14 @@ export class LeasingKv implements KvLayer {
     }
     // Also if it was asked before: that revision may be compacted.
     const ask = PutRequest.create({ key: kv.key, value: utf8(REVOKE), ignoreLease: true });
-    const reply = await this.#below.txn(
-      TxnRequest.create({
-        compare: [createdAt(kv.key, kv.createRevision)],
-        success: [RequestOp.create({ requestPut: ask })],
-      }),
-      scope,
-    );
-    if (reply.succeeded) await untilDeleted(this.#options.start, kv.key, reply.header!.revision, scope);
+    const request = TxnRequest.create({
+      compare: [createdAt(kv.key, kv.createRevision)],
+      success: [RequestOp.create({ requestPut: ask })],
+    });
+    for (;;) {
+      const { succeeded, header } = await this.#below.txn(request, scope);
+      if (!succeeded || (await untilDeleted(this.#options.start, kv.key, header!.revision, scope))) return;
+    }
   }
 
   /** Forgets the value and deletes the leasing key that was there at the revision. */

@@ -7,10 +7,10 @@ import { localError } from "../upstream.ts";
 import type { StartWatch } from "../watch/watch-broadcast.ts";
 
 /**
- * After the revision. Resolves too when the watch is ended, also by a member that is cut off from the others: the caller looks again. Rejects when the client
- * has gone or may not watch.
+ * After the revision. False when the watch is ended before, also by a member that is cut off from the others: the key may still be there. Rejects when the
+ * client has gone or may not watch.
  */
-export function untilDeleted(start: StartWatch, key: Uint8Array, revision: number, scope: CallScope): Promise<void> {
+export function untilDeleted(start: StartWatch, key: Uint8Array, revision: number, scope: CallScope): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const watch = start(
       { key, rangeEnd: new Uint8Array(0), startRevision: revision + 1, token: scope.token, requireLeader: true },
@@ -18,18 +18,18 @@ export function untilDeleted(start: StartWatch, key: Uint8Array, revision: numbe
         onResponse({ canceled, created, cancelReason, events }) {
           const isGone = events.some(({ type }) => type === EventType.DELETE);
           if (canceled && created) finish(localError(GrpcCode.PermissionDenied, cancelReason));
-          else if (canceled || isGone) finish(undefined);
+          else if (canceled || isGone) finish(isGone);
         },
-        onRefused: ({ code, message }) => finish(code === GrpcCode.Unavailable ? undefined : localError(code, message)),
+        onRefused: ({ code, message }) => finish(code === GrpcCode.Unavailable ? false : localError(code, message)),
       },
     );
     let forget: (() => void) | undefined;
     forget = scope.onCancel(() => finish(localError(GrpcCode.Canceled, "context canceled")));
-    function finish(error: Error | undefined): void {
+    function finish(outcome: Error | boolean): void {
       watch.cancel();
       forget?.();
-      if (error === undefined) resolve();
-      else reject(error);
+      if (typeof outcome === "boolean") resolve(outcome);
+      else reject(outcome);
     }
   });
 }
