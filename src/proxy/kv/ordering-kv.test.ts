@@ -1,6 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PutRequest, PutResponse, RangeRequest, RangeResponse, ResponseHeader } from "../../proto/generated/rpc.ts";
+import {
+  PutRequest,
+  PutResponse,
+  RangeRequest,
+  RangeResponse,
+  RequestOp,
+  ResponseHeader,
+  TxnRequest,
+  TxnResponse,
+} from "../../proto/generated/rpc.ts";
 import { CallScope } from "../call-scope.ts";
 import type { KvLayer } from "./kv-layer.ts";
 import { OrderingKv } from "./ordering-kv.ts";
@@ -17,6 +26,7 @@ function answering(revisions: number[]): { kv: OrderingKv; asked: () => number }
   const below = {
     range: () => Promise.resolve(RangeResponse.create({ header: header() })),
     put: () => Promise.resolve(PutResponse.create({ header: header() })),
+    txn: () => Promise.resolve(TxnResponse.create({ header: header() })),
   } as unknown as KvLayer;
   return { kv: new OrderingKv(below, () => 3), asked: () => asked };
 }
@@ -45,4 +55,12 @@ test("with no member up to date it gives up after five rounds", async () => {
     message: "etcdclient: no cluster members have a revision higher than the previously received revision",
   });
   assert.equal(asked(), 1 + 5 * 3 + 1);
+});
+
+test("a transaction that writes is done once, also by a cluster that was restored to an earlier revision", async () => {
+  const { kv, asked } = answering([10, 7, 8, 10]);
+  await revisionOf(kv);
+  await kv.txn(TxnRequest.create({ success: [RequestOp.create({ requestPut: PutRequest.create() })] }), scope);
+  assert.equal(asked(), 2);
+  assert.equal((await kv.txn(TxnRequest.create(), scope)).header!.revision, 10);
 });

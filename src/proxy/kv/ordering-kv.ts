@@ -18,6 +18,7 @@ import type {
   TxnResponse,
 } from "../../proto/generated/rpc.ts";
 import type { CallScope } from "../call-scope.ts";
+import { writesOf } from "../leasing/leasing-requests.ts";
 import type { KvLayer } from "./kv-layer.ts";
 
 const ROUNDS_MAX = 5;
@@ -45,9 +46,11 @@ export class OrderingKv implements KvLayer {
     return this.#noted(await this.#below.deleteRange(request, scope));
   }
 
-  /** A transaction that only reads may be answered by any member: it is repeated like a read. One that writes is never behind. */
-  txn(request: TxnRequest, scope: CallScope): Promise<TxnResponse> {
-    return this.#inOrder(() => this.#below.txn(request, scope), scope);
+  /** A transaction that only reads may be answered by any member: it is repeated like a read. One that writes never is, whatever revision a restored cluster has. */
+  async txn(request: TxnRequest, scope: CallScope): Promise<TxnResponse> {
+    if (writesOf([...request.success, ...request.failure]).length > 0)
+      return this.#noted(await this.#below.txn(request, scope));
+    return await this.#inOrder(() => this.#below.txn(request, scope), scope);
   }
 
   compact(request: CompactionRequest, scope: CallScope): Promise<CompactionResponse> {
