@@ -69,6 +69,11 @@ class Server {
       });
   }
 
+  /** Ends each watch. */
+  compact(): void {
+    for (const watchId of this.#keys.keys()) this.#tell({ watchId, canceled: true, compactRevision: 2 });
+  }
+
   #tell(response: Parameters<typeof WatchResponse.encode>[0]): void {
     this.#listener!.onMessage(WatchResponse.encode(response));
   }
@@ -115,4 +120,18 @@ test("a watch that is refused when its stream is opened again was created long a
   await server.restart();
   server.answer(["a"]);
   assert.deepEqual(heard, ["created true, canceled false", "created false, canceled true"]);
+});
+
+test("a watch that a compaction has ended is cancelled: a member keeps it until then, for as long as the shared stream lives", async () => {
+  const server = new Server(false);
+  for (const key of ["a", "b"]) {
+    server.watches.watch(
+      { key: utf8(key), rangeEnd: new Uint8Array(0), startRevision: 1, token: "", requireLeader: false },
+      { onResponse: () => undefined, onRefused: () => undefined },
+    );
+    await settled();
+    server.answer();
+  }
+  server.compact();
+  assert.deepEqual(server.requests, ["create a", "create b", "cancel a", "cancel b"]);
 });

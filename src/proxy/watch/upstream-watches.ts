@@ -155,7 +155,9 @@ class WatchLink implements StreamOwner {
     const revision = response.header?.revision ?? 0;
     if (response.canceled) {
       this.#watches.delete(watch);
-      this.#byId.delete(response.watchId);
+      // A member keeps a compacted watch until it is cancelled.
+      if (response.compactRevision === 0) this.#byId.delete(response.watchId);
+      else this.#cancelAtCluster(response.watchId);
       // One that was begun again, with a token that the cluster has forgotten meanwhile, was created long ago for its listener.
       if (watch.wasCreated) response.created = false;
       watch.listener.onResponse(response);
