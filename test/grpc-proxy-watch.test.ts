@@ -92,3 +92,24 @@ test("a watch that is asked for while the cluster is away begins when it is back
     await rm(dataDir, { recursive: true, force: true });
   }
 });
+
+test("a refusal does not overtake the confirmation of an earlier watch: clients know refusals only by their order", async () => {
+  const etcd = await startEtcd();
+  const proxy = await startLocalProxy([etcd.clientUrl]);
+  const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` });
+  try {
+    // From the first confirmation on the client asks for watches without waiting.
+    await client.watch("first").established;
+    const watchers = [client.watch("k"), client.watch("x".repeat(300_000))];
+    for (const watcher of watchers) watcher.on("error", () => undefined);
+    const answers = await Promise.allSettled(watchers.map(({ established }) => established));
+    assert.deepEqual(
+      answers.map(({ status }) => status),
+      ["fulfilled", "rejected"],
+    );
+  } finally {
+    await client.close();
+    await proxy.close();
+    await etcd.close();
+  }
+});

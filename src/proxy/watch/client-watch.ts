@@ -12,6 +12,8 @@ import { encodedEvents } from "./event-list.ts";
 export interface ClientStream {
   /** One message in parts, which stay as they are. */
   send(...parts: Uint8Array[]): void;
+  /** The client has the answer to its request for the watch: a confirmation or a refusal. */
+  onCreated(): void;
   /** The cluster has ended the watch, and the client knows. */
   forget(watch: ClientWatch): void;
   /** Ends the stream with this. */
@@ -105,6 +107,7 @@ export class ClientWatch {
     this.#isCreated = true;
     const header = { clusterId: 0n, memberId: 0n, revision: this.nextRevision, raftTerm: 0 };
     this.stream.send(WatchResponse.encode({ header, watchId: this.id, created: true }));
+    this.stream.onCreated();
   }
 
   send(shared: SharedResponse): void {
@@ -131,6 +134,7 @@ export class ClientWatch {
     this.lastHeader = header;
     const head = { header, watchId: this.id, created: isNew, canceled, compactRevision, cancelReason };
     this.stream.send(WatchResponse.encode(head), body);
+    if (isNew) this.stream.onCreated();
   }
 
   #eventBytes(shared: SharedResponse): Uint8Array {

@@ -8,6 +8,7 @@ import { utf8Text } from "../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../base/etcd-error.ts";
 import { GRPC_CODE_NAMES, GrpcCode } from "../../base/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
+import { type Settlement, settlement } from "../../base/settlement.ts";
 import { type Clock, sleep } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
@@ -82,6 +83,8 @@ class WatchProxyStream implements ClientStream {
   readonly #watches: Map<number, ClientWatch>;
   /** Requests are taken one after the other: a permission may have to be asked for. */
   #queue: Promise<void>;
+  /** Of the newest watch. Nothing later is answered before it: a refusal names no watch, and clients take it for that of their oldest request. */
+  #creation: Settlement<void> | undefined;
   /** Of the watches, and of the requests in the queue. */
   #heldBytes: number;
   #nextId: number;
@@ -96,6 +99,7 @@ class WatchProxyStream implements ClientStream {
     this.#logger = logger;
     this.#watches = new Map();
     this.#queue = Promise.resolve();
+    this.#creation = undefined;
     this.#heldBytes = 0;
     this.#nextId = 0;
     this.#closed = false;
@@ -123,6 +127,10 @@ class WatchProxyStream implements ClientStream {
     });
   }
 
+  onCreated(): void {
+    this.#creation?.resolve();
+  }
+
   forget(watch: ClientWatch): void {
     if (this.#watches.delete(watch.id)) this.#hold(-watchBytes(watch));
   }
@@ -140,7 +148,11 @@ class WatchProxyStream implements ClientStream {
 
   async #handle({ createRequest, cancelRequest, progressRequest }: WatchRequest): Promise<void> {
     if (this.#closed) return;
-    if (createRequest !== undefined) await this.#create(createRequest);
+    const refusal = createRequest === undefined ? undefined : await this.#refusal(createRequest);
+    await this.#creation?.promise;
+    if (this.#closed) return;
+    if (refusal !== undefined) this.#refuse(refusal, NO_HEADER);
+    else if (createRequest !== undefined) this.#create(createRequest);
     else if (cancelRequest !== undefined) this.#cancel(cancelRequest.watchId);
     else {
       const request = progressRequest === undefined ? "" : "progress_request:{}";
@@ -148,17 +160,7 @@ class WatchProxyStream implements ClientStream {
     }
   }
 
-  async #create(request: WatchCreateRequest): Promise<void> {
-    if (request.startRevision < 0) {
-      this.#refuse(ETCD_ERRORS.Compacted.message, NO_HEADER);
-      return;
-    }
-    const refusal = await this.#refusal(request);
-    if (this.#closed) return;
-    if (refusal !== undefined) {
-      this.#refuse(refusal, NO_HEADER);
-      return;
-    }
+  #create(request: WatchCreateRequest): void {
     if (!isRange(request)) {
       this.#refuse("", undefined);
       return;
@@ -173,6 +175,7 @@ class WatchProxyStream implements ClientStream {
     const watch = new ClientWatch({ id, request, token, requireLeader, stream: this });
     this.#watches.set(watch.id, watch);
     this.#hold(watchBytes(watch));
+    this.#creation = settlement();
     this.#ranges.add(watch);
     this.#logger.debug("create watcher", {
       key: utf8Text(request.key),
@@ -196,7 +199,8 @@ class WatchProxyStream implements ClientStream {
   }
 
   /** Why the client may not watch the range; undefined when it may. A cluster that is away refuses nothing: it is asked again. */
-  async #refusal({ key, rangeEnd }: WatchCreateRequest): Promise<string | undefined> {
+  async #refusal({ key, rangeEnd, startRevision }: WatchCreateRequest): Promise<string | undefined> {
+    if (startRevision < 0) return ETCD_ERRORS.Compacted.message;
     if (key.length + rangeEnd.length > KEY_BYTES_MAX) return ETCD_ERRORS.RequestTooLarge.message;
     const all = key.length === 0;
     const request = RangeRequest.create({

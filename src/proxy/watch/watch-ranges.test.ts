@@ -48,6 +48,7 @@ class Cluster {
       requireLeader,
       stream: {
         send: (...parts) => heard.push(described(WatchResponse.decode(Buffer.concat(parts)))),
+        onCreated: () => undefined,
         forget: (watch) => this.ended.push(watch),
         fail: ({ message }) => this.refused.push(`${watch.id} ${message}`),
       },
