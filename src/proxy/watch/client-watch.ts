@@ -122,7 +122,8 @@ export class ClientWatch {
     }
     const revision = header?.revision ?? 0;
     const isProgress = events.length === 0 && !created && !canceled && compactRevision === 0 && revision !== 0;
-    if (isProgress && !this.#wantsProgress) return;
+    // The shared watch may be behind this one, and clients resume after the revision that they were told last.
+    if (isProgress && (!this.#wantsProgress || revision + 1 < this.nextRevision)) return;
     if (events.length > 0 && this.nextRevision > revision) return;
     if (this.nextRevision === 0) this.nextRevision = revision + 1;
     const body = this.#eventBytes(shared);

@@ -349,3 +349,21 @@ test("a client whose token the cluster has forgotten loses its stream, so that i
   cluster.watches[0]!.listener.onResponse(WatchResponse.create({ header: header(5), canceled: true, cancelReason }));
   assert.deepEqual([client.heard, cluster.refused], [["@5 created"], ["0 etcdserver: invalid auth token"]]);
 });
+
+test("a client hears of no progress from before what it has had or asked for: it would resume from there", () => {
+  const cluster = new Cluster();
+  cluster.client();
+  const { listener } = cluster.watches[0]!;
+  listener.onResponse(created(5));
+  const future = cluster.client({ startRevision: 20, progressNotify: true });
+  // Told by a member that is further than the first one, and then merged.
+  const ahead = cluster.client({ startRevision: 5, progressNotify: true });
+  cluster.watches[1]!.listener.onResponse(created(8));
+  cluster.watches[1]!.listener.onResponse(events(put(8)));
+  listener.onResponse(progress(6));
+  listener.onResponse(events(put(8)));
+  listener.onResponse(progress(8));
+  listener.onResponse(progress(21));
+  assert.deepEqual(future.heard, ["@20 created", "@21"]);
+  assert.deepEqual(ahead.heard, ["@8 created", "@8 put 8", "@8", "@21"]);
+});
