@@ -157,3 +157,40 @@ test("a member applies no entry twice that is in the database of an etcd which w
   const stored = ({ url }: ProcessMember): string => etcdctl(url, "get", "last", "-w", "fields").split('"Key"')[1]!;
   assert.equal(stored(behind!), stored(sender!));
 });
+
+test("all members judge alike whether a user may write in a transaction with a range that ends before its key", {
+  skip,
+  timeout: 120_000,
+}, async (t) => {
+  const cluster = await ProcessCluster.start(["real", "ours"], { flags: ["--bcrypt-cost=4"] });
+  t.after(() => cluster.close());
+  const { url } = cluster.members[1]!;
+  for (const command of [
+    "user add root:pw",
+    "user grant-role root root",
+    "user add alice:pw",
+    "role add writer",
+    "role grant-permission writer readwrite b c",
+    "role grant-permission writer readwrite m p",
+    "user grant-role alice writer",
+    "auth enable",
+  ])
+    etcdctl(url, ...command.split(" "));
+  const post = async (path: string, body: object, authorization = ""): Promise<Response> =>
+    fetch(`${url}/v3/${path}`, { method: "POST", body: JSON.stringify(body), headers: { authorization } });
+  const login = await post("auth/authenticate", { name: "alice", password: "pw" });
+  const { token } = (await login.json()) as { token: string };
+  for (const end of ["a", "c"]) {
+    const success = [
+      { requestRange: { key: btoa("n"), rangeEnd: btoa(end) } },
+      { requestPut: { key: btoa(`b${end}`) } },
+    ];
+    await (await post("kv/txn", { success }, token)).text();
+  }
+  for (const member of cluster.members)
+    assert.equal(
+      etcdctl(member.url, "--user=root:pw", "get", "b", "--prefix", "--keys-only").trim(),
+      "bc",
+      member.kind,
+    );
+});

@@ -48,6 +48,16 @@ test("a request is covered by the union of permissions", () => {
     ["a-c", "b-a", true],
     ["a-c", "b-b", true],
     ["a-c", "d-a", false],
+    // As in etcd, by the shape of its tree of permissions.
+    ["b-c m-p", "n-c", true],
+    ["b-c m-p", "n-b", false],
+    ["m-p b-c", "n-b", true],
+    ["b-c m-p x-z", "n-b", true],
+    ["b-c x-z m-p", "n-b", true],
+    ["b-c x-z m-p", "y-m", false],
+    ["b c d e f g", "g-d", false],
+    ["b c d e f g", "g-f", false],
+    ["b c d e f g", "f-ea", true],
   ];
   for (const [granted, asked, covered] of cases)
     assert.equal(mayRead(granted.split(" ").map(range), range(asked)), covered, `${granted} covers ${asked}`);

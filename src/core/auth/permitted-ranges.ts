@@ -2,23 +2,47 @@
 import { compareBytes, endOfRange, latin1 } from "../../base/bytes.ts";
 import { type Permission, PermissionType } from "../../proto/generated/auth.ts";
 import { KeyIntervals } from "./key-intervals.ts";
+import { type KeyInterval, PermissionTree } from "./permission-tree.ts";
 
 export class PermittedRanges {
-  readonly read: KeyIntervals = new KeyIntervals();
-  readonly write: KeyIntervals = new KeyIntervals();
+  readonly read: PermittedKeys;
+  readonly write: PermittedKeys;
 
+  /** Role by role of the user. */
   constructor(permissions: readonly Permission[]) {
     const { READ, WRITE, READWRITE } = PermissionType;
-    // In their order each one goes to the end.
-    const sorted = [...permissions].sort((a, b) => compareBytes(a.key, b.key));
-    for (const { permType, key, rangeEnd } of sorted) {
-      // Older files may have one that cannot be granted.
-      if (!isValidPermissionRange(key, rangeEnd)) continue;
-      // A type that a later version may bring grants nothing.
-      if (permType === READ || permType === READWRITE) this.read.add(latin1(key), endOfRange(rangeEnd));
-      if (permType === WRITE || permType === READWRITE) this.write.add(latin1(key), endOfRange(rangeEnd));
-    }
+    // Older files may have one that cannot be granted.
+    const valid = permissions.filter(({ key, rangeEnd }) => isValidPermissionRange(key, rangeEnd));
+    // A type that a later version may bring grants nothing.
+    this.read = new PermittedKeys(valid.filter(({ permType }) => permType === READ || permType === READWRITE));
+    this.write = new PermittedKeys(valid.filter(({ permType }) => permType === WRITE || permType === READWRITE));
   }
+}
+
+class PermittedKeys {
+  readonly #permissions: readonly Permission[];
+  readonly #merged: KeyIntervals = new KeyIntervals();
+  /** Made when first asked for: hardly ever. */
+  #tree: PermissionTree | undefined = undefined;
+
+  constructor(permissions: readonly Permission[]) {
+    this.#permissions = permissions;
+    // In their order each one goes to the end.
+    for (const { key, rangeEnd } of [...permissions].sort((a, b) => compareBytes(a.key, b.key)))
+      this.#merged.add(latin1(key), endOfRange(rangeEnd));
+  }
+
+  /** As {@link KeyIntervals.covers}, but for a range whose end lies before its key. */
+  covers(key: string, end: string = key): boolean {
+    if (key <= end) return this.#merged.covers(key, end);
+    this.#tree ??= new PermissionTree(this.#permissions.map(intervalOf));
+    return this.#tree.coversBackwards(key, end);
+  }
+}
+
+function intervalOf({ key, rangeEnd }: Permission): KeyInterval {
+  const begin = latin1(key);
+  return { begin, end: endOfRange(rangeEnd) ?? `${begin}\0` };
 }
 
 /** Whether a permission may be granted on this range: neither the key nor the range is empty. */

@@ -1,7 +1,6 @@
 /** Random calls to both members of a pair, one after the other, each answered alike. */
 
 import { GATEWAY_ROUTES } from "../../../src/api/http/gateway-routes.ts";
-import { compareBytes } from "../../../src/base/bytes.ts";
 import * as rpc from "../../../src/proto/generated/rpc.ts";
 import type { MethodInfo } from "../../../src/proto/message-codec.ts";
 import { mayCrashEtcd } from "../../support/kv-requests.ts";
@@ -98,17 +97,6 @@ function isLeftOut(method: MethodInfo, request: object): boolean {
   }
 }
 
-/** A range, maybe one within a transaction, whose end lies before its key: whether etcd lets a user ask for it follows from the shape of a tree. */
-function asksBackwards(request: unknown): boolean {
-  if (typeof request !== "object" || request === null || request instanceof Uint8Array) return false;
-  const { key, rangeEnd } = request as { readonly key?: unknown; readonly rangeEnd?: unknown };
-  if (key instanceof Uint8Array && rangeEnd instanceof Uint8Array && rangeEnd.length > 0) {
-    const isOpenEnded = rangeEnd.length === 1 && rangeEnd[0] === 0;
-    if (!isOpenEnded && compareBytes(key, rangeEnd) > 0) return true;
-  }
-  return Object.values(request).some(asksBackwards);
-}
-
 export interface Difference {
   readonly step: number;
   /** The request. */
@@ -191,7 +179,6 @@ export class RandomRun {
     const request = this.#messages.message(method.request);
     if (isLeftOut(method, request)) return undefined;
     const caller = this.#callers?.pick(random);
-    if (caller !== undefined && asksBackwards(request)) return undefined;
     const path = PATHS.get(method);
     const isPlain = ALWAYS_PLAIN.has(method.name);
     if (path !== undefined && !isPlain && random.chance(this.#odd * 2))
