@@ -5,6 +5,7 @@
  */
 import { idHex } from "../../base/bytes.ts";
 import { clusterIdOf, createMember, type Member, memberId, membersById } from "./member.ts";
+import { membershipMessage } from "./membership-error.ts";
 
 export type StaticMembers =
   | { readonly ok: true; readonly members: Member[]; readonly clusterId: bigint }
@@ -42,4 +43,10 @@ export function assignIds(
     assigned[at] = createMember({ ...assigned[at]!, id: member.id });
   }
   return { ok: true, members: membersById(assigned) };
+}
+
+/** Why a member with this --max-learners must not start: it would refuse additions of learners that count on the other members. */
+export function learnersRefusal(members: readonly Member[], learnersMax: number): string | undefined {
+  const learners = members.filter((member) => member.isLearner);
+  return learners.length > learnersMax ? membershipMessage("TooManyLearners") : undefined;
 }

@@ -30,6 +30,10 @@ const MEMBERSHIP_REFUSALS: Readonly<Record<MembershipRefusal, Row>> = {
   LastVoter: { message: "membership: the last voting member", error: "MemberNotEnoughStarted" },
 };
 
+export function membershipMessage(refusal: MembershipRefusal): string {
+  return MEMBERSHIP_REFUSALS[refusal].message;
+}
+
 /** The error that a client gets. */
 export function membershipError(refusal: MembershipRefusal): EtcdError {
   return etcdError(MEMBERSHIP_REFUSALS[refusal].error);

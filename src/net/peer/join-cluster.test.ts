@@ -23,6 +23,7 @@ async function idOf(lists: Readonly<Record<string, readonly Member[] | undefined
     name: "c",
     initialCluster: new Map(Object.entries(URLS).map(([name, url]) => [name, [url]])),
     initialClusterToken: "",
+    maxLearners: 1,
     resolve: (host) => Promise.resolve(host),
   });
   return joined.ok ? joined.localId : joined.reason;

@@ -3,7 +3,7 @@
  * a new cluster, whether the others have seen it before (etcd server/etcdserver/bootstrap.go, cluster_util.go).
  */
 import { parseGoUrl } from "../../base/go-url.ts";
-import { assignIds, staticMembers } from "../../core/membership/bootstrap-members.ts";
+import { assignIds, learnersRefusal, staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { type Member, sortedTexts } from "../../core/membership/member.ts";
 import { isCompatibleWithCluster } from "../../core/version/version-monitor.ts";
 import type { FetchedCluster, PeerRequests } from "./peer-requests.ts";
@@ -16,6 +16,7 @@ export interface JoinOptions {
   /** Name -> peer URLs of every member, this one included. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
   readonly initialClusterToken: string;
+  readonly maxLearners: number;
   /** The address of a host name; undefined when it has none, as that of a member that is down may. */
   readonly resolve: (hostname: string) => Promise<string | undefined>;
 }
@@ -63,13 +64,15 @@ async function findPlace(
 async function matched(
   local: readonly Member[],
   existing: FetchedCluster,
-  { name, resolve }: JoinOptions,
+  { name, maxLearners, resolve }: JoinOptions,
 ): Promise<JoinedCluster> {
   const assigned = assignIds(local, existing.members, await urlComparison([...local, ...existing.members], resolve));
   if (!assigned.ok) return { ok: false, reason: `error validating peerURLs: ${assigned.reason}` };
   const self = assigned.members.find((member) => member.name === name);
   if (self === undefined)
     return { ok: false, reason: `couldn't find local name "${name}" in the initial cluster configuration` };
+  const reason = learnersRefusal(existing.members, maxLearners);
+  if (reason !== undefined) return { ok: false, reason };
   return { ok: true, clusterId: existing.clusterId, members: assigned.members, localId: self.id };
 }
 

@@ -308,6 +308,7 @@ test("a member that joins takes the IDs of the running cluster, and is refused w
       ["b", [own]],
     ]),
     initialClusterToken: "t",
+    maxLearners: 1,
     resolve: (host: string) => Promise.resolve(host === "localhost" ? "127.0.0.1" : host),
   };
   const windowed = await joinExistingCluster(requests(), options);
@@ -342,7 +343,7 @@ test("the first member of a new cluster does not complain that the others are no
     ["a", ["http://127.0.0.1:9"]],
     ["b", ["http://127.0.0.1:7"]],
   ]);
-  const options = { name: "b", initialCluster, initialClusterToken: "t" };
+  const options = { name: "b", initialCluster, initialClusterToken: "t", maxLearners: 1 };
   assert.equal(await findBootstrappedId(requests(logger), options, 1000), undefined);
   assert.deepEqual(warnings, []);
 });

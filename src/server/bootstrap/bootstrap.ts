@@ -9,7 +9,7 @@
 import { idHex, utf8 } from "../../base/bytes.ts";
 import { urlTexts } from "../../base/go-url.ts";
 import { parseSnapshotFileName } from "../../codec/snap/snapshot-file.ts";
-import { staticMembers } from "../../core/membership/bootstrap-members.ts";
+import { learnersRefusal, staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
 import type { Member } from "../../core/membership/member.ts";
 import { memberText } from "../../core/membership/member.ts";
@@ -157,6 +157,8 @@ async function restartFromLog(
     : restartRefusal(database, { memberId, confState: start.confState, entries: contents.entries }, environment.dirs);
   if (refusal !== undefined) throw new BootstrapError(refusal);
   correctMembers(database, start, contents.entries);
+  const tooMany = learnersRefusal([...loadMembers(database.backend).values()], config.maxLearners);
+  if (tooMany !== undefined) throw new BootstrapError(tooMany);
   const hasBegun = contents.hardState !== undefined || database.consistent.index > 0 || start.index > 0;
   if (!hasBegun && config.initialClusterState === "new" && !config.forceNewCluster) {
     // The first start ended before the log had its first entries and the hard state behind them: it starts again. (etcd then never elects a leader.)
