@@ -7,7 +7,7 @@ import { DEFAULT_SERVER_CONFIG } from "../src/server/default-config.ts";
 import { freePort } from "./support/free-port.ts";
 import { LocalCluster } from "./support/local-cluster.ts";
 
-const TOO_MANY = { message: "membership: too many learner members in cluster" };
+const TOO_MANY = /membership: too many learner members in cluster: it has 2, and --max-learners is 1/;
 
 test("a member neither joins nor starts again with fewer learners allowed than its cluster has", {
   timeout: 60_000,

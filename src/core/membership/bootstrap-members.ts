@@ -47,6 +47,7 @@ export function assignIds(
 
 /** Why a member with this --max-learners must not start: it would refuse additions of learners that count on the other members. */
 export function learnersRefusal(members: readonly Member[], learnersMax: number): string | undefined {
-  const learners = members.filter((member) => member.isLearner);
-  return learners.length > learnersMax ? membershipMessage("TooManyLearners") : undefined;
+  const learners = members.filter((member) => member.isLearner).length;
+  if (learners <= learnersMax) return undefined;
+  return `${membershipMessage("TooManyLearners")}: it has ${learners}, and --max-learners is ${learnersMax}`;
 }
