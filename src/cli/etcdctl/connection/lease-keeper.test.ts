@@ -3,10 +3,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { CutProxy } from "../../../../test/support/cut-proxy.ts";
+import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { PLAIN_CONNECTION } from "../../../../test/support/etcdctl-connection.ts";
+import { until } from "../../../../test/support/until.ts";
+import { etcdError } from "../../../base/etcd-error.ts";
 import { EtcdClient } from "../../../client/etcd-client.ts";
 import type { Timer } from "../../../io/clock.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
+import type { GrpcMethod } from "../../../net/transport/grpc/server-call.ts";
+import { LeaseService } from "../../../proto/generated/rpc.ts";
 import { startEtcd } from "../../../server/index.ts";
 import { Connection } from "./connection.ts";
 import { keepLease } from "./lease-keeper.ts";
@@ -46,5 +51,34 @@ test("a lease is renewed each third of its time, also when the connection breaks
     connection.close();
     await proxy.close();
     await etcd.close();
+  }
+});
+
+test("a lease is kept through another endpoint when a learner refuses: a program would run on without its lock", async (t) => {
+  let refusals = 0;
+  const refuse: GrpcMethod = {
+    kind: "stream",
+    clientStreams: true,
+    open(call) {
+      refusals++;
+      call.fail(etcdError("NotSupportedForLearner"));
+    },
+  };
+  const learner = await echoTransport({ router: new Map([[LeaseService.leaseKeepAlive.path, refuse]]) });
+  t.after(() => learner.transport.close(0));
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const endpoints = [learner.port, etcd.port].map((port) => `127.0.0.1:${port}`);
+  const connection = await Connection.open({ ...PLAIN_CONNECTION, endpoints }, new NodeClock());
+  t.after(() => connection.close());
+  // The endpoints take turns.
+  while (refusals === 0) {
+    const lease = await client.lease(2);
+    const told: string[] = [];
+    const expired = keepLease(connection, lease.id, () => told.push("renewed")).then(() => told.push("expired"));
+    await until(() => told.length > 0);
+    assert.deepEqual(told, ["renewed"]);
+    await lease.revoke();
+    await expired;
   }
 });

@@ -1,5 +1,4 @@
 /** Keeps one lease alive: a request at once and then every third of its time to live, on a new stream when one breaks. */
-import { GrpcCode } from "../../../base/grpc-code.ts";
 import { settlement } from "../../../base/settlement.ts";
 import type { Timer } from "../../../io/clock.ts";
 import { sleep } from "../../../io/clock.ts";
@@ -91,14 +90,11 @@ class LeaseKeeper {
     this.#onReply(reply);
   }
 
+  /** Whatever ended the stream: the next endpoint may be no learner, and only the lease's time says that it is gone. */
   async #again(failure: ClientError): Promise<void> {
     this.#call = undefined;
     try {
-      const renewed = await this.#connection.renewToken(failure, undefined);
-      if (!renewed && failure.code !== GrpcCode.Unavailable) {
-        this.#end();
-        return;
-      }
+      await this.#connection.renewToken(failure, undefined);
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
     }
