@@ -159,7 +159,8 @@ export class Connection {
       let channel: GrpcChannel | undefined;
       try {
         channel = await this.#readyChannel(deadline);
-        return method.response.decode(await channel.unary(method.path, bytes, this.#callOptions(deadline, undefined)));
+        const callOptions = this.#callOptions(method.path, deadline, undefined);
+        return method.response.decode(await channel.unary(method.path, bytes, callOptions));
       } catch (error) {
         if (error instanceof ClientError) throw error;
         if (!(error instanceof GrpcError)) throw error;
@@ -185,7 +186,7 @@ export class Connection {
     metadata?: Readonly<Record<string, string>>,
   ): Promise<GrpcClientCall> {
     const channel = await this.#readyChannel(deadline);
-    return channel.open(path, listener, this.#callOptions(deadline, metadata));
+    return channel.open(path, listener, this.#callOptions(path, deadline, metadata));
   }
 
   close(): void {
@@ -208,11 +209,12 @@ export class Connection {
   }
 
   #callOptions(
+    path: string,
     deadline: Deadline,
     metadata: Readonly<Record<string, string>> | undefined,
   ): { timeoutMs: number | undefined; metadata: Readonly<Record<string, string>> } {
     const timeoutMs = deadline === undefined ? undefined : Math.max(0.001, deadline - this.clock.now());
-    const token = this.#token === "" ? {} : { token: this.#token };
+    const token = this.#token === "" || path === AuthAuthenticateMethod.path ? {} : { token: this.#token };
     return { timeoutMs, metadata: { ...API_VERSION_METADATA, ...token, ...metadata } };
   }
 
@@ -239,14 +241,15 @@ export class Connection {
     return true;
   }
 
+  /** Other calls keep the old token meanwhile: they know what to do when that is refused, and without one they would be somebody else's. */
   async #authenticate(deadline: Deadline): Promise<void> {
-    this.#token = "";
     try {
       const { username: name, password } = this.config;
       const reply = await this.call(AuthAuthenticateMethod, { name, password }, deadline);
       this.#token = reply.token;
     } catch (error) {
       if (!isKind(error, "AuthNotEnabled")) throw error;
+      this.#token = "";
     }
   }
 

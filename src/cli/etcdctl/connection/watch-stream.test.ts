@@ -15,6 +15,7 @@ import { EtcdClient } from "../../../client/etcd-client.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { startEtcd } from "../../../server/index.ts";
 import type { WatchResult } from "../../print/results.ts";
+import { ClientError } from "./client-error.ts";
 import { Connection } from "./connection.ts";
 import { WatchStream } from "./watch-stream.ts";
 
@@ -153,4 +154,26 @@ test("a watch goes on with a new token when a server that was started again has 
     await etcd.close();
     await rm(dataDir, { recursive: true, force: true });
   }
+});
+
+test("a watch that begins while another call logs in again is not refused for want of a token", async (t) => {
+  await using etcd = await startEtcd();
+  const auth = { username: "root", password: "secret" };
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl, auth });
+  await client.put("k", "value");
+  await client.auth.addUser(auth.username, auth.password);
+  await client.auth.addRole("root");
+  await client.auth.grantRole("root", "root");
+  await client.auth.enable();
+  const endpoints = [`127.0.0.1:${etcd.port}`];
+  const connection = await Connection.open({ ...PLAIN_CONNECTION, ...auth, endpoints }, new NodeClock());
+  t.after(() => connection.close());
+  // As the lease of `lock` does after a restart of the server, while its watch comes back.
+  const renewed = connection.renewToken(new ClientError("", GrpcCode.Unauthenticated, "InvalidAuthToken"), undefined);
+  const stream = new WatchStream(connection);
+  const told: string[] = [];
+  watchInto(stream, "k", told, 1);
+  await Promise.all([renewed, until(() => told.length > 0)]);
+  stream.close();
+  assert.deepEqual(told, ["value"]);
 });
