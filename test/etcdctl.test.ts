@@ -69,29 +69,31 @@ test("a lock is free again when its program cannot be started", { skip }, async 
   assert.deepEqual(await etcdctl(["get", "door/", "--prefix"]), { stdout: "", stderr: "", code: 0 });
 });
 
-test("a program that ran under a lock is over also when the cluster is away: the lock ends by itself", {
-  skip,
-  timeout: 30_000,
-}, async () => {
-  const other = await startEtcd();
-  // The program runs until its connection ends.
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const program = `require("net").connect(${(server.address() as AddressInfo).port}, "127.0.0.1").resume()`;
-  const command = [process.execPath, "-e", program];
-  const ended = run(
-    process.execPath,
-    [join(repository, "dist/cli/etcdctl.js"), "lock", "--ttl=2", "--", "door", ...command],
-    { ETCDCTL_ENDPOINTS: `127.0.0.1:${other.port}` },
-  );
-  const [held] = (await once(server, "connection")) as [Socket];
-  await other.close();
-  held.end();
-  server.close();
-  const { stderr, code } = await ended;
-  assert.match(stderr, /\nError: context deadline exceeded\n$/);
-  assert.equal(code, 1);
-});
+for (const status of [0, 7]) {
+  test(`a program that ran under a lock and ended with ${status} is over also when the cluster is away: the lock ends by itself`, {
+    skip,
+    timeout: 30_000,
+  }, async () => {
+    const other = await startEtcd();
+    // The program runs until its connection ends.
+    const server = createServer().listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const program = `require("net").connect(${(server.address() as AddressInfo).port}, "127.0.0.1").resume()`;
+    const command = [process.execPath, "-e", `${program}; process.exitCode = ${status}`];
+    const ended = run(
+      process.execPath,
+      [join(repository, "dist/cli/etcdctl.js"), "lock", "--ttl=2", "--", "door", ...command],
+      { ETCDCTL_ENDPOINTS: `127.0.0.1:${other.port}` },
+    );
+    const [held] = (await once(server, "connection")) as [Socket];
+    await other.close();
+    held.end();
+    server.close();
+    const { stderr, code } = await ended;
+    const expected = status === 0 ? ["Error: context deadline exceeded", 1] : ["Error: exit status 7", 7];
+    assert.deepEqual([stderr.split("\n").at(-2), code], expected);
+  });
+}
 
 test("watch -i tells of other keys while the program of a watch runs", { skip }, async () => {
   const child = spawn(process.execPath, [join(repository, "dist/cli/etcdctl.js"), "watch", "-i"], {

@@ -116,6 +116,11 @@ export class Contender {
     await this.#connection.call(KVService.deleteRange, { key: rawBytes(this.key) }, this.lastMoment());
   }
 
+  /** The first failure is the one to tell of, and a place that stays ends with the lease. */
+  async leaveAfterFailure(): Promise<void> {
+    await this.leave().catch(() => undefined);
+  }
+
   /** Who leaves waits no longer for a cluster that is away: without renewals the lease ends by itself, and the place with it. The original waits for ever. */
   lastMoment(): Deadline {
     return this.#connection.clock.now() + this.#ttlMs;

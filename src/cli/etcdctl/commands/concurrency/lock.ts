@@ -50,8 +50,8 @@ async function runHolding(mutex: Contender, command: readonly string[]): Promise
     ETCD_LOCK_REV: String(mutex.header?.revision ?? 0),
     ...process.env,
   });
-  await mutex.leave();
-  if (done.error === undefined && done.status === 0) return;
+  if (done.error === undefined && done.status === 0) return mutex.leave();
+  await mutex.leaveAfterFailure();
   throw new CommandExit(
     done.status ?? (done.error === undefined ? 255 : ExitCode.Error),
     processFailure(command[0]!, done),
