@@ -4,7 +4,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdir, open, readFile, writeFile } from "node:fs/promises";
-import { createServer as createHttp2Server } from "node:http2";
+import { connect as connectHttp2, createServer as createHttp2Server } from "node:http2";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -94,6 +94,51 @@ for (const status of [0, 7]) {
     assert.deepEqual([stderr.split("\n").at(-2), code], expected);
   });
 }
+
+/** Interrupts etcdctl while a call of `method` waits for its answer, which comes a moment later or never. */
+async function interruptedAt(method: string, isAnswered: boolean, args: readonly string[]): Promise<Ended> {
+  const upstream = connectHttp2(etcd.clientUrl);
+  let isFirst = true;
+  const server = createHttp2Server().on("stream", async (stream, headers) => {
+    stream.on("error", () => undefined);
+    if (isFirst && headers[":path"] === `/etcdserverpb.KV/${method}`) {
+      isFirst = false;
+      child.kill("SIGTERM");
+      if (!isAnswered) return;
+      await delay(500);
+    }
+    if (stream.destroyed) return;
+    const call = upstream.request(headers).on("error", () => undefined);
+    call.once("response", (head) => {
+      if (stream.destroyed) return;
+      stream.respond(head, { waitForTrailers: true });
+      stream.once("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
+      call.pipe(stream);
+    });
+    stream.pipe(call);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const endpoints = `--endpoints=127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const program = [join(repository, "dist/cli/etcdctl.js"), endpoints, ...args];
+  const child = spawn(process.execPath, program, { timeout: 10_000, killSignal: "SIGKILL" });
+  const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
+  upstream.destroy();
+  server.close();
+  return { stdout, stderr, code: code as number | null };
+}
+
+const CANCELED: Ended = { stdout: "", stderr: "Error: context canceled\n", code: 1 };
+
+test("lock does not begin its program after a signal that came while it asked for the lock", { skip }, async () => {
+  assert.deepEqual(await interruptedAt("Txn", true, ["lock", "gate", "echo", "ran"]), CANCELED);
+});
+
+test("lock and elect end at a signal also while a call has no answer, and leave the line", { skip }, async () => {
+  assert.deepEqual(await interruptedAt("Range", false, ["lock", "hall"]), CANCELED);
+  assert.deepEqual(await interruptedAt("Range", false, ["elect", "hall", "me"]), CANCELED);
+  assert.deepEqual(await interruptedAt("Range", false, ["elect", "-l", "hall"]), { stdout: "", stderr: "", code: 0 });
+  assert.equal((await etcdctl(["get", "hall/", "--prefix"])).stdout, "");
+});
 
 test("watch -i tells of other keys while the program of a watch runs", { skip }, async () => {
   const child = spawn(process.execPath, [join(repository, "dist/cli/etcdctl.js"), "watch", "-i"], {

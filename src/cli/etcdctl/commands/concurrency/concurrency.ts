@@ -16,7 +16,6 @@ import {
   type ResponseHeader,
   SortOrder,
   SortTarget,
-  type TxnResponse,
   type WatchCreateRequest,
 } from "../../../../proto/generated/rpc.ts";
 import type { Init } from "../../../../proto/message-codec.ts";
@@ -38,7 +37,7 @@ export async function newLeaseSession(connection: Connection, ttlSeconds: number
   return { lease: id, ttlMs: ttl * 1000, expired: keepLease(connection, id, () => undefined) };
 }
 
-/** One place in the line under `prefix`. */
+/** One place in the line under `prefix`. When `stop` resolves, what it waits for rejects, and it leaves the line. */
 export class Contender {
   readonly key: string;
   readonly #connection: Connection;
@@ -46,17 +45,19 @@ export class Contender {
   readonly #lease: bigint;
   readonly #ttlMs: number;
   readonly #watches: WatchStream;
+  readonly #stop: Promise<void>;
   /** Of our key; 0 before {@link join}. */
   createRevision: number;
   header: ResponseHeader | undefined;
 
-  constructor(connection: Connection, name: string, { lease, ttlMs }: LeaseSession) {
+  constructor(connection: Connection, name: string, { lease, ttlMs }: LeaseSession, stop: Promise<void>) {
     this.#connection = connection;
     this.#prefix = `${name}/`;
     this.#lease = lease;
     this.#ttlMs = ttlMs;
     this.key = `${this.#prefix}${lease.toString(16)}`;
     this.#watches = new WatchStream(connection);
+    this.#stop = stop;
     this.createRevision = 0;
     this.header = undefined;
   }
@@ -67,7 +68,7 @@ export class Contender {
     const owner = {
       requestRange: { ...this.#range(), sortOrder: SortOrder.ASCEND, sortTarget: SortTarget.CREATE, limit: 1 },
     };
-    const reply: TxnResponse = await this.#connection.call(
+    const joining = this.#connection.call(
       KVService.txn,
       {
         compare: [{ key, target: CompareTarget.CREATE, result: CompareResult.EQUAL, createRevision: 0 }],
@@ -77,6 +78,7 @@ export class Contender {
       undefined,
       { repeatable: true },
     );
+    const reply = await this.#orLeave(joining);
     this.header = reply.header;
     const mine = reply.responses[0]?.responseRange?.kvs[0];
     this.createRevision = reply.succeeded ? (reply.header?.revision ?? 0) : (mine?.createRevision ?? 0);
@@ -84,10 +86,10 @@ export class Contender {
     return first === undefined || first.createRevision === this.createRevision;
   }
 
-  /** Waits until all who came before us are gone. Rejects when `stop` resolves first. */
-  async waitForTurn(stop: Promise<void>): Promise<void> {
+  /** Waits until all who came before us are gone. */
+  async waitForTurn(): Promise<void> {
     for (;;) {
-      const reply = await this.#connection.call(
+      const reading = this.#connection.call(
         KVService.range,
         {
           ...this.#range(),
@@ -98,17 +100,26 @@ export class Contender {
         },
         undefined,
       );
+      const reply = await this.#orLeave(reading);
       const before = reply.kvs[0];
       if (before === undefined) return;
       const request = { key: before.key, startRevision: reply.header?.revision ?? 0 };
-      await watchUntil(this.#watches, request, stop, ({ events }) =>
-        events.some(({ type }) => type === EventType.DELETE),
-      );
+      const isGone = ({ events }: WatchResult): boolean => events.some(({ type }) => type === EventType.DELETE);
+      await this.#orLeave(watchUntil(this.#watches, request, this.#stop, isGone));
     }
   }
 
   get(): Promise<RangeResponse> {
-    return this.#connection.call(KVService.range, { key: rawBytes(this.key) }, undefined);
+    return this.#orLeave(this.#connection.call(KVService.range, { key: rawBytes(this.key) }, undefined));
+  }
+
+  async #orLeave<T>(work: Promise<T>): Promise<T> {
+    try {
+      return await unlessStopped(work, this.#stop);
+    } catch (error) {
+      await this.leaveAfterFailure();
+      throw error;
+    }
   }
 
   /** Leaves the line. */
@@ -150,12 +161,19 @@ export async function watchUntil(
     onEnd: (reason) =>
       reject(new ClientError(reason ?? "lost watcher waiting for delete", GrpcCode.Unknown, undefined)),
   });
-  void stop.then(() => reject(new ClientError("context canceled", GrpcCode.Canceled, undefined)));
   try {
-    await promise;
+    await unlessStopped(promise, stop);
   } finally {
     end();
   }
+}
+
+/** Settles as `work` does, but rejects when `stop` resolves first. */
+export function unlessStopped<T>(work: Promise<T>, stop: Promise<void>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    void stop.then(() => reject(new ClientError("context canceled", GrpcCode.Canceled, undefined)));
+    work.then(resolve, reject);
+  });
 }
 
 /** Resolves at the first SIGINT or SIGTERM, which then no longer ends the process. */

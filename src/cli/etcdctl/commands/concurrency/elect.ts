@@ -17,7 +17,7 @@ import { ClientError } from "../../connection/client-error.ts";
 import type { Connection } from "../../connection/connection.ts";
 import { badArgs, type Session, withSession } from "../../connection/session.ts";
 import { WatchStream } from "../../connection/watch-stream.ts";
-import { Contender, firstSignal, newLeaseSession, watchUntil } from "./concurrency.ts";
+import { Contender, firstSignal, newLeaseSession, unlessStopped, watchUntil } from "./concurrency.ts";
 
 const SESSION_TTL_SECONDS = 60;
 
@@ -36,15 +36,10 @@ export async function runElect(invocation: Invocation): Promise<void> {
 
 async function campaign({ connection, printer }: Session, name: string, proposal: string): Promise<void> {
   const session = await newLeaseSession(connection, SESSION_TTL_SECONDS);
-  const contender = new Contender(connection, name, session);
   const signal = firstSignal();
+  const contender = new Contender(connection, name, session, signal);
   await contender.join(proposal);
-  try {
-    await contender.waitForTurn(signal);
-  } catch (error) {
-    await contender.leave();
-    throw error;
-  }
+  await contender.waitForTurn();
   printer.get(await contender.get());
   const isSignalled = await Promise.race([signal.then(() => true), session.expired.then(() => false)]);
   if (!isSignalled) throw new CommandExit(ExitCode.Error, "elect: session expired");
@@ -73,15 +68,12 @@ export async function observe({ connection, printer }: Session, name: string): P
   const watches = new WatchStream(connection);
   const key = rawBytes(`${name}/`);
   const rangeEnd = prefixRangeEnd(key);
+  const oldest = { key, rangeEnd, sortOrder: SortOrder.ASCEND, sortTarget: SortTarget.CREATE, limit: 1 };
   const print = (header: RangeResponse["header"], kv: KeyValue): void =>
     printer.get(RangeResponse.create({ header, kvs: [kv] }));
   try {
     for (;;) {
-      const first = await connection.call(
-        KVService.range,
-        { key, rangeEnd, sortOrder: SortOrder.ASCEND, sortTarget: SortTarget.CREATE, limit: 1 },
-        undefined,
-      );
+      const first = await unlessStopped(connection.call(KVService.range, oldest, undefined), signal);
       let leader = first.kvs[0];
       let { header } = first;
       if (leader === undefined) {

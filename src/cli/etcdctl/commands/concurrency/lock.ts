@@ -11,9 +11,9 @@ export async function runLock(invocation: Invocation): Promise<void> {
   const { connection, printer } = await openSession(invocation);
   try {
     const session = await newLeaseSession(connection, invocation.flags.number("ttl"));
-    const mutex = new Contender(connection, name, session);
     const signal = firstSignal();
-    if (!(await mutex.join(""))) await waitForLock(mutex, signal);
+    const mutex = new Contender(connection, name, session, signal);
+    if (!(await mutex.join(""))) await waitForLock(mutex);
     if (command.length > 0) {
       await runHolding(mutex, command);
       return;
@@ -31,13 +31,8 @@ export async function runLock(invocation: Invocation): Promise<void> {
   }
 }
 
-async function waitForLock(mutex: Contender, signal: Promise<void>): Promise<void> {
-  try {
-    await mutex.waitForTurn(signal);
-  } catch (error) {
-    await mutex.leave();
-    throw error;
-  }
+async function waitForLock(mutex: Contender): Promise<void> {
+  await mutex.waitForTurn();
   const own = await mutex.get();
   if (own.kvs.length === 0) throw new CommandExit(ExitCode.Error, "mutex: session is expired");
   mutex.header = own.header;
