@@ -204,7 +204,8 @@ async function tlsOptions(config: DiscoveryConfig, clock: Clock): Promise<DialTl
   return {
     ...(cert === "" ? {} : { cert: await readFile(cert) }),
     ...(key === "" ? {} : { key: await readFile(key) }),
-    ca: ca ?? systemAuthorities(),
+    // In a list: for an empty text Node would take its own authorities.
+    ca: ca === undefined ? systemAuthorities() : [ca],
     secondOpinion: ca === undefined ? undefined : goTrust(pemCertificates(ca), "server", clock),
     allowPartialTrustChain: true,
     rejectUnauthorized: !insecureSkipTlsVerify,

@@ -40,7 +40,8 @@ export function tlsFromFlags(flags: SecureFlags): DialTls {
 }
 
 function authorities(pem: string): DialTls {
-  return { ca: pem, secondOpinion: goTrust(pemCertificates(pem), "server", { wallNow: Date.now }) };
+  // In a list: for an empty text Node would take its own authorities.
+  return { ca: [pem], secondOpinion: goTrust(pemCertificates(pem), "server", { wallNow: Date.now }) };
 }
 
 /** Node takes the common name where a certificate has no alternative names; Go does not, since anybody may have got it signed. */

@@ -1,0 +1,62 @@
+/** An empty file of authorities (a secret that was not filled, a download that failed) vouches for nobody. Node would take its own list in its place. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { createServer } from "node:tls";
+import { freePort } from "./support/free-port.ts";
+import { repository } from "./support/repository.ts";
+import { SERVER_PROGRAM, SKIP_WITHOUT_PROGRAM } from "./support/server-program.ts";
+import { CA_CERTIFICATE, SERVER_CERTIFICATE, SERVER_KEY } from "./support/test-certificates.ts";
+
+const skip = SKIP_WITHOUT_PROGRAM;
+
+/** Whether a program talks to a server whose authority is in Node's list. It runs in a folder with the files `empty.pem` and `ca.pem`. */
+async function believes(program: (url: string) => readonly string[]): Promise<boolean> {
+  const cwd = await mkdtemp(join(tmpdir(), "etcd-ts-authorities-"));
+  await writeFile(join(cwd, "empty.pem"), "");
+  await writeFile(join(cwd, "ca.pem"), CA_CERTIFICATE);
+  const server = createServer({ cert: SERVER_CERTIFICATE, key: SERVER_KEY, ALPNProtocols: ["h2"] });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const env = { NODE_OPTIONS: "--use-openssl-ca", SSL_CERT_FILE: "ca.pem" };
+  const child = spawn(process.execPath, program(url), { cwd, env, stdio: "ignore" });
+  const hasTalked = await new Promise<boolean>((resolve) => {
+    server.once("tlsClientError", () => resolve(false));
+    server.once("secureConnection", (socket) => {
+      socket.on("error", () => undefined);
+      socket.once("data", () => resolve(true)).once("close", () => resolve(false));
+    });
+  });
+  child.kill("SIGKILL");
+  await once(child, "close");
+  server.close();
+  await rm(cwd, { recursive: true });
+  return hasTalked;
+}
+
+for (const [file, expected] of [
+  ["empty.pem", false],
+  ["ca.pem", true],
+] as const) {
+  const verb = expected ? "believes" : "does not believe";
+
+  test(`etcdctl with --cacert=${file} ${verb} a server of a well-known authority`, { skip }, async () => {
+    const etcdctl = join(repository, "dist/cli/etcdctl.js");
+    assert.equal(await believes((url) => [etcdctl, `--endpoints=${url}`, `--cacert=${file}`, "get", "k"]), expected);
+  });
+
+  test(`a member with --discovery-cacert=${file} ${verb} a service of a well-known authority`, { skip }, async () => {
+    const [client, peer] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
+    const flags = [
+      ...[`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],
+      ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
+      ...["--discovery-token=token", `--discovery-cacert=${file}`],
+    ];
+    assert.equal(await believes((url) => [SERVER_PROGRAM, ...flags, `--discovery-endpoints=${url}`]), expected);
+  });
+}
