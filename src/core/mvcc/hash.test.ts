@@ -197,6 +197,19 @@ test("the hash of a store without keys is that of a finished compaction, however
   assert.deepEqual([...hashes.add((await hashAt(store, 0)).hash)], [stored.sum()]);
 });
 
+test("the hash after a transaction that deletes all keys and puts one of them again equals etcd's", async () => {
+  const store = freshStore();
+  put(store, "a", "1");
+  put(store, "b", "1");
+  compact(store, 3);
+  store.beginWrite();
+  store.deleteRange("a", "\0");
+  store.put("b", utf8("b"), utf8("2"), 0n);
+  store.endWrite();
+  store.backend.endBatch();
+  assert.equal((await hashAt(store, 4)).hash, 1931734449);
+});
+
 test("entries of any length are hashed whole", () => {
   const hasher = new KeyValueHasher(crc32c);
   let plain = crc32c(utf8("key"), 0);

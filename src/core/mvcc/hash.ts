@@ -3,15 +3,17 @@
  * and values up to a revision, in order. Left out: revisions at or below the last compaction that a compaction at the hashed revision
  * would not keep, and a tombstone exactly at the last compaction. So members agree however far their deletion of compacted entries has come.
  *
- * If no key exists at the hashed revision, what the last compaction keeps counts instead. DIVERGES: etcd then hashes whatever is stored, which is the
- * same only once that compaction has ended. Until then its members disagree, and may raise the alarm CORRUPT.
+ * If no key exists at the hashed revision (one that was deleted and put again in it does not count), what the last compaction keeps counts instead.
+ * DIVERGES: etcd then hashes whatever is stored, which is the same only once that compaction has ended.
+ * Until then its members disagree, and may raise the alarm CORRUPT.
  */
 import { assert } from "../../base/assert.ts";
 import { utf8 } from "../../base/bytes.ts";
 import type { Crc32c } from "../../codec/crc32c.ts";
+import type { FoundRevision, KeyEntry } from "./key-entry.ts";
 import type { KeyIndex } from "./key-index.ts";
 import { KeyValueReader } from "./key-value.ts";
-import { CountCursor, FROM_KEY } from "./ordered-keys.ts";
+import { FROM_KEY } from "./ordered-keys.ts";
 import { isTombstoneKey, mainOf, revisionKey, subOf } from "./revision-key.ts";
 
 export interface KeyValueHash {
@@ -87,7 +89,8 @@ export class HashJob {
   readonly #store: HashedStore;
   readonly #hasher: KeyValueHasher;
   readonly #kv: KeyValueReader = new KeyValueReader();
-  #liveCount: CountCursor | undefined;
+  /** Where the search for a key that is kept goes on; undefined when it is over. */
+  #searchFrom: string | undefined;
   #keepsAny: boolean;
 
   /** Use `Store.startHash`. */
@@ -97,19 +100,21 @@ export class HashJob {
     this.#hasher = new KeyValueHasher(crc32c);
     // Clients may ask for negative revisions, which hold nothing.
     this.end = revisionKey(Math.max(target.revision + 1, 0), 0).subarray(0, 8);
-    this.#liveCount = target.compactRevision > 0 ? new CountCursor("", FROM_KEY, target.revision) : undefined;
+    this.#searchFrom = target.compactRevision > 0 ? "" : undefined;
     this.#keepsAny = false;
     store.hold(target.compactRevision);
   }
 
   /** Looks at up to `keysMax` keys of the index; true when entries may be added. */
   prepare(keysMax: number): boolean {
-    if (this.#liveCount === undefined) return true;
-    const any = this.#store.index.anyAt(this.#liveCount, keysMax);
-    if (any === undefined) return false;
-    this.#keepsAny = any;
-    this.#liveCount = undefined;
-    return true;
+    if (this.#searchFrom === undefined) return true;
+    const { revision } = this.target;
+    const add = (entry: KeyEntry, { main, sub }: FoundRevision): void => {
+      this.#keepsAny ||= entry.keepsAt(revision, main, sub);
+    };
+    const rest = this.#store.index.collect(this.#searchFrom, FROM_KEY, revision, 0, { add }, keysMax);
+    this.#searchFrom = this.#keepsAny ? undefined : rest;
+    return this.#searchFrom === undefined;
   }
 
   /** The next entry of the backend, from the first one on. */
@@ -128,7 +133,7 @@ export class HashJob {
 
   /** The hash, once all entries before {@link end} were added. */
   get result(): KeyValueHash {
-    assert(this.#liveCount === undefined, "the hash was prepared");
+    assert(this.#searchFrom === undefined, "the hash was prepared");
     return {
       hash: this.#hasher.sum(),
       compactRevision: this.target.compactRevision,

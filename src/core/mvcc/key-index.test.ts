@@ -78,8 +78,6 @@ test("collect() and count() agree with a naive twin at every revision, whole and
         assert.deepEqual(keysOf(index, from, end, at, slice), expected);
         assert.equal(index.count(from, end, at), expected.length);
         assert.equal(countInSlices(index, from, end, at, slice), expected.length);
-        const any = index.anyAt(new CountCursor("", FROM_KEY, at), Number.POSITIVE_INFINITY);
-        assert.equal(any, twin.keys("", FROM_KEY, at).length > 0);
         if (i % 3 !== 2) continue;
         compacted = at;
         let next: string | undefined = "";

@@ -122,13 +122,6 @@ export class KeyIndex {
     return this.#order.countSome(cursor, entriesMax);
   }
 
-  /** True when a key exists at a revision; stops at the first. Sliced like {@link countSome}: undefined when more must be looked at. */
-  anyAt(cursor: CountCursor, entriesMax: number): boolean | undefined {
-    const done = this.countSome(cursor, entriesMax);
-    if (cursor.count > 0) return true;
-    return done ? false : undefined;
-  }
-
   /**
    * Compacts the keys from one on until about `entriesMax` entries were seen. Returns the key to go on from, undefined at the end,
    * and adds to `result` how many revisions at or below the target stay.
