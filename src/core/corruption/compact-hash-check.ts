@@ -58,6 +58,10 @@ export function judgeCompactHash(
       skipped.push({ memberId, reason });
       continue;
     }
+    if (own.isAmbiguous === true && hash !== own.hash) {
+      skipped.push({ memberId, reason: "a revision without keys has more than one hash" });
+      continue;
+    }
     const members = membersByHash.get(hash);
     if (members === undefined) membersByHash.set(hash, [memberId]);
     else members.push(memberId);

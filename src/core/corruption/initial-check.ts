@@ -10,6 +10,7 @@ export type InitialVerdict =
   | "same hash"
   | "different hash"
   | "different compact revision"
+  | "ambiguous hash"
   | "peer is slow"
   | "local member is behind"
   | "cluster ID mismatch"
@@ -21,7 +22,8 @@ export function judgeInitially(local: KeyValueHash, peer: PeerHash): InitialVerd
   switch (answer.kind) {
     case "hash":
       if (answer.hash.hash === local.hash) return "same hash";
-      return answer.hash.compactRevision === local.compactRevision ? "different hash" : "different compact revision";
+      if (answer.hash.compactRevision !== local.compactRevision) return "different compact revision";
+      return local.isAmbiguous === true ? "ambiguous hash" : "different hash";
     case "future revision":
       return "peer is slow";
     case "compacted":

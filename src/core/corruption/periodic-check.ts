@@ -54,7 +54,7 @@ export function judgePeriodically(leader: LeaderHashes, peers: readonly PeerHash
     const { compactRevision } = hash;
     if (compactRevision > second.compactRevision)
       findings.push({ kind: "compact revision ahead", memberId: peer.memberId, compactRevision });
-    if (compactRevision === first.compactRevision && hash.hash !== first.hash)
+    if (compactRevision === first.compactRevision && hash.hash !== first.hash && first.isAmbiguous !== true)
       findings.push({ kind: "different hash", memberId: peer.memberId, hash });
   }
   return { findings, checkedCount, corrupt: corruptMember(leader, peers, findings) };

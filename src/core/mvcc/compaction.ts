@@ -65,6 +65,8 @@ export class CompactionJob {
   #batchEntries: number;
   readonly #doomed: Uint8Array[];
   #deleted: number;
+  /** An entry was seen that HashKV counts as kept. */
+  #keepsAny: boolean;
   #hash: KeyValueHash | undefined;
 
   /** Use `Store.scheduleCompaction`. */
@@ -77,6 +79,7 @@ export class CompactionJob {
     this.#batchEntries = 0;
     this.#doomed = [];
     this.#deleted = 0;
+    this.#keepsAny = false;
     this.#hash = undefined;
   }
 
@@ -144,7 +147,9 @@ export class CompactionJob {
     this.#batchEntries = 0;
     if (isLast) {
       writeFinishedCompact(backend, this.revision);
-      this.#hash = { hash: this.#hasher.sum(), compactRevision: this.#plan.previous, revision: this.revision };
+      const { revision, previous } = this.#plan;
+      const isAmbiguous = !this.#keepsAny && previous > 0;
+      this.#hash = { hash: this.#hasher.sum(), compactRevision: previous, revision, isAmbiguous };
       this.#store.compactionDone(this, this.#plan.previousDone ? this.#hash : undefined);
     }
     backend.endBatch();
@@ -162,6 +167,7 @@ export class CompactionJob {
     const parsed = this.#kv.parse(value);
     const entry = parsed ? this.#store.index.get(this.#kv.key) : undefined;
     const stays = entry?.retains(main, subOf(key)) === true;
+    this.#keepsAny ||= stays && entry.keepsAt(this.revision, main, subOf(key));
     const { previous } = this.#plan;
     if (main <= previous) {
       if (!stays && this.#kept.kept > 0) return true;

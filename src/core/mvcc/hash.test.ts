@@ -210,6 +210,29 @@ test("the hash after a transaction that deletes all keys and puts one of them ag
   assert.equal((await hashAt(store, 4)).hash, 1931734449);
 });
 
+test("a revision without keys has two hashes, as in etcd, and only such hashes are called ambiguous", async () => {
+  const store = freshStore();
+  const both = async (): Promise<KeyValueHash[]> => {
+    const before = await hashAt(store, 0);
+    compact(store, store.revision);
+    return [before, store.hashes.get(store.revision)!];
+  };
+  for (const key of ["a", "b"]) {
+    put(store, key, "1");
+    for (const { isAmbiguous } of await both()) assert.equal(isAmbiguous, false);
+  }
+  store.beginWrite();
+  store.deleteRange("a", "\0");
+  store.put("b", utf8("b"), utf8("2"), 0n);
+  store.endWrite();
+  store.deleteKeys(["b"]);
+  store.backend.endBatch();
+  assert.deepEqual(await both(), [
+    { hash: 3695201153, compactRevision: 3, revision: 5, isAmbiguous: true },
+    { hash: 2964824341, compactRevision: 3, revision: 5, isAmbiguous: true },
+  ]);
+});
+
 test("entries of any length are hashed whole", () => {
   const hasher = new KeyValueHasher(crc32c);
   let plain = crc32c(utf8("key"), 0);

@@ -21,6 +21,11 @@ export interface KeyValueHash {
   /** Last compaction before the hash was made; -1 when there was none. */
   readonly compactRevision: number;
   readonly revision: number;
+  /**
+   * No key is kept at the revision, and there was a compaction before. As in etcd, HashKV then covers what that compaction left, and the hash of a
+   * compaction at the revision does not. A member answers with either, so another hash than this one is no sign of damage. Known of own hashes only.
+   */
+  readonly isAmbiguous?: boolean;
 }
 
 const GATHER_BYTES = 64 * 1024;
@@ -138,6 +143,7 @@ export class HashJob {
       hash: this.#hasher.sum(),
       compactRevision: this.target.compactRevision,
       revision: this.target.revision,
+      isAmbiguous: !this.#keepsAny && this.target.compactRevision > 0,
     };
   }
 

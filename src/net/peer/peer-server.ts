@@ -47,4 +47,6 @@ export interface HashKv {
   readonly hashRevision: number;
   /** Revision of the store when it was hashed. */
   readonly revision: number;
+  /** As that of `KeyValueHash`. It is not sent. */
+  readonly isAmbiguous?: boolean;
 }

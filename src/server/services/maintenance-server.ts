@@ -16,6 +16,7 @@ import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import { loadStorageVersion } from "../../core/version/storage-version.ts";
 import { sleep, yieldTurn } from "../../io/clock.ts";
 import { isOutOfSpace } from "../../io/file-system.ts";
+import type { HashKv } from "../../net/peer/peer-server.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { ServingStatus } from "../../proto/generated/health.ts";
 import { DowngradeInfoSetRequest } from "../../proto/generated/membership.ts";
@@ -123,9 +124,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     return { hash, revision };
   }
 
-  async hashKv(
-    revision: number,
-  ): Promise<{ hash: number; compactRevision: number; hashRevision: number; revision: number }> {
+  async hashKv(revision: number): Promise<HashKv> {
     const { clock, state, metrics } = this.#member;
     const startMs = clock.now();
     const { store } = state;
@@ -138,6 +137,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
       compactRevision: found.compactRevision,
       hashRevision: found.revision,
       revision: current,
+      isAmbiguous: found.isAmbiguous === true,
     };
   }
 

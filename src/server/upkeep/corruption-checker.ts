@@ -1,6 +1,8 @@
 /**
  * The comparisons of this member's key space with those of the others, and the CORRUPT alarm that follows from them
  * (etcd server/etcdserver/corrupt.go). Who is named is decided in `core/corruption`; here are the questions, the timing and the log.
+ *
+ * DIVERGES: hashes that differ at a revision without keys prove nothing ({@link KeyValueHash.isAmbiguous}). etcd takes them for damage.
  */
 import { idHex } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/etcd-error.ts";
@@ -267,8 +269,8 @@ export class CorruptionChecker {
   }
 }
 
-function hashOf(answer: HashKv): KeyValueHash {
-  return { hash: answer.hash, compactRevision: answer.compactRevision, revision: answer.hashRevision };
+function hashOf({ hash, compactRevision, hashRevision, isAmbiguous = false }: HashKv): KeyValueHash {
+  return { hash, compactRevision, revision: hashRevision, isAmbiguous };
 }
 
 function refusalKind(error: unknown): Exclude<PeerHashAnswer["kind"], "hash"> {

@@ -25,6 +25,7 @@ export function initialComplaint(verdict: InitialVerdict): string | undefined {
     case "cluster ID mismatch":
       return "cluster ID mismatch";
     case "same hash":
+    case "ambiguous hash":
     case "no answer":
       return undefined;
   }
