@@ -9,7 +9,7 @@ import { saveMember } from "../../src/core/membership/membership-store.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
 import type { Message, Snapshot } from "../../src/core/raft/types.ts";
-import { RangeRequest, RangeStreamResponse } from "../../src/proto/generated/rpc.ts";
+import { DowngradeAction, RangeRequest, RangeStreamResponse } from "../../src/proto/generated/rpc.ts";
 import { saveConfState } from "../../src/server/apply/consistent-index.ts";
 import { newestSnapshotEntry } from "../../src/storage/wal/newest-snapshot.ts";
 import { FakeCall } from "../support/fake-call.ts";
@@ -390,4 +390,17 @@ test("a member that was added while a snapshot waited for the disk is still know
   cluster.start(follower);
   assert.ok(await cluster.runUntil(() => follower.alive, 30_000));
   assert.deepEqual(follower.running!.member.confState.learners, [added.id]);
+});
+
+test("a downgrade is judged by the state after a snapshot that came while it waited for its linearizable read", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
+  const follower = cluster.nodes.find((node) => node !== leader)!;
+  await cluster.run(1000);
+  let validated: Promise<string> | undefined;
+  await fallBehind(cluster, leader, follower, async () => {
+    await cluster.await(leader.running!.maintenance.downgrade(DowngradeAction.ENABLE, "3.6"), 1000, "a downgrade");
+    validated = follower.running!.maintenance.downgrade(DowngradeAction.VALIDATE, "3.6");
+    for (let i = 0; i < 30; i++) await put(cluster, leader, "k", "v");
+  });
+  await assert.rejects(cluster.await(validated!, 10_000, "a validation"), { kind: "DowngradeInProcess" });
 });

@@ -216,13 +216,13 @@ export class MemberMaintenanceServer implements MaintenanceServer {
 
   async downgrade(action: number, version: string, call?: AskingCall): Promise<string> {
     const member = this.#member;
-    const { cluster } = member.state;
     if (action === DowngradeAction.CANCEL) return this.#cancelDowngrade(call);
     if (action !== DowngradeAction.VALIDATE && action !== DowngradeAction.ENABLE) throw etcdError("UnknownMethod");
     const target = parseDowngradeTarget(version);
     if (target === undefined) throw etcdError("WrongDowngradeVersionFormat");
-    if (cluster.version === undefined) throw etcdError("ClusterVersionUnavailable");
+    if (member.state.cluster.version === undefined) throw etcdError("ClusterVersionUnavailable");
     await member.linearizableRead();
+    const { cluster } = member.state;
     throwRefusal(refuseDowngrade(target, cluster.version, cluster.downgradeInfo));
     if (action === DowngradeAction.ENABLE) {
       const request = DowngradeInfoSetRequest.encode({ enabled: true, ver: versionText(target) });
