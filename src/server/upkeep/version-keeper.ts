@@ -132,7 +132,13 @@ export class VersionKeeper {
     const migrated = migrateStorage(backend, target, entriesMinimumVersion(this.#snapshots.entriesSinceSnapshot()));
     backend.endBatch();
     const version = versionText(target);
-    if (migrated.ok) logger.info("updated storage version", { "new-storage-version": version });
-    else logger.warn("failed to update storage version", { "cluster-version": version, error: migrated.reason });
+    if (!migrated.ok) {
+      logger.warn("failed to update storage version", { "cluster-version": version, error: migrated.reason });
+      return;
+    }
+    logger.info("updated storage version", { "new-storage-version": version });
+    const { enabled, targetVersion } = cluster.downgradeInfo;
+    const versions = { "target-version": targetVersion, "server-version": SERVER_VERSION_TEXT };
+    if (enabled) logger.info("The server is ready to downgrade", versions);
   }
 }
