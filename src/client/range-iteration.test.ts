@@ -1,9 +1,15 @@
 /** All keys of a range as of one revision, over a connection that breaks. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { CutProxy } from "../../test/support/cut-proxy.ts";
+import { echoTransport } from "../../test/support/echo-transport.ts";
+import { type EtcdErrorName, etcdError } from "../base/etcd-error.ts";
+import { GrpcCode } from "../base/grpc-code.ts";
+import type { GrpcMethod, ServerCall } from "../net/transport/grpc/server-call.ts";
+import { KVService } from "../proto/generated/rpc.ts";
 import { startEtcd } from "../server/index.ts";
 import { EtcdClient } from "./etcd-client.ts";
+import type { KeyValue } from "./key-value.ts";
 import { op } from "./operation.ts";
 
 test("entries that go on over another connection are still those of the first revision", async () => {
@@ -41,4 +47,50 @@ test("entries that go on over another connection are still those of the first re
     await proxy.close();
     await etcd.close();
   }
+});
+
+/** A client of a member that has the keys a, b and c, and of one that refuses all reads. `refusals` counts those. */
+async function besideRefusing(
+  t: TestContext,
+  refusal: EtcdErrorName,
+): Promise<{ client: EtcdClient; refusals: () => number }> {
+  let refusals = 0;
+  const refuse = (call: ServerCall): void => {
+    refusals++;
+    call.fail(etcdError(refusal));
+  };
+  const other = await echoTransport({
+    router: new Map<string, GrpcMethod>([[KVService.range.path, { kind: "unary", handle: refuse }]]),
+  });
+  const etcd = await startEtcd();
+  const client = new EtcdClient({ endpoints: etcd.clientUrl });
+  t.after(() => Promise.all([client.close(), etcd.close(), other.transport.close(0)]));
+  for (const key of ["a", "b", "c"]) await client.put(key, "");
+  const endpoint = `127.0.0.1:${other.port}`;
+  client.setEndpoints([etcd.clientUrl, endpoint]);
+  // Both are connected then.
+  await assert.rejects(client.maintenance.status({ endpoint }), { code: GrpcCode.Unimplemented });
+  return { client, refusals: () => refusals };
+}
+
+async function keysOf(entries: AsyncIterable<KeyValue>): Promise<string> {
+  let keys = "";
+  for await (const { key } of entries) keys += key;
+  return keys;
+}
+
+test("the timeout holds for all attempts to begin entries together", async (t) => {
+  const refuse = (call: ServerCall): void => void setTimeout(() => call.fail(etcdError("Timeout")), 50);
+  const { transport, port } = await echoTransport({
+    router: new Map<string, GrpcMethod>([[KVService.range.path, { kind: "unary", handle: refuse }]]),
+  });
+  t.after(() => transport.close(0));
+  await using client = new EtcdClient({ endpoints: `127.0.0.1:${port}`, timeoutMs: 300 });
+  await assert.rejects(keysOf(client.entries({ prefix: "" })), { kind: "CallTimeout" });
+});
+
+test("entries leave a member that is cut off from the others after its first timeout", async (t) => {
+  const { client, refusals } = await besideRefusing(t, "Timeout");
+  for (let i = 0; i < 2; i++) assert.equal(await keysOf(client.entries({ prefix: "" })), "abc");
+  assert.ok(refusals() > 0 && refusals() <= 2, `it was asked ${refusals()} times`);
 });

@@ -40,6 +40,8 @@ export async function* rangeEntries(
   const base = rangeRequest(prefix, selector, options);
   const limit = options.limit ?? 0;
   const isOneKey = base.rangeEnd!.length === 0;
+  const timeoutMs = options.timeoutMs ?? caller.timeoutMs;
+  const beginByMs = timeoutMs === undefined ? undefined : caller.clock.now() + timeoutMs;
   let from = base.key!;
   let revision = options.revision ?? 0;
   let given = 0;
@@ -50,7 +52,7 @@ export async function* rangeEntries(
     const request: Init<RangeRequest> = { ...base, key: from, revision, limit: rest };
     try {
       const answers = streams
-        ? streamed(caller, request, options)
+        ? streamed(caller, request, options, beginByMs)
         : paged(caller, request, options.pageSize ?? PAGE_SIZE, options);
       for await (const response of answers) {
         attempts = 0;
@@ -83,10 +85,12 @@ export async function* rangeEntries(
   }
 }
 
+/** `beginByMs`: of the clock, for all attempts to find the revision together. */
 async function* streamed(
   caller: Caller,
   request: Init<RangeRequest>,
   options: CallOptions,
+  beginByMs: number | undefined,
 ): AsyncGenerator<RangeResponse, void, void> {
   const channel = await withinTime(caller, options, (signal) => channelFor(caller, signal));
   let { revision } = request;
@@ -94,7 +98,9 @@ async function* streamed(
     // A stream says its revision in its last part, too late for a caller that has to read the rest from another member. On the same connection: with
     // `serializable` others may not have that revision yet.
     const { key, serializable } = request;
-    const now = await caller.unary(KVService.range, { key, serializable, countOnly: true }, "read", options, channel);
+    const left = { ...options, timeoutMs: beginByMs === undefined ? undefined : beginByMs - caller.clock.now() };
+    // As a write, which is not repeated on this connection: the member may be cut off, and the next attempt goes to another one.
+    const now = await caller.unary(KVService.range, { key, serializable, countOnly: true }, "write", left, channel);
     yield now;
     revision = now.header?.revision;
   }
