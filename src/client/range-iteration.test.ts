@@ -94,3 +94,12 @@ test("entries leave a member that is cut off from the others after its first tim
   for (let i = 0; i < 2; i++) assert.equal(await keysOf(client.entries({ prefix: "" })), "abc");
   assert.ok(refusals() > 0 && refusals() <= 2, `it was asked ${refusals()} times`);
 });
+
+test("serializable entries pass over a member that has not come as far as the first page", async (t) => {
+  const { client, refusals } = await besideRefusing(t, "FutureRev");
+  // Until it is the turn of the other one to give the first page.
+  while (refusals() === 0) await client.get("a").catch(() => undefined);
+  const options = { by: "page", pageSize: 1, serializable: true } as const;
+  assert.equal(await keysOf(client.entries({ prefix: "" }, options)), "abc");
+  await assert.rejects(keysOf(client.entries({ prefix: "" }, { ...options, revision: 99 })), { kind: "FutureRev" });
+});

@@ -73,7 +73,9 @@ export async function* rangeEntries(
         streams = false;
         continue;
       }
-      const isPassing = error.code === GrpcCode.Unavailable || caller.pool.hasOtherFor(error);
+      // With `serializable` the rest may be asked of a member that has not come as far as the one that began.
+      const isBehind = error.kind === "FutureRev" && revision !== (options.revision ?? 0);
+      const isPassing = isBehind || error.code === GrpcCode.Unavailable || caller.pool.hasOtherFor(error);
       const again = isPassing && !caller.isClosed && ++attempts < ATTEMPTS_MAX;
       if (!again) throw error;
       if (isOneKey && given > 0) return;
