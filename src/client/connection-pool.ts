@@ -123,6 +123,12 @@ export class ConnectionPool {
     return undefined;
   }
 
+  /** Makes it the next in turn, if it is still one of them. */
+  turnTo(channel: GrpcChannel): void {
+    const at = this.#connections.findIndex((connection) => connection.channel === channel);
+    if (at >= 0) this.#next = at;
+  }
+
   /** As {@link ready}, but not this one. */
   readyBesides(channel: GrpcChannel | undefined): GrpcChannel | undefined {
     let other = this.ready();

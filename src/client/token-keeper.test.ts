@@ -4,14 +4,17 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { echoTransport } from "../../test/support/echo-transport.ts";
 import { freePort } from "../../test/support/free-port.ts";
 import { utf8 } from "../base/bytes.ts";
+import { etcdError } from "../base/etcd-error.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../net/transport/client/grpc-error.ts";
+import type { GrpcMethod, ServerCall } from "../net/transport/grpc/server-call.ts";
 import { KVService } from "../proto/generated/rpc.ts";
 import { type Etcd, startEtcd } from "../server/index.ts";
 import { Caller } from "./caller.ts";
@@ -169,4 +172,27 @@ test("a login that got no answer in time is tried again, as one that found no co
     caller.close();
     pool.close();
   }
+});
+
+/** The endpoint of a member that is played by these methods. */
+async function played(t: TestContext, methods: Record<string, GrpcMethod>): Promise<string> {
+  const { transport, port } = await echoTransport({ router: new Map(Object.entries(methods)) });
+  t.after(() => transport.close(0));
+  return `127.0.0.1:${port}`;
+}
+
+test("a new token is first shown to the member that gave it, not always to the one that cannot know it", async (t) => {
+  // It is cut off from the others, and hears of no login.
+  let refusals = 0;
+  const refuse = (call: ServerCall): void => {
+    refusals++;
+    call.fail(etcdError("InvalidAuthToken"));
+  };
+  const endpoint = await played(t, { [KVService.put.path]: { kind: "unary", handle: refuse } });
+  await using etcd = await startEtcd();
+  await enableAuth(etcd);
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl, auth });
+  await client.put("a", "");
+  client.setEndpoints([etcd.clientUrl, endpoint]);
+  while (refusals < 3) await client.put("a", "");
 });

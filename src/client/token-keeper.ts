@@ -63,6 +63,8 @@ export class TokenKeeper {
       const { token } = AuthenticateResponse.decode(reply);
       this.#token = token;
       this.#pool.setMetadata({ token });
+      // This member knows the token. Of two endpoints, logins would always go to one, and their calls to the other that has just refused.
+      this.#pool.turnTo(channel);
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error;
       const { code, details, trailers, unprocessed } = error;
