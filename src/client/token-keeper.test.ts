@@ -9,13 +9,21 @@ import { setTimeout as delay } from "node:timers/promises";
 import { echoTransport } from "../../test/support/echo-transport.ts";
 import { freePort } from "../../test/support/free-port.ts";
 import { utf8 } from "../base/bytes.ts";
-import { etcdError } from "../base/etcd-error.ts";
+import { etcdError, textError } from "../base/etcd-error.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
+import { setCallbacks } from "../base/set-callbacks.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../net/transport/client/grpc-error.ts";
 import type { GrpcMethod, ServerCall } from "../net/transport/grpc/server-call.ts";
-import { KVService } from "../proto/generated/rpc.ts";
+import {
+  AuthenticateResponse,
+  AuthService,
+  KVService,
+  PutResponse,
+  WatchResponse,
+  WatchService,
+} from "../proto/generated/rpc.ts";
 import { type Etcd, startEtcd } from "../server/index.ts";
 import { Caller } from "./caller.ts";
 import { ConnectionPool, type OnChannel, type PoolOptions } from "./connection-pool.ts";
@@ -195,4 +203,29 @@ test("a new token is first shown to the member that gave it, not always to the o
   await client.put("a", "");
   client.setEndpoints([etcd.clientUrl, endpoint]);
   while (refusals < 3) await client.put("a", "");
+});
+
+const TOKEN = AuthenticateResponse.encode({ token: "given" });
+
+/** Answers every request of a watch stream with this. */
+function answering(response: Parameters<typeof WatchResponse.encode>[0]): GrpcMethod {
+  const open = (call: ServerCall): void =>
+    setCallbacks(call, { onMessage: () => void call.send(WatchResponse.encode(response)) });
+  return { kind: "stream", clientStreams: true, open };
+}
+
+test("a login whose proposal was dropped is made again, for a write and for a watch", async (t) => {
+  let logins = 0;
+  const login = (call: ServerCall): void =>
+    logins++ % 2 === 0 ? call.fail(textError(GrpcCode.Unknown, "raft proposal dropped")) : call.reply(TOKEN);
+  const endpoints = await played(t, {
+    [AuthService.authenticate.path]: { kind: "unary", handle: login },
+    [KVService.put.path]: { kind: "unary", handle: (call) => call.reply(PutResponse.encode({})) },
+    [WatchService.watch.path]: answering({ watchId: 1, created: true }),
+  });
+  await using writer = new EtcdClient({ endpoints, auth });
+  await writer.put("a", "");
+  await using watching = new EtcdClient({ endpoints, auth });
+  await watching.watch("a").established;
+  assert.equal(logins, 4);
 });
