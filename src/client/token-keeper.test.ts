@@ -1,5 +1,6 @@
 /** Tokens that a server has forgotten, that did not exist yet, or that cannot be had at the moment: no user of the client notices. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -228,4 +229,22 @@ test("a login whose proposal was dropped is made again, for a write and for a wa
   await using watching = new EtcdClient({ endpoints, auth });
   await watching.watch("a").established;
   assert.equal(logins, 4);
+});
+
+test("a watch whose new tokens are all refused logs in less and less often", async (t) => {
+  let logins = 0;
+  const login = (call: ServerCall): void => {
+    logins++;
+    call.reply(TOKEN);
+  };
+  const cancelReason = etcdError("InvalidAuthToken").message;
+  const endpoints = await played(t, {
+    [AuthService.authenticate.path]: { kind: "unary", handle: login },
+    [WatchService.watch.path]: answering({ watchId: -1, created: true, canceled: true, cancelReason }),
+  });
+  await using client = new EtcdClient({ endpoints, auth });
+  const watcher = client.watch("a");
+  await once(watcher, "disconnected");
+  await delay(600);
+  assert.ok(logins <= 7, `${logins} logins`);
 });

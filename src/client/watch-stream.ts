@@ -172,8 +172,8 @@ export class WatchStream implements WatchCarrier, CallListener {
     const created = this.#creating.get(id);
     const watcher = created !== undefined && this.#watchers.has(created) ? created : undefined;
     this.#creating.delete(id);
-    this.#backoffMs = 0;
     if (!canceled) {
+      this.#backoffMs = 0;
       this.#takesNumbers = watchId === id;
       if (watcher === undefined) this.#send({ cancelRequest: { watchId } });
       else {
