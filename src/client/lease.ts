@@ -26,8 +26,8 @@ export interface LeaseRenewals {
 
 /** @internal A place in the queue of a lock or an election, which all calls with one lease share. */
 export interface Place {
-  /** Calls of this client that stand there, or are on their way. */
-  calls: number;
+  /** Calls of this client that stand there, each with the revision of the key that it found; undefined while it is on its way. */
+  readonly calls: Map<object, number | undefined>;
   /** What the last of them has to take back, if anything; without a revision: whatever is there. */
   key: { readonly keyBytes: Uint8Array; readonly revision?: number } | undefined;
 }

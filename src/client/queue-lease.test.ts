@@ -201,3 +201,19 @@ test("who asks for a lock while its release with the same lease is under way doe
   await Promise.all([releasing, second]);
   await assert.rejects(client.lock("door", { wait: false }), { kind: "Locked" });
 });
+
+test("a leader whose key was deleted, and who is elected again with the same lease, can resign", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const lease = await client.lease(60);
+  const election = client.election("chair");
+  const deposed = await election.campaign("a", { lease });
+  await client.delete(deposed.keyBytes);
+  await (await election.campaign("a", { lease })).resign();
+  assert.equal(await election.leader(), undefined);
+  const third = await election.campaign("a", { lease });
+  await deposed.resign();
+  assert.equal((await election.leader())?.createRevision, third.revision);
+  await third.resign();
+  assert.equal(await election.leader(), undefined);
+});

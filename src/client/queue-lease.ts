@@ -63,7 +63,7 @@ export class QueueLease {
     try {
       key = await this.#queue.join(lease, value, signal);
       if (isGivenUp()) throw abortedError(signal!);
-      place.key = key;
+      this.#stand(place, key);
       return key;
     } catch (error) {
       const isInDoubt = isAway(error) || isGivenUp();
@@ -113,18 +113,25 @@ export class QueueLease {
   /** Counts this call among those at the lease's place. */
   #enter(): Place {
     const name = latin1(this.#queue.keyOf(this.lease));
-    const place = this.lease.places.get(name) ?? { calls: 0, key: undefined };
+    const place = this.lease.places.get(name) ?? { calls: new Map(), key: undefined };
     this.lease.places.set(name, place);
-    place.calls++;
+    place.calls.set(this, undefined);
     this.#place = place;
     return place;
+  }
+
+  /** Calls whose key somebody has deleted count no more: they may never leave, and would keep the new key in its place. */
+  #stand(place: Place, key: QueueKey): void {
+    for (const [call, revision = key.revision] of place.calls) if (revision < key.revision) place.calls.delete(call);
+    place.calls.set(this, key.revision);
+    place.key = key;
   }
 
   /** Counts it no more. The last call gets the key that is to be deleted. */
   #exit(): LeftKey | undefined {
     const place = this.#place;
     this.#place = undefined;
-    if (place === undefined || --place.calls > 0) return undefined;
+    if (place === undefined || !place.calls.delete(this) || place.calls.size > 0) return undefined;
     this.lease.places.delete(latin1(this.#queue.keyOf(this.lease)));
     return place.key;
   }
