@@ -162,6 +162,8 @@ export class WatchStream implements WatchCarrier, CallListener {
     if (response.canceled) {
       this.#byId.delete(watchId);
       this.#ids.delete(watcher);
+      // A member keeps a compacted watch until it is cancelled.
+      if (response.compactRevision !== 0) this.#send({ cancelRequest: { watchId } });
       if (watcher.onCanceled(response)) this.#create(watcher);
     } else watcher.onResponse(response);
   }

@@ -262,3 +262,17 @@ test("a watch that comes back after a pause loses nothing to progress that was t
   }
   await Promise.all([other.cancel(), watcher.cancel()]);
 });
+
+test("a watch that a compaction has ended is cancelled: the member would keep it for as long as the stream lives", async () => {
+  await using own = await startEtcd();
+  await using lonely = new EtcdClient({ endpoints: own.clientUrl });
+  const lasting = lonely.watch("other");
+  await lonely.put("k", "1");
+  await lonely.compact((await lonely.put("k", "2")).header.revision);
+  await assert.rejects(lonely.watch("k", { startRevision: 1 }).next(), { kind: "Compacted" });
+  const skipping = lonely.watch("k", { startRevision: 1, onCompaction: "skip" });
+  assert.equal((await skipping.next()).value?.kv.value, "2");
+  const metrics = await (await fetch(`${own.clientUrl}/metrics`)).text();
+  assert.equal(/^etcd_debugging_mvcc_watcher_total (\d+)$/m.exec(metrics)?.[1], "2");
+  await Promise.all([lasting.cancel(), skipping.cancel()]);
+});
