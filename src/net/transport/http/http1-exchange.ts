@@ -188,7 +188,11 @@ export class Http1Exchange implements HttpExchange {
   }
 
   end(): void {
-    if (!this.#response.destroyed) this.#response.end();
+    const response = this.#response;
+    if (response.destroyed || response.writableEnded) return;
+    if (response.writableLength === 0) response.end();
+    // Once the kernel has all pieces, as in `respond`.
+    else response.write("", () => response.end());
   }
 
   abort(): void {

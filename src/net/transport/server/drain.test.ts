@@ -19,6 +19,7 @@ import {
 import { SettingId } from "../../../codec/http2/settings.ts";
 import type { Timer } from "../../../io/clock.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
+import type { HttpExchange } from "../http/http-exchange.ts";
 
 test("a call that crosses the last GOAWAY is passed over, and those before it go on", async () => {
   const server = await echoTransport();
@@ -96,4 +97,24 @@ test("so does one of HTTP/1.1", async () => {
   await closed;
   rmSync(folder, { recursive: true });
   assert.equal(received.split("\r\n\r\n")[1]!.length, body.length);
+});
+
+test("also when the answer of HTTP/1.1 comes in pieces", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-drain-"));
+  const socketPath = join(folder, "socket");
+  const piece = new Uint8Array(60_000).fill(0x78);
+  const http = (exchange: HttpExchange): void => {
+    exchange.start(200, {});
+    for (let i = 0; i < 20; i++) exchange.write(piece).catch(() => undefined);
+    exchange.end();
+  };
+  const server = await echoTransport({ http }, undefined, { socketPath });
+  const socket = connect(socketPath);
+  socket.write("GET / HTTP/1.1\r\nHost: test\r\n\r\n");
+  await once(socket, "readable");
+  const closed = server.transport.close(100_000);
+  const received = (await socket.toArray()).join("");
+  await closed;
+  rmSync(folder, { recursive: true });
+  assert.equal(received.slice(-8), "x\r\n0\r\n\r\n");
 });
