@@ -8,7 +8,7 @@ import { createMember } from "../../src/core/membership/member.ts";
 import { saveMember } from "../../src/core/membership/membership-store.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
-import type { Message, Snapshot } from "../../src/core/raft/types.ts";
+import type { ConfState, Message, Snapshot } from "../../src/core/raft/types.ts";
 import { DowngradeAction, RangeRequest, RangeStreamResponse } from "../../src/proto/generated/rpc.ts";
 import { saveConfState } from "../../src/server/apply/consistent-index.ts";
 import { newestSnapshotEntry } from "../../src/storage/wal/newest-snapshot.ts";
@@ -353,15 +353,8 @@ test("a RangeStream that failed is read no further, as for a client that asked f
 test("entries behind a snapshot that its database holds already are not applied again", async () => {
   const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
   const follower = cluster.nodes.find((node) => node !== leader)!;
-  const { peers, state } = leader.running!.member;
-  const send = peers.sendSnapshot.bind(peers);
-  // As from an etcd that was killed before its log said that the last entry is committed.
-  peers.sendSnapshot = (message, database) => {
-    const { data, metadata } = message.snapshot!;
-    return send({ ...message, snapshot: { data, metadata: { ...metadata!, index: metadata!.index - 1 } } }, database);
-  };
-  // The checker expects no state to be ahead of its index.
-  follower.running!.member.onApplied.clear();
+  const { state } = leader.running!.member;
+  sendWithOlderIndex(leader, follower);
   await fallBehind(cluster, leader, follower);
   await settled(cluster);
   assert.equal(follower.running!.member.state.store.revision, state.store.revision);
@@ -404,3 +397,45 @@ test("a downgrade is judged by the state after a snapshot that came while it wai
   });
   await assert.rejects(cluster.await(validated!, 10_000, "a validation"), { kind: "DowngradeInProcess" });
 });
+
+test("raft hears of a change of the members that is behind a snapshot, and in its database", async () => {
+  for (const isRemoval of [false, true]) {
+    const { cluster, leader } = await clusterOf(3, 1, { ...SNAPSHOTS, strictReconfigCheck: false });
+    const follower = cluster.nodes.find((node) => node !== leader)!;
+    const { member, cluster: members } = leader.running!;
+    const learner = createMember({ id: 7n, peerURLs: ["http://127.0.0.1:20500"], isLearner: true });
+    if (isRemoval) await cluster.await(members.addMember(learner), 1000, "the addition");
+    // As from etcd 3.6, which starts with the configuration that its log says is committed.
+    sendWithOlderIndex(leader, follower, member.confState);
+    await fallBehind(cluster, leader, follower, async () => {
+      await cluster.await(
+        isRemoval ? members.removeMember(learner.id) : members.addMember(learner),
+        1000,
+        "the change",
+      );
+    });
+    await settled(cluster);
+    const learnersOfRaft = (): bigint[] => follower.running!.member.node.status().config.confState().learners;
+    assert.deepEqual(learnersOfRaft(), member.confState.learners);
+    // A start goes by its next snapshot.
+    for (let i = 0; i < 12; i++) await put(cluster, leader, "key", "value");
+    await cluster.run(1000);
+    cluster.crash(follower, true);
+    cluster.start(follower);
+    assert.ok(await cluster.runUntil(() => follower.alive, 10_000));
+    assert.deepEqual(learnersOfRaft(), member.confState.learners);
+  }
+});
+
+/** As an etcd that was killed before its log said that the last entry is committed. */
+function sendWithOlderIndex(leader: SimulatedNode, follower: SimulatedNode, confState?: ConfState): void {
+  const { peers } = leader.running!.member;
+  const send = peers.sendSnapshot.bind(peers);
+  peers.sendSnapshot = (message, database) => {
+    const { data, metadata } = message.snapshot!;
+    const older = { ...metadata!, index: metadata!.index - 1, confState: confState ?? metadata!.confState };
+    return send({ ...message, snapshot: { data, metadata: older } }, database);
+  };
+  // The checker expects no state to be ahead of its index.
+  follower.running!.member.onApplied.clear();
+}

@@ -21,7 +21,7 @@ import type { WatchEvent } from "../../core/mvcc/watch-event.ts";
 import { type ConfState, type Entry, EntryType } from "../../core/raft/types.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
-import { ConfChange } from "../../proto/generated/raft.ts";
+import { ConfChange, ConfChangeType } from "../../proto/generated/raft.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
 import type { MemberState } from "../member-state.ts";
 import type { PendingRequests, PendingSlot } from "../raft/pending-requests.ts";
@@ -223,6 +223,7 @@ export class ApplyLoop {
     if (term !== this.#state.header.raftTerm) this.#state.header.raftTerm = term;
     if (entry.type === EntryType.EntryConfChange) {
       if (isNew) this.#applyConfChange(entry, job);
+      else this.#followDatabase(entry);
     } else {
       assert(entry.type === EntryType.EntryNormal, "entries are normal ones or conf changes");
       if (entry.data.length > 0) {
@@ -298,9 +299,7 @@ export class ApplyLoop {
       this.#logger.error("Validation on configuration change failed", { error: error.message });
     } else {
       const applied = cluster.apply(change);
-      // Raft may be ahead. A snapshot of our own still has to name the members at its index: a start drops all others.
-      this.#confState =
-        this.#effects.applyConfChange(change, entry.index) ?? confStateOf([...loadMembers(backend).values()]);
+      this.#tellRaft(change, entry.index);
       saveConfState(backend, this.#confState);
       this.#effects.membershipChanged(applied);
     }
@@ -310,4 +309,30 @@ export class ApplyLoop {
     if (slot !== undefined)
       job.afterwards.push(() => slot.request.settle(error === undefined ? new Uint8Array(0) : undefined, error));
   }
+
+  /**
+   * A change that the database has. Raft has it too, unless the snapshot that came with the database named the members before it: etcd 3.6 starts with
+   * those that its log says are committed.
+   */
+  #followDatabase(entry: Entry): void {
+    const change = ConfChange.decode(entry.data);
+    const stored = standingIn(this.#storedConfState(), change.nodeId);
+    if (change.type === stored && standingIn(this.#confState, change.nodeId) !== stored)
+      this.#tellRaft(change, entry.index);
+  }
+
+  #tellRaft(change: ConfChange, index: number): void {
+    // Raft may be ahead. A snapshot of our own still has to name the members at its index: a start drops all others.
+    this.#confState = this.#effects.applyConfChange(change, index) ?? this.#storedConfState();
+  }
+
+  #storedConfState(): ConfState {
+    return confStateOf([...loadMembers(this.#state.backend).values()]);
+  }
+}
+
+/** The change that makes a member what it is in this configuration. */
+function standingIn({ voters, learners }: ConfState, id: bigint): ConfChangeType {
+  if (voters.includes(id)) return ConfChangeType.ConfChangeAddNode;
+  return learners.includes(id) ? ConfChangeType.ConfChangeAddLearnerNode : ConfChangeType.ConfChangeRemoveNode;
 }
