@@ -427,6 +427,33 @@ test("raft hears of a change of the members that is behind a snapshot, and in it
   }
 });
 
+test("the learner of a single voter starts with a database that is ahead of its log", async () => {
+  const { cluster, leader } = await clusterOf(1, 1, SNAPSHOTS);
+  const learner = cluster.prepareJoin();
+  const added = createMember({ id: cluster.newMemberId(learner), peerURLs: learner.peerUrls, isLearner: true });
+  await cluster.await(leader.running!.cluster.addMember(added), 1000, "the addition");
+  cluster.start(learner);
+  assert.ok(await cluster.runUntil(() => learner.running?.member.isPublished === true, 10_000));
+  sendWithOlderIndex(leader, learner);
+  const { member } = learner.running!;
+  const { driver } = member.raft;
+  const step = driver.step.bind(driver);
+  driver.step = (message) => {
+    step(message);
+    if (message.snapshot !== undefined) cluster.network.isolate(learner);
+  };
+  await fallBehind(cluster, leader, learner);
+  const { store } = leader.running!.member.state;
+  assert.ok(await cluster.runUntil(() => member.state.store.revision === store.revision, 10_000));
+  assert.equal(member.appliedIndex, leader.running!.member.appliedIndex - 1);
+  cluster.crash(learner, true);
+  cluster.start(learner);
+  assert.ok(await cluster.runUntil(() => learner.alive, 30_000));
+  learner.running!.member.onApplied.clear();
+  cluster.network.rejoin(learner);
+  await checkSame(cluster, leader, learner);
+});
+
 /** As an etcd that was killed before its log said that the last entry is committed. */
 function sendWithOlderIndex(leader: SimulatedNode, follower: SimulatedNode, confState?: ConfState): void {
   const { peers } = leader.running!.member;

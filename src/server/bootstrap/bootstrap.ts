@@ -193,7 +193,14 @@ async function restartFromLog(
  */
 function appliedEntry(config: MemberConfig, database: OpenDatabase): AppliedEntry {
   const voters = [...loadMembers(database.backend).values()].filter((member) => !member.isLearner);
-  return { index: database.consistent.index, isRequired: voters.length <= 1 || config.forceNewCluster };
+  const isRequired = (metadata: Uint8Array): boolean => {
+    if (config.forceNewCluster) return true;
+    // A log that has lost its head does not say whose it is.
+    if (metadata.length === 0) return voters.length <= 1;
+    const { nodeID } = Metadata.decode(metadata);
+    return voters.every(({ id }) => id === nodeID);
+  };
+  return { index: database.consistent.index, isRequired };
 }
 
 /** Makes what can be read of the log durable, as every start does before it promises anything. */

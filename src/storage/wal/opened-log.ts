@@ -24,8 +24,8 @@ const REWRITE_PIECE_BYTES = 1 << 20;
 /** The last entry that the database has seen. It was durable in the log before that; with a follower of etcd, one of the last few was. */
 export interface AppliedEntry {
   readonly index: number;
-  /** No other member would send it again: a log that ends before it is a problem (`short`), also when its end is torn. */
-  readonly isRequired: boolean;
+  /** No other member would send it again to the one with this metadata: a log that ends before it is a problem (`short`), also when its end is torn. */
+  isRequired(metadata: Uint8Array): boolean;
 }
 
 /** A log that can be appended to. */
@@ -112,11 +112,11 @@ export async function openLog(
     const collector = isRead ? tail.collector : new ContentsCollector(start);
     const end = isRead ? tail.end : await readSegments(files, crc32c, collector);
     const { lastIndex } = collector;
-    const short = applied?.isRequired ? tooShort(end, lastIndex, applied.index) : undefined;
+    const contents = collector.contents();
+    const short = applied?.isRequired(contents.metadata) ? tooShort(end, lastIndex, applied.index) : undefined;
     const problem = short ?? end.problem ?? collector.missing(directory);
     if (problem !== undefined) return { ok: false, problem };
     const segments = await allEnded(files.map(segmentOf));
-    const contents = collector.contents();
     const unsure = { start: Math.max(0, end.offset - unsureBytes(collector, applied)), end: end.offset };
     const [last] = await allEnded([reserveTail(segments.pop()!, options), makeDurable(options, files, unsure)]);
     segments.push(last);

@@ -209,7 +209,7 @@ describe("a crash at every operation", () => {
   });
 
   it("keeps what follows a refused write of any length, whether or not the start knows an entry to be durable", async () => {
-    for (const applied of [undefined, { index: 5, isRequired: false }]) {
+    for (const applied of [undefined, { index: 5, isRequired: () => false }]) {
       for (let seed = 1; seed <= 4; seed++) {
         const s = await simulation(seed);
         const found = await s.clock.runUntil(
@@ -242,7 +242,7 @@ describe("a crash at every operation", () => {
         const refused = sizes.map((bytes, i) => entry(2 + i, 1, bytes));
         await assert.rejects(wal.save(undefined, refused));
         const next = s.disk.crash({ powerLoss: false });
-        const again = await Wal.open(optionsOf(s, 4_000_000, next), ALL, { index: last, isRequired: false });
+        const again = await Wal.open(optionsOf(s, 4_000_000, next), ALL, { index: last, isRequired: () => false });
         assert.ok(again.ok, "it opens");
         await again.wal.save(undefined, [entry(last + 1, 1, 1000)]);
         return (await contentsOf(next.crash())).entries.length;
@@ -259,7 +259,7 @@ describe("a crash at every operation", () => {
       s.disk.inject({ operations: ["datasync"], path: ".wal", code: "EIO" });
       await assert.rejects(wal.save(undefined, [entry(2, 1, 2_000_000), entry(2, 2, 1000)]));
       const next = s.disk.crash({ powerLoss: false });
-      const again = await Wal.open(optionsOf(s, 4_000_000, next), ALL, { index: 1, isRequired: false });
+      const again = await Wal.open(optionsOf(s, 4_000_000, next), ALL, { index: 1, isRequired: () => false });
       assert.ok(again.ok, "it opens");
       await again.wal.save(undefined, [entry(3, 2, 1000)]);
       return (await contentsOf(next.crash())).entries.length;
@@ -271,7 +271,7 @@ describe("a crash at every operation", () => {
     const s = await simulation(1);
     const operationsOfStart = async (index: number): Promise<number> => {
       const before = s.disk.operations;
-      const again = await Wal.open(optionsOf(s, 9_000_000), ALL, { index, isRequired: false });
+      const again = await Wal.open(optionsOf(s, 9_000_000), ALL, { index, isRequired: () => false });
       assert.ok(again.ok, "it opens");
       await again.wal.close();
       return s.disk.operations - before;
