@@ -454,6 +454,20 @@ test("the learner of a single voter starts with a database that is ahead of its 
   await checkSame(cluster, leader, learner);
 });
 
+test("a leader that has applied nothing to a database of etcd 3.4 sends it with the term of its log", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
+  const [follower, other] = cluster.nodes.filter((node) => node !== leader);
+  await fallBehind(cluster, leader, follower!);
+  for (const node of [follower!, other!]) cluster.crash(node, false);
+  const { backend } = leader.running!.member.state;
+  backend.delete(Bucket.Meta, utf8("term"));
+  backend.endBatch();
+  await cluster.await(cluster.stop(leader), 10_000, "the stop");
+  cluster.crash(leader, false);
+  for (const node of [leader, follower!]) cluster.start(node);
+  assert.ok(await cluster.runUntil(() => follower!.running?.member.isPublished === true, 5000));
+});
+
 /** As an etcd that was killed before its log said that the last entry is committed. */
 function sendWithOlderIndex(leader: SimulatedNode, follower: SimulatedNode, confState?: ConfState): void {
   const { peers } = leader.running!.member;

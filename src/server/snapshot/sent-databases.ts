@@ -8,6 +8,7 @@ import { idHex } from "../../base/bytes.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
 import { loadMembership } from "../../core/membership/membership-store.ts";
 import { encodeV2Membership } from "../../core/membership/v2-snapshot.ts";
+import type { MemoryStorage } from "../../core/raft/memory-storage.ts";
 import { type Message, NONE } from "../../core/raft/types.ts";
 import { type BoltSnapshot, SNAPSHOT_PIECE_BYTES } from "../../storage/bolt/snapshot.ts";
 import { loadConsistentIndex } from "../apply/consistent-index.ts";
@@ -21,11 +22,13 @@ const HANDOVERS_MAX = 3;
 
 export class SentDatabases {
   readonly #member: MemberHost;
+  readonly #storage: MemoryStorage;
   /** Who was asked to take over since a database was last delivered. */
   #asked: bigint[];
 
-  constructor(member: MemberHost) {
+  constructor(member: MemberHost, storage: MemoryStorage) {
     this.#member = member;
+    this.#storage = storage;
     this.#asked = [];
   }
 
@@ -35,7 +38,10 @@ export class SentDatabases {
     const database = await this.#pin();
     try {
       // Entries were applied while the snapshot was being made. Its index is the one inside it, or they would be applied twice.
-      const { index, term } = loadConsistentIndex(database.reader);
+      const { index, term: storedTerm } = loadConsistentIndex(database.reader);
+      // A database of etcd 3.4 has none until an entry is applied to it. No entries would ever match behind a wrong one.
+      const term = storedTerm > 0 ? storedTerm : this.#storage.term(index);
+      if (typeof term !== "number") return false;
       const membership = loadMembership(database.reader);
       // From the members, not from the configuration stored beside them: in a restored backup that is the old cluster's.
       const confState = confStateOf(membership.members);

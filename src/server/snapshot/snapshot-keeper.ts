@@ -47,7 +47,7 @@ export class SnapshotKeeper {
   constructor(member: MemberHost, storage: MemoryStorage) {
     this.#member = member;
     this.#storage = storage;
-    this.#databases = new SentDatabases(member);
+    this.#databases = new SentDatabases(member, storage);
     this.#diskIndex = snapshotIndex(storage.snapshot());
     this.#memoryIndex = this.#diskIndex;
     this.#lengths = [];
