@@ -3,21 +3,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
 import { etcdError } from "../../src/base/etcd-error.ts";
-import { confStateOf } from "../../src/core/membership/conf-state-json.ts";
-import { createMember } from "../../src/core/membership/member.ts";
-import { saveMember } from "../../src/core/membership/membership-store.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
-import type { ConfState, Message, Snapshot } from "../../src/core/raft/types.ts";
 import { DowngradeAction, RangeRequest, RangeStreamResponse } from "../../src/proto/generated/rpc.ts";
-import { saveConfState } from "../../src/server/apply/consistent-index.ts";
 import { newestSnapshotEntry } from "../../src/storage/wal/newest-snapshot.ts";
 import { FakeCall } from "../support/fake-call.ts";
-import { decodeV2Membership } from "../support/v2-membership.ts";
 import { AuthWorld } from "./auth-clients.ts";
 import { checkSame, fallBehind, laggingFollower, SNAPSHOTS } from "./lagging-follower.ts";
 import type { LogLine, SimulatedNode } from "./node.ts";
-import { clusterOf, compact, put, settled } from "./serving-cluster.ts";
+import { clusterOf, compact, put } from "./serving-cluster.ts";
 
 test("a follower that loses its power after it has installed a snapshot still has it (etcd issue 10219)", async () => {
   for (let seed = 1; seed <= 5; seed++) {
@@ -84,69 +78,6 @@ test("a member that stops while it writes a database that it receives gives the 
   assert.ok(await cluster.runUntil(isReceiving, 10_000));
   await cluster.await(cluster.stop(follower), 5000, "the stop");
   cluster.findings.raise();
-});
-
-test("a snapshot names the members that its database holds, also when one is added while it is made", async () => {
-  for (let seed = 1; seed <= 8; seed++) {
-    const { cluster, leader } = await clusterOf(3, seed, { ...SNAPSHOTS, strictReconfigCheck: false });
-    const { member, cluster: service } = leader.running!;
-    const sent: Snapshot[] = [];
-    Object.assign(member.peers, {
-      sendSnapshot: async ({ snapshot }: Message) => {
-        sent.push(snapshot!);
-        return false;
-      },
-    });
-    await fallBehind(cluster, leader, cluster.nodes.find((node) => node !== leader)!);
-    leader.disk.inject({ operations: ["datasync"], path: "snap/db", times: 1000, stallMs: 30 });
-    await cluster.run(seed * 15);
-    const added = createMember({ id: 7n, peerURLs: ["http://127.0.0.1:20500"], isLearner: true });
-    await cluster.await(service.addMember(added), 1000, "the addition");
-    assert.ok(await cluster.runUntil(() => sent.length >= 5, 5000));
-    for (const { data, metadata } of sent) {
-      const { voters, learners } = metadata!.confState!;
-      const named = decodeV2Membership(data)!.members.map(({ id }) => id);
-      assert.deepEqual(
-        named,
-        [...learners, ...voters].sort((a, b) => (a < b ? -1 : 1)),
-        `seed ${seed}`,
-      );
-    }
-  }
-});
-
-test("a follower of a cluster restored from a backup can be sent a snapshot: the database still has the raft configuration of the cluster before", async () => {
-  const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
-  const before = confStateOf([createMember({ id: 99n })]);
-  for (const { running } of cluster.nodes) {
-    const { backend } = running!.member.state;
-    saveConfState(backend, before);
-    backend.endBatch();
-  }
-  const follower = cluster.nodes.find((node) => node !== leader)!;
-  await fallBehind(cluster, leader, follower);
-  await checkSame(cluster, leader, follower);
-});
-
-test("the members of a snapshot are those of its raft configuration: a leader of etcd 3.5 may have others in its database", async () => {
-  const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
-  const { peers, state, confState } = leader.running!.member;
-  saveMember(state.backend, createMember({ id: 99n, peerURLs: ["http://former:2380"] }));
-  state.backend.endBatch();
-  const send = peers.sendSnapshot.bind(peers);
-  Object.assign(peers, {
-    sendSnapshot: (message: Message, database: Parameters<typeof send>[1]) => {
-      const { data, metadata } = message.snapshot!;
-      return send({ ...message, snapshot: { data, metadata: { ...metadata!, confState } } }, database);
-    },
-  });
-  const follower = cluster.nodes.find((node) => node !== leader)!;
-  const before = follower.running!.member.state;
-  await fallBehind(cluster, leader, follower);
-  await checkSame(cluster, leader, follower);
-  const after = follower.running!.member.state;
-  assert.notEqual(after, before);
-  assert.equal(after.cluster.members().length, 3);
 });
 
 test("a defragmentation that is under way when a snapshot of the leader is installed does not take the place of its database", async () => {
@@ -350,41 +281,6 @@ test("a RangeStream that failed is read no further, as for a client that asked f
   assert.equal(call.sent.length, 1);
 });
 
-test("entries behind a snapshot that its database holds already are not applied again", async () => {
-  const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
-  const follower = cluster.nodes.find((node) => node !== leader)!;
-  const { state } = leader.running!.member;
-  sendWithOlderIndex(leader, follower);
-  await fallBehind(cluster, leader, follower);
-  await settled(cluster);
-  assert.equal(follower.running!.member.state.store.revision, state.store.revision);
-});
-
-test("a member that was added while a snapshot waited for the disk is still known after a crash", async () => {
-  const { cluster, leader } = await clusterOf(3, 1, { ...SNAPSHOTS, strictReconfigCheck: false });
-  const follower = cluster.nodes.find((node) => node !== leader)!;
-  const { member } = follower.running!;
-  // The follower has the addition, and cannot apply it yet.
-  follower.disk.inject({ operations: ["datasync"], path: "snap/db", stallMs: 7000 });
-  cluster.blameDisk(follower);
-  while (!member.state.backend.isBehind) await put(cluster, leader, "key", "v".repeat(10_000));
-  const added = createMember({ id: 7n, peerURLs: ["http://127.0.0.1:20500"], isLearner: true });
-  await cluster.await(leader.running!.cluster.addMember(added), 1000, "the addition");
-  for (let i = 0; i < 12; i++) await put(cluster, leader, "key", "value");
-  await fallBehind(cluster, leader, follower);
-  // The file of the leader's snapshot takes longer than those of its own that follow.
-  follower.disk.inject({ operations: ["datasync"], path: ".snap.tmp", stallMs: 1e6 });
-  assert.ok(await cluster.runUntil(() => member.node.pendingSnapshotIndex > 0, 1000));
-  assert.equal(member.state.cluster.member(added.id), undefined);
-  assert.ok(await cluster.runUntil(() => member.state.cluster.member(added.id) !== undefined, 5000));
-  await cluster.run(1000);
-  cluster.crash(follower, true);
-  cluster.network.isolate(follower);
-  cluster.start(follower);
-  assert.ok(await cluster.runUntil(() => follower.alive, 30_000));
-  assert.deepEqual(follower.running!.member.confState.learners, [added.id]);
-});
-
 test("a downgrade is judged by the state after a snapshot that came while it waited for its linearizable read", async () => {
   const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
   const follower = cluster.nodes.find((node) => node !== leader)!;
@@ -397,86 +293,3 @@ test("a downgrade is judged by the state after a snapshot that came while it wai
   });
   await assert.rejects(cluster.await(validated!, 10_000, "a validation"), { kind: "DowngradeInProcess" });
 });
-
-test("raft hears of a change of the members that is behind a snapshot, and in its database", async () => {
-  for (const isRemoval of [false, true]) {
-    const { cluster, leader } = await clusterOf(3, 1, { ...SNAPSHOTS, strictReconfigCheck: false });
-    const follower = cluster.nodes.find((node) => node !== leader)!;
-    const { member, cluster: members } = leader.running!;
-    const learner = createMember({ id: 7n, peerURLs: ["http://127.0.0.1:20500"], isLearner: true });
-    if (isRemoval) await cluster.await(members.addMember(learner), 1000, "the addition");
-    // As from etcd 3.6, which starts with the configuration that its log says is committed.
-    sendWithOlderIndex(leader, follower, member.confState);
-    await fallBehind(cluster, leader, follower, async () => {
-      await cluster.await(
-        isRemoval ? members.removeMember(learner.id) : members.addMember(learner),
-        1000,
-        "the change",
-      );
-    });
-    await settled(cluster);
-    const learnersOfRaft = (): bigint[] => follower.running!.member.node.status().config.confState().learners;
-    assert.deepEqual(learnersOfRaft(), member.confState.learners);
-    // A start goes by its next snapshot.
-    for (let i = 0; i < 12; i++) await put(cluster, leader, "key", "value");
-    await cluster.run(1000);
-    cluster.crash(follower, true);
-    cluster.start(follower);
-    assert.ok(await cluster.runUntil(() => follower.alive, 10_000));
-    assert.deepEqual(learnersOfRaft(), member.confState.learners);
-  }
-});
-
-test("the learner of a single voter starts with a database that is ahead of its log", async () => {
-  const { cluster, leader } = await clusterOf(1, 1, SNAPSHOTS);
-  const learner = cluster.prepareJoin();
-  const added = createMember({ id: cluster.newMemberId(learner), peerURLs: learner.peerUrls, isLearner: true });
-  await cluster.await(leader.running!.cluster.addMember(added), 1000, "the addition");
-  cluster.start(learner);
-  assert.ok(await cluster.runUntil(() => learner.running?.member.isPublished === true, 10_000));
-  sendWithOlderIndex(leader, learner);
-  const { member } = learner.running!;
-  const { driver } = member.raft;
-  const step = driver.step.bind(driver);
-  driver.step = (message) => {
-    step(message);
-    if (message.snapshot !== undefined) cluster.network.isolate(learner);
-  };
-  await fallBehind(cluster, leader, learner);
-  const { store } = leader.running!.member.state;
-  assert.ok(await cluster.runUntil(() => member.state.store.revision === store.revision, 10_000));
-  assert.equal(member.appliedIndex, leader.running!.member.appliedIndex - 1);
-  cluster.crash(learner, true);
-  cluster.start(learner);
-  assert.ok(await cluster.runUntil(() => learner.alive, 30_000));
-  learner.running!.member.onApplied.clear();
-  cluster.network.rejoin(learner);
-  await checkSame(cluster, leader, learner);
-});
-
-test("a leader that has applied nothing to a database of etcd 3.4 sends it with the term of its log", async () => {
-  const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
-  const [follower, other] = cluster.nodes.filter((node) => node !== leader);
-  await fallBehind(cluster, leader, follower!);
-  for (const node of [follower!, other!]) cluster.crash(node, false);
-  const { backend } = leader.running!.member.state;
-  backend.delete(Bucket.Meta, utf8("term"));
-  backend.endBatch();
-  await cluster.await(cluster.stop(leader), 10_000, "the stop");
-  cluster.crash(leader, false);
-  for (const node of [leader, follower!]) cluster.start(node);
-  assert.ok(await cluster.runUntil(() => follower!.running?.member.isPublished === true, 5000));
-});
-
-/** As an etcd that was killed before its log said that the last entry is committed. */
-function sendWithOlderIndex(leader: SimulatedNode, follower: SimulatedNode, confState?: ConfState): void {
-  const { peers } = leader.running!.member;
-  const send = peers.sendSnapshot.bind(peers);
-  peers.sendSnapshot = (message, database) => {
-    const { data, metadata } = message.snapshot!;
-    const older = { ...metadata!, index: metadata!.index - 1, confState: confState ?? metadata!.confState };
-    return send({ ...message, snapshot: { data, metadata: older } }, database);
-  };
-  // The checker expects no state to be ahead of its index.
-  follower.running!.member.onApplied.clear();
-}

@@ -8,24 +8,21 @@
  * - While the database is behind, nothing is applied until it has caught up: writers wait, and memory stays bounded.
  */
 import { assert } from "../../base/assert.ts";
-import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/etcd-error.ts";
 import type { ApplyResult, EntryContext } from "../../core/apply/applier.ts";
 import { RaftRequestReader } from "../../core/apply/raft-request.ts";
 import { translateV2Request } from "../../core/apply/v2-request.ts";
-import type { MembershipChange } from "../../core/membership/cluster.ts";
-import { confStateOf } from "../../core/membership/conf-state-json.ts";
-import { membershipError } from "../../core/membership/membership-error.ts";
-import { loadMembers } from "../../core/membership/membership-store.ts";
 import type { CompactionJob } from "../../core/mvcc/compaction.ts";
 import type { WatchEvent } from "../../core/mvcc/watch-event.ts";
 import { type ConfState, type Entry, EntryType } from "../../core/raft/types.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
-import { ConfChange, ConfChangeType } from "../../proto/generated/raft.ts";
+import { ConfChange } from "../../proto/generated/raft.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
 import type { MemberState } from "../member-state.ts";
 import type { PendingRequests, PendingSlot } from "../raft/pending-requests.ts";
-import { loadConsistentIndex, saveConfState, saveConsistentIndex } from "./consistent-index.ts";
+import { type ConfChangeEffects, ConfChanges } from "./conf-changes.ts";
+import { loadConsistentIndex, saveConsistentIndex } from "./consistent-index.ts";
 
 /** Longest slice, milliseconds. */
 const SLICE_MS = 4;
@@ -33,14 +30,10 @@ const SLICE_MS = 4;
 const CATCH_UP_MS = 10;
 
 /** What applying touches outside of the replicated state. */
-export interface ApplyEffects {
+export interface ApplyEffects extends ConfChangeEffects {
   /** These changes will be among the next ones to {@link notify} of, in this order. */
   prepare(events: readonly WatchEvent[]): void;
   notify(events: readonly WatchEvent[], revision: number): void;
-  /** Tells raft; `index` is that of the entry. Undefined: raft knows more than this entry says. */
-  applyConfChange(change: ConfChange, index: number): ConfState | undefined;
-  /** The membership changed: peers come, go or move. */
-  membershipChanged(change: MembershipChange): void;
   compactionAccepted(job: CompactionJob): void;
   /** The first entry of a leader: everything of earlier terms is applied. */
   firstCommitInTerm(term: number): void;
@@ -87,7 +80,7 @@ export class ApplyLoop {
   readonly #context: EntryContext;
   readonly #jobs: Job[];
   #state: MemberState;
-  #confState: ConfState;
+  #confChanges: ConfChanges;
   #appliedIndex: number;
   #appliedTerm: number;
   #consistentIndex: number;
@@ -123,7 +116,7 @@ export class ApplyLoop {
     this.#context = { index: 0, nowMs: 0 };
     this.#jobs = [];
     this.#state = options.state;
-    this.#confState = options.applied.confState;
+    this.#confChanges = new ConfChanges(options.state, options.applied.confState, options.effects);
     this.#appliedIndex = options.applied.index;
     this.#appliedTerm = options.applied.term;
     this.#consistentIndex = options.consistentIndex;
@@ -140,7 +133,7 @@ export class ApplyLoop {
   }
 
   get confState(): ConfState {
-    return this.#confState;
+    return this.#confChanges.confState;
   }
 
   /** Applies behind what is queued; `done` when everything of it is applied. */
@@ -156,7 +149,7 @@ export class ApplyLoop {
   restored(state: MemberState, { index, term, confState }: AppliedPosition): void {
     assert(this.#jobs.length === 0, "a snapshot is installed between applied entries");
     this.#state = state;
-    this.#confState = confState;
+    this.#confChanges = new ConfChanges(state, confState, this.#effects);
     this.#appliedIndex = index;
     this.#appliedTerm = term;
     this.#consistentIndex = Math.max(index, loadConsistentIndex(state.backend).index);
@@ -223,7 +216,7 @@ export class ApplyLoop {
     if (term !== this.#state.header.raftTerm) this.#state.header.raftTerm = term;
     if (entry.type === EntryType.EntryConfChange) {
       if (isNew) this.#applyConfChange(entry, job);
-      else this.#followDatabase(entry);
+      else this.#confChanges.follow(ConfChange.decode(entry.data), index);
     } else {
       assert(entry.type === EntryType.EntryNormal, "entries are normal ones or conf changes");
       if (entry.data.length > 0) {
@@ -291,48 +284,12 @@ export class ApplyLoop {
 
   #applyConfChange(entry: Entry, job: Job): void {
     const change = ConfChange.decode(entry.data);
-    const { cluster, backend } = this.#state;
-    const refusal = cluster.refuse(change);
-    let error: EtcdError | undefined;
-    if (refusal !== undefined) {
-      error = membershipError(refusal);
-      this.#logger.error("Validation on configuration change failed", { error: error.message });
-    } else {
-      const applied = cluster.apply(change);
-      this.#tellRaft(change, entry.index);
-      saveConfState(backend, this.#confState);
-      this.#effects.membershipChanged(applied);
-    }
+    const error = this.#confChanges.apply(change, entry.index);
+    if (error !== undefined) this.#logger.error("Validation on configuration change failed", { error: error.message });
     const id = change.id;
     if (id >> 48n !== BigInt(this.#requestPrefix)) return;
     const slot = this.#pending.take(Number(id & 0xffffffffffffn));
     if (slot !== undefined)
       job.afterwards.push(() => slot.request.settle(error === undefined ? new Uint8Array(0) : undefined, error));
   }
-
-  /**
-   * A change that the database has. Raft has it too, unless the snapshot that came with the database named the members before it: etcd 3.6 starts with
-   * those that its log says are committed.
-   */
-  #followDatabase(entry: Entry): void {
-    const change = ConfChange.decode(entry.data);
-    const stored = standingIn(this.#storedConfState(), change.nodeId);
-    if (change.type === stored && standingIn(this.#confState, change.nodeId) !== stored)
-      this.#tellRaft(change, entry.index);
-  }
-
-  #tellRaft(change: ConfChange, index: number): void {
-    // Raft may be ahead. A snapshot of our own still has to name the members at its index: a start drops all others.
-    this.#confState = this.#effects.applyConfChange(change, index) ?? this.#storedConfState();
-  }
-
-  #storedConfState(): ConfState {
-    return confStateOf([...loadMembers(this.#state.backend).values()]);
-  }
-}
-
-/** The change that makes a member what it is in this configuration. */
-function standingIn({ voters, learners }: ConfState, id: bigint): ConfChangeType {
-  if (voters.includes(id)) return ConfChangeType.ConfChangeAddNode;
-  return learners.includes(id) ? ConfChangeType.ConfChangeAddLearnerNode : ConfChangeType.ConfChangeRemoveNode;
 }
