@@ -1,7 +1,7 @@
 /** Two of three members, the third is down, stand for election in the same moment: how long until one leads? */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NONE, StateType } from "../../src/core/raft/index.ts";
+import { MessageType, NONE, StateType } from "../../src/core/raft/index.ts";
 import { SplitVote } from "../../src/server/raft/split-vote.ts";
 import { Member } from "./group.ts";
 import { seededRandomInt } from "./prng.ts";
@@ -56,4 +56,14 @@ test("a split vote is followed by another election within half a timeout, not af
   assert.ok(soon > 140, `${soon} of ${seeds.length}`);
   const sum = (ticks: readonly number[]): number => ticks.reduce((a, b) => a + b, 0);
   assert.ok(sum(helped) < sum(alone) / 2, `${sum(helped)} and ${sum(alone)} ticks`);
+});
+
+test("only one campaign comes sooner: a member that then stays alone asks once in a timeout", () => {
+  const member = new Member(1n, [1n, 2n, 3n], { electionTick: ELECTION_TICKS, preVote: true });
+  member.raw.campaign();
+  member.answers(MessageType.MsgPreVoteResp, { from: 2n, term: 1 });
+  assert.ok(member.raw.standAgainSoon());
+  member.tick(10 * ELECTION_TICKS);
+  const campaigns = member.take().filter(({ type, to }) => type === MessageType.MsgPreVote && to === 2n).length;
+  assert.ok(campaigns >= 5 && campaigns <= 10, `${campaigns}`);
 });

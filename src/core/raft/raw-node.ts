@@ -390,7 +390,9 @@ export class RawNode {
   standAgainSoon(): boolean {
     const raft = this.#raft;
     if (raft.state !== StateType.StateCandidate) return false;
-    raft.randomizedElectionTimeout = 1 + raft.config.randomInt(Math.max(1, raft.config.electionTick >> 1));
+    const ticks = 1 + raft.config.randomInt(Math.max(1, raft.config.electionTick >> 1));
+    // Not by a shorter timeout, which a pre-candidate would keep.
+    raft.electionElapsed += raft.randomizedElectionTimeout - ticks;
     return true;
   }
 
