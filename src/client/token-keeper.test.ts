@@ -215,21 +215,22 @@ function answering(response: Parameters<typeof WatchResponse.encode>[0]): GrpcMe
   return { kind: "stream", clientStreams: true, open };
 }
 
-test("a login whose proposal was dropped is made again, for a write and for a watch", async (t) => {
-  let logins = 0;
-  const login = (call: ServerCall): void =>
-    logins++ % 2 === 0 ? call.fail(textError(GrpcCode.Unknown, "raft proposal dropped")) : call.reply(TOKEN);
-  const endpoints = await played(t, {
-    [AuthService.authenticate.path]: { kind: "unary", handle: login },
-    [KVService.put.path]: { kind: "unary", handle: (call) => call.reply(PutResponse.encode({})) },
-    [WatchService.watch.path]: answering({ watchId: 1, created: true }),
+for (const refusal of ["raft proposal dropped", "etcdserver: too many requests"])
+  test(`a login that gets "${refusal}" is made again, for a write and for a watch`, async (t) => {
+    let logins = 0;
+    const login = (call: ServerCall): void =>
+      logins++ % 2 === 0 ? call.fail(textError(GrpcCode.Unknown, refusal)) : call.reply(TOKEN);
+    const endpoints = await played(t, {
+      [AuthService.authenticate.path]: { kind: "unary", handle: login },
+      [KVService.put.path]: { kind: "unary", handle: (call) => call.reply(PutResponse.encode({})) },
+      [WatchService.watch.path]: answering({ watchId: 1, created: true }),
+    });
+    await using writer = new EtcdClient({ endpoints, auth });
+    await writer.put("a", "");
+    await using watching = new EtcdClient({ endpoints, auth });
+    await watching.watch("a").established;
+    assert.equal(logins, 4);
   });
-  await using writer = new EtcdClient({ endpoints, auth });
-  await writer.put("a", "");
-  await using watching = new EtcdClient({ endpoints, auth });
-  await watching.watch("a").established;
-  assert.equal(logins, 4);
-});
 
 test("a watch whose new tokens are all refused logs in less and less often", async (t) => {
   let logins = 0;

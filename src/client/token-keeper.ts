@@ -74,8 +74,8 @@ export class TokenKeeper {
         throw new EtcdError("NotConnected", GrpcCode.Unavailable, "the login got no answer in time", options);
       }
       const mapped = errorOfStatus({ code, message: details, trailers, unprocessed });
-      // The leader hands over. Unavailable is what all who need a token try again after.
-      if (mapped.kind === "ProposalDropped")
+      // The leader hands over, or the member is overloaded. Unavailable is what all who need a token try again after.
+      if (mapped.kind === "ProposalDropped" || mapped.kind === "RequestTooManyRequests")
         throw new EtcdError(mapped.kind, GrpcCode.Unavailable, details, { unprocessed: true, cause: error });
       // Credentials for a server without authentication do no harm, as in clientv3.
       if (mapped.kind !== "AuthNotEnabled")
