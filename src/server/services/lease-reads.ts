@@ -59,6 +59,8 @@ export class LeaseReads {
     return answerOfLeader(this.#member, {
       here: async () => {
         await committedApplied(this.#member);
+        // DIVERGES: as for a renewal, a successor may have granted it.
+        if (!this.#member.state.lessor.has(request.id)) await this.#member.linearizableRead(call);
         return this.#inLine(this.#listedKeys(request), call, () => this.#timeToLiveHere(request));
       },
       check: () => undefined,

@@ -194,6 +194,8 @@ export class MemberLeaseServer implements LeaseServer {
     const member = this.#member;
     const { lessor } = member.state;
     if (!lessor.has(id) || !member.config.features.FastLeaseKeepAlive) await committedApplied(member);
+    // DIVERGES: etcd's leader denies at once. One that is cut off knows nothing of what its successor has granted.
+    if (!lessor.has(id)) await member.linearizableRead();
     check();
     for (;;) {
       const renewed = lessor.renew(id, member.clock.now());
