@@ -44,7 +44,7 @@ export class Lease {
   checkpointTimer: DueTimer<Lease> | undefined;
   /** Undefined until the first. */
   keys: LeaseKeys | undefined;
-  waiters: RevocationWaiter[] | undefined;
+  waiters: Set<RevocationWaiter> | undefined;
 
   constructor(term: PrimaryTerm, id: bigint, ttlSeconds: number, remainingTtlSeconds: number) {
     this.#term = term;

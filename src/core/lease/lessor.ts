@@ -186,13 +186,14 @@ export class Lessor implements LeaseHooks {
     return { kind: "renewed", ttlSeconds: lease.ttlSeconds };
   }
 
-  /** After a renew that gave "expired": calls back when the lease is revoked, or this member stops being the primary. */
-  awaitRevocation(id: bigint, waiter: RevocationWaiter): void {
+  /** After a renew that gave "expired": calls back when the lease is revoked, or this member stops being the primary. The returned function ends the wait. */
+  awaitRevocation(id: bigint, waiter: RevocationWaiter): () => void {
     const lease = this.#leases.get(id);
     assert(lease !== undefined && this.#primary, "only an expired lease of the primary is waited for");
-    lease.waiters ??= [];
-    lease.waiters.push(waiter);
+    lease.waiters ??= new Set();
+    lease.waiters.add(waiter);
     this.#awaited.add(lease);
+    return () => void lease.waiters?.delete(waiter);
   }
 
   lookup(id: bigint): Lease | undefined {

@@ -7,6 +7,7 @@ import { LEASE_COST_BYTES } from "../../core/apply/quota-cost.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { type AttachedKeys, refuseLeaseRenew } from "../../core/auth/request-permission.ts";
+import type { RevocationOutcome } from "../../core/lease/lease.ts";
 import { CheckpointClearing } from "../../core/lease/lease-checkpoints.ts";
 import type { LeaseTime } from "../../core/lease/lease-time.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
@@ -31,6 +32,8 @@ import { LeaseReads } from "./lease-reads.ts";
 
 /** Each takes some kilobytes, and looks for a leader again and again while there is none. */
 const WAITING_RENEWALS_MAX = 4096;
+/** How often a renewal of an expired lease looks whether its client is still there. Under the alarm CORRUPT no lease is revoked, maybe for hours. */
+const REVOCATION_WAIT_MS = 1000;
 
 /** A call, or what stands for one: which trace it belongs to, and whether anybody still waits. */
 export type LeaseCall = Pick<ServerCall, "span"> & AskingCall;
@@ -116,7 +119,7 @@ export class MemberLeaseServer implements LeaseServer {
             settle(ttlSeconds, error);
           };
     if (this.#renewAtOnce(id, identity, end)) return;
-    this.renew(id, identity).then(
+    this.renew(id, identity, call).then(
       (ttlSeconds) => end(ttlSeconds, undefined),
       (error: unknown) => end(0, error instanceof EtcdError ? error : textError(GrpcCode.Unknown, String(error))),
     );
@@ -140,9 +143,9 @@ export class MemberLeaseServer implements LeaseServer {
   }
 
   /** Renews here when this member leads, else asks the leader. Rejects with EtcdError. */
-  renew(id: bigint, identity: AuthInfo | undefined): Promise<number> {
+  renew(id: bigint, identity: AuthInfo | undefined, call?: ServerCall): Promise<number> {
     this.#waitingRenewals++;
-    return this.#renew(id, () => this.#checkRenew(id, identity)).finally(() => this.#waitingRenewals--);
+    return this.#renew(id, () => this.#checkRenew(id, identity), call).finally(() => this.#waitingRenewals--);
   }
 
   hasRoomForRenewals(): boolean {
@@ -167,9 +170,10 @@ export class MemberLeaseServer implements LeaseServer {
     });
   }
 
-  #renew(id: bigint, check: () => void): Promise<number> {
+  #renew(id: bigint, check: () => void, call?: ServerCall): Promise<number> {
     return answerOfLeader(this.#member, {
-      here: async () => ((await this.#member.leadership.confirm()) ? await this.#renewHere(id, check) : undefined),
+      here: async () =>
+        (await this.#member.leadership.confirm()) ? await this.#renewHere(id, check, call) : undefined,
       check,
       ask: (peerUrls, isWanted) => this.#forwardedTo(peerUrls).renewals.renew(id, isWanted),
     });
@@ -189,8 +193,8 @@ export class MemberLeaseServer implements LeaseServer {
     throwRefusal(refuseLeaseRenew(this.#member.state.auth, identity, this.#attachedKeys, id));
   }
 
-  /** Undefined: no longer the primary. */
-  async #renewHere(id: bigint, check: () => void): Promise<number | undefined> {
+  /** Undefined: no longer the primary, or the lease has expired and is still there. Only an open call waits for its revocation however long that takes. */
+  async #renewHere(id: bigint, check: () => void, call: ServerCall | undefined): Promise<number | undefined> {
     const member = this.#member;
     const { lessor } = member.state;
     if (!lessor.has(id) || !member.config.features.FastLeaseKeepAlive) await committedApplied(member);
@@ -207,14 +211,29 @@ export class MemberLeaseServer implements LeaseServer {
         case "notPrimary":
           return undefined;
         case "expired": {
-          const outcome = await new Promise<string>((resolve) => lessor.awaitRevocation(id, { settled: resolve }));
+          const outcome = await this.#revocation(id);
           if (outcome === "revoked") throw etcdError("LeaseNotFound");
-          return undefined;
+          if (outcome === "demoted" || call === undefined || call.finished) return undefined;
+          break;
         }
         case "checkpointed":
           await this.#clear(new CheckpointClearing(lessor.lookup(id)!));
       }
     }
+  }
+
+  /** Undefined: not within {@link REVOCATION_WAIT_MS}. */
+  #revocation(id: bigint): Promise<RevocationOutcome | undefined> {
+    const { clock, state } = this.#member;
+    return new Promise((resolve) => {
+      const settled = (outcome?: RevocationOutcome): void => {
+        forget();
+        timer.cancel();
+        resolve(outcome);
+      };
+      const forget = state.lessor.awaitRevocation(id, { settled });
+      const timer = clock.setTimer(REVOCATION_WAIT_MS, () => settled());
+    });
   }
 
   /** Before a lease is prolonged for good, the followers must forget its remaining time. */
