@@ -98,3 +98,30 @@ test("a second snapshot may come while the database that the first one replaces 
   assert.equal(follower.running?.member, member);
   await checkSame(cluster, leader, follower);
 });
+
+test("a defragmentation that is asked for meanwhile is made of the new database", async () => {
+  const { cluster, leader, follower } = await installingFollower(1);
+  const { member, maintenance } = follower.running!;
+  const before = member.state;
+  await cluster.await(maintenance.defragment(), 2 * INSTALLATION_MS, "the defragmentation");
+  assert.notEqual(member.state, before);
+  await checkSame(cluster, leader, follower);
+});
+
+test("a defragmentation that the installation interrupts begins again with the new database", async () => {
+  const { cluster, leader, follower } = await laggingFollower(1);
+  const { member, maintenance } = follower.running!;
+  const before = member.state;
+  follower.disk.inject({ operations: ["write"], path: "db.tmp", stallMs: 3000 });
+  await cluster.await(maintenance.defragment(), 10_000, "the defragmentation");
+  assert.notEqual(member.state, before);
+  await checkSame(cluster, leader, follower);
+});
+
+test("a defragmentation that waits for the installation hears that the member stops", async () => {
+  const { cluster, follower } = await installingFollower(1);
+  const { maintenance, stop } = follower.running!;
+  const refused = assert.rejects(maintenance.defragment(), { kind: "Stopped" });
+  await cluster.run(100);
+  await cluster.await(Promise.all([refused, stop()]), 2 * INSTALLATION_MS, "the stop");
+});

@@ -85,10 +85,10 @@ test("a defragmentation that is under way when a snapshot of the leader is insta
   for (let seed = 1; seed <= 16; seed++) {
     const { cluster, leader, follower } = await laggingFollower(seed);
     const target = leader.running!.member.appliedIndex;
-    const { member, maintenance } = follower.running!;
+    const { member } = follower.running!;
     // It takes so long that it ends at one moment or another of the installation.
     follower.disk.inject({ operations: ["write"], path: "db.tmp", times: 1000, stallMs: seed / 40 });
-    maintenance.defragment().catch(() => refused++);
+    member.state.backend.defragment().catch(() => refused++);
     assert.ok(await cluster.runUntil(() => member.appliedIndex >= target, 10_000));
     await cluster.run(3000);
     assert.equal(follower.end, undefined);

@@ -29,7 +29,8 @@ import {
   type ResponseHeader,
   type StatusResponse,
 } from "../../proto/generated/rpc.ts";
-import { BackendOutOfSpaceError, BoltDamagedError } from "../../storage/bolt/errors.ts";
+import { DefragmentationCancelledError } from "../../storage/bolt/defragment.ts";
+import { BackendClosedError, BackendOutOfSpaceError, BoltDamagedError } from "../../storage/bolt/errors.ts";
 import type { BoltSnapshot } from "../../storage/bolt/snapshot.ts";
 import { toldAlarms } from "../apply/no-space-alarm.ts";
 import { entryCheck } from "../entry-check.ts";
@@ -94,7 +95,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     const announce = config.features.StopGRPCServiceOnDefrag;
     if (announce) this.#health.setStatus(ServingStatus.NOT_SERVING, "defrag is active");
     try {
-      await this.#defragmentInRoom();
+      await this.#defragmentNewest();
     } catch (error) {
       logger.warn("failed to defragment", { error: String(error) });
       throw error;
@@ -102,6 +103,21 @@ export class MemberMaintenanceServer implements MaintenanceServer {
       if (announce) this.#health.setStatus(ServingStatus.SERVING);
     }
     logger.info("finished defragment");
+  }
+
+  /** A database that a snapshot of the leader replaces is not defragmented any more. The one that takes its place is, then. */
+  async #defragmentNewest(): Promise<void> {
+    const member = this.#member;
+    for (;;) {
+      const { state } = member;
+      try {
+        return await this.#defragmentInRoom();
+      } catch (error) {
+        if (!(error instanceof BackendClosedError || error instanceof DefragmentationCancelledError)) throw error;
+      }
+      while (member.state === state && !member.isStopping) await sleep(member.clock, member.config.heartbeatIntervalMs);
+      if (member.isStopping) throw etcdError("Stopped");
+    }
   }
 
   async #defragmentInRoom(): Promise<void> {
