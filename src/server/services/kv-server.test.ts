@@ -249,3 +249,18 @@ test("on a congested connection, a read of one key waits if its order may find a
   assert.equal(waits({}), false);
   assert.equal(waits({ sortOrder: SortOrder.DESCEND }), true);
 });
+
+test("a physical compaction is not waited for when its client has gone", { timeout: 5000 }, async (t) => {
+  const call = new FakeCall();
+  const job = { isDone: false };
+  t.after(() => Object.assign(job, { isDone: true }));
+  const member = {
+    clock: new NodeClock(),
+    config: { maxTxnOps: 128 },
+    proposer: { request: async () => ({ applied: { compaction: job } }) },
+  };
+  const server = new MemberKvServer(member as unknown as Member);
+  const answer = server.compact({ revision: 5, physical: true }, undefined, undefined, call);
+  call.cancel();
+  await assert.rejects(answer, { kind: "Canceled" });
+});

@@ -146,6 +146,7 @@ export class MemberKvServer implements KvServer {
       // A snapshot of the leader may replace the database: its own compaction goes on there.
       while (!job.isDone && member.state === state) {
         if (member.isStopping) throw etcdError("Stopped");
+        if (call?.cancelled) throw etcdError("Canceled");
         await sleep(member.clock, COMPACTION_POLL_MS);
       }
       // The deletions are done, but may not be durable: a crash now would bring the entries back until the compaction is resumed.
