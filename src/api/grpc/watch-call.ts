@@ -243,17 +243,20 @@ export class WatchCall implements WatchSignals {
       if (request.key.length === 0) request.key = new Uint8Array(1);
       const refusal = error ?? this.#service.server.checkWatch(identity, request.key, request.rangeEnd);
       if (refusal === undefined) {
-        if (identity !== undefined && this.#caller === undefined) {
-          this.#caller = identity;
-          // DIVERGES: clientv3 puts all its watches on one stream, with the token of the first. Once that has ended, etcd refuses every further watch.
-          this.#releaseToken = this.#service.gate.holdToken(this.#call);
-        }
+        this.#allowed(identity);
         this.#start(request);
       } else this.#hub.refuse(this.#stream, refusalText(refusal));
       this.#isVerifying = false;
       if (isLater) this.#handleBacklog();
     });
     isLater = true;
+  }
+
+  #allowed(identity: AuthInfo | undefined): void {
+    if (identity === undefined || this.#caller !== undefined) return;
+    this.#caller = identity;
+    // DIVERGES: clientv3 puts all its watches on one stream, with the token of the first. Once that has ended, etcd refuses every further watch.
+    this.#releaseToken = this.#service.gate.holdToken(this.#call);
   }
 
   #start(request: WatchCreateRequest): void {
@@ -286,7 +289,8 @@ export class WatchCall implements WatchSignals {
       for (const { id, key, end } of this.#stream.watchers.values()) {
         const rangeEnd = end === undefined ? "" : end === END_OF_KEYS ? "\0" : end;
         const refusal = error ?? this.#service.server.checkWatch(identity, latin1Bytes(key), latin1Bytes(rangeEnd));
-        if (refusal !== undefined) this.#hub.cancel(this.#stream, id, refusalText(refusal));
+        if (refusal === undefined) this.#allowed(identity);
+        else this.#hub.cancel(this.#stream, id, refusalText(refusal));
       }
     };
     // The token has done its part: it may have ended since, and a signed one names the revision of its login.

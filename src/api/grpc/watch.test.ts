@@ -255,6 +255,22 @@ test("a watch goes on when its caller's token has ended, as long as the caller m
   assert.deepEqual(received(call), ["0:1 created", "0:2 k@2"]);
 });
 
+test("so does a watch that began before its member had applied the enabling of authentication", () => {
+  const w = new World();
+  const call = w.open();
+  request(call, create({}));
+  w.gate.identity = { username: "alice", revision: 5 };
+  w.service.recheckPermissions(5);
+  w.gate.error = etcdError("InvalidAuthToken");
+  w.service.recheckPermissions(6);
+  w.put({ key: "k", value: "1" });
+  w.clock.settle();
+  assert.deepEqual(received(call), ["0:1 created", "0:2 k@2"]);
+  assert.equal(w.gate.holding, 1);
+  call.cancel();
+  assert.equal(w.gate.holding, 0);
+});
+
 test("progress comes on request, and by itself for watches that asked for it, at an interval with jitter", () => {
   const w = new World();
   const call = w.open();
