@@ -11,12 +11,14 @@ import {
   LeaseService,
   RangeResponse,
   WatchRequest,
+  WatchResponse,
   WatchService,
 } from "../proto/generated/rpc.ts";
 import type { KvLayer } from "./kv/kv-layer.ts";
 import { leaseProxy } from "./lease/lease-proxy.ts";
 import { ProxyCounters } from "./proxy-counters.ts";
 import type { Upstream } from "./upstream.ts";
+import type { StartWatch } from "./watch/watch-broadcast.ts";
 import { watchProxy } from "./watch/watch-proxy.ts";
 
 const REQUESTS = 1000;
@@ -33,7 +35,10 @@ function openStream(methods: ReadonlyMap<string, GrpcMethod>, path: string): Fak
 test("who asks for watches that the cluster does not answer is read no further until it does", async () => {
   const waiting: ((reply: RangeResponse) => void)[] = [];
   const kv = { range: () => new Promise((resolve) => waiting.push(resolve)) } as unknown as KvLayer;
-  const start = (): { cancel(): void } => ({ cancel: () => undefined });
+  const start: StartWatch = (_request, listener) => {
+    queueMicrotask(() => listener.onResponse(WatchResponse.create({ created: true })));
+    return { cancel: () => undefined };
+  };
   const methods = watchProxy({
     start,
     kv,

@@ -22,6 +22,7 @@ test("a member joins also while the name of another one, which is down, cannot b
     name: "m2",
     initialCluster: new Map(urls.map((url, i) => [`m${i}`, [url]])),
     initialClusterToken: "t",
+    maxLearners: 1,
     electionTicks: 10,
     heartbeatIntervalMs: 100,
   } as Partial<MemberConfig> as MemberConfig;
