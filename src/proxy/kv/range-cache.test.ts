@@ -141,3 +141,14 @@ test("a caller with or without a token may lose its permission: what it read at 
     assert.equal(answer(cache, read("a", "", 5), token), undefined);
   }
 });
+
+test("a compaction is known for a second: the cluster may be restored to an earlier revision", () => {
+  const clock = new HandClock();
+  const cache = new RangeCache(clock);
+  cache.add(read("a", "", 3), "", utf8("old"));
+  cache.compact(500);
+  clock.advance(1000);
+  assert.equal(answer(cache, read("a", "", 3)), undefined);
+  cache.compact(5);
+  assert.deepEqual([answer(cache, read("a", "", 4)), answer(cache, read("a", "", 6))], ["compacted", undefined]);
+});

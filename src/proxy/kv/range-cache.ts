@@ -49,7 +49,8 @@ export class RangeCache {
   readonly #entriesMax: number;
   readonly #bytesMax: number;
   #bytes: number;
-  #compactRevision: number;
+  /** The last one through this proxy, and the clock time until which it is relied on. */
+  #compaction: { readonly revision: number; readonly endMs: number } | undefined;
 
   constructor(clock: Clock, entriesMax: number = ENTRIES_MAX, bytesMax: number = BYTES_MAX) {
     this.#entries = new Map();
@@ -60,7 +61,7 @@ export class RangeCache {
     this.#entriesMax = entriesMax;
     this.#bytesMax = bytesMax;
     this.#bytes = 0;
-    this.#compactRevision = -1;
+    this.#compaction = undefined;
   }
 
   get size(): number {
@@ -145,9 +146,14 @@ export class RangeCache {
       if (entry.isCurrent && entry.start < end && start < entry.end) this.#drop(entry);
   }
 
-  /** Revisions before this one are gone. */
+  /** Revisions before this one are gone. Known for as long as a reply: the cluster may be restored to an earlier revision. */
   compact(revision: number): void {
-    this.#compactRevision = Math.max(this.#compactRevision, revision);
+    if (revision > this.#compactRevision) this.#compaction = { revision, endMs: this.#clock.now() + AGE_MS_MAX };
+  }
+
+  get #compactRevision(): number {
+    const compaction = this.#compaction;
+    return compaction !== undefined && this.#clock.now() < compaction.endMs ? compaction.revision : -1;
   }
 
   #drop(entry: Entry | undefined): void {
