@@ -52,7 +52,6 @@ export class WatchBroadcast {
     const awaitsNow = this.nextRevision === 0 && watch.nextRevision !== 0;
     if (isTooFar || awaitsNow) return false;
     this.receivers.add(watch);
-    if (this.hasStarted) watch.announce();
     return true;
   }
 

@@ -16,13 +16,13 @@ import { ProxyCounters } from "../proxy-counters.ts";
 import type { UpstreamListener } from "./upstream-watches.ts";
 import { watchProxy } from "./watch-proxy.ts";
 
-/** A client's stream with one request, and the watches that the cluster was asked for. */
+/** A client's stream with one request, and the watches that the cluster has. */
 async function watching(createRequest: Partial<WatchCreateRequest>): Promise<[FakeCall, UpstreamListener[]]> {
   const upstream: UpstreamListener[] = [];
   const method = watchProxy({
     start: (_options, listener) => {
       upstream.push(listener);
-      return { cancel: () => undefined };
+      return { cancel: () => void upstream.splice(upstream.indexOf(listener), 1) };
     },
     kv: { range: async () => undefined } as unknown as KvLayer,
     counters: new ProxyCounters(),
@@ -48,4 +48,14 @@ test("a client for which too much waits loses its stream with the code at which 
   Object.assign(call, { bufferedBytes: 65 << 20 });
   upstream[0]!.onResponse(WatchResponse.create({ header: ResponseHeader.create({ revision: 1 }), created: true }));
   assert.equal(call.error?.code, GrpcCode.Unavailable);
+});
+
+test("a watch whose confirmation is too much for its stream leaves the watch that it has joined", async () => {
+  const createRequest = { key: Uint8Array.of(1), startRevision: 5 };
+  const [call, upstream] = await watching(createRequest);
+  upstream[0]!.onResponse(WatchResponse.create({ header: ResponseHeader.create({ revision: 1 }), created: true }));
+  Object.assign(call, { bufferedBytes: 65 << 20 });
+  call.onMessage!(WatchRequest.encode({ createRequest }));
+  await turn();
+  assert.deepEqual([call.error?.code, upstream.length], [GrpcCode.Unavailable, 0]);
 });

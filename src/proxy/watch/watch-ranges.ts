@@ -45,6 +45,8 @@ export class WatchRanges {
     for (const broadcast of group) {
       if (!broadcast.join(watch)) continue;
       this.#broadcastOf.set(watch, broadcast);
+      // Last: it may end the client's stream, which removes the watch.
+      if (broadcast.hasStarted) watch.announce();
       return;
     }
     const broadcast = new WatchBroadcast(watch, this.#start, this.#counters, this.#eventsOf(id));
