@@ -166,3 +166,14 @@ test("a range is not deleted before its owners have let go, though the watch tha
   }
   assert.equal(isDeleting(), true);
 });
+
+test("a key whose leasing key was deleted during its read is not owned: writers would ask nobody", async (t) => {
+  const proxy = await leasing(t);
+  void proxy.read();
+  const deletion = Event.create({ type: EventType.DELETE, kv: revoked(11, 0n) });
+  proxy.watches[0]!.listener.onResponse(rpc.WatchResponse.create({ events: [deletion] }));
+  await proxy.answer(0, 10);
+  assert.equal(await Promise.race([proxy.read(), nextTurn()]), undefined);
+  await proxy.answer(1, 12);
+  assert.equal(await proxy.read(), "owned");
+});

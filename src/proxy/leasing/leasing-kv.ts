@@ -52,7 +52,7 @@ const REVOKED_AT_ONCE = 100;
 
 /** A read that is about to own a key. */
 interface Attempt {
-  /** The key was asked for as of this revision; 0: it was not. */
+  /** The key was asked for, or its leasing key deleted, at this revision; 0: neither. */
   revokedRevision: number;
 }
 
@@ -80,6 +80,7 @@ export class LeasingKv implements KvLayer {
       {
         onRevoked: (key, revision) => void this.#giveUp(key, revision),
         onReleased: (key, revision) => {
+          this.#spoilAttempts(key, revision);
           if ((this.#cache.get(key)?.revision ?? revision) < revision) this.#cache.evict(key);
         },
         onLost: () => this.#cache.clear(),
@@ -259,8 +260,7 @@ export class LeasingKv implements KvLayer {
 
   /** Forgets the value and deletes the leasing key that was there at the revision. */
   async #giveUp(key: string, revision: number): Promise<void> {
-    for (const attempt of this.#attempts.get(key) ?? [])
-      attempt.revokedRevision = Math.max(attempt.revokedRevision, revision);
+    this.#spoilAttempts(key, revision);
     this.#cache.evict(key);
     this.#noteGivenUp(key);
     const leasingKey = this.#leasing.key(latin1Bytes(key));
@@ -269,6 +269,11 @@ export class LeasingKv implements KvLayer {
       success: [RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key: leasingKey }) })],
     });
     await this.#session.insist(() => this.#below.txn(request, OWN_SCOPE));
+  }
+
+  #spoilAttempts(key: string, revision: number): void {
+    for (const attempt of this.#attempts.get(key) ?? [])
+      attempt.revokedRevision = Math.max(attempt.revokedRevision, revision);
   }
 
   #giveUpOwn(owned: OwnedKey): Promise<void> {
