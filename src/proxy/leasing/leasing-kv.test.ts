@@ -162,7 +162,7 @@ test("a range is not deleted before its owners have let go, though the watch tha
     assert.equal(isDeleting(), false);
     await proxy.answer(number, 100 + number);
     end(proxy.watches.at(-1)!.listener);
-    await nextTurn();
+    await proxy.wait();
   }
   assert.equal(isDeleting(), true);
 });
@@ -176,4 +176,16 @@ test("a key whose leasing key was deleted during its read is not owned: writers 
   assert.equal(await Promise.race([proxy.read(), nextTurn()]), undefined);
   await proxy.answer(1, 12);
   assert.equal(await proxy.read(), "owned");
+});
+
+test("a write whose watch is refused pauses before it asks the owner again, which is a write too", async (t) => {
+  const proxy = await leasing(t);
+  void proxy.kv.put(PUT, scope());
+  await proxy.answer(0, 100, revoked(7, 6n));
+  await proxy.answer(1, 101);
+  proxy.watches[1]!.listener.onRefused(NO_LEADER);
+  await nextTurn();
+  assert.equal(proxy.txns.length, 2);
+  await proxy.wait();
+  assert.equal(proxy.txns.length, 3);
 });

@@ -13,6 +13,7 @@
  * with leases give the key up: what it is then is not known here. So do deletions, and puts with another token.
  */
 import { END_OF_KEYS, endOfRange, latin1, latin1Bytes, prefixRangeEnd, utf8 } from "../../base/bytes.ts";
+import { sleep } from "../../io/clock.ts";
 import type { KeyValue } from "../../proto/generated/kv.ts";
 import {
   type CompactionRequest,
@@ -49,6 +50,8 @@ const BACKOFF_MS = 2000;
 const BACKOFF_GROWTH_MAX = 16;
 /** Leasing keys that are asked for together. One after the other, the first would be owned again before the last is free. */
 const REVOKED_AT_ONCE = 100;
+/** Before an owner is asked again, which is a write: a member without a leader refuses the watch at once. */
+const REVOKE_RETRY_MS = 100;
 
 /** A read that is about to own a key. */
 interface Attempt {
@@ -255,6 +258,7 @@ export class LeasingKv implements KvLayer {
     for (;;) {
       const { succeeded, header } = await this.#below.txn(request, scope);
       if (!succeeded || (await untilDeleted(this.#options.start, kv.key, header!.revision, scope))) return;
+      await sleep(this.#options.clock, REVOKE_RETRY_MS);
     }
   }
 
