@@ -69,6 +69,15 @@ export class SharedStream {
     if (this.#call === undefined) this.#open();
   }
 
+  /** Leaves the open stream for one at the next endpoint in turn. */
+  move(): void {
+    const call = this.#call;
+    if (call === undefined) return;
+    this.#call = undefined;
+    call.cancel();
+    this.#open();
+  }
+
   /** For good. */
   close(): void {
     this.#closed = true;

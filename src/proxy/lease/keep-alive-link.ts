@@ -2,8 +2,11 @@
  * One stream of lease renewals at the cluster for the clients of one token. Renewals of one lease that are asked for while one is under way share the next
  * one: a client counts the time of its lease from when it asked, and the renewal under way may have been done before that. What was not answered when the stream breaks is
  * asked again: to renew twice does no harm.
+ *
+ * A member that is paused or switched off ends no stream, and a client that connects again gets the same one. So a silent stream moves to another endpoint.
  */
 import type { GrpcCode } from "../../base/grpc-code.ts";
+import type { Timer } from "../../io/clock.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../../proto/generated/rpc.ts";
 import type { CallScope } from "../call-scope.ts";
 import { SharedStream, type StreamOwner } from "../shared-stream.ts";
@@ -26,21 +29,30 @@ interface Waiting {
 }
 
 const RETRY_MS = 500;
+/** For any answer. It doubles while none comes: the cluster may only be slow. */
+const PATIENCE_MIN_MS = 1000;
+const PATIENCE_MAX_MS = 8000;
 
 export class KeepAliveLink implements StreamOwner {
+  readonly #upstream: Upstream;
   readonly #stream: SharedStream;
   readonly #onUnused: () => void;
   /** By lease, while a renewal is under way. */
   readonly #waiting: Map<bigint, Waiting>;
   readonly #renewers: Set<Renewer>;
+  #patience: Timer | undefined;
+  #answers: number;
 
   /** `onUnused`: the last client has left, and the link is not used again. */
   constructor(upstream: Upstream, scope: CallScope, onUnused: () => void) {
     const { path } = LeaseService.leaseKeepAlive;
+    this.#upstream = upstream;
     this.#stream = new SharedStream(upstream, { path, scope, retryMinMs: RETRY_MS, retryMaxMs: RETRY_MS }, this);
     this.#onUnused = onUnused;
     this.#waiting = new Map();
     this.#renewers = new Set();
+    this.#patience = undefined;
+    this.#answers = 0;
   }
 
   join(renewer: Renewer): void {
@@ -50,11 +62,13 @@ export class KeepAliveLink implements StreamOwner {
   /** What it waited for is not looked for: while the cluster does not answer thousands may wait, and leave together. */
   leave(renewer: Renewer): void {
     if (!this.#renewers.delete(renewer) || this.#renewers.size > 0) return;
+    this.#patience?.cancel();
     this.#stream.close();
     this.#onUnused();
   }
 
   renew(id: bigint, renewer: Renewer): void {
+    if (this.#patience === undefined) this.#expectAnswer(PATIENCE_MIN_MS);
     const waiting = this.#waiting.get(id);
     if (waiting === undefined) {
       this.#askFor(id, [renewer]);
@@ -63,6 +77,17 @@ export class KeepAliveLink implements StreamOwner {
     waiting.next.push(renewer);
     // It may have broken when nobody needed it any more.
     this.#stream.wake();
+  }
+
+  #expectAnswer(patienceMs: number): void {
+    const answers = this.#answers;
+    this.#patience = this.#upstream.clock.setTimer(patienceMs, () => {
+      this.#patience = undefined;
+      if (!this.needsStream()) return;
+      const isSilent = this.#answers === answers;
+      if (isSilent && this.#upstream.endpoints.length > 1) this.#stream.move();
+      this.#expectAnswer(isSilent ? Math.min(2 * patienceMs, PATIENCE_MAX_MS) : PATIENCE_MIN_MS);
+    });
   }
 
   #ask(id: bigint): void {
@@ -93,6 +118,7 @@ export class KeepAliveLink implements StreamOwner {
   }
 
   onMessage(message: Uint8Array): void {
+    this.#answers++;
     const { id } = LeaseKeepAliveResponse.decode(message);
     const waiting = this.#waiting.get(id);
     if (waiting === undefined) return;
@@ -104,6 +130,7 @@ export class KeepAliveLink implements StreamOwner {
     const refused = [...this.#renewers];
     this.#renewers.clear();
     this.#waiting.clear();
+    this.#patience?.cancel();
     this.#onUnused();
     for (const renewer of refused) renewer.onRefused(status);
   }
