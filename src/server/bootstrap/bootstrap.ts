@@ -173,6 +173,8 @@ async function restartFromLog(
   let hardState: HardState = knownCommitted(contents.hardState, entries);
   if (config.forceNewCluster)
     ({ hardState, entries } = await forceNewCluster(environment, wal, { hardState, entries, memberId, database }));
+  // A snapshot of these entries counts at the next start only with this commit index before it.
+  if (hardState.commit > (contents.hardState?.commit ?? 0)) await wal.save(hardState, []);
   logger.info(config.forceNewCluster ? "forcing restart member" : "restarting local member", {
     "cluster-id": idHex(clusterId),
     "local-member-id": idHex(memberId),

@@ -1,0 +1,56 @@
+/** A member whose last write has left entries in the log, and not the hard state behind them. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type Entry, EntryType } from "../../src/core/raft/types.ts";
+import { CONFIG, type SimulatedCluster } from "./cluster.ts";
+import { checkSame } from "./lagging-follower.ts";
+import type { SimulatedNode } from "./node.ts";
+import { clusterOf, put } from "./serving-cluster.ts";
+
+const WHOLE_LOG = {
+  strictReconfigCheck: false,
+  snapshotCatchupEntries: 5000,
+  features: { ...CONFIG.features, InitialCorruptCheck: false },
+};
+
+const isChange = ({ type }: Entry): boolean => type === EntryType.EntryConfChange;
+
+/** The power fails in the first write that has such an entry. */
+async function tear(cluster: SimulatedCluster, node: SimulatedNode, isLast: (entry: Entry) => boolean): Promise<void> {
+  const { log } = node.running!.member.raft;
+  const append = log.append.bind(log);
+  log.append = (hardState, entries, isAlone) => {
+    if (!entries.some(isLast)) return append(hardState, entries, isAlone);
+    log.append = () => new Promise(() => undefined);
+    void append(undefined, entries, isAlone)!.then(() => cluster.crash(node, true));
+    return new Promise(() => undefined);
+  };
+  assert.ok(await cluster.runUntil(() => !node.alive, 5000));
+}
+
+/** Two changes of the configuration that change nothing. */
+async function updateTwice(cluster: SimulatedCluster, { running, peerUrls }: SimulatedNode): Promise<void> {
+  for (let i = 0; i < 2; i++)
+    await cluster.await(running!.cluster.updateMember(running!.member.memberId, peerUrls), 3000, "an update");
+}
+
+test("a member starts again behind its snapshot of entries that the log did not say were committed", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, WHOLE_LOG);
+  const torn = cluster.nodes.find((node) => node !== leader)!;
+  await cluster.run(1000);
+  cluster.network.isolate(torn);
+  // More than the first segment has room for.
+  for (let i = 0; i < 70; i++) await put(cluster, leader, "key", "v".repeat(5000));
+  await updateTwice(cluster, leader);
+  cluster.network.rejoin(torn);
+  await tear(cluster, torn, isChange);
+  cluster.network.isolate(torn);
+  cluster.start(torn);
+  await cluster.run(5000);
+  const names = await cluster.await(torn.disk.list("data/member/wal"), 1000, "the files");
+  assert.ok(!names.some((name) => name.startsWith("0000000000000000-")), "the first segment is purged");
+  cluster.crash(torn, false);
+  cluster.network.rejoin(torn);
+  cluster.start(torn);
+  await checkSame(cluster, leader, torn);
+});
