@@ -5,7 +5,7 @@ import { SimulatedDisk } from "../../../test/sim/disk.ts";
 import { SeededRandom } from "../../../test/sim/random.ts";
 import { MemoryDisk } from "../../../test/support/memory-disk.ts";
 import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
-import { type Entry, EntryType, type Snapshot } from "../../core/raft/types.ts";
+import { type Entry, EntryType, type HardState, type Snapshot } from "../../core/raft/types.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { BoltFile } from "../../storage/bolt/bolt-file.ts";
 import { Wal } from "../../storage/wal/wal.ts";
@@ -72,6 +72,23 @@ test("an own snapshot that is saved late does not come behind a newer one of the
     assert.equal(known.ok && known.snapshots.at(-1)?.index, 10, "etcd starts from the last one");
     const read = await readWal(disk, DIRS.wal, { index: 10, term: 1 });
     assert.deepEqual(read.ok && read.contents.entries.map(({ index }) => index), [11]);
+  }));
+
+test("a snapshot of the leader counts before the entries that came with it: a torn write leaves no gap", (t) =>
+  withFiles(async (files, wal, disk) => {
+    await wal.save({ term: 1, vote: 1n, commit: 2 }, [entryAt(1), entryAt(2)]);
+    const save = wal.save.bind(wal);
+    // The first entry is the last record that gets to the disk.
+    t.mock.method(wal, "save", (state: HardState, entries: Entry[]) =>
+      entries.length === 0 ? save(state, []) : save(undefined, entries.slice(0, 1)),
+    );
+    await files.saveReceived(snapshotAt(10), { term: 1, vote: 1n, commit: 12 }, [entryAt(11), entryAt(12)]);
+    await wal.close();
+    const known = await validSnapshotEntries(disk, DIRS.wal);
+    assert.ok(known.ok);
+    const read = await readWal(disk, DIRS.wal, known.snapshots.at(-1)!);
+    assert.deepEqual(read.ok ? read.contents.entries.map(({ index }) => index) : read.problem.kind, [11]);
+    assert.equal(read.ok && read.contents.hardState?.commit, 10);
   }));
 
 test("a snapshot of the leader whose turn comes when the member has stopped leaves no file", () =>

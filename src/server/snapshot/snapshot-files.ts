@@ -99,9 +99,12 @@ export class SnapshotFiles {
     this.#saving = saved.catch(() => undefined);
     await saved;
     await this.#record(snapshot);
+    const { index } = snapshot.metadata!;
+    // A torn write may leave the entries without the hard state behind them: they would not continue the old log.
+    if (hardState !== undefined && entries.length > 0) await this.#wal.save({ ...hardState, commit: index }, []);
     await this.#wal.save(hardState, entries);
     await this.#wal.sync();
-    await this.#wal.releaseTo(snapshot.metadata!.index);
+    await this.#wal.releaseTo(index);
   }
 
   /** Before the log is closed, and when nobody sends anything any more: no file is written when this resolves. */
