@@ -1,9 +1,14 @@
 /** A member whose last write has left entries in the log, and not the hard state behind them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+// Loaded by the server when it is wanted: that would take time that is not simulated.
+import "../../src/server/bootstrap/force-new-cluster.ts";
+import { createMember } from "../../src/core/membership/member.ts";
 import { type Entry, EntryType } from "../../src/core/raft/types.ts";
+import type { RunningMember } from "../../src/server/running-member.ts";
 import { CONFIG, type SimulatedCluster } from "./cluster.ts";
 import { checkSame } from "./lagging-follower.ts";
+import { memberNetwork } from "./member-network.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, put } from "./serving-cluster.ts";
 
@@ -34,6 +39,14 @@ async function updateTwice(cluster: SimulatedCluster, { running, peerUrls }: Sim
     await cluster.await(running!.cluster.updateMember(running!.member.memberId, peerUrls), 3000, "an update");
 }
 
+function startForced(cluster: SimulatedCluster, node: SimulatedNode): Promise<RunningMember> {
+  for (const other of cluster.alive) cluster.crash(other, false);
+  // The checkers know only the cluster that is lost.
+  node.onStart = undefined;
+  const options = { network: memberNetwork(cluster.network, node), config: { forceNewCluster: true } };
+  return cluster.await(node.start(options), 30_000, "the start");
+}
+
 test("a member starts again behind its snapshot of entries that the log did not say were committed", async () => {
   const { cluster, leader } = await clusterOf(3, 1, WHOLE_LOG);
   const torn = cluster.nodes.find((node) => node !== leader)!;
@@ -53,4 +66,18 @@ test("a member starts again behind its snapshot of entries that the log did not 
   cluster.network.rejoin(torn);
   cluster.start(torn);
   await checkSame(cluster, leader, torn);
+});
+
+test("--force-new-cluster refuses a learner whose log does not say that its addition is committed, though a change follows", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, WHOLE_LOG);
+  const learner = cluster.prepareJoin();
+  const added = createMember({ id: cluster.newMemberId(learner), peerURLs: learner.peerUrls, isLearner: true });
+  await cluster.await(leader.running!.cluster.addMember(added), 1000, "the addition");
+  await updateTwice(cluster, leader);
+  cluster.network.block(leader.name, learner.name);
+  cluster.start(learner);
+  assert.ok(await cluster.runUntil(() => learner.alive, 30_000));
+  cluster.network.healAll();
+  await tear(cluster, learner, isChange);
+  await assert.rejects(startForced(cluster, learner), /is a learner/);
 });

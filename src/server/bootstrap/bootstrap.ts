@@ -152,8 +152,9 @@ async function restartFromLog(
 ): Promise<BootstrappedRaft> {
   const { config, logger } = environment;
   const { nodeID: memberId, clusterID: clusterId } = Metadata.decode(contents.metadata);
+  let hardState: HardState = knownCommitted(contents.hardState, contents.entries);
   const refusal = config.forceNewCluster
-    ? forceRefusal(database, { memberId, entries: committedEntries(contents, database) })
+    ? forceRefusal(database, { memberId, entries: committedEntries(contents.entries, hardState, database) })
     : restartRefusal(database, { memberId, confState: start.confState, entries: contents.entries }, environment.dirs);
   if (refusal !== undefined) throw new BootstrapError(refusal);
   correctMembers(database, start, contents.entries);
@@ -170,7 +171,6 @@ async function restartFromLog(
     if (planned.localId === memberId && planned.clusterId === clusterId) return firstStart(wal, planned, true);
   }
   let entries: readonly Entry[] = contents.entries;
-  let hardState: HardState = knownCommitted(contents.hardState, entries);
   if (config.forceNewCluster)
     ({ hardState, entries } = await forceNewCluster(environment, wal, { hardState, entries, memberId, database }));
   // A snapshot of these entries counts at the next start only with this commit index before it.
@@ -244,8 +244,8 @@ function knownCommitted(hardState: HardState | undefined, entries: readonly Entr
 }
 
 /** Those that the database has not seen. */
-function committedEntries({ hardState, entries }: WalContents, { consistent }: OpenDatabase): Entry[] {
-  return entries.filter((entry) => entry.index > consistent.index && entry.index <= (hardState?.commit ?? 0));
+function committedEntries(entries: readonly Entry[], { commit }: HardState, { consistent }: OpenDatabase): Entry[] {
+  return entries.filter((entry) => entry.index > consistent.index && entry.index <= commit);
 }
 
 /**
