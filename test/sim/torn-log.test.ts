@@ -4,13 +4,13 @@ import { test } from "node:test";
 // Loaded by the server when it is wanted: that would take time that is not simulated.
 import "../../src/server/bootstrap/force-new-cluster.ts";
 import { createMember } from "../../src/core/membership/member.ts";
-import { type Entry, EntryType } from "../../src/core/raft/types.ts";
+import { type Entry, EntryType, MessageType } from "../../src/core/raft/types.ts";
 import type { RunningMember } from "../../src/server/running-member.ts";
 import { CONFIG, type SimulatedCluster } from "./cluster.ts";
 import { checkSame } from "./lagging-follower.ts";
 import { memberNetwork } from "./member-network.ts";
 import type { SimulatedNode } from "./node.ts";
-import { clusterOf, put } from "./serving-cluster.ts";
+import { clusterOf, put, settled } from "./serving-cluster.ts";
 
 const WHOLE_LOG = {
   strictReconfigCheck: false,
@@ -80,4 +80,26 @@ test("--force-new-cluster refuses a learner whose log does not say that its addi
   cluster.network.healAll();
   await tear(cluster, learner, isChange);
   await assert.rejects(startForced(cluster, learner), /is a learner/);
+});
+
+test("--force-new-cluster goes on behind the term of the last entry, which the hard state may lack", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, WHOLE_LOG);
+  await cluster.run(1000);
+  await settled(cluster);
+  const [torn, next] = cluster.nodes.filter((node) => node !== leader) as [SimulatedNode, SimulatedNode];
+  const { member: before } = torn.running!;
+  const term = before.node.basicStatus().hardState.term + 1;
+  // It hears of the next term with its first entry.
+  const { driver } = before.raft;
+  const step = driver.step.bind(driver);
+  driver.step = (message) => (message.type === MessageType.MsgApp ? step(message) : undefined);
+  leader.running!.member.transferLeader(next.running!.member.memberId);
+  await tear(cluster, torn, (entry) => entry.term === term);
+  const { member } = await startForced(cluster, torn);
+  assert.ok(await cluster.runUntil(() => member.isPublished, 5000));
+  const terms = member.node.entriesAfter(0).map((entry) => entry.term);
+  assert.deepEqual(
+    terms,
+    terms.toSorted((a, b) => a - b),
+  );
 });

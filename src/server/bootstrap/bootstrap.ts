@@ -15,7 +15,7 @@ import type { Member } from "../../core/membership/member.ts";
 import { memberText } from "../../core/membership/member.ts";
 import { loadMembers } from "../../core/membership/membership-store.ts";
 import { MemoryStorage } from "../../core/raft/memory-storage.ts";
-import { type Entry, EntryType, type HardState, type Peer } from "../../core/raft/types.ts";
+import { type Entry, EntryType, type HardState, NONE, type Peer } from "../../core/raft/types.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import type { ConfState } from "../../proto/generated/raft.ts";
 import { newestSnapshotEntry, type ReadTail } from "../../storage/wal/newest-snapshot.ts";
@@ -271,14 +271,17 @@ async function forceNewCluster(
       "number-of-discarded-entries": input.entries.length - kept.length,
     });
   }
+  // A torn write may have left the first entries of a term without its hard state. Terms must not fall within a log.
+  const term = Math.max(input.hardState.term, input.entries.at(-1)?.term ?? 0);
+  const vote = term === input.hardState.term ? input.hardState.vote : NONE;
   const forced = forcedChanges({
     members: loadMembers(input.database.backend),
     entries: kept.filter((entry) => entry.index > input.database.consistent.index),
     memberId: input.memberId,
-    term: input.hardState.term,
+    term,
     commit,
     peerUrls: urlTexts(environment.config.advertisePeerUrls),
   });
   await wal.save(undefined, forced);
-  return { hardState: { ...input.hardState, commit: forced.at(-1)?.index ?? commit }, entries: [...kept, ...forced] };
+  return { hardState: { term, vote, commit: forced.at(-1)?.index ?? commit }, entries: [...kept, ...forced] };
 }
