@@ -103,3 +103,28 @@ test("--force-new-cluster goes on behind the term of the last entry, which the h
     terms.toSorted((a, b) => a - b),
   );
 });
+
+test("--force-new-cluster makes a leader of a member whose log ends before the removal of the one that had its URL", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, WHOLE_LOG);
+  const service = leader.running!.cluster;
+  const joiner = cluster.prepareJoin();
+  const add = (id: bigint): Promise<unknown> =>
+    cluster.await(service.addMember(createMember({ id, peerURLs: joiner.peerUrls })), 1000, "an addition");
+  await add(7n);
+  await updateTwice(cluster, leader);
+  // More than one message holds.
+  for (let i = 0; i < 3; i++) await put(cluster, leader, "key", "v".repeat(500_000));
+  await cluster.await(service.removeMember(7n), 1000, "the removal");
+  await add(8n);
+  cluster.network.block(leader.name, joiner.name);
+  cluster.start(joiner);
+  assert.ok(await cluster.runUntil(() => joiner.alive, 30_000));
+  cluster.network.healAll();
+  await tear(cluster, joiner, isChange);
+  const { member } = await startForced(cluster, joiner);
+  assert.ok(await cluster.runUntil(() => member.isLeader, 5000));
+  assert.deepEqual(
+    member.state.cluster.members().map(({ id, peerURLs }) => [id, peerURLs]),
+    [[8n, joiner.peerUrls]],
+  );
+});

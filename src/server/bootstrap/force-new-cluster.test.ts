@@ -40,5 +40,6 @@ test("a member that is none adds itself before it removes the last voter", () =>
   assert.deepEqual(forced([2n]), [
     [11, ConfChangeAddNode, 1n],
     [12, ConfChangeRemoveNode, 2n],
+    [13, ConfChangeUpdateNode, 1n],
   ]);
 });

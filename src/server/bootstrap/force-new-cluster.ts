@@ -1,7 +1,8 @@
 /**
  * The configuration changes that make this member the only one (etcd server/storage/util.go, CreateConfigChangeEnts).
  */
-import { addChange, removeChange } from "../../core/membership/conf-change-context.ts";
+import { idHex } from "../../base/bytes.ts";
+import { addChange, removeChange, updateChange } from "../../core/membership/conf-change-context.ts";
 import { createMember, type Member, sortedIds } from "../../core/membership/member.ts";
 import { type Entry, EntryType } from "../../core/raft/types.ts";
 import { ConfChange, ConfChangeType } from "../../proto/generated/raft.ts";
@@ -24,9 +25,12 @@ export function forcedChanges(input: ForcedChangesInput): Entry[] {
   const changes = sortedIds(ids)
     .filter((id) => id !== input.memberId)
     .map((id) => removeChange(id));
-  // DIVERGES: etcd adds it last, when no voter may be left, and panics.
-  if (!ids.has(input.memberId))
-    changes.unshift(addChange(createMember({ id: input.memberId, peerURLs: [...input.peerUrls] })));
+  if (!ids.has(input.memberId)) {
+    // The member that it replaced may still have its URLs, so it gets them last. DIVERGES: etcd leaves it with http://localhost:2380.
+    const peerURLs = [`http://${idHex(input.memberId)}.invalid:2380`];
+    changes.unshift(addChange(createMember({ id: input.memberId, peerURLs })));
+    changes.push(updateChange(input.memberId, [...input.peerUrls]));
+  }
   return changes.map((change, i) => ({
     type: EntryType.EntryConfChange,
     term: input.term,

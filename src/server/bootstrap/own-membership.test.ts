@@ -70,6 +70,7 @@ test("a member that its database does not know is added before the others go: a 
     [
       [8, OWN],
       [9, OTHER],
+      [10, OWN],
     ],
   );
 });
