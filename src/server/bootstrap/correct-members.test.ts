@@ -40,6 +40,20 @@ test("nobody is dropped where the log does not say who was added", () => {
   assert.equal(left(13, { index: 10, confState: undefined }, entries), "1,2,3,9 1,2,8");
 });
 
+test("nobody is dropped by entries that a later leader has replaced: etcd applies the new ones before its log has them", () => {
+  const isKept = (term: number, commit: number): boolean => {
+    const backend = new MemoryBackend();
+    saveMember(backend, createMember({ id: 9n }));
+    correctMembers({ backend, consistent: { index: 13, term } }, snapshot, entries, commit);
+    return loadMembers(backend).has(9n);
+  };
+  assert.equal(isKept(2, 10), true);
+  assert.equal(isKept(1, 10), false);
+  // etcd 3.4 writes no term, and leaves one that it finds.
+  assert.equal(isKept(0, 10), false);
+  assert.equal(isKept(2, 13), false);
+});
+
 test("the configuration of a snapshot of etcd 3.4 comes from its file", async () => {
   const clock = new SimulatedClock();
   const disk = new SimulatedDisk({ clock, random: new SeededRandom(1) });

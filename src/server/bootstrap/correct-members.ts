@@ -35,14 +35,22 @@ export async function confStateOfSnapshot(
   }
 }
 
-/** `entries` follow the snapshot. */
+/** `entries` follow the snapshot, and are known to be committed up to `commit`. */
 export function correctMembers(
-  { backend, consistent }: { readonly backend: Backend; readonly consistent: { readonly index: number } },
+  {
+    backend,
+    consistent,
+  }: { readonly backend: Backend; readonly consistent: { readonly index: number; readonly term?: number } },
   { index, confState }: { readonly index: number; readonly confState: ConfState | undefined },
   entries: readonly Entry[],
+  commit: number = index,
 ): void {
   // A log that has lost entries of the database does not know who they added.
   if ((index > 0 && confState === undefined) || consistent.index > (entries.at(-1)?.index ?? index)) return;
+  // Nor does one that still has those of a lost leader in their place: etcd applies entries while it writes them. (3.4 does not keep the term.)
+  const { term = 0 } = consistent;
+  if (term > 0 && consistent.index > commit && entries.some((at) => at.index === consistent.index && at.term !== term))
+    return;
   const members = loadMembers(backend);
   const removed = loadRemovedIds(backend);
   const learners = new Map<bigint, boolean>();
