@@ -189,7 +189,7 @@ test("random requests get the same bytes from a real etcd and from our store", {
         const answer = bytesOf(await client.call("Maintenance/HashKV", HashKVRequest.encode({ revision })));
         const { hash, compactRevision, hashRevision } = HashKVResponse.decode(answer);
         const mine = (revision === 0 ? undefined : store.hashes.get(revision)) ?? job.result;
-        assert.deepEqual({ hash, compactRevision, revision: hashRevision }, mine);
+        assert.deepEqual([hash, compactRevision, hashRevision], [mine.hash, mine.compactRevision, mine.revision]);
       }
       model.revision = store.revision;
     }
