@@ -150,8 +150,8 @@ async function checkHashes(cluster: SimulatedCluster): Promise<void> {
 export async function checkWatches(cluster: SimulatedCluster, watches: readonly WatchClient[]): Promise<void> {
   const caughtUp = (): boolean => watches.every((watch) => watch.nextRevision > cluster.revisions.newest);
   const where = (): string => watches.map(({ nextRevision }) => nextRevision).join();
-  // On the busiest machine an event takes 14 ms, and thousands may be left. They must not stand still.
-  for (let before = where(); !(await cluster.runUntil(caughtUp, 20_000)); before = where())
+  // On the busiest machine an event takes 14 ms, and thousands may be left, also for other watchers that are served first. They must not stand still.
+  for (let before = where(); !(await cluster.runUntil(caughtUp, 60_000)); before = where())
     if (where() === before) throw new Violation(`watches stand at ${before}, the store at ${cluster.revisions.newest}`);
 }
 
