@@ -214,7 +214,11 @@ for (const server of KINDS) {
             ctl("put", "w0", "probe");
             return all.every((heard) => heard().includes("probe"));
           }, "all watch");
-          await until(async () => (await watchers()) <= 3, "few watches at the cluster");
+          // etcd's proxy tries to merge a watch when that has a response, and not each time.
+          await until(async () => {
+            ctl("put", "w0", "probe");
+            return (await watchers()) <= 3;
+          }, "few watches at the cluster");
           if (proxyKind === "ours") assert.ok((await coalesced()) >= 7);
           ctl("put", "w1", "x");
           ctl("put", "w1", "y");
