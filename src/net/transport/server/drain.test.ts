@@ -82,32 +82,10 @@ test("a client that reads slowly gets the whole of its last reply", async () => 
   rmSync(folder, { recursive: true });
 });
 
-test("so does one of HTTP/1.1", async () => {
+/** All that a client of HTTP/1.1 gets which begins to read only when the server drains. */
+async function readDuringDrain(http: (exchange: HttpExchange) => void): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-drain-"));
   const socketPath = join(folder, "socket");
-  const body = "x".repeat(1_000_000);
-  const server = await echoTransport({ http: (exchange) => exchange.respond(200, {}, body) }, undefined, {
-    socketPath,
-  });
-  const socket = connect(socketPath);
-  socket.write("GET / HTTP/1.1\r\nHost: test\r\n\r\n");
-  await once(socket, "readable");
-  const closed = server.transport.close(100_000);
-  const received = (await socket.toArray()).join("");
-  await closed;
-  rmSync(folder, { recursive: true });
-  assert.equal(received.split("\r\n\r\n")[1]!.length, body.length);
-});
-
-test("also when the answer of HTTP/1.1 comes in pieces", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-drain-"));
-  const socketPath = join(folder, "socket");
-  const piece = new Uint8Array(60_000).fill(0x78);
-  const http = (exchange: HttpExchange): void => {
-    exchange.start(200, {});
-    for (let i = 0; i < 20; i++) exchange.write(piece).catch(() => undefined);
-    exchange.end();
-  };
   const server = await echoTransport({ http }, undefined, { socketPath });
   const socket = connect(socketPath);
   socket.write("GET / HTTP/1.1\r\nHost: test\r\n\r\n");
@@ -116,5 +94,21 @@ test("also when the answer of HTTP/1.1 comes in pieces", async () => {
   const received = (await socket.toArray()).join("");
   await closed;
   rmSync(folder, { recursive: true });
+  return received;
+}
+
+test("a client of HTTP/1.1 that reads slowly gets the whole of its last response", async () => {
+  const body = "x".repeat(1_000_000);
+  const received = await readDuringDrain((exchange) => exchange.respond(200, {}, body));
+  assert.equal(received.split("\r\n\r\n")[1]!.length, body.length);
+});
+
+test("a client of HTTP/1.1 that reads slowly gets the end of a response that comes in pieces", async () => {
+  const piece = new Uint8Array(60_000).fill(0x78);
+  const received = await readDuringDrain((exchange) => {
+    exchange.start(200, {});
+    for (let i = 0; i < 20; i++) exchange.write(piece).catch(() => undefined);
+    exchange.end();
+  });
   assert.equal(received.slice(-8), "x\r\n0\r\n\r\n");
 });
