@@ -36,7 +36,7 @@ class Connection {
   backoffMs: number;
   failure: EtcdError | undefined;
   /** A dial has failed since callers began to wait: it is dialled again, but they do not wait for that to fail too. */
-  hasFailedWaiters: boolean;
+  hasFailedInWait: boolean;
 
   constructor(endpoint: Endpoint) {
     this.endpoint = endpoint;
@@ -46,7 +46,7 @@ class Connection {
     this.nextDialMs = 0;
     this.backoffMs = 0;
     this.failure = undefined;
-    this.hasFailedWaiters = false;
+    this.hasFailedInWait = false;
   }
 
   get isUp(): boolean {
@@ -147,7 +147,7 @@ export class ConnectionPool {
       onChannel(channel, undefined);
       return () => undefined;
     }
-    if (this.#waiting.size === 0) for (const connection of this.#connections) connection.hasFailedWaiters = false;
+    if (this.#waiting.size === 0) for (const connection of this.#connections) connection.hasFailedInWait = false;
     this.#waiting.add(onChannel);
     this.#dialAll();
     return () => {
@@ -224,7 +224,7 @@ export class ConnectionPool {
       const failure = (): EtcdError =>
         new EtcdError("NotConnected", GrpcCode.Unavailable, message, { unprocessed: true, cause });
       connection.failure = failure();
-      connection.hasFailedWaiters = true;
+      connection.hasFailedInWait = true;
       this.#dialFailed(failure);
       throw connection.failure;
     }
@@ -270,7 +270,7 @@ export class ConnectionPool {
 
   /** When all that are being dialled have failed once, all who wait hear of it. */
   #dialFailed(failure: () => EtcdError): void {
-    if (this.#connections.some(({ dialing, hasFailedWaiters }) => dialing !== undefined && !hasFailedWaiters)) {
+    if (this.#connections.some(({ dialing, hasFailedInWait }) => dialing !== undefined && !hasFailedInWait)) {
       if (this.#waiting.size > 0) this.#dialAll();
       return;
     }

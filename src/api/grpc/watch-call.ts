@@ -243,7 +243,7 @@ export class WatchCall implements WatchSignals {
       if (request.key.length === 0) request.key = new Uint8Array(1);
       const refusal = error ?? this.#service.server.checkWatch(identity, request.key, request.rangeEnd);
       if (refusal === undefined) {
-        this.#allowed(identity);
+        this.#rememberCaller(identity);
         this.#start(request);
       } else this.#hub.refuse(this.#stream, refusalText(refusal));
       this.#isVerifying = false;
@@ -252,7 +252,7 @@ export class WatchCall implements WatchSignals {
     isLater = true;
   }
 
-  #allowed(identity: AuthInfo | undefined): void {
+  #rememberCaller(identity: AuthInfo | undefined): void {
     if (identity === undefined || this.#caller !== undefined) return;
     this.#caller = identity;
     // DIVERGES: clientv3 puts all its watches on one stream, with the token of the first. Once that has ended, etcd refuses every further watch.
@@ -289,7 +289,7 @@ export class WatchCall implements WatchSignals {
       for (const { id, key, end } of this.#stream.watchers.values()) {
         const rangeEnd = end === undefined ? "" : end === END_OF_KEYS ? "\0" : end;
         const refusal = error ?? this.#service.server.checkWatch(identity, latin1Bytes(key), latin1Bytes(rangeEnd));
-        if (refusal === undefined) this.#allowed(identity);
+        if (refusal === undefined) this.#rememberCaller(identity);
         else this.#hub.cancel(this.#stream, id, refusalText(refusal));
       }
     };

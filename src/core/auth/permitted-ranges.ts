@@ -32,7 +32,7 @@ class PermittedKeys {
       this.#merged.add(latin1(key), endOfRange(rangeEnd));
   }
 
-  /** As {@link KeyIntervals.covers}, but for a range whose end lies before its key. */
+  /** As {@link KeyIntervals.covers}. A range whose end lies before its key is judged by {@link PermissionTree} instead. */
   covers(key: string, end: string = key): boolean {
     if (key <= end) return this.#merged.covers(key, end);
     this.#tree ??= new PermissionTree(this.#permissions.map(intervalOf));
