@@ -20,6 +20,9 @@ import type { Http2Stream } from "./http2-stream.ts";
 import { ResetStreams } from "./reset-streams.ts";
 import type { UnfinishedState } from "./unfinished.ts";
 
+/** What a PING or its acknowledgement takes from the flood budget when we have sent nothing before it. */
+export const PING_TOKENS_MAX = 10;
+
 export abstract class Http2Receiver extends Http2Sender implements FrameSink {
   readonly decoder: HpackDecoder;
   readonly streams: IdTable<Http2Stream>;
@@ -306,7 +309,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     if (streamId !== 0) return this.connectionError(Http2ErrorCode.ProtocolError, "PING on a stream");
     if (end - start !== 8) return this.connectionError(Http2ErrorCode.FrameSizeError, "PING size");
     // Go clients ping for every burst of DATA that they get, to measure the path.
-    if (!this.spend(this.wroteFrames ? 1 : 10)) return false;
+    if (!this.spend(this.wroteFrames ? 1 : PING_TOKENS_MAX)) return false;
     const opaque = bytes.subarray(start, end);
     if ((flags & FrameFlag.Ack) !== 0) {
       this.onPingAck(opaque);

@@ -19,6 +19,7 @@ import { FloodBudget } from "../http2/flood-budget.ts";
 import { HeadCache, type KeptHead } from "../http2/head-cache.ts";
 import type { HeldPings } from "../http2/held-pings.ts";
 import { Http2Connection } from "../http2/http2-connection.ts";
+import { PING_TOKENS_MAX } from "../http2/http2-receiver.ts";
 import type { Http2ConnectionOptions } from "../http2/http2-sender.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 import { type KeepaliveOptions, type KeepaliveTarget, Pinger } from "../http2/keepalive.ts";
@@ -320,8 +321,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
 
   get roundTrips(): RoundTrips {
     this.#roundTrips ??= new RoundTrips(this.clock, () => {
-      // The most that its acknowledgement costs.
-      this.budget.earn(10);
+      // Pays for its acknowledgement.
+      this.budget.earn(PING_TOKENS_MAX);
       this.writeFrame(pingFrame(ROUND_TRIP_PING, false));
     });
     return this.#roundTrips;
