@@ -25,11 +25,11 @@ import {
 import type { MessageCodec, MethodInfo } from "../../proto/message-codec.ts";
 import { CallScope } from "../call-scope.ts";
 import { chargeRequest } from "../held-bytes.ts";
-import { writesOf } from "../leasing/leasing-requests.ts";
 import type { ProxyCounters } from "../proxy-counters.ts";
 import { statusOf, type Upstream } from "../upstream.ts";
 import type { KvLayer } from "./kv-layer.ts";
 import { RangeCache } from "./range-cache.ts";
+import { writesOf } from "./txn-writes.ts";
 
 export interface KvProxyOptions {
   readonly clock: Clock;

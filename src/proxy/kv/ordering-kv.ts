@@ -18,8 +18,8 @@ import type {
   TxnResponse,
 } from "../../proto/generated/rpc.ts";
 import type { CallScope } from "../call-scope.ts";
-import { writesOf } from "../leasing/leasing-requests.ts";
 import type { KvLayer } from "./kv-layer.ts";
+import { writesOf } from "./txn-writes.ts";
 
 const ROUNDS_MAX = 5;
 

@@ -31,9 +31,10 @@ import {
 import type { CallScope } from "../call-scope.ts";
 import { KeyNamespace } from "../kv/key-namespace.ts";
 import type { KvLayer } from "../kv/kv-layer.ts";
+import { writesOf } from "../kv/txn-writes.ts";
 import { OWN_SCOPE } from "../upstream.ts";
 import { answerFrom, LeaseCache, lock, noteWrite, type OwnedKey, unlock } from "./lease-cache.ts";
-import { createdAt, createdBefore, type KeyRange, noLease, writesOf } from "./leasing-requests.ts";
+import { createdAt, createdBefore, type KeyRange, noLease } from "./leasing-requests.ts";
 import { LeasingSession, type LeasingSessionOptions, REVOKE } from "./leasing-session.ts";
 import { untilDeleted } from "./until-deleted.ts";
 

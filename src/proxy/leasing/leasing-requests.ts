@@ -1,5 +1,5 @@
-/** The comparisons of the leasing protocol, and which operations of a transaction write. */
-import { Compare, CompareResult, CompareTarget, type RequestOp } from "../../proto/generated/rpc.ts";
+/** The comparisons of the leasing protocol. */
+import { Compare, CompareResult, CompareTarget } from "../../proto/generated/rpc.ts";
 
 /** What a write touches, and the leasing keys of it. */
 export interface KeyRange {
@@ -38,13 +38,4 @@ export function createdBefore(
 /** The key does not go with a lease. */
 export function noLease(key: Uint8Array): Compare {
   return Compare.create({ key, target: CompareTarget.LEASE, result: CompareResult.EQUAL, lease: 0n });
-}
-
-/** The puts and deletions among operations, at every depth. */
-export function writesOf(operations: readonly RequestOp[]): RequestOp[] {
-  return operations.flatMap((operation) => {
-    const { requestPut, requestDeleteRange, requestTxn } = operation;
-    if (requestTxn !== undefined) return writesOf([...requestTxn.success, ...requestTxn.failure]);
-    return requestPut !== undefined || requestDeleteRange !== undefined ? [operation] : [];
-  });
 }
