@@ -15,15 +15,19 @@ interface Pacer {
   readonly pool?: { hasOtherFor(error: EtcdError): boolean };
 }
 
-/** Repeats what may be repeated while the answer is Unavailable, or another endpoint may give a better one. */
+/** The answer is Unavailable, or another endpoint may give a better one. It says nothing of whether the call may be made twice. */
+export function isWorthAnotherTry(error: EtcdError, pool: Pacer["pool"]): boolean {
+  return error.code === GrpcCode.Unavailable || pool?.hasOtherFor(error) === true;
+}
+
+/** Repeats what may be repeated while that is worth it. */
 export async function repeated<T>(pacer: Pacer, step: () => Promise<T>, signal?: AbortSignal): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await step();
     } catch (error) {
       if (!(error instanceof EtcdError) || error.kind === "ClientClosed") throw error;
-      const passing = error.code === GrpcCode.Unavailable || pacer.pool?.hasOtherFor(error) === true;
-      if (!passing || attempt >= ATTEMPTS_MAX) throw error;
+      if (!isWorthAnotherTry(error, pacer.pool) || attempt >= ATTEMPTS_MAX) throw error;
       if (signal?.aborted === true) throw abortedError(signal);
       await pacer.pause(attempt);
     }

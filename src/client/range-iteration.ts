@@ -13,6 +13,7 @@ import { asEtcdError, EtcdError } from "./errors.ts";
 import type { KeyPrefix, KeySelector } from "./key-range.ts";
 import { KeyValue } from "./key-value.ts";
 import { type RangeOptions, rangeRequest } from "./operation.ts";
+import { isWorthAnotherTry } from "./patience.ts";
 import { channelFor, replies, withinTime } from "./reply-stream.ts";
 
 export interface EntriesOptions extends Omit<RangeOptions, "sort">, CallOptions {
@@ -75,7 +76,7 @@ export async function* rangeEntries(
       }
       // With `serializable` the rest may be asked of a member that has not come as far as the one that began.
       const isBehind = error.kind === "FutureRev" && revision !== (options.revision ?? 0);
-      const isPassing = isBehind || error.code === GrpcCode.Unavailable || caller.pool.hasOtherFor(error);
+      const isPassing = isBehind || isWorthAnotherTry(error, caller.pool);
       const again = isPassing && !caller.isClosed && ++attempts < ATTEMPTS_MAX;
       if (!again) throw error;
       if (isOneKey && given > 0) return;

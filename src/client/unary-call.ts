@@ -18,6 +18,7 @@ import type { ConnectionPool } from "./connection-pool.ts";
 import { abortedError, closedError, EtcdError, errorOfStatus, timeoutError } from "./errors.ts";
 import { ownBytes } from "./key-value.ts";
 import { forgetAborted, whenAborted } from "./listeners.ts";
+import { isWorthAnotherTry } from "./patience.ts";
 import { isStaleToken, RENEWALS_MAX, type TokenKeeper } from "./token-keeper.ts";
 
 /** Attempts without a connection before a call without a timeout speaks up: after some six seconds. */
@@ -247,7 +248,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
         // One for each caller: its stack is theirs.
         const error = new EtcdError(shared.kind, shared.code, shared.message, shared);
         // A server that cannot be reached is tried again, and a learner passed over, as for a call without a token.
-        if (error.code === GrpcCode.Unavailable || this.#caller.pool.hasOtherFor(error)) this.#failed(error);
+        if (isWorthAnotherTry(error, this.#caller.pool)) this.#failed(error);
         else this.#fail(error);
       },
     );
