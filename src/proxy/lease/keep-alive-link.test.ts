@@ -14,8 +14,8 @@ function world(): {
   clock: HandClock;
   asked: () => number;
   answer: () => void;
-  breakOff: () => void;
-  client: () => Renewer & { answers: number };
+  breakOff: (code?: GrpcCode) => void;
+  client: () => Renewer & { answers: number; refusals: number };
   settled: () => Promise<void>;
 } {
   const clock = new HandClock();
@@ -27,15 +27,24 @@ function world(): {
     return Promise.resolve({ finished: false, send, cancel: () => undefined } as unknown as GrpcClientCall);
   };
   const scope = new CallScope({ token: "", requireLeader: false });
-  const link = new KeepAliveLink({ clock, open } as unknown as Upstream, scope, () => undefined);
+  const link = new KeepAliveLink(
+    { clock, open, hasOtherFor: () => false } as unknown as Upstream,
+    scope,
+    () => undefined,
+  );
   return {
     link,
     clock,
     asked: () => asked,
     answer: () => listener!.onMessage(LeaseKeepAliveResponse.encode({ id: 1n, ttl: 5 })),
-    breakOff: () => listener!.onEnd({ code: GrpcCode.Unavailable, message: "", trailers: [], unprocessed: false }),
+    breakOff: (code = GrpcCode.Unavailable) => listener!.onEnd({ code, message: "", trailers: [], unprocessed: false }),
     client: () => {
-      const renewer = { answers: 0, onRenewed: () => void renewer.answers++, onRefused: () => undefined };
+      const renewer = {
+        answers: 0,
+        refusals: 0,
+        onRenewed: () => void renewer.answers++,
+        onRefused: () => void renewer.refusals++,
+      };
       link.join(renewer);
       return renewer;
     },
@@ -84,6 +93,23 @@ test("a renewal that was given up does not keep the next client from its own, al
   await settled();
   answer();
   assert.equal(staying.answers, 1);
+});
+
+test("a lack of permission is that of the oldest renewal under way, a bad token that of all clients", async () => {
+  const { link, asked, answer, breakOff, client, settled } = world();
+  const [twice, forbidden, idle] = [client(), client(), client()];
+  const refusals = (): string => [twice, forbidden, idle].map((each) => each.refusals).join();
+  link.renew(1n, twice);
+  await settled();
+  link.renew(2n, forbidden);
+  link.renew(1n, twice);
+  answer();
+  breakOff(GrpcCode.PermissionDenied);
+  await settled();
+  assert.deepEqual([refusals(), asked()], ["0,1,0", 4]);
+  breakOff(GrpcCode.Unauthenticated);
+  await settled();
+  assert.deepEqual([refusals(), asked()], ["1,1,1", 4]);
 });
 
 test("clients that leave look at no renewal of the others", async (t) => {

@@ -4,8 +4,11 @@
  * asked again: to renew twice does no harm.
  *
  * A member that is paused or switched off ends no stream, and a client that connects again gets the same one. So a silent stream moves to another endpoint.
+ *
+ * A member ends the stream at a lease whose keys the user may not write. It answers in order, so that is the oldest renewal under way: the clients that
+ * asked for it are refused, and the others go on with a new stream.
  */
-import type { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/grpc-code.ts";
 import type { Timer } from "../../io/clock.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../../proto/generated/rpc.ts";
 import type { CallScope } from "../call-scope.ts";
@@ -35,24 +38,31 @@ const PATIENCE_MAX_MS = 8000;
 
 export class KeepAliveLink implements StreamOwner {
   readonly #upstream: Upstream;
-  readonly #stream: SharedStream;
+  readonly #scope: CallScope;
   readonly #onUnused: () => void;
-  /** By lease, while a renewal is under way. */
+  /** By lease, while a renewal is under way; in the order in which they were asked. */
   readonly #waiting: Map<bigint, Waiting>;
   readonly #renewers: Set<Renewer>;
+  #stream: SharedStream;
   #patience: Timer | undefined;
   #answers: number;
 
   /** `onUnused`: the last client has left, and the link is not used again. */
   constructor(upstream: Upstream, scope: CallScope, onUnused: () => void) {
-    const { path } = LeaseService.leaseKeepAlive;
     this.#upstream = upstream;
-    this.#stream = new SharedStream(upstream, { path, scope, retryMinMs: RETRY_MS, retryMaxMs: RETRY_MS }, this);
+    this.#scope = scope;
     this.#onUnused = onUnused;
     this.#waiting = new Map();
     this.#renewers = new Set();
+    this.#stream = this.#newStream();
     this.#patience = undefined;
     this.#answers = 0;
+  }
+
+  #newStream(): SharedStream {
+    const { path } = LeaseService.leaseKeepAlive;
+    const options = { path, scope: this.#scope, retryMinMs: RETRY_MS, retryMaxMs: RETRY_MS };
+    return new SharedStream(this.#upstream, options, this);
   }
 
   join(renewer: Renewer): void {
@@ -122,16 +132,19 @@ export class KeepAliveLink implements StreamOwner {
     const { id } = LeaseKeepAliveResponse.decode(message);
     const waiting = this.#waiting.get(id);
     if (waiting === undefined) return;
+    this.#waiting.delete(id);
     this.#askFor(id, waiting.next);
     for (const renewer of this.#staying(waiting.now)) renewer.onRenewed(message);
   }
 
   onRefused(status: { readonly code: GrpcCode; readonly message: string }): void {
-    const refused = [...this.#renewers];
-    this.#renewers.clear();
-    this.#waiting.clear();
-    this.#patience?.cancel();
-    this.#onUnused();
+    const [oldest] = this.#waiting.values();
+    const isOfOneLease = status.code === GrpcCode.PermissionDenied && oldest !== undefined;
+    const refused = new Set(isOfOneLease ? this.#staying(oldest.now) : this.#renewers);
+    this.#stream = this.#newStream();
+    // When the last one leaves, the new stream is closed before it was opened.
+    for (const renewer of refused) this.leave(renewer);
+    this.#stream.wake();
     for (const renewer of refused) renewer.onRefused(status);
   }
 }
