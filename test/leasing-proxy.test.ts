@@ -140,6 +140,20 @@ test("transactions and deletions of ranges take the keys of all proxies away fir
   assert.equal(await one.get("e1"), undefined);
 });
 
+test("a transaction without conditions may have as many writes as the cluster allows", async () => {
+  const [one, two] = clients as [EtcdClient, EtcdClient];
+  await own(one, "batch127");
+  const puts = Array.from({ length: 129 }, (_, i) => op.put(`batch${i}`, "1"));
+  const commit = (count: number) =>
+    two
+      .txn()
+      .then(...puts.slice(0, count))
+      .commit();
+  await assert.rejects(commit(129), { kind: "TooManyOps" });
+  assert.equal((await commit(128)).succeeded, true);
+  assert.equal((await one.get("batch127"))?.value, "1");
+});
+
 test("who deletes leasing keys among others asks their owners first, whatever keys those are of", async () => {
   const [one, two] = clients as [EtcdClient, EtcdClient];
   await own(one, "a2");

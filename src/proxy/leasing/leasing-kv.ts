@@ -134,12 +134,15 @@ export class LeasingKv implements KvLayer {
   async txn(request: TxnRequest, scope: CallScope): Promise<TxnResponse> {
     const writes = writesOf([...request.success, ...request.failure]);
     if (writes.length === 0) return this.#below.txn(request, scope);
-    const { reply, owned } = await this.#write([RequestOp.create({ requestTxn: request })], writes, scope);
+    // Nested, its operations and the guards of its writes count together against the cluster's --max-txn-ops.
+    const isNested = request.compare.length > 0 || request.failure.length > 0;
+    const operations = isNested ? [RequestOp.create({ requestTxn: request })] : request.success;
+    const { reply, owned } = await this.#write(operations, writes, scope);
     for (const each of owned) {
       void this.#giveUpOwn(each);
       unlock(each);
     }
-    return { ...reply.responses[0]!.responseTxn!, header: reply.header };
+    return isNested ? { ...reply.responses[0]!.responseTxn!, header: reply.header } : reply;
   }
 
   compact(request: CompactionRequest, scope: CallScope): Promise<CompactionResponse> {
