@@ -82,6 +82,8 @@ export interface ProxyOutside {
 
 /** What grpc-go takes of one request by default. */
 const REQUEST_BYTES_MAX = 4 * 1024 * 1024;
+/** With the default timeout of a ping, writers wait for an owner at a silent member no longer than for one that has died: a minute. */
+const LEASING_PING_INTERVAL_MS = 30_000;
 
 export class GrpcProxy {
   /** Where clients connect; 0 on a socket file. */
@@ -104,7 +106,7 @@ export class GrpcProxy {
       clock,
       logger,
       tls: options.clusterTls,
-      keepalive: options.clusterKeepalive,
+      keepalive: clusterKeepalive(options),
     });
     const own = ownClients(options, clock);
     const services = proxyServices(options, outside, { upstream, client: own.cluster, counters });
@@ -155,6 +157,15 @@ export class GrpcProxy {
   close(): Promise<void> {
     return this.#close();
   }
+}
+
+/**
+ * DIVERGES: with leasing, members are pinged also when nobody asked for it (ADR 0040). A paused member ends no stream: the session's watch would stay
+ * there while its lease is renewed elsewhere, and nobody could write the keys that are owned here.
+ */
+function clusterKeepalive({ clusterKeepalive: given, leasingPrefix }: GrpcProxyOptions): PoolOptions["keepalive"] {
+  if (leasingPrefix === "" || (given?.intervalMs ?? 0) > 0) return given;
+  return { ...given, intervalMs: LEASING_PING_INTERVAL_MS };
 }
 
 /** The services, and what has to run beside them once they are open: until `client` is closed. */
