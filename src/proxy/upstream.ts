@@ -81,16 +81,20 @@ export class Upstream {
         GrpcCode.ResourceExhausted,
         `trying to send message larger than max (${length} vs. ${this.#sendBytesMax})`,
       );
-    const attemptsMax = this.#pool.endpoints.length + 1;
     for (let attempt = 1; ; attempt++) {
       const channel = await this.channel(scope);
       try {
         return await unaryOn(channel, path, request, scope, this.clock);
       } catch (error) {
-        if (!(error instanceof GrpcError) || attempt >= attemptsMax || scope.cancelled) throw error;
-        if (!error.unprocessed && !this.hasOtherFor(errorOfText(error.details))) throw error;
+        if (!(error instanceof GrpcError) || !this.goesToNext(error, attempt, scope)) throw error;
       }
     }
+  }
+
+  /** Whether a call that failed so is made again. Attempts count from 1. */
+  goesToNext(error: GrpcError, attempt: number, scope: CallScope): boolean {
+    if (attempt > this.#pool.endpoints.length || scope.cancelled) return false;
+    return error.unprocessed || this.hasOtherFor(errorOfText(error.details));
   }
 
   /** As {@link unary}, with messages. */

@@ -1,8 +1,10 @@
 /**
  * Methods that the proxy passes on as they are: the bytes of requests and replies are not looked at. Streams of replies wait for slow clients.
+ * Until its first reply, a stream goes to the next endpoint where a unary call would.
  */
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { CallListener } from "../../net/transport/client/grpc-client-call.ts";
+import { GrpcError } from "../../net/transport/client/grpc-error.ts";
 import type { GrpcMethod, ServerCall, UnaryMethod } from "../../net/transport/grpc/server-call.ts";
 import type { MethodInfo } from "../../proto/message-codec.ts";
 import { CallScope } from "../call-scope.ts";
@@ -59,17 +61,21 @@ async function pass(
   request: Uint8Array,
   call: ServerCall,
   scope: CallScope,
+  attempt = 1,
 ): Promise<void> {
+  let hasBegun = false;
   let resume = (): void => undefined;
   let pause = (): void => undefined;
   const listener: CallListener = {
     onMessage(message) {
+      hasBegun = true;
       if (!call.send(message)) pause();
     },
     onEnd(status) {
       call.onDrain = undefined;
       if (status.code === 0) call.end();
-      else call.fail(status);
+      else if (hasBegun || !upstream.goesToNext(new GrpcError(status), attempt, scope)) call.fail(status);
+      else void pass(upstream, path, request, call, scope, attempt + 1);
     },
   };
   setCallbacks(call, { onDrain: () => resume() });
