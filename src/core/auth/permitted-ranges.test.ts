@@ -63,6 +63,21 @@ test("a request is covered by the union of permissions", () => {
     assert.equal(mayRead(granted.split(" ").map(range), range(asked)), covered, `${granted} covers ${asked}`);
 });
 
+test("permissions of older files that cannot be granted give no key, but shape the tree as in etcd", () => {
+  const cases: [granted: string, asked: string, covered: boolean][] = [
+    [`-z -${FROM_KEY}`, "n", false],
+    [`-z -${FROM_KEY}`, "n-o", false],
+    [`-z -${FROM_KEY}`, "n-a", false],
+    ["p-m", "n", false],
+    ["c-b m-p", "n-a", false],
+    ["b-c m-p -z", "n-a", true],
+    ["m-m m-p", "m-m", false],
+    ["m-m m-p", "m", true],
+  ];
+  for (const [granted, asked, covered] of cases)
+    assert.equal(mayRead(granted.split(" ").map(range), range(asked)), covered, `${granted} covers ${asked}`);
+});
+
 test("permissions can be granted on keys and ranges that hold a key", () => {
   const valid = ["a", "a-b", FROM_KEY, `a-${FROM_KEY}`, `${FROM_KEY}-${FROM_KEY}`];
   const invalid = ["a-a", "b-a", "-a", "", `-${FROM_KEY}`];
