@@ -5,6 +5,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
+import { utf8 } from "../../src/base/bytes.ts";
+import { NodeClock } from "../../src/io/node/clock.ts";
+import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
+import { TxnRequest } from "../../src/proto/generated/rpc.ts";
+import { nestedTxn } from "../support/nested-messages.ts";
 import { type Kind, ProcessCluster, type ProcessMember } from "./process-cluster.ts";
 import { etcdctl, eventually, missing, mustRun } from "./reference.ts";
 
@@ -193,4 +198,18 @@ test("all members judge alike whether a user may write in a transaction with a r
       "bc",
       member.kind,
     );
+});
+
+test("a member applies transactions that nest as deeply as etcd admits", { skip, timeout: 120_000 }, async (t) => {
+  const cluster = await ProcessCluster.start(["real", "ours"], { flags: ["--max-txn-ops=10000"] });
+  t.after(() => cluster.close());
+  const { hostname, port } = new URL(cluster.members[0]!.url);
+  const channel = await GrpcChannel.dial({ clock: new NodeClock(), address: { host: hostname, port: Number(port) } });
+  t.after(() => channel.close());
+  for (const levels of [500, 4998]) {
+    const innermost = TxnRequest.encode({ success: [{ requestPut: { key: utf8(`k${levels}`) } }] });
+    await channel.unary("/etcdserverpb.KV/Txn", nestedTxn(levels, innermost), { timeoutMs: 30_000 });
+  }
+  for (const { url, kind } of cluster.members)
+    assert.equal(etcdctl(url, "get", "k", "--prefix", "--keys-only").trim(), "k4998\n\nk500", kind);
 });

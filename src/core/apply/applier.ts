@@ -28,7 +28,6 @@ import {
   LeaseRevokeRequest,
   PutRequest,
   RangeRequest,
-  TxnRequest,
 } from "../../proto/generated/rpc.ts";
 import type { AlarmStore } from "../alarm/alarm-store.ts";
 import type { AuthInfo } from "../auth/auth-info.ts";
@@ -42,6 +41,7 @@ import {
   refuseTxn,
 } from "../auth/request-permission.ts";
 import type { Applied, WriteInSteps } from "../kv/applied.ts";
+import { pathOfDeepTxn, shallowTxn, wholeOfDeepTxn } from "../kv/deep-txn.ts";
 import { applyDeleteRange, deletesMany, LongDeleteRange } from "../kv/delete-range.ts";
 import type { EncodedResponse } from "../kv/encoded-pieces.ts";
 import { applyPut } from "../kv/put.ts";
@@ -149,7 +149,7 @@ export class Applier {
         this.#put(request, PutRequest.decode(payload, start, end), wanted);
         return;
       case RequestField.Txn:
-        this.#txn(request, TxnRequest.decode(payload, start, end), wanted);
+        this.#txn(request, payload, wanted);
         return;
       case RequestField.DeleteRange:
         this.#deleteRange(request, DeleteRangeRequest.decode(payload, start, end), wanted);
@@ -195,14 +195,18 @@ export class Applier {
     if (!hasRoom) this.#result.error = etcdError("NoSpace");
   }
 
-  #txn(request: RaftRequestReader, txn: TxnRequest, wanted: boolean): void {
+  #txn(request: RaftRequestReader, payload: Uint8Array, wanted: boolean): void {
     const { store, auth, quota, keysPerStep } = this.#parts;
     this.#refuseCorrupt();
+    const { start, end } = request;
+    const shallow = shallowTxn(payload, start, end);
+    const txn = shallow ?? wholeOfDeepTxn(payload.subarray(start, end));
     const cost = txnCostBytes(txn);
     if (cost > 0) this.#refuseWithoutSpace();
     if (auth.enabled) throwRefusal(refuseTxn(auth, whoOf(request), this.#attachedKeys, txn));
     const hasRoom = quota.hasRoom(store.backend.sizeBytes, cost);
-    this.#goOn(new TxnInSteps(store, txn, wanted, keysPerStep), wanted, hasRoom);
+    const executed = shallow ?? pathOfDeepTxn(store, payload.subarray(start, end));
+    this.#goOn(new TxnInSteps(store, executed, wanted, keysPerStep), wanted, hasRoom);
   }
 
   #deleteRange(request: RaftRequestReader, deletion: DeleteRangeRequest, wanted: boolean): void {

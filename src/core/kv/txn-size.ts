@@ -54,7 +54,8 @@ function exceeds(txn: Uint8Array, opsMax: number, depth: number): boolean {
   return ops.some((op) => nestedOf(op).some((nested) => exceeds(nested, opsLeft, depth + 2)));
 }
 
-function nestedOf(op: Uint8Array): Uint8Array[] {
+/** The transactions that an encoded RequestOp holds. */
+export function nestedOf(op: Uint8Array): Uint8Array[] {
   const nested: Uint8Array[] = [];
   const reader = new Reader(op, 0, op.length);
   while (reader.at < reader.end) {
