@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
 import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
 import { AuthWorld } from "./auth-clients.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -249,27 +248,6 @@ test("renewals that pile up before a leader that stands still go to the next one
   const sent = sentToOld();
   await cluster.run(10_000);
   assert.deepEqual([leases.hasRoomForRenewals(), sentToOld()], [true, sent]);
-});
-
-test("a checkpoint that is proposed while a renewal clears the last one does not shorten the renewed lease", async () => {
-  // The renewal comes at each place between two checkpoints.
-  for (let delayMs = 0; delayMs < 1000; delayMs += 100) {
-    const features = { ...DEFAULT_SERVER_CONFIG.features, LeaseCheckpoint: true };
-    const { cluster, leader } = await clusterOf(1, 1, { features, leaseCheckpointMs: 1000 }, { busy: false });
-    const { leases, member } = leader.running!;
-    await grant(cluster, leader, 77n, 60);
-    await cluster.run(30_000 + delayMs);
-    leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 900 });
-    const renewal = leases.renew(77n, undefined);
-    await cluster.run(800);
-    leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 300 });
-    assert.equal(await cluster.await(renewal, 5000, "the renewal"), 60);
-    for (let i = 0; i < 10; i++) {
-      const { effectiveTtlSeconds } = member.state.lessor.lookup(77n)!;
-      assert.ok(effectiveTtlSeconds >= 58, `a new leader would give it ${effectiveTtlSeconds} s (delay ${delayMs} ms)`);
-      await cluster.run(100);
-    }
-  }
 });
 
 test("a new leader does not deny a lease whose grant it has yet to apply", async () => {

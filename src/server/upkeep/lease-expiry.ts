@@ -2,14 +2,14 @@
  * Expiry of leases on the leader, and their checkpoints: both through raft (etcd server/etcdserver/server.go, revokeExpiredLeases).
  *
  * DIVERGES: what one leader found is proposed in its own term or not at all. etcd passes it on to the next leader, which may have renewed the lease. And only while
- * the lease is that one: whoever revokes it and grants the ID again would lose the new one, and its keys. That is judged when the revocation enters
- * the log, by what is applied and by the entries before it.
+ * the lease is that one: whoever revokes it and grants the ID again would lose the new one, and its keys. That is judged when the revocation or the
+ * checkpoint enters the log, by what is applied and by the entries before it.
  */
 import { idHex } from "../../base/bytes.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { Lease } from "../../core/lease/lease.ts";
 import { StateType } from "../../core/raft/state-type.ts";
-import { LeaseCheckpointRequest, LeaseRevokeRequest } from "../../proto/generated/rpc.ts";
+import { type LeaseCheckpoint, LeaseCheckpointRequest, LeaseRevokeRequest } from "../../proto/generated/rpc.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { PendingRequest } from "../raft/pending-requests.ts";
 import { PendingRegrants } from "./pending-regrants.ts";
@@ -37,20 +37,39 @@ export class LeaseExpiry {
   }
 
   tick(): void {
-    const { isLeader, state, clock, proposer } = this.#member;
+    const { isLeader, state, clock } = this.#member;
     if (!isLeader) return;
     const now = clock.now();
     const term = this.#termLed;
     if (term === 0) return;
     const expired = state.lessor.tick(now);
     if (expired.length > 0) void this.#revoke(expired, term);
+    const regrants = new PendingRegrants(this.#member.node);
     for (;;) {
       const checkpoints = state.lessor.checkpoints.due(now);
       if (checkpoints.length === 0) return;
-      const request = LeaseCheckpointRequest.encode({ checkpoints });
-      const pending = this.#inTerm(term, { settle: () => undefined });
-      proposer.propose(RequestField.LeaseCheckpoint, request, this.#member.state.auth.rootInfo(), pending);
+      this.#checkpoint(checkpoints, term, regrants);
     }
+  }
+
+  /** If one of their leases is replaced, all are left out: until their next checkpoints, a new leader would only give them more time. */
+  #checkpoint(checkpoints: readonly LeaseCheckpoint[], term: number, regrants: PendingRegrants): void {
+    const member = this.#member;
+    const { auth, lessor } = member.state;
+    const leases = checkpoints.map(({ id }) => lessor.lookup(id)!);
+    const isReplaced = (lease: Lease): boolean =>
+      lessor.lookup(lease.id) !== lease || regrants.indexOf(lease.id, member.appliedIndex) !== undefined;
+    const pending = this.#inTerm(term, {
+      goesFirst: true,
+      call: {
+        get cancelled() {
+          return leases.some(isReplaced);
+        },
+      },
+      settle: () => undefined,
+    });
+    const request = LeaseCheckpointRequest.encode({ checkpoints });
+    member.proposer.propose(RequestField.LeaseCheckpoint, request, auth.rootInfo(), pending);
   }
 
   /** The term that this member leads as raft has it now; 0: none. */

@@ -1,7 +1,7 @@
 /**
- * Leases that a leader's log revokes and then grants again, in entries that are not applied yet. A revocation behind those would hit the new lease.
+ * Leases that a leader's log revokes and then grants again, in entries that are not applied yet. A revocation or a checkpoint behind those would hit the new lease.
  *
- * Each entry is read once and nothing is forgotten, so an instance serves one round of expiry within one term. It may name a lease whose revocation or
+ * Each entry is read once and nothing is forgotten, so an instance serves one round of expiry or of checkpoints within one term. It may name a lease whose revocation or
  * grant will be refused.
  */
 import { RaftRequestReader, RequestField } from "../../core/apply/raft-request.ts";

@@ -1,0 +1,55 @@
+/** Checkpoints of leases that are on their way through the log: none of them lets the next leader end a lease early. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
+import { LeaseGrantRequest, LeaseRevokeRequest } from "../../src/proto/generated/rpc.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import { clusterOf, grant } from "./serving-cluster.ts";
+
+const CHECKPOINTS = { features: { ...DEFAULT_SERVER_CONFIG.features, LeaseCheckpoint: true }, leaseCheckpointMs: 1000 };
+
+test("a checkpoint that is proposed while a renewal clears the last one does not shorten the renewed lease", async () => {
+  // The renewal comes at each place between two checkpoints.
+  for (let delayMs = 0; delayMs < 1000; delayMs += 100) {
+    const { cluster, leader } = await clusterOf(1, 1, CHECKPOINTS, { busy: false });
+    const { leases, member } = leader.running!;
+    await grant(cluster, leader, 77n, 60);
+    await cluster.run(30_000 + delayMs);
+    leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 900 });
+    const renewal = leases.renew(77n, undefined);
+    await cluster.run(800);
+    leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 300 });
+    assert.equal(await cluster.await(renewal, 5000, "the renewal"), 60);
+    for (let i = 0; i < 10; i++) {
+      const { effectiveTtlSeconds } = member.state.lessor.lookup(77n)!;
+      assert.ok(effectiveTtlSeconds >= 58, `a new leader would give it ${effectiveTtlSeconds} s (delay ${delayMs} ms)`);
+      await cluster.run(100);
+    }
+  }
+});
+
+for (const way of ["the leader", "a follower"]) {
+  test(`a lease that is granted again through ${way} does not get the checkpoint of the old one`, async (t) => {
+    const { cluster, leader } = await clusterOf(3, 1, CHECKPOINTS, { busy: false });
+    const { node, proposer, state } = leader.running!.member;
+    await grant(cluster, leader, 77n, 5);
+    const requests = [
+      [RequestField.LeaseRevoke, LeaseRevokeRequest.encode({ id: 77n })],
+      [RequestField.LeaseGrant, LeaseGrantRequest.encode({ id: 77n, ttl: 60 })],
+    ] as const;
+    t.mock.method(proposer, "propose", (...checkpoint: Parameters<typeof proposer.propose>) => {
+      t.mock.restoreAll();
+      for (const [field, request] of requests) {
+        if (way === "the leader") proposer.propose(field, request, undefined, { settle: () => undefined });
+        // What followers send enters the log at once.
+        else node.propose(encodeRaftRequest(field, request, 0n));
+      }
+      proposer.propose(...checkpoint);
+    });
+    assert.ok(await cluster.runUntil(() => state.lessor.lookup(77n)?.ttlSeconds === 60, 3000));
+    await cluster.run(300);
+    leader.process.kill();
+    await cluster.run(20_000);
+    assert.ok(cluster.leader!.running!.member.state.lessor.has(77n), "the lease lives");
+  });
+}
