@@ -13,6 +13,7 @@ import { NodeFileSystem } from "../../src/io/node/file-system.ts";
 import { repairWal } from "../../src/storage/wal/repair.ts";
 import { Wal } from "../../src/storage/wal/wal.ts";
 import type { WalOptions } from "../../src/storage/wal/wal-options.ts";
+import { WalWriteError } from "../../src/storage/wal/wal-problem.ts";
 import { readWal, validSnapshotEntries, type WalContents } from "../../src/storage/wal/wal-reader.ts";
 import { missing, mustRun, reference, repository, startMember, temporaryFolder } from "./reference.ts";
 
@@ -126,7 +127,7 @@ describe("etcd's WAL package", { skip: noGo }, () => {
     const directory = join(folder.path, "in-turns");
     await writeOurs(directory, 30, 2500);
     for (let turn = 0; turn < 4; turn++) {
-      theirs("read", directory, "0", "0", "write");
+      theirs("read", directory, "0", "0", "64000000");
       const opened = await Wal.open(optionsOf(directory, 2500), ALL);
       assert.ok(opened.ok);
       const { wal, contents } = opened;
@@ -139,6 +140,21 @@ describe("etcd's WAL package", { skip: noGo }, () => {
     }
     const reading = JSON.parse(theirs("read", directory, "0", "0")) as TheirReading;
     assert.equal(reading.Entries.length, 30 + 4 * 13);
+    assert.deepEqual(await ours(directory), reading);
+  });
+
+  it("goes on in the next segment that we had begun when we were killed", async (t) => {
+    const directory = join(folder.path, "unnamed");
+    const wal = await Wal.create(optionsOf(directory, 3000), METADATA);
+    t.mock.method(fileSystem, "rename", () => Promise.reject(new Error("killed")));
+    await assert.rejects(async () => {
+      for (let index = 1; ; index++)
+        await wal.save({ term: 1, vote: VOTE, commit: index - 1 }, [{ type: 0, term: 1, index, data: data(6) }]);
+    }, WalWriteError);
+    await wal.close();
+    theirs("read", directory, "0", "0", "2000");
+    assert.equal(readdirSync(directory).filter((name) => name.endsWith(".wal")).length, 2);
+    const reading = JSON.parse(theirs("read", directory, "0", "0")) as TheirReading;
     assert.deepEqual(await ours(directory), reading);
   });
 

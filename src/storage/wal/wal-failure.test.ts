@@ -48,6 +48,17 @@ describe("Wal", () => {
     assert.equal((await contentsOf(s.disk)).entries.length, 300);
   });
 
+  simulated("writes no entry to a segment that has no name yet: etcd would not empty it", async (s) => {
+    const wal = await Wal.create(optionsOf(s), METADATA);
+    await wal.save({ term: 1, vote: VOTE, commit: 0 }, [entry(1, 1, 3000)]);
+    await sleep(s.clock, 100);
+    s.disk.inject({ operations: ["rename"], code: "EIO" });
+    await assert.rejects(wal.save(undefined, [entry(2, 1, 3000)]), WalWriteError);
+    await wal.close();
+    const end = s.disk.contents(`${DIRECTORY}/0.tmp`).findLastIndex((byte) => byte !== 0);
+    assert.ok(end > 0 && end < 128, `bytes up to ${end}`);
+  });
+
   simulated("is repaired on a full disk, without a copy of what it was", async (s) => {
     const wal = await Wal.create(optionsOf(s, 100_000), METADATA);
     await wal.save({ term: 1, vote: VOTE, commit: 0 }, [entry(1), entry(2, 1, 50_000)]);

@@ -246,6 +246,8 @@ export class Wal {
     this.#encoder.data(RecordType.Metadata, this.#metadata);
     if (this.#hardState !== undefined) this.#encoder.hardState(this.#hardState);
     this.#headBytes = this.#encoder.length;
+    // Only the head is written under the temporary name: after a crash, etcd would take that file as its next segment without emptying it.
+    this.#enqueue();
   }
 
   /** Moves what was encoded to the queue. */

@@ -2,7 +2,7 @@
 // files in test/golden/wal/segments.
 //
 //	write DIR ENTRIES SEGMENT_BYTES     creates a log; what is in it: function data and the loop below
-//	read DIR INDEX TERM [write]         prints it as JSON from a snapshot on; with "write" also appends an entry
+//	read DIR INDEX TERM [SEGMENT_BYTES] prints it as JSON from a snapshot on; with a size also appends an entry
 //	repair DIR                          wal.Repair
 package main
 
@@ -54,13 +54,14 @@ func main() {
 			}
 		}
 		check(w.Close())
-	case "read": // DIR INDEX TERM [write]
+	case "read": // DIR INDEX TERM [SEGMENT_BYTES]
 		index, _ := strconv.ParseUint(os.Args[3], 10, 64)
 		term, _ := strconv.ParseUint(os.Args[4], 10, 64)
 		snap := &walpb.Snapshot{Index: &index, Term: &term}
 		open := wal.OpenForRead
 		if len(os.Args) > 5 {
 			open = wal.Open
+			wal.SegmentSizeBytes, _ = strconv.ParseInt(os.Args[5], 10, 64)
 		}
 		if _, err := wal.Verify(zap.NewNop(), dir, snap); err != nil {
 			check(fmt.Errorf("verify: %w", err))
