@@ -5,7 +5,8 @@
  */
 import { concatBytes, utf8, utf8Text, utf8TextStrict } from "./bytes.ts";
 
-const RAW = /[\udc80-\udcff]/;
+/** By code points: the second half of a surrogate pair may lie in this range too. */
+const RAW = /[\udc80-\udcff]/u;
 
 /** True when the text has bytes that are not UTF-8. */
 export function hasRawBytes(text: string): boolean {
