@@ -7,7 +7,7 @@ import type * as rpc from "../../proto/generated/rpc.ts";
 import { AlarmTypeInfo } from "../../proto/generated/rpc.ts";
 import { hex, leaseHex } from "./go-text.ts";
 import { MessagePrinter } from "./message-printer.ts";
-import { writeOut } from "./output.ts";
+import { writeOut, writeOutPieces } from "./output.ts";
 import type { Printer } from "./printer.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";
 
@@ -30,34 +30,27 @@ export class FieldsPrinter extends MessagePrinter {
   }
 
   override del(reply: rpc.DeleteRangeResponse): void {
-    writeOut(this.#del(reply));
+    writeOutPieces(this.#del(reply));
   }
   override get(reply: rpc.RangeResponse): void {
-    writeOut(this.#get(reply));
+    writeOutPieces(this.#get(reply));
   }
   override put(reply: rpc.PutResponse): void {
-    writeOut(this.#put(reply));
+    writeOut(this.#header(reply) + (reply.prevKv === undefined ? "" : this.#kv("Prev", reply.prevKv)));
   }
 
   override txn(reply: rpc.TxnResponse): void {
-    let out = `${this.#header(reply)}"Succeeded" : ${reply.succeeded}\n`;
+    writeOut(`${this.#header(reply)}"Succeeded" : ${reply.succeeded}\n`);
     for (const op of reply.responses) {
-      if (op.responseDeleteRange !== undefined) out += this.#del(op.responseDeleteRange);
-      else if (op.responsePut !== undefined) out += this.#put(op.responsePut);
-      else if (op.responseRange !== undefined) out += this.#get(op.responseRange);
-      else out += '"Unknown" : "nested transaction"\n';
+      if (op.responseDeleteRange !== undefined) this.del(op.responseDeleteRange);
+      else if (op.responsePut !== undefined) this.put(op.responsePut);
+      else if (op.responseRange !== undefined) this.get(op.responseRange);
+      else writeOut('"Unknown" : "nested transaction"\n');
     }
-    writeOut(out);
   }
 
   override watch(result: WatchResult): void {
-    let out = this.#header(result);
-    for (const event of result.events) {
-      out += `"Type" : ${event.type === EventType.DELETE ? "DELETE" : "PUT"}\n`;
-      if (event.prevKv !== undefined) out += this.#kv("Prev", event.prevKv);
-      if (event.kv !== undefined) out += this.#kv("", event.kv);
-    }
-    writeOut(out);
+    writeOutPieces(this.#watch(result));
   }
 
   override leaseGrant(reply: rpc.LeaseGrantResponse): void {
@@ -211,17 +204,23 @@ export class FieldsPrinter extends MessagePrinter {
     ].join("\n");
   }
 
-  #del(reply: rpc.DeleteRangeResponse): string {
-    const previous = reply.prevKvs.map((kv) => this.#kv("Prev", kv)).join("");
-    return `${this.#header(reply)}"Deleted" : ${reply.deleted}\n${previous}`;
+  *#del(reply: rpc.DeleteRangeResponse): Generator<string> {
+    yield `${this.#header(reply)}"Deleted" : ${reply.deleted}\n`;
+    for (const kv of reply.prevKvs) yield this.#kv("Prev", kv);
   }
 
-  #get(reply: rpc.RangeResponse): string {
-    const kvs = reply.kvs.map((kv) => this.#kv("", kv)).join("");
-    return `${this.#header(reply)}${kvs}"More" : ${reply.more}\n"Count" : ${reply.count}\n`;
+  *#get(reply: rpc.RangeResponse): Generator<string> {
+    yield this.#header(reply);
+    for (const kv of reply.kvs) yield this.#kv("", kv);
+    yield `"More" : ${reply.more}\n"Count" : ${reply.count}\n`;
   }
 
-  #put(reply: rpc.PutResponse): string {
-    return this.#header(reply) + (reply.prevKv === undefined ? "" : this.#kv("Prev", reply.prevKv));
+  *#watch(result: WatchResult): Generator<string> {
+    yield this.#header(result);
+    for (const event of result.events) {
+      yield `"Type" : ${event.type === EventType.DELETE ? "DELETE" : "PUT"}\n`;
+      if (event.prevKv !== undefined) yield this.#kv("Prev", event.prevKv);
+      if (event.kv !== undefined) yield this.#kv("", event.kv);
+    }
   }
 }

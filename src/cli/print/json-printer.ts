@@ -1,12 +1,12 @@
 /** `-w json`: results as Go's encoding/json prints clientv3's structs. Source of behaviour: etcdctl/ctlv3/command/printer_json.go. */
-import { type JsonValue, stringifyBigJson } from "../../base/big-json.ts";
+import { type JsonMap, type JsonValue, quoteJson, stringifyBigJson } from "../../base/big-json.ts";
 import { Event } from "../../proto/generated/kv.ts";
 import * as rpc from "../../proto/generated/rpc.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
 import { base64, goStruct } from "./go-json.ts";
 import { hex } from "./go-text.ts";
 import { MessagePrinter } from "./message-printer.ts";
-import { writeOut } from "./output.ts";
+import { writeOutPieces } from "./output.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";
 
 type Fields = readonly (readonly [string, JsonValue | undefined])[];
@@ -158,7 +158,30 @@ export class JsonPrinter extends MessagePrinter {
 }
 
 function print(value: JsonValue): void {
-  writeOut(`${stringifyBigJson(value)}\n`);
+  writeOutPieces(pieces(value, "\n"));
+}
+
+/** The text of {@link stringifyBigJson} and then `end`, without putting lists together. */
+function* pieces(value: JsonValue, end: string): Generator<string> {
+  let separator = "";
+  if (Array.isArray(value)) {
+    yield "[";
+    for (const item of value as readonly JsonValue[]) {
+      yield separator;
+      yield* pieces(item, "");
+      separator = ",";
+    }
+    yield `]${end}`;
+  } else if (value instanceof Map) {
+    yield "{";
+    for (const [name, item] of value as JsonMap) {
+      if (item === undefined) continue;
+      yield `${separator}${quoteJson(name)}:`;
+      yield* pieces(item, "");
+      separator = ",";
+    }
+    yield `}${end}`;
+  } else yield stringifyBigJson(value) + end;
 }
 
 /** An empty slice in Go is null. */

@@ -9,6 +9,7 @@ import { rawBytes } from "../../base/raw-text.ts";
 const BROKEN_PIPE_STATUS = 141;
 const UNWRITABLE_STATUS = 1;
 const FULL_PIPE_WAIT_MS = 1;
+const GATHERED_LENGTH = 1 << 16;
 
 /**
  * Writes to stdout: text as UTF-8 with raw bytes restored, bytes as they are. Ends the process when nobody reads stdout any more (`| head`), and
@@ -20,6 +21,18 @@ export function writeOut(data: string | Uint8Array): void {
   if (failure.code === "EPIPE") process.exit(BROKEN_PIPE_STATUS);
   writeError(`Error: cannot write to stdout: ${failure.message}\n`);
   process.exit(UNWRITABLE_STATUS);
+}
+
+/** Writes a text to stdout that may be too long for one string: V8's end at 512 MiB. Short pieces leave together. */
+export function writeOutPieces(pieces: Iterable<string>): void {
+  let gathered = "";
+  for (const piece of pieces) {
+    gathered += piece;
+    if (gathered.length < GATHERED_LENGTH) continue;
+    writeOut(gathered);
+    gathered = "";
+  }
+  writeOut(gathered);
 }
 
 /** Writes to stderr; nobody need read it, and a full disk under it changes nothing. */
