@@ -1,8 +1,11 @@
 /** Keys that V8 does not hash (`src/core/mvcc/long-keys.ts`). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { utf8 } from "../src/base/bytes.ts";
+import { LiveKeys } from "../src/cli/etcdutl/snapshot-status.ts";
 import { LeaseKeys } from "../src/core/lease/lease-keys.ts";
 import { KeyMap } from "../src/core/mvcc/key-map.ts";
+import { KeyValue } from "../src/proto/generated/kv.ts";
 
 const [a, b, c] = ["a".padStart(16_384), "b".padStart(16_384), "c".padStart(16_384)] as const;
 
@@ -43,4 +46,13 @@ test("so does a lease, which lists and checks them like the others", () => {
   assert.deepEqual([...keys], ["short", b, c]);
   assert.deepEqual([...keys.toCheck(user, 1)], [b]);
   assert.equal(keys.size, 3);
+});
+
+test("and the count of a snapshot's keys", () => {
+  const keys = new LiveKeys();
+  const revision = utf8("\0\0\0\0\0\0\0\x02_\0\0\0\0\0\0\0\0");
+  withoutHashing(() => {
+    for (const key of [a, b, a]) keys.add(revision, KeyValue.encode(KeyValue.create({ key: utf8(key) })));
+  });
+  assert.equal(keys.count, 2);
 });

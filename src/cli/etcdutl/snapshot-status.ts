@@ -6,6 +6,7 @@ import { utf8 } from "../../base/bytes.ts";
 import { versionText } from "../../base/semver.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { KeyValueHasher } from "../../core/mvcc/hash.ts";
+import { KeyMap } from "../../core/mvcc/key-map.ts";
 import { KeyValueReader } from "../../core/mvcc/key-value.ts";
 import { isRevisionKey, isTombstoneKey, mainOf } from "../../core/mvcc/revision-key.ts";
 import { loadStorageVersion } from "../../core/version/storage-version.ts";
@@ -64,14 +65,15 @@ export async function snapshotStatus(environment: ToolEnvironment, path: string)
 }
 
 /** Counts the keys that live after the last entry. Entries come in order of revision. */
-class LiveKeys {
+export class LiveKeys {
   revision: number;
-  readonly #keys: Set<string>;
+  /** A Set would end at 2^24 keys, and compare long ones one by one. */
+  readonly #keys: KeyMap<true>;
   readonly #kv: KeyValueReader;
 
   constructor() {
     this.revision = 0;
-    this.#keys = new Set();
+    this.#keys = new KeyMap();
     this.#kv = new KeyValueReader();
   }
 
@@ -84,7 +86,7 @@ class LiveKeys {
     this.revision = mainOf(key);
     if (!this.#kv.parse(value)) throw damagedEntry("cannot unmarshal value");
     if (isTombstoneKey(key)) this.#keys.delete(this.#kv.key);
-    else this.#keys.add(this.#kv.key);
+    else this.#keys.set(this.#kv.key, true);
   }
 }
 
