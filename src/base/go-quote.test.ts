@@ -1,7 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { goQuoteBytes } from "./go-quote.ts";
+import fc from "../../test/support/fast-check.ts";
+import { concatBytes, utf8 } from "./bytes.ts";
+import { goQuote, goQuoteBytes } from "./go-quote.ts";
+import { rawText } from "./raw-text.ts";
 
 test("bytes are quoted as Go does: what is text stays text beside bytes that are none", () => {
   assert.equal(goQuoteBytes(Uint8Array.of(0x61, 0xff, 0xc3, 0xa9, 0x0a)), '"a\\xffé\\n"');
+});
+
+test("bytes are quoted as their text is", () => {
+  const characters = fc.oneof(fc.string({ unit: "binary" }), fc.constant("\ufeff")).map(utf8);
+  const mixed = fc.array(fc.oneof(characters, fc.uint8Array())).map(concatBytes);
+  fc.assert(fc.property(mixed, (bytes) => assert.equal(goQuoteBytes(bytes), goQuote(rawText(bytes)))));
 });

@@ -27,7 +27,7 @@ export function rawText(bytes: Uint8Array): string {
 }
 
 /** Bytes of the UTF-8 character at `at`; 0 where there is none. */
-function sizeOfCharacter(bytes: Uint8Array, at: number): number {
+export function sizeOfCharacter(bytes: Uint8Array, at: number): number {
   const first = bytes[at]!;
   if (first < 0x80) return 1;
   const size = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;

@@ -4,4 +4,5 @@ import { hexEscapes } from "./go-text.ts";
 
 test("bytes are printed as Go does", () => {
   assert.equal(hexEscapes(Uint8Array.of(1, 255)), "\\x01\\xff");
+  assert.equal(hexEscapes(new Uint8Array(0)), "");
 });
