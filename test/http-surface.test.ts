@@ -8,7 +8,7 @@ import type { LogFields, Logger } from "../src/io/logger.ts";
 import { Profile } from "../src/proto/generated/profile.ts";
 import { type Etcd, startEtcd } from "../src/server/index.ts";
 import { freePort } from "./support/free-port.ts";
-import { http1, http2, LineStream } from "./support/http-client.ts";
+import { http1, http2, LineStream, metric } from "./support/http-client.ts";
 import { until } from "./support/until.ts";
 
 const text64 = (text: string): string => Buffer.from(text).toString("base64");
@@ -442,11 +442,4 @@ test("slow requests are logged with what they asked, never with values or passwo
 
 function pick(answer: { status: number; body: string }): [number, string] {
   return [answer.status, answer.body];
-}
-
-async function metric(etcd: Etcd, name: string): Promise<number> {
-  const { body } = await http1(`${etcd.clientUrl}/metrics`);
-  const line = body.split("\n").find((each) => each.startsWith(`${name} `));
-  assert.ok(line, `no sample ${name}`);
-  return Number(line.slice(name.length + 1));
 }

@@ -1,4 +1,5 @@
 /** Small HTTP clients for tests: a request over HTTP/1.1 or h2 prior knowledge, lines of a stream, and a WebSocket. */
+import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { type IncomingMessage, request } from "node:http";
 import { connect as connectH2 } from "node:http2";
@@ -85,6 +86,14 @@ export function http2(url: string, asked: Asked = {}): Promise<Answer> {
     });
     stream.end(asked.body);
   });
+}
+
+/** The value of a sample on a server's page of metrics. */
+export async function metric(server: { readonly clientUrl: string }, name: string): Promise<number> {
+  const { body } = await http1(`${server.clientUrl}/metrics`);
+  const line = body.split("\n").find((each) => each.startsWith(`${name} `));
+  assert.ok(line, `no sample ${name}`);
+  return Number(line.slice(name.length + 1));
 }
 
 /** A request whose answer goes on: lines as they come, and more to send. */

@@ -35,6 +35,7 @@ export interface GatewayReceiver {
 const HIGH_WATER_BYTES = 1024 * 1024;
 
 export const CANCELED: GatewayFailure = { code: GrpcCode.Canceled, message: "context canceled" };
+const EXPIRED: GatewayFailure = { code: GrpcCode.DeadlineExceeded, message: "context deadline exceeded" };
 
 export class GatewayCall implements ServerCall {
   readonly method: string;
@@ -105,7 +106,7 @@ export class GatewayCall implements ServerCall {
     this.#paused = false;
     this.#onResume = undefined;
     this.#metrics.method(this.method).started++;
-    if (timeoutMs !== undefined) this.#timer = clock.setTimer(timeoutMs, () => this.#expire());
+    if (timeoutMs !== undefined) this.#timer = clock.setTimer(timeoutMs, () => this.refuse(EXPIRED));
   }
 
   get finished(): boolean {
@@ -141,6 +142,13 @@ export class GatewayCall implements ServerCall {
     if (!this.#finished) this.#cancel(CANCELED.code, CANCELED.message);
   }
 
+  /** Fails the call over the head of its method, which is told so that it lets go of what it holds. */
+  refuse({ code, message }: GatewayFailure): void {
+    if (this.#finished) return;
+    this.#cancel(code, message);
+    this.#receiver.end({ code, message });
+  }
+
   #cancel(code: GrpcCode, message: string): void {
     this.#finish(code, message);
     this.cancelled = true;
@@ -168,13 +176,6 @@ export class GatewayCall implements ServerCall {
   #countReceived(message: Uint8Array): void {
     this.#metrics.method(this.method).messagesReceived++;
     this.#metrics.grpcReceivedBytes += message.length;
-  }
-
-  #expire(): void {
-    if (this.#finished) return;
-    const failure = { code: GrpcCode.DeadlineExceeded, message: "context deadline exceeded" };
-    this.#cancel(failure.code, failure.message);
-    this.#receiver.end(failure);
   }
 
   #finish(code: GrpcCode, message: string): void {

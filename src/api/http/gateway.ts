@@ -175,7 +175,7 @@ class GatewayRequest {
         return;
       }
       if (input.bytes.length > this.#options.messageBytesMax) {
-        call.fail(this.#oversized(input.bytes.length));
+        call.refuse(this.#oversized(input.bytes.length));
         await this.#input.discard();
         return;
       }
@@ -211,6 +211,6 @@ class GatewayRequest {
     const failure = wireError(error);
     this.#options.logger.error("gateway request failed", { path: this.#exchange.path, error: failure.message });
     if (this.#call === undefined) refuse(this.#exchange, failure);
-    else this.#call.fail(failure);
+    else this.#call.refuse(failure);
   }
 }

@@ -1,0 +1,19 @@
+/** Streams through the JSON gateway that the gateway itself has to end. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { startEtcd } from "../src/server/index.ts";
+import { LineStream, metric } from "./support/http-client.ts";
+
+const watchOf = (keyBytes: number): string =>
+  JSON.stringify({ create_request: { key: Buffer.alloc(keyBytes).toString("base64") } });
+
+test("the watches of a stream end when it is refused for a request that is too large", async () => {
+  await using etcd = await startEtcd();
+  const watch = LineStream.post(`${etcd.clientUrl}/v3/watch`, watchOf(1));
+  assert.equal((await watch.next())?.["result"].created, true);
+  watch.send(watchOf(3_000_000));
+  assert.equal((await watch.next())?.["error"].code, 8);
+  watch.close();
+  assert.equal(await metric(etcd, "etcd_debugging_mvcc_watcher_total"), 0);
+  assert.equal(await metric(etcd, "etcd_debugging_mvcc_watch_stream_total"), 0);
+});
