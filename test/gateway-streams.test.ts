@@ -17,3 +17,15 @@ test("the watches of a stream end when it is refused for a request that is too l
   assert.equal(await metric(etcd, "etcd_debugging_mvcc_watcher_total"), 0);
   assert.equal(await metric(etcd, "etcd_debugging_mvcc_watch_stream_total"), 0);
 });
+
+test("a request of a stream that is too large to be read is refused, not passed over", {
+  timeout: 20_000,
+}, async (t) => {
+  const etcd = await startEtcd();
+  t.after(() => etcd.close());
+  const watch = LineStream.post(`${etcd.clientUrl}/v3/watch`, watchOf(9_000_000));
+  const { code, message } = (await watch.next())!["error"];
+  watch.close();
+  assert.equal(code, 8);
+  assert.match(message, /^grpc: received message larger than max/);
+});

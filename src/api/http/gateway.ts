@@ -167,35 +167,32 @@ class GatewayRequest {
   async #feed(call: GatewayCall): Promise<void> {
     for (;;) {
       const input = await this.#input.next();
-      if (input.kind !== "message") {
-        call.halfClose();
-        if (input.kind === "error")
-          this.#options.logger.debug("the gateway could not decode a request", { error: input.reason });
-        await this.#input.discard();
-        return;
+      if (input.kind === "message" && input.bytes.length <= this.#options.messageBytesMax) {
+        call.deliver(input.bytes);
+        await call.receiving();
+        continue;
       }
-      if (input.bytes.length > this.#options.messageBytesMax) {
-        call.refuse(this.#oversized(input.bytes.length));
-        await this.#input.discard();
-        return;
-      }
-      call.deliver(input.bytes);
-      await call.receiving();
+      if (input.kind === "error")
+        this.#options.logger.debug("the gateway could not decode a request", { error: input.reason });
+      if (input.kind === "end" || input.kind === "error") call.halfClose();
+      else call.refuse(this.#oversized(input));
+      await this.#input.discard();
+      return;
     }
   }
 
   /** Undefined for a body that was refused. */
   #messageOf(input: InputResult): Uint8Array | undefined {
-    const max = this.#options.messageBytesMax;
     if (input.kind === "end") return new Uint8Array(0);
-    if (input.kind === "message" && input.bytes.length <= max) return input.bytes;
+    if (input.kind === "message" && input.bytes.length <= this.#options.messageBytesMax) return input.bytes;
     if (input.kind === "error") refuse(this.#exchange, { code: GrpcCode.InvalidArgument, message: input.reason });
-    else refuse(this.#exchange, this.#oversized(input.kind === "message" ? input.bytes.length : max * JSON_FACTOR));
+    else refuse(this.#exchange, this.#oversized(input));
     return undefined;
   }
 
-  #oversized(bytes: number): GatewayFailure {
+  #oversized(input: InputResult): GatewayFailure {
     const max = this.#options.messageBytesMax;
+    const bytes = input.kind === "message" ? input.bytes.length : max * JSON_FACTOR;
     return {
       code: GrpcCode.ResourceExhausted,
       message: `grpc: received message larger than max (${bytes} vs. ${max})`,
