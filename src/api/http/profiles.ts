@@ -2,6 +2,7 @@
  * /debug/pprof behind --enable-pprof: `profile`, `heap` and `allocs` for `go tool pprof`; `cpuprofile`, `heapprofile` and `snapshot` for the
  * developer tools of a browser.
  */
+import type { Cancellable } from "../../base/cancellation.ts";
 import type { Clock } from "../../io/clock.ts";
 import { httpError } from "../../net/transport/http/http-answer.ts";
 import { ClientGoneError, type HttpExchange, type HttpHandler } from "../../net/transport/http/http-exchange.ts";
@@ -10,12 +11,19 @@ import type { HttpRouter } from "./router.ts";
 /** Go's, packed with gzip, or Node's JSON. */
 export type ProfileFormat = "pprof" | "node";
 
+/** Samples are taken for `ms`, or until the asker goes away. */
+export interface Sampling {
+  readonly ms: number;
+  readonly asker: Cancellable;
+  readonly format: ProfileFormat;
+}
+
 /** Whoever can look into the running process. Methods reject when the process cannot be inspected. */
 export interface Profiler {
-  /** Samples the stack for the time given. */
-  cpuProfile(ms: number, format: ProfileFormat): Promise<Uint8Array>;
-  /** Samples allocations for the time given, with or without those that were freed meanwhile. */
-  heapProfile(ms: number, format: ProfileFormat, isWithFreed: boolean): Promise<Uint8Array>;
+  /** Samples the stack. */
+  cpuProfile(sampling: Sampling): Promise<Uint8Array>;
+  /** Samples allocations, with or without those that were freed meanwhile. */
+  heapProfile(sampling: Sampling, isWithFreed: boolean): Promise<Uint8Array>;
   /** The whole heap, in pieces. Stops the process for about a second per gigabyte. */
   heapSnapshot(): AsyncIterable<Uint8Array>;
   readonly commandLine: readonly string[];
@@ -70,21 +78,21 @@ export function installProfiles(router: HttpRouter, profiler: Profiler, clock: C
     path: string,
     format: ProfileFormat,
     defaultSeconds: number,
-    sample: (ms: number, format: ProfileFormat) => Promise<Uint8Array>,
+    sample: (sampling: Sampling) => Promise<Uint8Array>,
   ): void => {
     const run = async (exchange: HttpExchange): Promise<void> => {
-      const profile = await sample(secondsOf(exchange, defaultSeconds) * 1000, format);
+      const profile = await sample({ ms: secondsOf(exchange, defaultSeconds) * 1000, asker: exchange, format });
       const name = format === "pprof" ? path : `${Math.floor(clock.wallNow() / 1000)}.${path}`;
       const type = format === "pprof" ? "application/octet-stream" : "application/json";
       exchange.respond(200, attachment(name, type), profile);
     };
     router.on(`/debug/pprof/${path}`, exclusive(run));
   };
-  sampled("profile", "pprof", 30, (ms, format) => profiler.cpuProfile(ms, format));
-  sampled("cpuprofile", "node", 30, (ms, format) => profiler.cpuProfile(ms, format));
-  sampled("heap", "pprof", 10, (ms, format) => profiler.heapProfile(ms, format, false));
-  sampled("allocs", "pprof", 10, (ms, format) => profiler.heapProfile(ms, format, true));
-  sampled("heapprofile", "node", 10, (ms, format) => profiler.heapProfile(ms, format, false));
+  sampled("profile", "pprof", 30, (sampling) => profiler.cpuProfile(sampling));
+  sampled("cpuprofile", "node", 30, (sampling) => profiler.cpuProfile(sampling));
+  sampled("heap", "pprof", 10, (sampling) => profiler.heapProfile(sampling, false));
+  sampled("allocs", "pprof", 10, (sampling) => profiler.heapProfile(sampling, true));
+  sampled("heapprofile", "node", 10, (sampling) => profiler.heapProfile(sampling, false));
   router.on("/debug/pprof/", (exchange) => {
     if (exchange.path === "/debug/pprof/")
       exchange.respond(200, { "content-type": "text/html; charset=utf-8", "x-content-type-options": "nosniff" }, INDEX);

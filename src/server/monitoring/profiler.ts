@@ -3,8 +3,10 @@ import type { Session } from "node:inspector/promises";
 import { promisify } from "node:util";
 import { getHeapSnapshot } from "node:v8";
 import { gzip } from "node:zlib";
-import type { ProfileFormat, Profiler } from "../../api/http/profiles.ts";
-import { type Clock, sleep } from "../../io/clock.ts";
+import type { Profiler, Sampling } from "../../api/http/profiles.ts";
+import { whenCancelled } from "../../base/cancellation.ts";
+import type { Clock } from "../../io/clock.ts";
+import { Pauses } from "../../io/pauses.ts";
 import { cpuPprof, heapPprof } from "./pprof.ts";
 
 /** Bytes allocated per sample on average. */
@@ -19,18 +21,18 @@ export class NodeProfiler implements Profiler {
     this.commandLine = commandLine;
   }
 
-  async cpuProfile(ms: number, format: ProfileFormat): Promise<Uint8Array> {
+  async cpuProfile(sampling: Sampling): Promise<Uint8Array> {
     return this.#during(async (session) => {
       await session.post("Profiler.enable");
       await session.post("Profiler.start");
       const startMs = this.#clock.wallNow();
-      await sleep(this.#clock, ms);
+      await this.#sample(sampling);
       const { profile } = await session.post("Profiler.stop");
-      return format === "node" ? jsonBytes(profile) : packed(cpuPprof(profile, startMs));
+      return sampling.format === "node" ? jsonBytes(profile) : packed(cpuPprof(profile, startMs));
     });
   }
 
-  async heapProfile(ms: number, format: ProfileFormat, isWithFreed: boolean): Promise<Uint8Array> {
+  async heapProfile(sampling: Sampling, isWithFreed: boolean): Promise<Uint8Array> {
     return this.#during(async (session) => {
       await session.post("HeapProfiler.enable");
       await session.post("HeapProfiler.startSampling", {
@@ -39,16 +41,23 @@ export class NodeProfiler implements Profiler {
         includeObjectsCollectedByMinorGC: isWithFreed,
       });
       const startMs = this.#clock.wallNow();
-      await sleep(this.#clock, ms);
+      await this.#sample(sampling);
       const { profile } = await session.post("HeapProfiler.stopSampling");
-      if (format === "node") return jsonBytes(profile);
-      const period = { bytes: HEAP_SAMPLE_BYTES, startMs, ms };
+      if (sampling.format === "node") return jsonBytes(profile);
+      const period = { bytes: HEAP_SAMPLE_BYTES, startMs, ms: sampling.ms };
       return packed(heapPprof(profile, isWithFreed ? "alloc_space" : "inuse_space", period));
     });
   }
 
   heapSnapshot(): AsyncIterable<Uint8Array> {
     return getHeapSnapshot();
+  }
+
+  async #sample({ ms, asker }: Sampling): Promise<void> {
+    if (asker.cancelled) return;
+    const pauses = new Pauses(this.#clock);
+    whenCancelled(asker, () => pauses.end());
+    await pauses.wait(ms);
   }
 
   async #during(run: (session: Session) => Promise<Uint8Array>): Promise<Uint8Array> {
