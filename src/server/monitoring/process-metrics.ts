@@ -41,7 +41,10 @@ export function processFamilies(f: MetricFamilies): void {
       delay.enable();
       return 0;
     }
-    return delay.percentile(99) / 1e9;
+    const seconds = delay.percentile(99) / 1e9;
+    // Among the samples of days, a bad hour would not show.
+    delay.reset();
+    return seconds;
   });
 }
 
