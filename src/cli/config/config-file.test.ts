@@ -23,6 +23,13 @@ test("draftFromFile() takes whole numbers in any spelling, dates and times as te
   );
 });
 
+test("draftFromFile() takes for a text what has no digit before its exponent", () => {
+  for (const name of ["e1", "E02", "e-1", ".", ".e1"]) {
+    const read = draftFromFile(`name: ${name}\nelection-timeout: .15e4\n`);
+    assert.deepEqual(read.kind === "ok" ? [read.draft.name, read.draft.electionTimeoutMs] : read, [name, 1500]);
+  }
+});
+
 test("draftFromFile() names the line of a tab, and of whatever else is no YAML", () => {
   const reasons = {
     "name: x\n\tdata-dir: d\n": "line 2: found a tab character that violates indentation",

@@ -1,6 +1,6 @@
 /** YAML as Go's sigs.k8s.io/yaml reads it, with the words of its errors. */
 import { createRequire } from "node:module";
-import type { YAMLParseError } from "yaml";
+import type { ScalarTag, YAMLParseError } from "yaml";
 
 interface RefusedYaml {
   readonly ok: false;
@@ -26,6 +26,14 @@ export function yamlText(bytes: Uint8Array): { readonly ok: true; readonly text:
   }
 }
 
+/** `name: e1` and `data-dir: .` are texts to Go. Our library would take them for numbers, though no digit is before the exponent. */
+const NO_NUMBER: ScalarTag = {
+  tag: "tag:yaml.org,2002:str",
+  default: true,
+  test: /^[-+]?(\.|\.?[eE][-+]?[0-9]+)$/,
+  resolve: (text) => text,
+};
+
 export function readYaml(text: string): YamlResult {
   // Line breaks of old Macs are some in YAML 1.1, as in Go's library.
   const source = text.replace(/\r(?!\n)/g, "\n");
@@ -34,8 +42,10 @@ export function readYaml(text: string): YamlResult {
   const document = parseDocument(source, {
     // As Go's library: `yes` and `no` are booleans. But dates and `12:30` are texts there.
     version: "1.1",
-    customTags: (tags) =>
-      tags.filter((tag) => typeof tag === "string" || (tag.format !== "TIME" && !tag.tag.endsWith(":timestamp"))),
+    customTags: (tags) => [
+      NO_NUMBER,
+      ...tags.filter((tag) => typeof tag === "string" || (tag.format !== "TIME" && !tag.tag.endsWith(":timestamp"))),
+    ],
     intAsBigInt: true,
     uniqueKeys: false,
     merge: true,
