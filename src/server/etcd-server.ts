@@ -46,12 +46,10 @@ export async function startEtcdServer(settings: ServerConfig, outside: Outside):
   logQuota(settings.quotaBackendBytes, logger);
   const tls = prepareTls(settings, outside);
   requireSeparate(settings.listenClientUrls, settings.listenClientHttpUrls);
-  await probeListeners([
-    settings.listenPeerUrls,
-    settings.listenClientUrls,
-    settings.listenClientHttpUrls,
-    settings.listenMetricsUrls,
-  ]);
+  await probeListeners(
+    [settings.listenPeerUrls, settings.listenClientUrls, settings.listenClientHttpUrls, settings.listenMetricsUrls],
+    { reusePort: settings.socketReusePort },
+  );
 
   const config = await configAtStart(settings, outside);
   const { promise: ended, resolve: onEnd } = settlement<Error>();

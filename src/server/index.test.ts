@@ -166,3 +166,17 @@ test("a member with relative directories goes on when its program changes the wo
     await etcd.close();
   }
 });
+
+const [major, minor] = process.versions.node.split(".").map(Number) as [number, number];
+const canReusePort = process.platform === "linux" && (major > 22 || (major === 22 && minor >= 12));
+
+test("with --socket-reuse-port a member listens where another one still does", {
+  skip: !canReusePort && "needs Linux and Node 22.12",
+}, async () => {
+  const config = { socketReusePort: true };
+  await using first = await startEtcd({ config });
+  await using second = await startEtcd({ config, port: first.port });
+  await first.close();
+  await using client = new EtcdClient({ endpoints: second.clientUrl });
+  await client.put("key", "value");
+});

@@ -120,7 +120,10 @@ function addressText(url: GoUrl): string {
  * Opens every address, and closes them when all are open: a port that is taken, also by another group of ours, is told before any file is touched.
  * URLs of one group may share an address. Rejects with ListenError.
  */
-export async function probeListeners(groups: readonly (readonly GoUrl[])[]): Promise<void> {
+export async function probeListeners(
+  groups: readonly (readonly GoUrl[])[],
+  options: { readonly reusePort?: boolean } = {},
+): Promise<void> {
   const opened: Server[] = [];
   try {
     for (const urls of groups) {
@@ -130,7 +133,7 @@ export async function probeListeners(groups: readonly (readonly GoUrl[])[]): Pro
         if ("socketPath" in address || address.port === 0) continue;
         const server = createServer();
         try {
-          server.listen({ port: address.port, host: bindHost(address.host), ...LISTENING });
+          server.listen({ port: address.port, host: bindHost(address.host), ...LISTENING, ...options });
           await once(server, "listening");
         } catch (error) {
           throw new ListenError(urlErrorText(url, error), { cause: error });
