@@ -1,5 +1,6 @@
 /** The settings of a server as its member reads them: the same names, but parsed, judged as a whole, and without zeros that stand for a default. */
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
+import { CONNECTION_TIMEOUT_MS } from "../net/peer/stall-watch.ts";
 import { BootstrapError } from "./bootstrap/bootstrap-error.ts";
 import { electionTicks, type ServerConfig, timingRefusal } from "./config.ts";
 import { type MemoryBudget, memoryBudget } from "./memory-budget.ts";
@@ -55,6 +56,8 @@ export function memberConfig(config: ServerConfig, memoryBytes: number): MemberC
     compactionBatchLimit: config.compactionBatchLimit || 1000,
     compactionSleepIntervalMs: config.compactionSleepIntervalMs || 10,
     watchProgressNotifyIntervalMs: progressIntervalMs(config.watchProgressNotifyIntervalMs),
+    raftReadTimeoutMs: Math.max(config.raftReadTimeoutMs, CONNECTION_TIMEOUT_MS),
+    raftWriteTimeoutMs: Math.max(config.raftWriteTimeoutMs, CONNECTION_TIMEOUT_MS),
     keysPerStep: 500,
     writeStepsMs: 2,
     watchQueuedBytes: 8 << 20,

@@ -1,11 +1,15 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
+import { SimulatedClock } from "../../test/sim/clock.ts";
 import { CLUSTER_ID, startPeerNode } from "../../test/support/peer-node.ts";
 import { etcdError } from "../base/etcd-error.ts";
 import { createMember } from "../core/membership/member.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
 import { NodeClock } from "../io/node/clock.ts";
-import type { MemberConfig } from "./member-config.ts";
+import type { DialResponse, PeerDialer } from "../net/peer/dialer.ts";
+import { DEFAULT_SERVER_CONFIG } from "./default-config.ts";
+import { type MemberConfig, memberConfig } from "./member-config.ts";
+import type { MemberHost } from "./member-host.ts";
 import { createPeers } from "./peers.ts";
 
 test("a member joins also while the name of another one, which is down, cannot be resolved", async () => {
@@ -35,4 +39,29 @@ test("a member joins also while the name of another one, which is down, cannot b
   });
   const joined = await peers.network.joinExisting(config);
   assert.deepEqual([joined.clusterId, joined.localId], [CLUSTER_ID, 3n]);
+});
+
+test("a stream may be silent for --raft-read-timeout, a third of which etcd lets pass between its link heartbeats", async () => {
+  const clock = new SimulatedClock();
+  const endsMs: number[] = [];
+  const silent: DialResponse = {
+    status: 200,
+    header: () => "3.7.1",
+    body: () => Promise.resolve(new Uint8Array(0)),
+    stream: () => undefined,
+  };
+  const dialer: PeerDialer = {
+    dial: () => ({ response: Promise.resolve(silent), abort: () => void endsMs.push(clock.now()) }),
+    close: () => undefined,
+  };
+  const config = memberConfig(
+    { ...DEFAULT_SERVER_CONFIG, initialCluster: "m=http://a:1", raftReadTimeoutMs: 30_000 },
+    2 ** 30,
+  );
+  const { network } = createPeers({ config, clock, logger: SILENT_LOGGER, dialer });
+  const transport = network.connect({ memberId: 1n, clusterId: CLUSTER_ID } as MemberHost);
+  transport.addPeer(2n, ["http://silent:1"]);
+  await clock.run(31_000);
+  assert.deepEqual(endsMs, [30_000, 30_000]);
+  transport.stop();
 });

@@ -54,7 +54,8 @@ export function createPeers(options: {
       },
       connect: ({ memberId, clusterId }) => {
         const local = { memberId, clusterId, peerUrls: urlTexts(config.advertisePeerUrls) };
-        connections = new PeerNetwork({ local, server: peerServer(() => running), dialer, clock, logger });
+        const timeouts = { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs };
+        connections = new PeerNetwork({ local, server: peerServer(() => running), dialer, timeouts, clock, logger });
         return connections;
       },
     },

@@ -4,6 +4,7 @@ import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import type { PeerLink } from "../../src/net/peer/peer-link.ts";
 import { PeerCounters } from "../../src/net/peer/peer-metrics.ts";
 import { PeerStatus } from "../../src/net/peer/peer-status.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/net/peer/stall-watch.ts";
 import { UrlPicker } from "../../src/net/peer/url-picker.ts";
 
 export function peerLink(clock: Clock, parts: Partial<PeerLink>): PeerLink {
@@ -17,6 +18,7 @@ export function peerLink(clock: Clock, parts: Partial<PeerLink>): PeerLink {
       },
       close: () => undefined,
     },
+    timeouts: DEFAULT_TIMEOUTS,
     picker: new UrlPicker(["http://one"]),
     clock,
     logger,

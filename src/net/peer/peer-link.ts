@@ -5,12 +5,14 @@ import type { PeerDialer } from "./dialer.ts";
 import type { LocalPeer } from "./peer-headers.ts";
 import type { PeerCounters } from "./peer-metrics.ts";
 import type { PeerStatus } from "./peer-status.ts";
+import type { ConnectionTimeouts } from "./stall-watch.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
 export interface PeerLink {
   readonly local: LocalPeer;
   readonly peerId: bigint;
   readonly dialer: PeerDialer;
+  readonly timeouts: ConnectionTimeouts;
   readonly picker: UrlPicker;
   readonly clock: Clock;
   readonly logger: Logger;

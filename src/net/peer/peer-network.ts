@@ -23,6 +23,7 @@ import { PeerStatus } from "./peer-status.ts";
 import { Pipeline } from "./pipeline.ts";
 import { RaftHandler } from "./raft-handler.ts";
 import type { SnapshotDatabase } from "./snapshot-sender.ts";
+import { type ConnectionTimeouts, DEFAULT_TIMEOUTS } from "./stall-watch.ts";
 import type { StreamKind } from "./stream-kind.ts";
 import { UrlPicker } from "./url-picker.ts";
 
@@ -32,6 +33,7 @@ export interface PeerNetworkOptions {
   readonly dialer: PeerDialer;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly timeouts?: ConnectionTimeouts | undefined;
   readonly metrics?: PeerMetrics | undefined;
 }
 
@@ -50,7 +52,7 @@ export class PeerNetwork {
   #stopped: boolean;
 
   constructor(options: PeerNetworkOptions) {
-    const { local, server, dialer, clock, logger } = options;
+    const { local, server, dialer, clock, logger, timeouts = DEFAULT_TIMEOUTS } = options;
     this.metrics = options.metrics ?? new PeerMetrics();
     this.#options = options;
     this.#peers = new Map();
@@ -62,6 +64,7 @@ export class PeerNetwork {
       logger,
       metrics: this.metrics,
       server,
+      timeouts,
       deliver: (message) => this.#deliver(message),
       attachStream: (id, kind, exchange) => this.#attach(id, kind, exchange),
       isPeer: (id) => this.#peers.has(id),
@@ -70,6 +73,7 @@ export class PeerNetwork {
     this.#peerParts = {
       local,
       dialer,
+      timeouts,
       clock,
       logger,
       onMessage: (message) => this.#deliver(message),
@@ -185,6 +189,7 @@ export class PeerNetwork {
       local,
       peerId: id,
       dialer,
+      timeouts: this.#peerParts.timeouts,
       picker: new UrlPicker(urls),
       clock,
       logger,

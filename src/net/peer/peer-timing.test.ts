@@ -225,13 +225,8 @@ test("a request that fails late does not make a peer inactive whose streams work
   });
   const feeds: Timer[] = [];
   const peer = new Peer(2n, ["http://silent", "http://alive"], counters, {
-    local: { memberId: 1n, clusterId: 9n, peerUrls: ["http://self"] },
-    dialer,
-    clock,
-    logger: SILENT_LOGGER,
+    ...peerLink(clock, { dialer }),
     onMessage: () => undefined,
-    onUnreachable: () => undefined,
-    onRemoved: () => undefined,
   });
   peer.queue(beat(1));
   await clock.run(6000);

@@ -16,6 +16,7 @@ import { PeerStatus } from "./peer-status.ts";
 import { Pipeline } from "./pipeline.ts";
 import { Prober } from "./prober.ts";
 import { type SnapshotDatabase, SnapshotSender } from "./snapshot-sender.ts";
+import type { ConnectionTimeouts } from "./stall-watch.ts";
 import { MESSAGE_STREAM, MSGAPP_STREAM, type StreamKind } from "./stream-kind.ts";
 import { StreamReader } from "./stream-reader.ts";
 import { StreamWriter } from "./stream-writer.ts";
@@ -24,6 +25,7 @@ import { UrlPicker } from "./url-picker.ts";
 export interface PeerParts {
   readonly local: LocalPeer;
   readonly dialer: PeerDialer;
+  readonly timeouts: ConnectionTimeouts;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly onMessage: (message: Message) => void;
@@ -63,6 +65,7 @@ export class Peer {
       local,
       peerId: id,
       dialer,
+      timeouts: parts.timeouts,
       picker: this.#picker,
       clock,
       logger,

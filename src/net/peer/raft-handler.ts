@@ -13,7 +13,7 @@ import { answerDelivery } from "./delivery.ts";
 import { clusterHeader, refuseIncompatible, senderOf } from "./peer-headers.ts";
 import { SNAPSHOT_PATH } from "./snapshot-body.ts";
 import { SnapshotReceiver, type SnapshotReceiverParts } from "./snapshot-receiver.ts";
-import { CONNECTION_TIMEOUT_MS, watchedChunks } from "./stall-watch.ts";
+import { type ConnectionTimeouts, watchedChunks } from "./stall-watch.ts";
 import { MESSAGE_STREAM, MSGAPP_STREAM, type StreamKind } from "./stream-kind.ts";
 
 /**
@@ -24,6 +24,7 @@ const HANG_UP_TURNS = 3;
 
 /** The part of the network that the handler needs. */
 export interface RaftHandlerParts extends SnapshotReceiverParts {
+  readonly timeouts: ConnectionTimeouts;
   /** Hands the exchange to the peer's writer; false when the member is not known. */
   attachStream(id: bigint, kind: StreamKind, exchange: HttpExchange): boolean;
   isPeer(id: bigint): boolean;
@@ -89,7 +90,7 @@ export class RaftHandler {
   #body(exchange: HttpExchange): Promise<Uint8Array> {
     const chunks = watchedChunks(exchange.bodyStream(), {
       clock: this.#parts.clock,
-      limitMs: CONNECTION_TIMEOUT_MS,
+      limitMs: this.#parts.timeouts.readMs,
       onStall: () => exchange.abort(),
     });
     return wholeBody(chunks, MESSAGE_BYTES_MAX);

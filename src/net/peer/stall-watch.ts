@@ -1,8 +1,16 @@
 /** Calls back when nothing has happened for a while: the read and write deadlines of connections between peers. One timer, however often it is touched. */
 import type { Clock, Timer } from "../../io/clock.ts";
 
-/** Read and write deadline of a connection between peers, milliseconds (etcd ConnReadTimeout, ConnWriteTimeout). */
+/** The least read and write deadline that a peer can have, and the default, milliseconds (etcd DefaultConnReadTimeout, DefaultConnWriteTimeout). */
 export const CONNECTION_TIMEOUT_MS = 5000;
+
+/** This member's deadlines for streams and messages: `--raft-read-timeout`, `--raft-write-timeout`. */
+export interface ConnectionTimeouts {
+  readonly readMs: number;
+  readonly writeMs: number;
+}
+
+export const DEFAULT_TIMEOUTS: ConnectionTimeouts = { readMs: CONNECTION_TIMEOUT_MS, writeMs: CONNECTION_TIMEOUT_MS };
 
 export class StallWatch {
   readonly #clock: Clock;

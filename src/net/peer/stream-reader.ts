@@ -1,6 +1,6 @@
 /**
  * The receiving end of a stream from a peer: dials the peer's stream endpoint, hands on the messages that arrive, and dials again when the connection
- * ends, at most every 100 ms. A connection that is silent for 5 s is dead: the sender's link heartbeats come more often.
+ * ends, at most every 100 ms. A connection that is silent for the read timeout (5 s) is dead: the sender's link heartbeats come more often.
  * Source of behaviour: etcd rafthttp/stream.go (streamReader).
  */
 import { idHex, utf8Text } from "../../base/bytes.ts";
@@ -13,7 +13,7 @@ import { MemberRemovedError, PeerResponseError } from "./peer-error.ts";
 import { requestHeaders, speaksStreams } from "./peer-headers.ts";
 import type { PeerLink } from "./peer-link.ts";
 import type { PeerSearch } from "./peer-search.ts";
-import { CONNECTION_TIMEOUT_MS, StallWatch } from "./stall-watch.ts";
+import { StallWatch } from "./stall-watch.ts";
 import type { StreamKind } from "./stream-kind.ts";
 
 const REDIAL_MS = 100;
@@ -88,7 +88,7 @@ export class StreamReader {
 
   /** Resolves with the response once the peer streams. */
   async #dial(): Promise<DialResponse> {
-    const { kind, local, peerId, dialer, picker, clock } = this.#link;
+    const { kind, local, peerId, dialer, picker, clock, timeouts } = this.#link;
     const base = picker.pick();
     const dialed = dialer.dial({
       method: "GET",
@@ -98,7 +98,7 @@ export class StreamReader {
       isStream: true,
     });
     this.#dialed = dialed;
-    const watch = new StallWatch(clock, CONNECTION_TIMEOUT_MS, () => dialed.abort("read deadline exceeded"));
+    const watch = new StallWatch(clock, timeouts.readMs, () => dialed.abort("read deadline exceeded"));
     try {
       const response = await dialed.response;
       const refusal = await this.#refusal(response);
@@ -144,13 +144,13 @@ export class StreamReader {
 
   /** Until the stream ends. Resolves to what went wrong; undefined when the peer closed it. */
   #receive(response: DialResponse): Promise<string | undefined> {
-    const { kind, local, peerId, clock, counters, onMessage } = this.#link;
+    const { kind, local, peerId, clock, timeouts, counters, onMessage } = this.#link;
     const dialed = this.#dialed!;
     const decoder = kind.createDecoder(local.memberId, peerId);
     const messages: Message[] = [];
     return new Promise((resolve) => {
       let malformed: string | undefined;
-      const watch = new StallWatch(clock, CONNECTION_TIMEOUT_MS, () => dialed.abort("read deadline exceeded"));
+      const watch = new StallWatch(clock, timeouts.readMs, () => dialed.abort("read deadline exceeded"));
       response.stream(
         (chunk) => {
           if (this.#stopped || malformed !== undefined) return;

@@ -81,6 +81,20 @@ test("an idle stream carries a link heartbeat every five thirds of a second", as
   assert.ok(held.ended);
 });
 
+test("a write that the connection does not take ends it after --raft-write-timeout", async () => {
+  const clock = new SimulatedClock();
+  const link = peerLink(clock, { timeouts: { readMs: 5000, writeMs: 30_000 } });
+  const writer = new StreamWriter({ ...link, kind: MESSAGE_STREAM });
+  const held = new HeldExchange();
+  held.takes = false;
+  writer.attach(held.exchange);
+  await clock.run(30_000);
+  assert.ok(!held.aborted);
+  await clock.run(5000);
+  assert.ok(held.aborted);
+  writer.stop();
+});
+
 test("what is queued while a write is under way leaves with the next one, in order", async () => {
   const { clock, writer, counters } = writerFixture();
   const held = new HeldExchange();

@@ -5,8 +5,8 @@
  * - `queue` and `flush` never wait. One write is under way at a time; what is queued meanwhile leaves together with the next, so a busy stream
  *   batches by itself and an idle one sends at once.
  * - The queue is bounded in messages and bytes; beyond that messages are dropped, as raft expects of a network.
- * - A link heartbeat leaves every 5/3 s, so that the reader's deadline of 5 s tells a dead connection from an idle one. A write of which no part is
- *   taken within 5 s ends the connection.
+ * - A link heartbeat leaves every 5/3 s, so that the reader's deadline of 5 s or more tells a dead connection from an idle one. A write of which no part is
+ *   taken within the write timeout (5 s) ends the connection.
  *
  * Source of behaviour: etcd rafthttp/stream.go (streamWriter).
  */
@@ -197,7 +197,7 @@ export class StreamWriter {
     const exchange = this.#exchange;
     if (exchange === undefined) return;
     if (this.#writing) {
-      if (this.#link.clock.now() - this.#writeStartMs < CONNECTION_TIMEOUT_MS) return;
+      if (this.#link.clock.now() - this.#writeStartMs < this.#link.timeouts.writeMs) return;
       this.#lost(exchange, "heartbeat", "write deadline exceeded");
       exchange.abort();
       return;
