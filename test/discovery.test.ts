@@ -43,6 +43,31 @@ test("a member with data starts whatever its initial cluster says", async () => 
   }
 });
 
+test("with --discovery-srv, members with data expect the names of their peers in certificates, not the domain", {
+  timeout: 60_000,
+}, async (t) => {
+  const dir = await mkdtemp(join(tmpdir(), "etcd-ts-discovery-"));
+  t.after(() => rm(dir, { recursive: true, force: true }));
+  const peerTls = { ...DEFAULT_SERVER_CONFIG.peerTls, certFile: join(dir, "cert.pem"), keyFile: join(dir, "key.pem") };
+  await writeFile(peerTls.certFile, SERVER_CERTIFICATE);
+  await writeFile(peerTls.keyFile, SERVER_KEY);
+  // The domain counts only without --peer-trusted-ca-file.
+  process.env.SSL_CERT_FILE = join(dir, "ca.pem");
+  t.after(() => delete process.env.SSL_CERT_FILE);
+  await writeFile(process.env.SSL_CERT_FILE, CA_CERTIFICATE);
+  const urls = [await freePort(), await freePort()].map((port) => hostUrl("https", `127.0.0.1:${port}`));
+  const initialCluster = urls.map(({ text }, at) => `m${at}=${text}`).join(",");
+  for (const source of [{ initialCluster }, { initialCluster: "", discoverySrv: "example.org" }]) {
+    const members = await Promise.all(
+      urls.map((url, at) => {
+        const config = { ...source, peerTls, listenPeerUrls: [url], advertisePeerUrls: [url] };
+        return startEtcd({ name: `m${at}`, dataDir: join(dir, `m${at}`), config });
+      }),
+    );
+    await Promise.all(members.map((member) => member.close()));
+  }
+});
+
 test("three members that know only the discovery service form one cluster, and a fourth is refused", async (t) => {
   const { clientUrl, config } = await discoveryService(t, "3");
   const cluster = await LocalCluster.start(3, config);

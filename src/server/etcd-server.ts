@@ -44,14 +44,16 @@ export async function startEtcdServer(settings: ServerConfig, outside: Outside):
   const connectionsMax = clientConnectionsMax(descriptorLimit());
   warnOfSizes(settings, logger);
   logQuota(settings.quotaBackendBytes, logger);
-  const tls = prepareTls(settings, outside);
+  const hasData = await walExists(outside.fileSystem, dataDir(settings.dataDir, settings.walDir).wal);
+  // As in etcd, the certificates of peers must name the domain only when the peers were found there.
+  const tls = prepareTls(hasData ? { ...settings, discoverySrv: "" } : settings, outside);
   requireSeparate(settings.listenClientUrls, settings.listenClientHttpUrls);
   await probeListeners(
     [settings.listenPeerUrls, settings.listenClientUrls, settings.listenClientHttpUrls, settings.listenMetricsUrls],
     { reusePort: settings.socketReusePort },
   );
 
-  const config = await configAtStart(settings, outside);
+  const config = await configAtStart(settings, hasData, outside);
   const { promise: ended, resolve: onEnd } = settlement<Error>();
   const peers = createPeers({ ...outside, config, dialer: peerDialer(config, outside, tls.dialPeers) });
   const tracing = startTracing(config.tracing, outside, process.env);
@@ -76,13 +78,11 @@ export async function startEtcdServer(settings: ServerConfig, outside: Outside):
 }
 
 /** A member with data knows its cluster, and starts whatever is configured: that counts only when the first start was cut short. */
-async function configAtStart(settings: ServerConfig, { fileSystem, logger }: Outside): Promise<MemberConfig> {
-  const walDirectory = dataDir(settings.dataDir, settings.walDir).wal;
-  if (!(await walExists(fileSystem, walDirectory)))
-    return memberConfig(await planInitialCluster(settings, MACHINE_RESOLVER, logger), memoryLimit());
+async function configAtStart(settings: ServerConfig, hasData: boolean, { logger }: Outside): Promise<MemberConfig> {
+  if (!hasData) return memberConfig(await planInitialCluster(settings, MACHINE_RESOLVER, logger), memoryLimit());
   if (settings.discovery.endpoints.length > 0) {
     logger.warn("discovery token is ignored since cluster already initialized; valid logs are found", {
-      "wal-dir": walDirectory,
+      "wal-dir": dataDir(settings.dataDir, settings.walDir).wal,
     });
   }
   const initialCluster = parseUrlsMap(settings.initialCluster).ok ? settings.initialCluster : "";
