@@ -108,6 +108,13 @@ test("clientUrl leads to where the settings have the member listen", async () =>
   }
 });
 
+test("a cluster of one begins with the peer URLs that the settings advertise", async () => {
+  const urls = [hostUrl("http", `127.0.0.1:${await freePort()}`)];
+  await using etcd = await startEtcd({ config: { listenPeerUrls: urls, advertisePeerUrls: urls } });
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  assert.deepEqual((await client.cluster.members())[0]?.peerURLs, [urls[0]!.text]);
+});
+
 test("a member that its cluster has removed says so to its program, and its clients go elsewhere", async () => {
   const ports = [await freePort(), await freePort()];
   const peerUrls = ports.map((port) => hostUrl("http", `127.0.0.1:${port}`));

@@ -80,15 +80,15 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
   const isTemporary = keptDir === undefined;
   const dataDir = keptDir ?? (await mkdtemp(join(tmpdir(), "etcd-ts-")));
   const name = options.name ?? given.name ?? "default";
-  const peerUrl = hostUrl("http", "127.0.0.1:0");
+  const advertisePeerUrls = given.advertisePeerUrls ?? [hostUrl("http", "127.0.0.1:0")];
   const clientUrl = hostUrl("http", `127.0.0.1:${options.port ?? 0}`);
   const config: ServerConfig = {
     ...DEFAULT_SERVER_CONFIG,
     listenPeerUrls: [],
     listenClientUrls: [clientUrl],
-    advertisePeerUrls: [peerUrl],
+    advertisePeerUrls,
     advertiseClientUrls: [clientUrl],
-    initialCluster: `${name}=${peerUrl.text}`,
+    initialCluster: advertisePeerUrls.map(({ text }) => `${name}=${text}`).join(","),
     ...(isTemporary ? TEMPORARY : {}),
     ...given,
     name,
