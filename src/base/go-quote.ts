@@ -55,7 +55,7 @@ export function goQuoteBytes(bytes: Uint8Array): string {
 }
 
 /** Filled as the bytes are met. */
-const BYTE_FORMS: (Uint8Array | undefined)[] = new Array(256);
+const BYTE_FORMS: (Uint8Array | undefined)[] = Array.from({ length: 256 });
 
 /** Of a byte that is a character, or part of none. */
 function formOfByte(byte: number): Uint8Array {
