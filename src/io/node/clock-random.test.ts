@@ -56,6 +56,26 @@ describe("NodeClock's repeating timers", () => {
     turn(100);
     assert.equal(calls, 72);
   });
+
+  it("keep a period that is longer than setTimeout can wait, also when that fires early", async (t) => {
+    const dayMs = 86_400_000;
+    let nowMs = 0;
+    let next = { dueMs: 0, callback: (): void => undefined };
+    t.mock.method(process, "hrtime", (() => [0, nowMs * 1e6]) as NodeJS.HRTime);
+    // As Node's, which counts whole milliseconds, and takes one for a delay that is too long.
+    t.mock.method(globalThis, "setTimeout", (callback: () => void, delayMs: number) => {
+      next = { dueMs: nowMs + (delayMs > 2 ** 31 - 1 ? 1 : delayMs - 0.5), callback };
+    });
+    const url = `${import.meta.url.replace("-random.test", "")}?monthly`;
+    const { NodeClock } = (await import(url)) as typeof import("./clock.ts");
+    const days: number[] = [];
+    new NodeClock().setRepeating(30 * dayMs, () => days.push(Math.round(nowMs / dayMs)));
+    while (days.length < 4) {
+      nowMs = next.dueMs;
+      next.callback();
+    }
+    assert.deepEqual(days, [30, 60, 90, 120]);
+  });
 });
 
 describe("NodeRandom", () => {

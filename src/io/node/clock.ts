@@ -73,24 +73,24 @@ class RepeatingTimer implements Timer {
   readonly #periodMs: number;
   readonly #callback: () => void;
   #dueMs: number;
-  #handle: NodeJS.Timeout;
+  #next: OnceTimer;
 
   constructor(periodMs: number, callback: () => void) {
-    this.#periodMs = Math.min(periodMs, TIMEOUT_MAX_MS);
+    this.#periodMs = periodMs;
     this.#callback = callback;
     this.#dueMs = monotonicMs() + this.#periodMs;
-    this.#handle = setTimeout(() => this.#fire(), this.#periodMs);
+    this.#next = new OnceTimer(periodMs, () => this.#fire());
   }
 
   #fire(): void {
     const now = monotonicMs();
     this.#dueMs += this.#periodMs;
     if (this.#dueMs <= now) this.#dueMs += Math.ceil((now - this.#dueMs) / this.#periodMs) * this.#periodMs;
-    this.#handle = setTimeout(() => this.#fire(), Math.max(1, this.#dueMs - now));
+    this.#next = new OnceTimer(Math.max(1, this.#dueMs - now), () => this.#fire());
     this.#callback();
   }
 
   cancel(): void {
-    clearTimeout(this.#handle);
+    this.#next.cancel();
   }
 }
