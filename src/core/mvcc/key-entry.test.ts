@@ -197,3 +197,30 @@ test("a key that was put and deleted a hundred thousand times is found and compa
   // A look at every generation for each takes minutes.
   assert.ok(performance.now() - startMs < 5000);
 });
+
+test("a key with millions of versions is found, hashed and compacted alike where its history is cut into parts", () => {
+  const entry = new KeyEntry("counter", 2, 0, 2, 1, 10);
+  const part = 2 ** 20;
+  for (let version = 2; version <= 2 * part + 10; version++) entry.put(2 * version, 0, 10);
+  entry.tombstone(6 * part, 0);
+  for (const middle of [2 * part, 4 * part])
+    for (let at = middle - 6; at < middle + 10; at++) {
+      const main = at - (at % 2);
+      const expected = `${main}.0 created 2 version ${main / 2}`;
+      const around = [main - 2, main, main + 2];
+      assert.equal(find(entry, at), expected);
+      assert.deepEqual(
+        around.map((each) => entry.keepsAt(at, each, 0)),
+        [false, true, false],
+      );
+      assert.ok(entry.compact(at) && entry.existsAt(at));
+      assert.deepEqual(
+        around.map((each) => entry.retains(each, 0)),
+        [false, true, true],
+      );
+      assert.equal(find(entry, at), expected);
+    }
+  assert.equal(find(entry, 6 * part), "none");
+  assert.equal(entry.compact(6 * part + 1), false);
+  assert.ok(entry.isEmpty);
+});

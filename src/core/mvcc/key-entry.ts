@@ -7,32 +7,27 @@
  *   current:  created 6, version 1, newest 6.0, older: none
  *
  * A key that was put once is one object without arrays: this is the form of nearly all keys of a large store. After a tombstone the
- * entry is dead (version DEAD) until it is put again. Invariants: revisions ascend; every closed generation ends in its tombstone; an
- * entry without any generation is removed from the index by its owner.
+ * entry is dead (version DEAD) until it is put again. Invariants: revisions ascend; every closed generation ends in its tombstone,
+ * unless it is a {@link GenerationPart}; an entry without any generation is removed from the index by its owner.
  */
 import { assert } from "../../base/assert.ts";
+import {
+  dropFirst,
+  firstOf,
+  Generation,
+  GenerationPart,
+  hasRevision,
+  lastAtOrBefore,
+  tombstoneMain,
+  withRevision,
+} from "./generation.ts";
 
 /** Reading and copying them takes about as long as deleting a key. */
 export const BYTES_PER_WEIGHT = 2048;
 
 const DEAD = -1;
-/** When push() outgrows an array, V8 reserves room for 17 more numbers: too much for the few revisions that most keys have. */
-const COPIED_NUMBERS_MAX = 16;
-
-/** A closed generation: main and sub of each revision in turn, the last one the tombstone. */
-class Generation {
-  /** Main revision of the first put; 0 when it was compacted before a restart. */
-  readonly created: number;
-  /** Versions counted including the tombstone and those compacted away. */
-  readonly version: number;
-  readonly revisions: number[];
-
-  constructor(created: number, version: number, revisions: number[]) {
-    this.created = created;
-    this.version = version;
-    this.revisions = revisions;
-  }
-}
+/** Of a million revisions. V8 ends the process when an array outgrows 112 million numbers, for which 4 GB of database are enough. */
+const PART_NUMBERS = 2 ** 21;
 
 /** Where a key stood at a revision; filled by {@link KeyEntry.find}, reused by callers. */
 export class FoundRevision {
@@ -100,6 +95,8 @@ export class KeyEntry {
     } else {
       this.#older = this.#olderWithNewest();
       this.version++;
+      if (this.#older.length >= PART_NUMBERS)
+        this.#close(new GenerationPart(this.created, this.version, withRevision(this.#older, main, sub)));
     }
     this.newestBytes = newestBytes;
     this.modMain = main;
@@ -111,15 +108,18 @@ export class KeyEntry {
     if (this.version === DEAD) return false;
     assert(main > this.modMain || (main === this.modMain && sub > this.modSub), "revisions of a key must grow");
     const revisions = withRevision(this.#olderWithNewest(), main, sub);
-    const generation = new Generation(this.created, this.version + 1, revisions);
-    if (this.#closed === undefined) this.#closed = [generation];
-    else this.#closed.push(generation);
-    this.#older = undefined;
+    this.#close(new Generation(this.created, this.version + 1, revisions));
     this.modMain = main;
     this.modSub = sub;
     this.created = 0;
     this.version = DEAD;
     return true;
+  }
+
+  #close(generation: Generation): void {
+    if (this.#closed === undefined) this.#closed = [generation];
+    else this.#closed.push(generation);
+    this.#older = undefined;
   }
 
   /** What `#older` becomes when the newest revision is followed by another. */
@@ -183,7 +183,7 @@ export class KeyEntry {
   compact(atRevision: number): boolean {
     const closed = this.#closed;
     if (closed !== undefined) {
-      const drop = firstOf(closed, (generation) => tombstoneMain(generation) >= atRevision);
+      const drop = firstOf(closed, (generation) => generation.outlasts(atRevision));
       if (drop === closed.length) {
         this.#closed = undefined;
       } else {
@@ -229,7 +229,7 @@ export class KeyEntry {
    */
   keepsAt(atRevision: number, main: number, sub: number): boolean {
     const closed = this.#closed;
-    const generation = closed?.[firstOf(closed, (each) => tombstoneMain(each) >= atRevision)];
+    const generation = closed?.[firstOf(closed, (each) => each.outlasts(atRevision))];
     if (generation !== undefined) {
       const { revisions } = generation;
       const i = lastAtOrBefore(revisions, atRevision);
@@ -255,62 +255,4 @@ export class KeyEntry {
     else out.push(text(this.created, this.version, [...(this.#older ?? []), this.modMain, this.modSub]));
     return out.join(" ");
   }
-}
-
-/** Appends a revision. Short arrays are copied to their exact length, longer ones grow in place. */
-function withRevision(revisions: number[], main: number, sub: number): number[] {
-  const { length } = revisions;
-  if (length >= COPIED_NUMBERS_MAX) {
-    revisions.push(main, sub);
-    return revisions;
-  }
-  // oxlint-disable-next-line unicorn/no-new-array -- room for exactly so many
-  const all = new Array<number>(length + 2);
-  for (let i = 0; i < length; i++) all[i] = revisions[i]!;
-  all[length] = main;
-  all[length + 1] = sub;
-  return all;
-}
-
-/** Removes so many revisions, in place: copies for a million keys would all outlive their scavenges, which then take 30 ms each. */
-function dropFirst(revisions: number[], count: number): void {
-  if (count <= 0) return;
-  const length = revisions.length - 2 * count;
-  for (let i = 0; i < length; i++) revisions[i] = revisions[i + 2 * count]!;
-  revisions.length = length;
-}
-
-function tombstoneMain(generation: Generation): number {
-  return generation.revisions[generation.revisions.length - 2]!;
-}
-
-/** Binary search for the first generation that passes, as all behind it do; the length of the array when none does. */
-function firstOf(generations: readonly Generation[], passes: (generation: Generation) => boolean): number {
-  let low = 0;
-  let high = generations.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (passes(generations[middle]!)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
-}
-
-/** Position of the newest (main, sub) pair with main at or below the revision, -1 when all are above. */
-function lastAtOrBefore(revisions: readonly number[], atRevision: number): number {
-  let low = 0;
-  let high = revisions.length / 2;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (revisions[2 * middle]! <= atRevision) low = middle + 1;
-    else high = middle;
-  }
-  return low - 1;
-}
-
-function hasRevision(revisions: readonly number[], main: number, sub: number): boolean {
-  for (let i = lastAtOrBefore(revisions, main); i >= 0 && revisions[2 * i] === main; i--) {
-    if (revisions[2 * i + 1] === sub) return true;
-  }
-  return false;
 }
