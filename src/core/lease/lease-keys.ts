@@ -3,39 +3,46 @@
  * 26 ms for 100,000 keys. So only keys attached since the last check are looked at, until users or roles change.
  */
 import type { AuthInfo } from "../auth/auth-info.ts";
-import { isLongKey, LongKeys } from "../mvcc/long-keys.ts";
+import { KeyMap } from "../mvcc/key-map.ts";
+import { isLongKey } from "../mvcc/long-keys.ts";
+
+/** A Set whose items come and go throws once it has more than twice as many. */
+const FIRST_KEYS_MAX = 2 ** 22;
 
 export class LeaseKeys implements Iterable<string> {
-  readonly #short: Set<string> = new Set();
-  #long: LongKeys<true> | undefined = undefined;
+  readonly #first: Set<string> = new Set();
+  /** Those that are too long or too many for a Set. */
+  #further: KeyMap<true> | undefined = undefined;
   #writer: string | undefined = undefined;
   /** At the time of that check. */
   #authRevision: number = 0;
   #since: string[] = [];
 
   get size(): number {
-    return this.#short.size + (this.#long?.size ?? 0);
+    return this.#first.size + (this.#further?.size ?? 0);
   }
 
   has(key: string): boolean {
-    return isLongKey(key) ? this.#long?.get(key) === true : this.#short.has(key);
+    return this.#first.has(key) || this.#further?.get(key) === true;
   }
 
   add(key: string): void {
     if (this.#writer !== undefined) this.#since.push(key);
     // Others attach and detach keys, and it is never checked again: do not gather them for ever.
     if (this.#since.length > this.size + 1) this.#forget();
-    if (isLongKey(key)) (this.#long ??= new LongKeys()).set(key, true);
-    else this.#short.add(key);
+    const fits = !isLongKey(key) && this.#first.size < FIRST_KEYS_MAX;
+    if (fits && this.#further?.get(key) === undefined) this.#first.add(key);
+    else if (!this.#first.has(key)) (this.#further ??= new KeyMap()).set(key, true);
   }
 
   delete(key: string): void {
-    (isLongKey(key) ? this.#long : this.#short)?.delete(key);
+    if (!this.#first.delete(key)) this.#further?.delete(key);
   }
 
   [Symbol.iterator](): Iterator<string> {
-    if (this.#long === undefined) return this.#short.values();
-    return [...this.#short, ...this.#long.entries().map(([key]) => key)].values();
+    if (this.#further === undefined) return this.#first.values();
+    // A copy: a key that is put again meanwhile may move to where the walk has been.
+    return [...this.#first, ...Array.from(this.#further.entries(), ([key]) => key)].values();
   }
 
   /** Those that are still to be checked for this user. */

@@ -1,0 +1,20 @@
+/** A `Set` holds 2^24 items, and counts up to half as many that were deleted. This takes a gigabyte of memory. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LeaseKeys } from "../../src/core/lease/lease-keys.ts";
+
+test("keys come and go on a lease that has nine million of them", () => {
+  const count = 9_000_000;
+  const keys = new LeaseKeys();
+  for (let i = 0; i < count; i++) keys.add(`k${i}`);
+  for (let i = 0; i < count; i++) {
+    keys.delete(`k${i}`);
+    keys.add(`k${count + i}`);
+  }
+  const last = `k${2 * count - 1}`;
+  keys.delete(`k${count}`);
+  keys.add(`k${count + 1}`);
+  keys.add(last);
+  assert.deepEqual([keys.size, [...keys].length], [count - 1, count - 1]);
+  assert.deepEqual([keys.has(`k${count}`), keys.has(last)], [false, true]);
+});
