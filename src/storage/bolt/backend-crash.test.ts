@@ -131,3 +131,17 @@ test("a creation that a power loss cut short is begun anew, or is whole", async 
   for (let cut = 0; cut <= events.length; cut++)
     for (let i = 0; i < 20; i++) assert.equal(await recovered(crashImage(events.slice(0, cut), random)), "");
 });
+
+test("a kill during the creation leaves an empty file or a whole database: etcd opens nothing else", async () => {
+  const disk = new MemoryDisk({ recording: true });
+  await (await BoltBackend.open(options(disk))).close();
+  const events = disk.events(PATH);
+  for (let cut = 0; cut <= events.length; cut++) {
+    const image = crashImage([...events.slice(0, cut), { kind: "sync" }], new Prng(1));
+    if (image.length === 0) continue;
+    const left = new MemoryDisk();
+    left.setContents(PATH, image);
+    const { problems } = await checkBoltFile(await left.open(PATH, "read"), options(left).clock);
+    assert.deepEqual(problems, [], `cut ${cut}`);
+  }
+});

@@ -72,7 +72,7 @@ export class BoltBackend implements Backend {
         throw new BoltLockedError(path);
       await removeLeftovers(fileSystem, path);
       const sync = options.unsafeNoFsync !== true;
-      if (await wasNeverCreated(file)) {
+      if (await wasNeverCreated(file, options.pageSize)) {
         await BoltFile.create(file, options.pageSize ?? 4096, Object.values(Bucket), sync);
         if (sync) await fileSystem.syncDirectory(parentOf(path));
       }

@@ -12,15 +12,16 @@
  * Source: bbolt 1.5 db.go, tx.go, bucket.go; etcd opens it with NoFreelistSync, as does this.
  */
 import { assert } from "../../base/assert.ts";
-import { isPageSize, PAGE_HEADER_BYTES } from "../../codec/bolt/layout.ts";
+import { PAGE_HEADER_BYTES } from "../../codec/bolt/layout.ts";
 import { encodeMeta } from "../../codec/bolt/meta.ts";
-import { NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
+import { overflowOf } from "../../codec/bolt/node-page.ts";
 import type { Clock } from "../../io/clock.ts";
 import { type File, isOutOfSpace } from "../../io/file-system.ts";
 import { type EntryVisitor, type FoundMeta, readMeta, walkColdFile } from "./bolt-open.ts";
-import { type TransactionState, writeEmptyBuckets } from "./bucket-state.ts";
+import type { TransactionState } from "./bucket-state.ts";
 import { ColdPageReader } from "./cold-pages.ts";
 import { EarlySync } from "./early-sync.ts";
+import { emptyDatabase } from "./empty-database.ts";
 import { BackendOutOfSpaceError } from "./errors.ts";
 import type { FreePages } from "./free-pages.ts";
 import { type BucketChanges, nextTransaction } from "./next-transaction.ts";
@@ -104,16 +105,8 @@ export class BoltFile {
 
   /** Writes a database with empty buckets into an empty file. Durable when it resolves (but for the name in the folder). */
   static async create(file: File, pageSize: number, buckets: readonly string[], sync = true): Promise<void> {
-    assert(isPageSize(pageSize), "a page size that bbolt knows");
-    const bytes = new Uint8Array(pageSize * 3);
-    writeEmptyBuckets(buckets, new NodePage(2, bytes, new Uint32Array(bytes.buffer), pageSize * 2, pageSize));
-    const meta = { pageSize, root: 2, sequence: 0, freelist: undefined, pageCount: 3 };
-    encodeMeta({ ...meta, txid: 0 }, bytes);
-    encodeMeta({ ...meta, txid: 1 }, bytes.subarray(pageSize));
-    // The tree before the meta pages: a crash leaves either no meta page or a whole database.
-    await file.writev([bytes.subarray(pageSize * 2)], pageSize * 2);
-    if (sync) await file.datasync();
-    await file.writev([bytes.subarray(0, pageSize * 2)], 0);
+    // In one write, as bbolt does it: etcd does not start with a part of it that a kill has left.
+    await file.writev([emptyDatabase(pageSize, buckets)], 0);
     if (sync) await file.datasync();
   }
 

@@ -1,6 +1,8 @@
 /** The folder around a database file: leftovers of crashes in it. */
 import { parentOf } from "../../base/parent-path.ts";
+import { Bucket } from "../../core/mvcc/backend.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
+import { emptyDatabase } from "./empty-database.ts";
 
 /** Removes the copy that a defragmentation left when a crash cut it short. Only for the process that has locked the database: else the defragmentation may still run. */
 export async function removeLeftovers(fileSystem: FileSystem, path: string): Promise<void> {
@@ -10,12 +12,18 @@ export async function removeLeftovers(fileSystem: FileSystem, path: string): Pro
     if (name.startsWith(prefix)) await fileSystem.remove(`${directory}/${name}`);
 }
 
-/** An empty file, or one whose creation a crash cut short: all zero where the meta pages go, and no longer than a fresh one. */
-export async function wasNeverCreated(file: File): Promise<boolean> {
+/**
+ * An empty file, or one that has not come beyond its creation: no longer than a fresh one, and all zero where the meta pages go, or with nothing but
+ * parts of a fresh one with this page size, as a power failure leaves them.
+ */
+export async function wasNeverCreated(file: File, pageSize = 4096): Promise<boolean> {
   const size = await file.size();
   if (size === 0) return true;
   if (size > 65536 * 3) return false;
-  const bytes = new Uint8Array(Math.floor((size * 2) / 3));
+  const bytes = new Uint8Array(size);
   await file.read(bytes, 0);
-  return bytes.every((byte) => byte === 0);
+  if (bytes.subarray(0, Math.floor((size * 2) / 3)).every((byte) => byte === 0)) return true;
+  if (size > pageSize * 3) return false;
+  const fresh = emptyDatabase(pageSize, Object.values(Bucket));
+  return bytes.every((byte, at) => byte === 0 || byte === fresh[at]);
 }

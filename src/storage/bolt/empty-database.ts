@@ -1,0 +1,17 @@
+/** What a database file holds when it is created. */
+import { assert } from "../../base/assert.ts";
+import { isPageSize } from "../../codec/bolt/layout.ts";
+import { encodeMeta } from "../../codec/bolt/meta.ts";
+import { NodePage } from "../../codec/bolt/node-page.ts";
+import { writeEmptyBuckets } from "./bucket-state.ts";
+
+/** The two meta pages, and a root with these buckets. */
+export function emptyDatabase(pageSize: number, buckets: readonly string[]): Uint8Array {
+  assert(isPageSize(pageSize), "a page size that bbolt knows");
+  const bytes = new Uint8Array(pageSize * 3);
+  writeEmptyBuckets(buckets, new NodePage(2, bytes, new Uint32Array(bytes.buffer), pageSize * 2, pageSize));
+  const meta = { pageSize, root: 2, sequence: 0, freelist: undefined, pageCount: 3 };
+  encodeMeta({ ...meta, txid: 0 }, bytes);
+  encodeMeta({ ...meta, txid: 1 }, bytes.subarray(pageSize));
+  return bytes;
+}
