@@ -40,6 +40,11 @@ test("nobody is dropped where the log does not say who was added", () => {
   assert.equal(left(13, { index: 10, confState: undefined }, entries), "1,2,3,9 1,2,8");
 });
 
+test("nobody is dropped by a log without its first members: etcd applies them before its log has them, and goes on after a crash", () => {
+  const firstOfLeader: Entry = { type: EntryType.EntryNormal, term: 1, index: 1, data: new Uint8Array(0) };
+  assert.equal(left(1, { index: 0, confState: undefined }, [firstOfLeader]), "1,2,3,9 1,2,8");
+});
+
 test("nobody is dropped by entries that a later leader has replaced: etcd applies the new ones before its log has them", () => {
   const isKept = (term: number, commit: number): boolean => {
     const backend = new MemoryBackend();

@@ -51,6 +51,8 @@ export function correctMembers(
   const { term = 0 } = consistent;
   if (term > 0 && consistent.index > commit && entries.some((at) => at.index === consistent.index && at.term !== term))
     return;
+  // Nor one that does not begin with them: a crash in etcd's first start may leave the first members in the database alone.
+  if (index === 0 && entries[0]?.type === EntryType.EntryNormal) return;
   const members = loadMembers(backend);
   const removed = loadRemovedIds(backend);
   const learners = new Map<bigint, boolean>();
