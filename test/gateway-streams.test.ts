@@ -1,5 +1,7 @@
 /** Streams through the JSON gateway that the gateway itself has to end. */
 import assert from "node:assert/strict";
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { startEtcd } from "../src/server/index.ts";
 import { LineStream, metric } from "./support/http-client.ts";
@@ -28,4 +30,17 @@ test("a request of a stream that is too large to be read is refused, not passed 
   watch.close();
   assert.equal(code, 8);
   assert.match(message, /^grpc: received message larger than max/);
+});
+
+test("what is pipelined behind a request without a host is not served: nothing would end its calls", async (t) => {
+  const etcd = await startEtcd();
+  t.after(() => etcd.close());
+  const body = watchOf(1);
+  const socket = connect(etcd.port, "127.0.0.1");
+  socket.write(
+    "GET /version HTTP/1.1\r\n\r\n" +
+      `POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
+  );
+  assert.match(await text(socket), /^HTTP\/1.1 400 /);
+  assert.equal(await metric(etcd, "etcd_debugging_mvcc_watch_stream_total"), 0);
 });

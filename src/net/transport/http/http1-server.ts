@@ -86,14 +86,14 @@ export class Http1Server {
 
   #onRequest(request: IncomingMessage, response: ServerResponse, uploaded?: AsyncIterable<Uint8Array>): void {
     const client = this.#clientOf(request.socket);
-    const before = client.lastResponse;
     client.arrived(request, response);
     const serve = (): void => {
       if (!request.socket.destroyed) this.#serve(client.begin(request, response, uploaded), response);
     };
     // One at a time and a turn for each, as they come: others are served in between.
-    if (before === undefined || before.writableFinished) serve();
-    else before.on("finish", () => this.#options.clock.nextTurn(serve));
+    // Only the response that has the socket hears of its end. Behind a refusal that node:http makes itself, none gets it.
+    if (response.socket !== null) serve();
+    else response.once("socket", () => this.#options.clock.nextTurn(serve));
   }
 
   #serve(exchange: Http1Exchange, response: ServerResponse): void {
