@@ -55,7 +55,6 @@ test("a learner tells its status and can be defragmented", () => {
 });
 
 for (const [name, atOnce] of [
-  ["Defragment", 1],
   ["Hash", 2],
   ["HashKV", 2],
   ["Snapshot", 4],
@@ -65,7 +64,7 @@ for (const [name, atOnce] of [
     const work = (): Promise<never> => new Promise((_resolve, reject) => ends.push(() => reject(new Error("done"))));
     const pieces = { [Symbol.asyncIterator]: () => ({ next: work }) };
     const snapshot = async () => ({ storageVersion: "", pieces, close: () => undefined });
-    const server = { defragment: work, hash: work, hashKv: work, snapshot } as unknown as MaintenanceServer;
+    const server = { hash: work, hashKv: work, snapshot } as unknown as MaintenanceServer;
     const method = maintenanceMethods(new OpenGate(), server).get(`/etcdserverpb.Maintenance/${name}`)!;
     const calls = Array.from({ length: 20 }, () => new FakeCall());
     for (const call of calls) {

@@ -24,7 +24,8 @@ export interface MaintenanceServer extends SnapshotSource {
   header(revision?: number): ResponseHeader;
   status(): Omit<StatusResponse, "header">;
   alarm(request: AlarmRequest, identity: AuthInfo | undefined, call: ServerCall): Promise<AlarmResponse>;
-  defragment(): Promise<void>;
+  /** One at a time; a call that is cancelled while it waits never begins. */
+  defragment(call: ServerCall): Promise<void>;
   /** CRC32C over the whole database. */
   hash(): Promise<{ hash: number; revision: number }>;
   hashKv(revision: number): Promise<{ hash: number; compactRevision: number; hashRevision: number; revision: number }>;
@@ -39,7 +40,6 @@ const HASHES_MAX = 2;
 const SNAPSHOT_PIECES_MAX = 4;
 
 export function maintenanceMethods(gate: CallGate, server: MaintenanceServer): Map<string, GrpcMethod> {
-  const defragmentations = new Semaphore({ activeMax: 1 });
   const hashes = new Semaphore({ activeMax: HASHES_MAX });
   const pieceReads = new Semaphore({ activeMax: SNAPSHOT_PIECES_MAX });
   return new Map<string, GrpcMethod>([
@@ -56,7 +56,7 @@ export function maintenanceMethods(gate: CallGate, server: MaintenanceServer): M
     // DIVERGES: a learner can be defragmented too. Its file may be the one that reaches the quota, which stops the writes of the whole cluster.
     unaryMethod(gate, { ...MaintenanceService.defragment, learnerMay: true }, async (_request, identity, call) => {
       gate.requireAdmin(identity);
-      await defragmentations.run(() => server.defragment(), call);
+      await server.defragment(call);
       return DefragmentResponse.create();
     }),
     unaryMethod(gate, MaintenanceService.hash, async (_request, identity, call) => {

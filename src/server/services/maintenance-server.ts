@@ -4,6 +4,7 @@ import type { HealthService } from "../../api/grpc/health.ts";
 import type { MaintenanceServer } from "../../api/grpc/maintenance.ts";
 import type { DatabaseSnapshot } from "../../api/grpc/snapshot-call.ts";
 import { EMPTY_BYTES, utf8Text } from "../../base/bytes.ts";
+import type { Asker } from "../../base/cancellation.ts";
 import { etcdError, throwRefusal } from "../../base/etcd-error.ts";
 import { minorVersionText, versionText } from "../../base/semver.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
@@ -16,6 +17,7 @@ import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import { loadStorageVersion } from "../../core/version/storage-version.ts";
 import { sleep, yieldTurn } from "../../io/clock.ts";
 import { isOutOfSpace } from "../../io/file-system.ts";
+import { Semaphore } from "../../io/semaphore.ts";
 import type { HashKv } from "../../net/peer/peer-server.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { ServingStatus } from "../../proto/generated/health.ts";
@@ -46,10 +48,12 @@ const UNHASHED_META: ReadonlySet<string> = new Set(["consistent_index", "term", 
 export class MemberMaintenanceServer implements MaintenanceServer {
   readonly #member: Member;
   readonly #health: HealthService;
+  readonly #defragmentations: Semaphore;
 
   constructor(member: Member, health: HealthService) {
     this.#member = member;
     this.#health = health;
+    this.#defragmentations = new Semaphore({ activeMax: 1 });
   }
 
   header(revision?: number): ResponseHeader {
@@ -89,7 +93,11 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     return AlarmResponse.create({ alarms: [...toldAlarms(member, request.alarm)] });
   }
 
-  async defragment(): Promise<void> {
+  defragment(asker?: Asker): Promise<void> {
+    return this.#defragmentations.run(() => this.#defragment(), asker);
+  }
+
+  async #defragment(): Promise<void> {
     const { logger, config } = this.#member;
     logger.info("starting defragment");
     const announce = config.features.StopGRPCServiceOnDefrag;

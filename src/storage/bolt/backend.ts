@@ -44,7 +44,7 @@ export class BoltBackend implements Backend {
   #isLeftToReaders: boolean;
   #closing: Promise<void> | undefined;
   #defragmentation: Defragmentation | undefined;
-  #defragmenting: Promise<void>;
+  #defragmenting: Promise<void> | undefined;
 
   private constructor(file: BoltFile, options: BackendOptions) {
     this.path = options.path;
@@ -57,7 +57,7 @@ export class BoltBackend implements Backend {
     this.#isLeftToReaders = false;
     this.#closing = undefined;
     this.#defragmentation = undefined;
-    this.#defragmenting = Promise.resolve();
+    this.#defragmenting = undefined;
   }
 
   /**
@@ -247,12 +247,13 @@ export class BoltBackend implements Backend {
 
   /**
    * Copies everything into a new file while reads, writes and commits go on, then replaces the old one. Rejects and leaves all as it was
-   * when that fails before the switch. One at a time; a second call waits.
+   * when that fails before the switch. A call while one is under way has the outcome of that one.
    */
   defragment(): Promise<void> {
-    const result = this.#defragmenting.then(() => this.#defragment());
-    this.#defragmenting = result.catch(() => undefined); // The caller hears of it.
-    return result;
+    this.#defragmenting ??= this.#defragment().finally(() => {
+      this.#defragmenting = undefined;
+    });
+    return this.#defragmenting;
   }
 
   /**
@@ -262,7 +263,7 @@ export class BoltBackend implements Backend {
   async retire(): Promise<void> {
     this.#retired = true;
     this.#defragmentation?.cancel();
-    await this.#defragmenting;
+    await Promise.allSettled([this.#defragmenting]);
   }
 
   async #defragment(): Promise<void> {
@@ -334,7 +335,7 @@ export class BoltBackend implements Backend {
   async #close(): Promise<void> {
     this.#writes.stop();
     this.#defragmentation?.cancel();
-    await this.#defragmenting;
+    await Promise.allSettled([this.#defragmenting]);
     try {
       await this.#writes.finish();
     } finally {
