@@ -12,7 +12,7 @@ import type { Logger } from "../logger.ts";
 import type { AlignedMemory } from "./aligned-memory.ts";
 import { type ProgramThread, runOnDescriptor } from "./descriptor-program.ts";
 import { DurableWrites } from "./durable-writes.ts";
-import { fileError, isAbsent } from "./file-error.ts";
+import { codeOf, fileError, isAbsent } from "./file-error.ts";
 import { type HeldLock, type LockTarget, releaseLock, takeLock } from "./file-lock.ts";
 import { freeBytes, mayFit } from "./free-space.ts";
 import { writeAll } from "./write-all.ts";
@@ -72,7 +72,7 @@ export class NodeFile implements File {
       let done = 0;
       const next = (): void => {
         fs.read(this.#fd, into, done, into.length - done, position + done, (error, bytes) => {
-          if (error) return reject(fileError("read", this.path, error));
+          if (error) return isInterruption(error) ? next() : reject(fileError("read", this.path, error));
           done += bytes;
           if (bytes === 0 || done === into.length) resolve(done);
           else next();
@@ -85,14 +85,14 @@ export class NodeFile implements File {
 
   readSync(into: Uint8Array, position: number): number {
     let done = 0;
-    try {
-      while (done < into.length) {
+    while (done < into.length) {
+      try {
         const bytes = fs.readSync(this.#fd, into, done, into.length - done, position + done);
         if (bytes === 0) break;
         done += bytes;
+      } catch (error) {
+        if (!isInterruption(error)) throw fileError("read", this.path, error as NodeJS.ErrnoException);
       }
-    } catch (error) {
-      throw fileError("read", this.path, error as NodeJS.ErrnoException);
     }
     return done;
   }
@@ -234,6 +234,11 @@ export class NodeFile implements File {
     for (const other of (await this.#durableOpening)?.descriptors ?? []) await closeDescriptor(other, this.path);
     await closeDescriptor(fd, this.path);
   }
+}
+
+/** On FUSE and network file systems a signal can interrupt a call, such as that of a child's end. libuv repeats writes and syncs then, but not reads. */
+function isInterruption(error: unknown): boolean {
+  return codeOf(error) === "EINTR";
 }
 
 /** Arguments of fallocate(1) for the file that it inherits. */
