@@ -21,9 +21,9 @@ import { codeOf, fileError } from "./file-error.ts";
 export interface LockTarget extends Required<Pick<LockOptions, "flockOnly">> {
   readonly fd: number;
   readonly path: string;
-  /** st_dev and st_ino of the open file. */
+  /** st_dev and st_ino of the open file. Inode numbers of some file systems need all 64 bits. */
   readonly device: number;
-  readonly inode: number;
+  readonly inode: bigint;
   /** A program and its arguments, to run on the descriptor once it is locked. */
   readonly next: readonly string[] | undefined;
   /** Undefined where the loop may be held. */
@@ -122,7 +122,7 @@ async function lockedByOthers(target: LockTarget, kinds: readonly string[]): Pro
   for (const line of text.split("\n")) {
     const found = PROC_LOCK_LINE.exec(line);
     if (found === null || !kinds.includes(found[1]!)) continue;
-    if (Number(found[4]) !== target.inode) continue;
+    if (BigInt(found[4]!) !== target.inode) continue;
     if (Number.parseInt(found[2]!, 16) === major && Number.parseInt(found[3]!, 16) === minor) return true;
   }
   return false;

@@ -217,8 +217,9 @@ export class NodeFile implements File {
 
   #lockTarget(): Omit<LockTarget, "flockOnly" | "thread" | "next"> {
     try {
-      const { dev, ino } = fs.fstatSync(this.#fd);
-      return { fd: this.#fd, path: this.path, device: dev, inode: ino };
+      const { dev, ino } = fs.fstatSync(this.#fd, { bigint: true });
+      // Node gives it a sign, which /proc/locks does not.
+      return { fd: this.#fd, path: this.path, device: Number(dev), inode: BigInt.asUintN(64, ino) };
     } catch (error) {
       throw fileError("lock", this.path, error as NodeJS.ErrnoException);
     }
