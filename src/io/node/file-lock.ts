@@ -46,6 +46,8 @@ export const LOCK_FILE_PREFIX = ".lock-";
 const NOT_FOUND = 127;
 /** Longer paths of sockets are cut off or refused. */
 const SOCKET_PATH_BYTES_MAX = 103;
+/** In the place of a start time that the system does not tell. */
+const UNKNOWN_START = "0";
 
 /** Takes the lock or resolves to undefined when another open of the file holds it. Rejects with FileError. */
 export async function takeLock(target: LockTarget, program: string | null, log: Logger): Promise<HeldLock | undefined> {
@@ -142,8 +144,11 @@ async function takeLockFile(lockFile: string): Promise<LockFile | undefined> {
       const owner = await readSmall(lockFile);
       if (owner === undefined) continue;
       const [pid, start, ownerSocket] = owner.trim().split(" ");
-      if (pid !== undefined && start !== undefined && (await processStart(Number(pid))) === start) return undefined;
-      if (ownerSocket !== undefined && (await answers(join(dirname(lockFile), ownerSocket)))) return undefined;
+      const listens = ownerSocket === undefined ? undefined : await answers(join(dirname(lockFile), ownerSocket));
+      if (listens === true) return undefined;
+      // Without a start time the id says less than the socket: after a reboot it may be anybody's, in a container our own.
+      const isGone = listens === false && start === UNKNOWN_START;
+      if (!isGone && start !== undefined && (await processStart(Number(pid))) === start) return undefined;
       // The owner is dead. Move its file away, and look again at what was moved: somebody else may have been faster.
       const stale = `${mine}.stale`;
       if (!(await succeeds(() => rename(lockFile, stale), "ENOENT", lockFile))) continue;
@@ -173,9 +178,9 @@ function listenAt(path: string): Promise<Server | undefined> {
   });
 }
 
-/** Whether a process listens there, of whatever container. */
-function answers(path: string): Promise<boolean> {
-  if (!canBeSocket(path)) return Promise.resolve(false);
+/** Whether a process listens there, of whatever container. Undefined when there is no socket to ask. */
+function answers(path: string): Promise<boolean | undefined> {
+  if (!canBeSocket(path)) return Promise.resolve(undefined);
   return new Promise((resolve) => {
     const socket = connect(path, () => {
       socket.destroy();
@@ -183,7 +188,7 @@ function answers(path: string): Promise<boolean> {
     });
     socket.once("error", (error) => {
       const { code } = error as NodeJS.ErrnoException;
-      resolve(code !== "ECONNREFUSED" && code !== "ENOENT");
+      resolve(code === "ENOENT" ? undefined : code !== "ECONNREFUSED");
     });
   });
 }
@@ -194,20 +199,20 @@ async function removeSocket(lockFile: string, name: string): Promise<void> {
   await succeeds(() => unlink(path), "ENOENT", path);
 }
 
-/** Start time of a process in clock ticks since boot (field 22 of its stat line); "0" when unknown; undefined when there is no such process. */
+/** Start time of a process in clock ticks since boot (field 22 of its stat line); {@link UNKNOWN_START} without /proc; undefined when there is no such process. */
 async function processStart(pid: number): Promise<string | undefined> {
   const stat = await readSmall(`/proc/${pid}/stat`);
   if (stat !== undefined) {
     // The program name in parentheses may hold blanks: fields count from the last one.
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     // A zombie holds no lock any more.
-    return fields[0] === "Z" || fields[0] === "X" ? undefined : (fields[19] ?? "0");
+    return fields[0] === "Z" || fields[0] === "X" ? undefined : (fields[19] ?? UNKNOWN_START);
   }
   try {
     process.kill(pid, 0);
-    return "0";
+    return UNKNOWN_START;
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "EPERM" ? "0" : undefined;
+    return (error as NodeJS.ErrnoException).code === "EPERM" ? UNKNOWN_START : undefined;
   }
 }
 
