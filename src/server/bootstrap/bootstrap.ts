@@ -30,7 +30,7 @@ import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
 import { BootstrapError } from "./bootstrap-error.ts";
 import { confStateOfSnapshot, correctMembers } from "./correct-members.ts";
-import { forceRefusal, restartRefusal } from "./own-membership.ts";
+import { forceRefusal, holdsOnlyFirstMember, restartRefusal } from "./own-membership.ts";
 
 export interface BootstrappedRaft {
   readonly wal: Wal;
@@ -160,7 +160,9 @@ async function restartFromLog(
   correctMembers(database, start, contents.entries, hardState.commit);
   const tooMany = learnersRefusal([...loadMembers(database.backend).values()], config.maxLearners);
   if (tooMany !== undefined) throw new BootstrapError(tooMany);
-  const hasBegun = contents.hardState !== undefined || database.consistent.index > 0 || start.index > 0;
+  const isFirstMember = holdsOnlyFirstMember(database, memberId);
+  const hasApplied = database.consistent.index > 0 && !isFirstMember;
+  const hasBegun = contents.hardState !== undefined || hasApplied || start.index > 0;
   if (!hasBegun && config.initialClusterState === "new" && !config.forceNewCluster) {
     // The first start ended before the log had its first entries and the hard state behind them: it starts again. (etcd then never elects a leader.)
     if (config.initialCluster.size === 0)
@@ -170,6 +172,8 @@ async function restartFromLog(
     const planned = plannedCluster(config);
     if (planned.localId === memberId && planned.clusterId === clusterId) return firstStart(wal, planned, true);
   }
+  if (!hasBegun && isFirstMember && contents.entries.length === 0)
+    throw new BootstrapError("the first start was cut short, and the other members are not known: repeat its flags");
   let entries: readonly Entry[] = contents.entries;
   if (config.forceNewCluster)
     ({ hardState, entries } = await forceNewCluster(environment, wal, { hardState, entries, memberId, database }));
@@ -200,7 +204,7 @@ function appliedEntry(config: MemberConfig, database: OpenDatabase): AppliedEntr
     // A log that has lost its head does not say whose it is.
     if (metadata.length === 0) return voters.length <= 1;
     const { nodeID } = Metadata.decode(metadata);
-    return voters.every(({ id }) => id === nodeID);
+    return voters.every(({ id }) => id === nodeID) && !holdsOnlyFirstMember(database, nodeID);
   };
   return { index: database.consistent.index, isRequired };
 }

@@ -63,6 +63,14 @@ export function forceRefusal(
   return isLearner ? refuse("is a learner and has no vote; start from a voting member or a snapshot") : undefined;
 }
 
+/**
+ * Whether the database has applied nothing but the first entry of a new cluster, which added this member. etcd applies that while it writes it, so a crash may
+ * leave the log empty. Nothing is lost then, and the member need not be the only one.
+ */
+export function holdsOnlyFirstMember({ backend, consistent }: KnownDatabase, memberId: bigint): boolean {
+  return consistent.index === 1 && loadMembers(backend).has(memberId);
+}
+
 /** What the entry does to the member, if it is a change of the configuration about it. */
 function changeOf(entry: Entry, memberId: bigint): ConfChangeType | undefined {
   if (entry.type !== EntryType.EntryConfChange) return undefined;
