@@ -5,6 +5,7 @@ import { SimulatedDisk } from "../../../test/sim/disk.ts";
 import { SeededRandom } from "../../../test/sim/random.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { addChange, removeChange } from "../../core/membership/conf-change-context.ts";
+import { confStateOf } from "../../core/membership/conf-state-json.ts";
 import { createMember, sortedIds } from "../../core/membership/member.ts";
 import { loadMembers, loadRemovedIds, saveMember, saveMemberRemoval } from "../../core/membership/membership-store.ts";
 import { type Entry, EntryType } from "../../core/raft/types.ts";
@@ -48,7 +49,7 @@ test("nobody is dropped by a log without its first members: etcd applies them be
 test("nobody is dropped by entries that a later leader has replaced: etcd applies the new ones before its log has them", () => {
   const isKept = (term: number, commit: number): boolean => {
     const backend = new MemoryBackend();
-    saveMember(backend, createMember({ id: 9n }));
+    for (const id of [1n, 9n]) saveMember(backend, createMember({ id }));
     correctMembers({ backend, consistent: { index: 13, term } }, snapshot, entries, commit);
     return loadMembers(backend).has(9n);
   };
@@ -57,6 +58,21 @@ test("nobody is dropped by entries that a later leader has replaced: etcd applie
   // etcd 3.4 writes no term, and leaves one that it finds.
   assert.equal(isKept(0, 10), false);
   assert.equal(isKept(2, 13), false);
+});
+
+test("a correction is left out where it would leave no voter, or drop this member", () => {
+  const votersLeft = (ids: bigint[], confState: Partial<ConfState>): bigint[] => {
+    const backend = new MemoryBackend();
+    for (const id of ids) saveMember(backend, createMember({ id }));
+    saveMemberRemoval(backend, 2n);
+    const start = { index: 11, confState: ConfState.create(confState) };
+    correctMembers({ backend, consistent: { index: 12 } }, start, [entries[1]!], 12, 1n);
+    return confStateOf([...loadMembers(backend).values()]).voters;
+  };
+  // etcd 3.7 takes a learner for a voter whose peer URLs 3.6.11 has changed, and lets the others be removed.
+  assert.deepEqual(votersLeft([1n], { voters: [2n], learners: [1n] }), [1n]);
+  assert.deepEqual(votersLeft([1n, 3n], { voters: [2n, 3n], learners: [1n] }), [3n]);
+  assert.deepEqual(votersLeft([1n, 3n], { voters: [2n, 3n] }), [1n, 3n]);
 });
 
 test("the configuration of a snapshot of etcd 3.4 comes from its file", async () => {

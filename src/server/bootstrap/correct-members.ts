@@ -11,7 +11,7 @@ import type { WalSnapshot } from "../../codec/wal/record-data.ts";
 import { parseConfChangeContext } from "../../core/membership/conf-change-context.ts";
 import { loadMembers, loadRemovedIds, saveMember } from "../../core/membership/membership-store.ts";
 import { type Backend, Bucket } from "../../core/mvcc/backend.ts";
-import { type Entry, EntryType } from "../../core/raft/types.ts";
+import { type Entry, EntryType, NONE } from "../../core/raft/types.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import { ConfChange, ConfChangeType, type ConfState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../../storage/crc32c.ts";
@@ -35,7 +35,7 @@ export async function confStateOfSnapshot(
   }
 }
 
-/** `entries` follow the snapshot, and are known to be committed up to `commit`. */
+/** `entries` follow the snapshot, and are known to be committed up to `commit`. `memberId` is of the member that starts. */
 export function correctMembers(
   {
     backend,
@@ -44,6 +44,7 @@ export function correctMembers(
   { index, confState }: { readonly index: number; readonly confState: ConfState | undefined },
   entries: readonly Entry[],
   commit: number = index,
+  memberId: bigint = NONE,
 ): void {
   // A log that has lost entries of the database does not know who they added.
   if ((index > 0 && confState === undefined) || consistent.index > (entries.at(-1)?.index ?? index)) return;
@@ -68,6 +69,9 @@ export function correctMembers(
       learners.set(nodeId, isRepeated ? members.get(nodeId)?.isLearner === true : asLearner);
     } else if (type === ConfChangeType.ConfChangeRemoveNode && removed.has(nodeId)) learners.delete(nodeId);
   }
+  // No cluster is without a voter, and this member is in its own: etcd has gone on by the database, as 3.7 does, and the log does not tell all.
+  const hasVoter = [...members.keys()].some((id) => learners.get(id) === false);
+  if (!hasVoter || (members.has(memberId) && !learners.has(memberId))) return;
   for (const member of members.values()) {
     const isLearner = learners.get(member.id);
     if (isLearner === undefined) backend.delete(Bucket.Members, utf8(idHex(member.id)));
