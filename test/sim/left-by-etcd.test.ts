@@ -1,11 +1,12 @@
 /** Data directories that etcd leaves and goes on with, and that no member here would make. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { databaseFileName, parseSnapshotFileName } from "../../src/codec/snap/snapshot-file.ts";
 import { saveMember } from "../../src/core/membership/membership-store.ts";
 import { saveConsistentIndex } from "../../src/server/apply/consistent-index.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import { memberNetwork } from "./member-network.ts";
-import { put, settled } from "./serving-cluster.ts";
+import { clusterOf, put, settled } from "./serving-cluster.ts";
 
 for (const members of [1, 3])
   test(`a first start is made again where the database has the first member and the log nothing (members: ${members})`, async () => {
@@ -37,3 +38,33 @@ for (const members of [1, 3])
     await settled(cluster);
     for (const { running } of cluster.nodes) assert.equal(running!.member.state.cluster.members().length, members);
   });
+
+test("a received database that was passed over does not take the place of a newer one", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  const node = cluster.nodes.find((each) => each !== leader)!;
+  for (let i = 0; i < 70; i++) await put(cluster, leader, "key", "earlier");
+  await cluster.run(1000);
+  const earlier = node.disk.contents("data/member/snap/db").slice();
+  for (let i = 0; i < 10; i++) await put(cluster, leader, "key", "later");
+  await cluster.run(1000);
+  const { revision } = node.running!.member.state.store;
+  cluster.crash(node, true);
+  // etcd keeps the second copy of a database that was sent twice until its next snapshot.
+  const leave = async (): Promise<void> => {
+    const snapshots = (await node.disk.list("data/member/snap")).map(parseSnapshotFileName);
+    const { index } = snapshots.findLast((found) => found !== undefined)!;
+    const file = await node.disk.open(`data/member/snap/${databaseFileName(index)}`, "create");
+    await file.writevDurable([earlier], 0);
+    await file.close();
+  };
+  await cluster.await(leave(), 1000, "the copy");
+  let revisionAtStart: number | undefined;
+  const { onStart } = node;
+  node.onStart = (running) => {
+    revisionAtStart = running.member.state.store.revision;
+    onStart!(running);
+  };
+  cluster.start(node);
+  assert.ok(await cluster.runUntil(() => node.alive, 5000));
+  assert.equal(revisionAtStart, revision);
+});

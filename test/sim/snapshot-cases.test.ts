@@ -33,8 +33,13 @@ test("a received database takes the place of the old one when the log durably ha
     follower.disk.inject({ operations: ["datasync"], path: "/wal/", skip: 1, stallMs: 1e6 });
     await cluster.run(2000);
     cluster.crash(follower, false);
+    const { disk } = follower;
+    const rename = disk.rename.bind(disk);
+    disk.rename = (from, to) => {
+      disk.inject({ operations: ["read"], path: "snap/db", stallMs: 1000 });
+      return rename(from, to);
+    };
     cluster.start(follower);
-    follower.disk.inject({ operations: ["read"], path: "snap/db", stallMs: 1000 });
     await cluster.run(500);
     cluster.crash(follower, true);
     const names = await cluster.await(follower.disk.list("data/member/snap"), 1000, "the files");

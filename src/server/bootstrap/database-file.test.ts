@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { MemoryDisk } from "../../../test/support/memory-disk.ts";
 import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
@@ -15,7 +16,9 @@ test("a received database is left to the member that runs on the data directory,
   const inUse = await disk.open(dirs.db, "write");
   await inUse.lock();
   const adopt = (): Promise<void> =>
-    adoptReceivedDatabase({ fileSystem: disk, dirs, logger: SILENT_LOGGER }, 7, () => Promise.resolve());
+    adoptReceivedDatabase({ fileSystem: disk, clock: new SimulatedClock(), dirs, logger: SILENT_LOGGER }, 7, () =>
+      Promise.resolve(),
+    );
   await assert.rejects(adopt(), BoltLockedError);
   assert.ok((await disk.stat(received)) !== undefined);
   await inUse.close();

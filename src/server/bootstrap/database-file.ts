@@ -8,7 +8,9 @@ import { loadMembers } from "../../core/membership/membership-store.ts";
 import { validateStorageVersion } from "../../core/version/storage-version.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
-import { BoltLockedError } from "../../storage/bolt/errors.ts";
+import { BoltDamagedError, BoltLockedError } from "../../storage/bolt/errors.ts";
+import { OfflineBolt, type OfflineOptions } from "../../storage/bolt/offline.ts";
+import { loadConsistentIndex } from "../apply/consistent-index.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
 import { BootstrapError } from "./bootstrap-error.ts";
@@ -25,7 +27,7 @@ export async function installReceivedDatabase(fileSystem: FileSystem, dirs: Data
  * the snapshot counts: a killed member may not have come to that, and behind a log without it the newer database would leave a gap.
  */
 export async function adoptReceivedDatabase(
-  { fileSystem, dirs, logger }: Pick<MemberEnvironment, "fileSystem" | "dirs" | "logger">,
+  { fileSystem, clock, dirs, logger }: Pick<MemberEnvironment, "fileSystem" | "clock" | "dirs" | "logger">,
   index: number,
   syncLog: () => Promise<void>,
 ): Promise<void> {
@@ -35,12 +37,28 @@ export async function adoptReceivedDatabase(
   try {
     // Else the member that runs here is about to install it.
     if (!(await present.lock({ flockOnly: true }))) throw new BoltLockedError(dirs.db);
+    // A copy that was sent twice, or came too late.
+    if ((await appliedIndexOf({ fileSystem, clock, path: dirs.db })) >= index) return;
     await syncLog();
     await installReceivedDatabase(fileSystem, dirs, index);
   } finally {
     await present.close();
   }
   logger.info("recovered v3 backend from a received snapshot", { path, "snapshot-index": index });
+}
+
+/** The consistent index of a database that the caller has locked; 0 if it is empty or damaged. */
+async function appliedIndexOf(options: OfflineOptions): Promise<number> {
+  let database: OfflineBolt | undefined;
+  try {
+    database = await OfflineBolt.open({ ...options, lock: false });
+    return loadConsistentIndex(database.reader).index;
+  } catch (error) {
+    if (error instanceof BoltDamagedError) return 0;
+    throw error;
+  } finally {
+    await database?.close();
+  }
 }
 
 /** Before a database is made where there is none: behind a snapshot the log alone does not bring it back. Rejects with BootstrapError. */

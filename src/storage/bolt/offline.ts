@@ -1,4 +1,4 @@
-/** A bbolt file opened for reading while no server has it: for etcdutl and tests. */
+/** A bbolt file opened for reading while no server has it: for etcdutl, a start and tests. */
 import type { Clock } from "../../io/clock.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { BoltFile } from "./bolt-file.ts";
