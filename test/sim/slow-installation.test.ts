@@ -88,8 +88,8 @@ test("a second snapshot may come while the database that the first one replaces 
     await cluster.run(1000);
   }
   await fallBehind(cluster, leader, follower);
-  assert.ok(await cluster.runUntil(() => member.metrics.snapshotApplyInProgress > 0, 2 * INSTALLATION_MS));
   follower.disk.inject({ operations: ["read"], path: "snap/db", stallMs: INSTALLATION_MS });
+  assert.ok(await cluster.runUntil(() => member.metrics.snapshotApplyInProgress > 0, 2 * INSTALLATION_MS));
   const first = member.node.pendingSnapshotIndex;
   await fallBehind(cluster, leader, follower);
   assert.ok(await cluster.runUntil(() => member.node.pendingSnapshotIndex > first, 5000));
