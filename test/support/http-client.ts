@@ -22,6 +22,10 @@ export interface Asked {
   readonly readMs?: number;
 }
 
+export function statusAndBody({ status, body }: Answer): [number, string] {
+  return [status, body];
+}
+
 /** One request on a connection of its own. */
 export function http1(url: string, asked: Asked = {}): Promise<Answer> {
   return new Promise((resolve, reject) => {

@@ -1,0 +1,21 @@
+/** Requests to the JSON gateway of a server in this process. */
+import type { Etcd } from "../../src/server/index.ts";
+import { type Answer, http1 } from "./http-client.ts";
+
+/** A text as the gateway has bytes. */
+export const text64 = (text: string): string => Buffer.from(text).toString("base64");
+
+export function post(etcd: Etcd, path: string, body: unknown, headers: Record<string, string> = {}): Promise<Answer> {
+  return http1(etcd.clientUrl + path, { body: JSON.stringify(body), headers });
+}
+
+/** The fields of the answer, and its `status`. */
+export async function json(
+  etcd: Etcd,
+  path: string,
+  body: unknown,
+  headers: Record<string, string> = {},
+): Promise<any> {
+  const answer = await post(etcd, path, body, headers);
+  return { status: answer.status, ...(JSON.parse(answer.body) as object) };
+}
