@@ -53,3 +53,19 @@ for (const way of ["the leader", "a follower"]) {
     assert.ok(cluster.leader!.running!.member.state.lessor.has(77n), "the lease lives");
   });
 }
+
+test("a checkpoint that still waits when its lease has been granted again is left out", async (t) => {
+  const { cluster, leader } = await clusterOf(1, 1, CHECKPOINTS, { busy: false });
+  const { proposer, state } = leader.running!.member;
+  await grant(cluster, leader, 77n, 5);
+  const held = t.mock.method(proposer, "propose", () => undefined);
+  assert.ok(await cluster.runUntil(() => held.mock.callCount() > 0, 3000));
+  const checkpoint = held.mock.calls[0]!.arguments as Parameters<typeof proposer.propose>;
+  held.mock.restore();
+  const revocation = proposer.request(RequestField.LeaseRevoke, LeaseRevokeRequest.encode({ id: 77n }));
+  await cluster.await(revocation, 1000, "the revocation");
+  await grant(cluster, leader, 77n, 60);
+  proposer.propose(...checkpoint);
+  await cluster.run(300);
+  assert.equal(state.lessor.lookup(77n)!.effectiveTtlSeconds, 60);
+});

@@ -43,7 +43,8 @@ test("nobody is dropped where the log does not say who was added", () => {
 
 test("nobody is dropped by a log without its first members: etcd applies them before its log has them, and goes on after a crash", () => {
   const firstOfLeader: Entry = { type: EntryType.EntryNormal, term: 1, index: 1, data: new Uint8Array(0) };
-  assert.equal(left(1, { index: 0, confState: undefined }, [firstOfLeader]), "1,2,3,9 1,2,8");
+  const addition = { ...entries[0]!, index: 2 };
+  assert.equal(left(2, { index: 0, confState: undefined }, [firstOfLeader, addition]), "1,2,3,9 1,2,8");
 });
 
 test("nobody is dropped by entries that a later leader has replaced: etcd applies the new ones before its log has them", () => {
