@@ -208,6 +208,23 @@ test("a new token is first shown to the member that gave it, not always to the o
 
 const TOKEN = AuthenticateResponse.encode({ token: "given" });
 
+test("when authentication was switched off the old token is shown no more: etcd 3.4.23 refuses it", async (t) => {
+  let logins = 0;
+  const login = (call: ServerCall): void =>
+    logins++ === 0 ? call.reply(TOKEN) : call.fail(etcdError("AuthNotEnabled"));
+  const put = (call: ServerCall): void =>
+    call.metadata("token") === undefined
+      ? call.reply(PutResponse.encode({}))
+      : call.fail(etcdError("InvalidAuthToken"));
+  const endpoints = await played(t, {
+    [AuthService.authenticate.path]: { kind: "unary", handle: login },
+    [KVService.put.path]: { kind: "unary", handle: put },
+  });
+  await using client = new EtcdClient({ endpoints, auth });
+  await client.put("a", "");
+  assert.equal(logins, 2);
+});
+
 /** Answers every request of a watch stream with this. */
 function answering(response: Parameters<typeof WatchResponse.encode>[0]): GrpcMethod {
   const open = (call: ServerCall): void =>

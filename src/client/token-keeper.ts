@@ -81,6 +81,8 @@ export class TokenKeeper {
       if (mapped.kind !== "AuthNotEnabled")
         throw new EtcdError(mapped.kind, code, details, { unprocessed: true, cause: error });
       this.#token = "";
+      // etcd 3.4.23 refuses a token from before authentication was switched off.
+      this.#pool.setMetadata({});
     }
   }
 }
