@@ -161,3 +161,22 @@ test("renewals move to another endpoint when theirs falls silent, long before a 
     await proxy.close();
   }
 });
+
+test("a lease that its user may not renew does not keep the others from being renewed", async () => {
+  await using guarded = await startEtcd();
+  const endpoints = guarded.clientUrl;
+  await using root = new EtcdClient({ endpoints, auth: { username: "root", password: "secret" } });
+  for (const name of ["root", "user"]) await root.auth.addUser(name, "secret");
+  await root.auth.grantRole("root", "root");
+  await root.auth.enable();
+  const clock = new JumpingClock();
+  await using client = new EtcdClient({ endpoints, clock, auth: { username: "user", password: "secret" } });
+  const refused = await client.lease(600);
+  const other = await client.lease(600);
+  await root.put("not the user's", "", { lease: refused.id });
+  for (let round = 0; round < 2; round++) {
+    clock.aheadMs += 600_000;
+    await once(other, "renewed", { signal: AbortSignal.timeout(20_000) });
+  }
+  assert.deepEqual([refused.isCertain, other.isCertain], [false, true]);
+});

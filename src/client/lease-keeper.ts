@@ -225,7 +225,22 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
 
   onEnd(status: CallStatus): void {
     this.#call = undefined;
+    if (status.code === GrpcCode.PermissionDenied) this.#putRefusedLast();
     this.#failed(errorOfStatus(status));
+  }
+
+  /**
+   * A member ends the stream at a lease whose keys the user may not write, and renews none behind it. It answers in order, so that is the oldest renewal
+   * under way.
+   */
+  #putRefusedLast(): void {
+    let refused: Lease | undefined;
+    for (const lease of this.#leases.values())
+      if ((lease.askedAtMs[0] ?? Number.POSITIVE_INFINITY) < (refused?.askedAtMs[0] ?? Number.POSITIVE_INFINITY))
+        refused = lease;
+    if (refused === undefined) return;
+    this.#leases.delete(refused.id);
+    this.#leases.set(refused.id, refused);
   }
 
   /** The next tick opens the stream again. */
