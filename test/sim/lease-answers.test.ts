@@ -1,11 +1,13 @@
 /** Questions about a lease that the leader cannot answer at once. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { RequestField } from "../../src/core/apply/raft-request.ts";
 import {
   AlarmAction,
   AlarmType,
   LeaseKeepAliveRequest,
   LeaseKeepAliveResponse,
+  LeaseRevokeRequest,
 } from "../../src/proto/generated/rpc.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import { clusterOf, grant } from "./serving-cluster.ts";
@@ -51,4 +53,32 @@ test("while an expired lease cannot be revoked, only the renewals of clients tha
   await alarm(AlarmAction.DEACTIVATE);
   assert.ok(await cluster.runUntil(() => staying!.sent.length > 0, 5000));
   assert.equal(LeaseKeepAliveResponse.decode(staying!.sent[0]!).ttl, 0);
+});
+
+test("a lease revoked by two quick disks is not renewed by a leader whose own is slow, and others do not wait", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, {}, { busy: false });
+  const follower = cluster.nodes.find((node) => node !== leader)!;
+  for (const id of [77n, 78n]) await grant(cluster, leader, id, 60);
+  await cluster.run(100);
+  leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 400 });
+  cluster.blameDisk(leader);
+  const revocation = LeaseRevokeRequest.encode({ id: 77n });
+  await cluster.await(follower.running!.member.proposer.request(RequestField.LeaseRevoke, revocation), 200, "the end");
+  const renewals = (id: bigint): FakeCall[] =>
+    [leader, follower].map(({ running }) => {
+      const call = new FakeCall();
+      const method = running!.methods.get("/etcdserverpb.Lease/LeaseKeepAlive")!;
+      assert.ok(method.kind === "stream");
+      method.open(call);
+      call.onMessage!(LeaseKeepAliveRequest.encode({ id }));
+      return call;
+    });
+  const ttlsOf = (calls: FakeCall[]): number[] =>
+    calls.flatMap(({ sent }) => sent.map((bytes) => LeaseKeepAliveResponse.decode(bytes).ttl));
+  const [revoked, living] = [renewals(77n), renewals(78n)];
+  await cluster.run(100);
+  assert.ok(leader.running!.member.state.lessor.has(77n), "the leader has not written it yet");
+  assert.deepEqual(ttlsOf(living), [60, 60]);
+  await cluster.run(1000);
+  assert.deepEqual(ttlsOf(revoked), [0, 0]);
 });

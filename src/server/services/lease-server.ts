@@ -25,6 +25,7 @@ import { committedApplied } from "../apply/when-applied.ts";
 import type { Member } from "../member.ts";
 import type { PeerRequests } from "../peer-transport.ts";
 import type { AskingCall } from "../raft/pending-requests.ts";
+import { CommittedRevocations } from "./committed-revocations.ts";
 import { ForwardedRenewals } from "./forwarded-renewals.ts";
 import { ForwardedTimes } from "./forwarded-times.ts";
 import { answerOfLeader } from "./leader-answer.ts";
@@ -49,6 +50,7 @@ export class MemberLeaseServer implements LeaseServer {
   readonly #peerRequests: PeerRequests;
   readonly #attachedKeys: AttachedKeys;
   readonly #reads: LeaseReads;
+  readonly #revocations: CommittedRevocations;
   /** To the leader that was asked last. */
   #forwarded: Forwarded | undefined;
   #waitingRenewals: number;
@@ -58,6 +60,7 @@ export class MemberLeaseServer implements LeaseServer {
     this.#peerRequests = peerRequests;
     this.#attachedKeys = (lease) => member.state.lessor.lookup(lease)?.keys;
     this.#reads = new LeaseReads(member, this.#attachedKeys, (peerUrls) => this.#forwardedTo(peerUrls).times);
+    this.#revocations = new CommittedRevocations(member);
     this.#forwarded = undefined;
     this.#waitingRenewals = 0;
   }
@@ -130,7 +133,7 @@ export class MemberLeaseServer implements LeaseServer {
     const member = this.#member;
     const { lessor, auth } = member.state;
     if (!member.isLeader || !member.leadership.hasTickedInTime || !lessor.has(id)) return false;
-    if (!member.config.features.FastLeaseKeepAlive) return false;
+    if (this.#waitsForApply(id)) return false;
     const refusal = refuseLeaseRenew(auth, identity, this.#attachedKeys, id);
     if (refusal !== undefined) {
       settle(0, etcdError(refusal));
@@ -140,6 +143,11 @@ export class MemberLeaseServer implements LeaseServer {
     if (renewed.kind !== "renewed") return false;
     settle(renewed.ttlSeconds, undefined);
     return true;
+  }
+
+  /** DIVERGES: with FastLeaseKeepAlive, etcd renews every lease that it has, even one whose revocation is committed. */
+  #waitsForApply(id: bigint): boolean {
+    return !this.#member.config.features.FastLeaseKeepAlive || this.#revocations.has(id);
   }
 
   /** Renews here when this member leads, else asks the leader. Rejects with EtcdError. */
@@ -165,6 +173,7 @@ export class MemberLeaseServer implements LeaseServer {
     const { lessor } = member.state;
     if (!leads || !lessor.isPrimary) throw etcdError("NotPrimaryLessor");
     return ids.map((id) => {
+      if (this.#revocations.has(id)) return NOT_RENEWED;
       const renewed = lessor.renew(id, member.clock.now());
       return renewed.kind === "renewed" ? renewed.ttlSeconds : NOT_RENEWED;
     });
@@ -197,7 +206,7 @@ export class MemberLeaseServer implements LeaseServer {
   async #renewHere(id: bigint, check: () => void, call: ServerCall | undefined): Promise<number | undefined> {
     const member = this.#member;
     const { lessor } = member.state;
-    if (!lessor.has(id) || !member.config.features.FastLeaseKeepAlive) await committedApplied(member);
+    if (!lessor.has(id) || this.#waitsForApply(id)) await committedApplied(member);
     // DIVERGES: etcd's leader denies at once. One that is cut off knows nothing of what its successor has granted.
     if (!lessor.has(id)) await member.linearizableRead();
     check();
