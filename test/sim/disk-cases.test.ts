@@ -45,15 +45,16 @@ test("a leader whose disk stands still hands over also when nobody writes any mo
   }
 });
 
-test("a leader that is about to stop passes over a follower whose disk stands still", async () => {
-  for (const place of [0, 1]) {
-    const { cluster, leader } = await clusterOf(3, 1);
+test("a leader that is about to stop passes over a follower whose disk stands still, and stays for the vote", async () => {
+  for (let seed = 1; seed <= 40; seed++) {
+    const place = seed % 2;
+    const { cluster, leader } = await clusterOf(3, seed);
     const followers = cluster.nodes.filter((node) => node !== leader);
     followers[place]!.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 20_000 });
     cluster.blameDisk(followers[place]!);
     await put(cluster, leader, "key", "1");
     await cluster.await(handOverLeadership(leader.running!.member), 500, "the transfer");
-    assert.ok(cluster.leader === followers[1 - place]);
+    assert.ok(cluster.leader === followers[1 - place], `seed ${seed}`);
   }
 });
 

@@ -32,7 +32,9 @@ export async function transferTo(member: MemberHost, transferee: bigint, endMs: 
   const untilMs = Math.min(endMs, startMs + 2 * member.config.electionTicks * member.config.heartbeatIntervalMs);
   while ((member.leader === leader || member.leader === NONE) && !member.isStopping && clock.now() < untilMs) {
     const isGone = member.peers.activeSinceMs(transferee) === undefined;
-    if (member.isLeader && (isGone || member.node.basicStatus().leadTransferee !== transferee)) break;
+    // As raft has it now. The member hears a turn later that it was asked for its vote, which the transferee may need.
+    const leads = member.node.leader === member.memberId;
+    if (leads && (isGone || member.node.basicStatus().leadTransferee !== transferee)) break;
     await sleep(clock, POLL_MS);
   }
   logEnd();
