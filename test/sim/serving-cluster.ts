@@ -7,13 +7,16 @@ import type { MemberConfig } from "../../src/server/member-config.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 
+/** `SEED_SHIFT=1000` gives these tests other timings than those that they were written with. */
+const SEED_SHIFT = Number(process.env.SEED_SHIFT ?? 0);
+
 export async function clusterOf(
   members: number,
   seed: number,
   config: Partial<MemberConfig> = {},
   { busy = true }: { readonly busy?: boolean } = {},
 ): Promise<{ cluster: SimulatedCluster; leader: SimulatedNode }> {
-  const cluster = new SimulatedCluster({ seed, members, config, busy });
+  const cluster = new SimulatedCluster({ seed: seed + SEED_SHIFT, members, config, busy });
   cluster.startAll();
   const ready = (): boolean => cluster.alive.length === members && cluster.leader?.running?.member.isPublished === true;
   assert.ok(await cluster.runUntil(ready, 10_000));

@@ -257,8 +257,7 @@ test("a RangeStream of a member goes on though a snapshot of the leader replaces
     RangeRequest.encode(RangeRequest.create({ key: utf8("a"), rangeEnd: utf8("b"), serializable: true })),
   );
   call.onHalfClose!();
-  await cluster.run(10);
-  assert.equal(call.sent.length, 1);
+  assert.ok(await cluster.runUntil(() => call.sent.length === 1, 1000));
   await fallBehind(cluster, leader, follower);
   assert.ok(await cluster.runUntil(() => member.state !== before, 5000), "the snapshot is there");
   await cluster.run(1000);
@@ -279,7 +278,7 @@ test("a RangeStream that failed is read no further, as for a client that asked f
   method.open(call);
   call.onMessage!(RangeRequest.encode(RangeRequest.create({ key: utf8("a"), rangeEnd: utf8("b") })));
   call.onHalfClose!();
-  await cluster.run(10);
+  assert.ok(await cluster.runUntil(() => call.sent.length === 1, 1000));
   call.fail(etcdError("NoLeader"));
   call.drain(Number.POSITIVE_INFINITY);
   await cluster.run(1000);
