@@ -55,6 +55,29 @@ export function stringifyBigJson(value: JsonValue): string {
   }
 }
 
+/** The text of {@link stringifyBigJson} and then `end`, for results that may be too long for one string. */
+export function* bigJsonPieces(value: JsonValue, end: string): Generator<string> {
+  let separator = "";
+  if (Array.isArray(value)) {
+    yield "[";
+    for (const item of value as readonly JsonValue[]) {
+      yield separator;
+      yield* bigJsonPieces(item, "");
+      separator = ",";
+    }
+    yield `]${end}`;
+  } else if (value instanceof Map) {
+    yield "{";
+    for (const [name, item] of value as JsonMap) {
+      if (item === undefined) continue;
+      yield `${separator}${quoteJson(name)}:`;
+      yield* bigJsonPieces(item, "");
+      separator = ",";
+    }
+    yield `}${end}`;
+  } else yield stringifyBigJson(value) + end;
+}
+
 function stringifyStructure(value: null | readonly JsonValue[] | JsonObject | JsonMap): string {
   if (value === null) return "null";
   let out = "";

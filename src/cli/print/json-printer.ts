@@ -1,5 +1,5 @@
 /** `-w json`: results as Go's encoding/json prints clientv3's structs. Source of behaviour: etcdctl/ctlv3/command/printer_json.go. */
-import { type JsonMap, type JsonValue, quoteJson, stringifyBigJson } from "../../base/big-json.ts";
+import { bigJsonPieces, type JsonValue } from "../../base/big-json.ts";
 import { Event } from "../../proto/generated/kv.ts";
 import * as rpc from "../../proto/generated/rpc.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
@@ -158,30 +158,7 @@ export class JsonPrinter extends MessagePrinter {
 }
 
 function print(value: JsonValue): void {
-  writeOutPieces(pieces(value, "\n"));
-}
-
-/** The text of {@link stringifyBigJson} and then `end`, without putting lists together. */
-function* pieces(value: JsonValue, end: string): Generator<string> {
-  let separator = "";
-  if (Array.isArray(value)) {
-    yield "[";
-    for (const item of value as readonly JsonValue[]) {
-      yield separator;
-      yield* pieces(item, "");
-      separator = ",";
-    }
-    yield `]${end}`;
-  } else if (value instanceof Map) {
-    yield "{";
-    for (const [name, item] of value as JsonMap) {
-      if (item === undefined) continue;
-      yield `${separator}${quoteJson(name)}:`;
-      yield* pieces(item, "");
-      separator = ",";
-    }
-    yield `}${end}`;
-  } else yield stringifyBigJson(value) + end;
+  writeOutPieces(bigJsonPieces(value, "\n"));
 }
 
 /** An empty slice in Go is null. */
