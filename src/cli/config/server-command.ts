@@ -9,6 +9,7 @@
 import { goQuote } from "../../base/go-quote.ts";
 import { hostUrl } from "../../base/go-url.ts";
 import { codeOf, readErrorText } from "../../io/node/file-error.ts";
+import { CONNECTION_TIMEOUT_MS } from "../../net/peer/stall-watch.ts";
 import type { LoggingConfig, ServerConfig } from "../../server/config.ts";
 import { FlagSet } from "../flags/flag-set.ts";
 import { flagsHelp, type ProgramVersions, USAGE, versionLines } from "../flags/help.ts";
@@ -51,7 +52,6 @@ const EXIT_REFUSED_FLAGS = 2;
 const EARLY_LOG: LoggingConfig = { level: "info", format: "json", outputs: ["stderr"], rotation: undefined };
 const DEFAULT_PEER_URL = "http://localhost:2380";
 const DEFAULT_CLIENT_URL = "http://localhost:2379";
-const RAFT_TIMEOUT_MS_MIN = 5000;
 
 export function serverCommand(outside: Outside): ServerCommand {
   const flags = new FlagSet(SERVER_FLAGS);
@@ -132,12 +132,12 @@ function fromFlags(outside: Outside, flags: FlagSet): ServerCommand {
 
 function raiseRaftTimeouts(draft: ConfigDraft, early: ServerLogger): void {
   const log = early.with({ caller: "etcdmain/config.ts" });
-  if (draft.raftReadTimeoutMs < RAFT_TIMEOUT_MS_MIN) {
-    draft.raftReadTimeoutMs = RAFT_TIMEOUT_MS_MIN;
+  if (draft.raftReadTimeoutMs < CONNECTION_TIMEOUT_MS) {
+    draft.raftReadTimeoutMs = CONNECTION_TIMEOUT_MS;
     log.info("raft-read-timeout increased to minimum value: 5s");
   }
-  if (draft.raftWriteTimeoutMs < RAFT_TIMEOUT_MS_MIN) {
-    draft.raftWriteTimeoutMs = RAFT_TIMEOUT_MS_MIN;
+  if (draft.raftWriteTimeoutMs < CONNECTION_TIMEOUT_MS) {
+    draft.raftWriteTimeoutMs = CONNECTION_TIMEOUT_MS;
     log.info("raft-write-timeout increased to minimum value: 5s");
   }
   early.flushSync();

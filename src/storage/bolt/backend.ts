@@ -17,6 +17,7 @@ import { BoltFile } from "./bolt-file.ts";
 import type { EntryVisitor } from "./bolt-open.ts";
 import { removeLeftovers, wasNeverCreated } from "./database-path.ts";
 import { Defragmentation } from "./defragment.ts";
+import { DEFAULT_PAGE_BYTES } from "./empty-database.ts";
 import { BackendClosedError, BackendOutOfSpaceError, BoltLockedError } from "./errors.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { mergedScan } from "./merged-scan.ts";
@@ -73,7 +74,7 @@ export class BoltBackend implements Backend {
       await removeLeftovers(fileSystem, path);
       const sync = options.unsafeNoFsync !== true;
       if (await wasNeverCreated(file, options.pageSize)) {
-        await BoltFile.create(file, options.pageSize ?? 4096, Object.values(Bucket), sync);
+        await BoltFile.create(file, options.pageSize ?? DEFAULT_PAGE_BYTES, Object.values(Bucket), sync);
         if (sync) await fileSystem.syncDirectory(parentOf(path));
       }
       const settings = { clock: options.clock, cache: options.cacheBytes ?? CACHE_BYTES_MAX, unsafeNoFsync: !sync };

@@ -2,7 +2,7 @@
 import { parentOf } from "../../base/parent-path.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
-import { emptyDatabase } from "./empty-database.ts";
+import { DEFAULT_PAGE_BYTES, emptyDatabase } from "./empty-database.ts";
 
 /** Removes the copy that a defragmentation left when a crash cut it short. Only for the process that has locked the database: else the defragmentation may still run. */
 export async function removeLeftovers(fileSystem: FileSystem, path: string): Promise<void> {
@@ -16,7 +16,7 @@ export async function removeLeftovers(fileSystem: FileSystem, path: string): Pro
  * An empty file, or one that has not come beyond its creation: no longer than a fresh one, and all zero where the meta pages go, or with nothing but
  * parts of a fresh one with this page size, as a power failure leaves them.
  */
-export async function wasNeverCreated(file: File, pageSize = 4096): Promise<boolean> {
+export async function wasNeverCreated(file: File, pageSize: number = DEFAULT_PAGE_BYTES): Promise<boolean> {
   const size = await file.size();
   if (size === 0) return true;
   if (size > 65536 * 3) return false;

@@ -5,6 +5,9 @@ import { encodeMeta } from "../../codec/bolt/meta.ts";
 import { NodePage } from "../../codec/bolt/node-page.ts";
 import { writeEmptyBuckets } from "./bucket-state.ts";
 
+/** Of a new file, unless another size is asked for. */
+export const DEFAULT_PAGE_BYTES = 4096;
+
 /** The two meta pages, and a root with these buckets. */
 export function emptyDatabase(pageSize: number, buckets: readonly string[]): Uint8Array {
   assert(isPageSize(pageSize), "a page size that bbolt knows");
