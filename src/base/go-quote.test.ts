@@ -9,6 +9,12 @@ test("bytes are quoted as Go does: what is text stays text beside bytes that are
   assert.equal(goQuoteBytes(Uint8Array.of(0x61, 0xff, 0xc3, 0xa9, 0x0a)), '"a\\xffé\\n"');
 });
 
+test("seven control characters have a letter, and quotes and backslashes are escaped", () => {
+  const text = '\u0006\u0007\b\t\n\v\f\r\u000e"\\\u007f';
+  const quoted = String.raw`"\x06\a\b\t\n\v\f\r\x0e\"\\\x7f"`;
+  assert.deepEqual([goQuote(text), goQuoteBytes(utf8(text))], [quoted, quoted]);
+});
+
 test("bytes are quoted as their text is", () => {
   const characters = fc.oneof(fc.string({ unit: "binary" }), fc.constant("\ufeff")).map(utf8);
   const mixed = fc.array(fc.oneof(characters, fc.uint8Array())).map(concatBytes);

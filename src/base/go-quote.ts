@@ -1,18 +1,14 @@
 /** Text in double quotes as Go's strconv.Quote writes it: etcd's messages show values so (`%q`). */
 import { utf8, utf8Text } from "./bytes.ts";
-import { rawText, sizeOfCharacter } from "./raw-text.ts";
+import { sizeOfCharacter } from "./raw-text.ts";
 
-const NAMED: Readonly<Record<string, string>> = {
-  "\u0007": "\\a",
-  "\b": "\\b",
-  "\f": "\\f",
-  "\n": "\\n",
-  "\r": "\\r",
-  "\t": "\\t",
-  "\v": "\\v",
-  '"': '\\"',
-  "\\": "\\\\",
-};
+const BELL = 7;
+/** Of the escapes for the characters from the bell on. */
+const CONTROL_LETTERS = "abtnvfr";
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const LOWER_X = 0x78;
+const HEX_DIGITS = "0123456789abcdef";
 
 /** Quotes the text; control characters and what has no glyph become escapes. */
 export function goQuote(text: string): string {
@@ -25,8 +21,8 @@ export function goQuote(text: string): string {
 
 function escaped(character: string): string {
   const point = character.codePointAt(0)!;
-  const named = NAMED[character];
-  if (named !== undefined) return named;
+  if (point === QUOTE || point === BACKSLASH) return `\\${character}`;
+  if (hasLetter(point)) return `\\${CONTROL_LETTERS[point - BELL]}`;
   if (point < 0x20 || point === 0x7f) return `\\x${hex(point, 2)}`;
   // A byte that was not UTF-8, as raw-text.ts has it.
   if (point >= 0xdc80 && point <= 0xdcff) return `\\x${hex(point - 0xdc00, 2)}`;
@@ -45,22 +41,31 @@ export function goQuoteBytes(bytes: Uint8Array): string {
   const out = new Uint8Array(4 * bytes.length);
   let end = 0;
   for (let at = 0; at < bytes.length; ) {
-    const byte = bytes[at]!;
     const size = sizeOfCharacter(bytes, at);
-    const form = size > 1 ? utf8(escaped(utf8Text(bytes.subarray(at, at + size)))) : formOfByte(byte);
-    for (let i = 0; i < form.length; i++) out[end++] = form[i]!;
+    if (size > 1) for (const byte of utf8(escaped(utf8Text(bytes.subarray(at, at + size))))) out[end++] = byte;
+    else end = writeByte(out, end, bytes[at]!);
     at += Math.max(size, 1);
   }
   return `"${utf8Text(out.subarray(0, end))}"`;
 }
 
-/** Filled as the bytes are met. */
-const BYTE_FORMS: (Uint8Array | undefined)[] = Array.from({ length: 256 });
+/** Of a byte that is a character, or part of none. Returns where its form ends. */
+function writeByte(out: Uint8Array, start: number, byte: number): number {
+  let end = start;
+  const isPrintable = byte >= 0x20 && byte < 0x7f;
+  if (!isPrintable || byte === QUOTE || byte === BACKSLASH) out[end++] = BACKSLASH;
+  if (isPrintable) out[end++] = byte;
+  else if (hasLetter(byte)) out[end++] = CONTROL_LETTERS.charCodeAt(byte - BELL);
+  else {
+    out[end++] = LOWER_X;
+    out[end++] = HEX_DIGITS.charCodeAt(byte >> 4);
+    out[end++] = HEX_DIGITS.charCodeAt(byte & 15);
+  }
+  return end;
+}
 
-/** Of a byte that is a character, or part of none. */
-function formOfByte(byte: number): Uint8Array {
-  BYTE_FORMS[byte] ??= utf8(escaped(rawText(Uint8Array.of(byte))));
-  return BYTE_FORMS[byte];
+function hasLetter(point: number): boolean {
+  return point >= BELL && point < BELL + CONTROL_LETTERS.length;
 }
 
 function hex(point: number, digits: number): string {
