@@ -12,7 +12,7 @@ import { TransientSet } from "../base/transient-set.ts";
 import type { AuthStore } from "../core/auth/auth-store.ts";
 import { ResponseHeaderEncoder } from "../core/kv/response-header.ts";
 import type { RawNode } from "../core/raft/raw-node.ts";
-import type { ConfState, Entry, Snapshot } from "../core/raft/types.ts";
+import { type ConfState, type Entry, NONE, type Snapshot } from "../core/raft/types.ts";
 import { SERVER_VERSION_TEXT } from "../core/version/server-version.ts";
 import { WatchHub } from "../core/watch/watch-hub.ts";
 import type { Clock } from "../io/clock.ts";
@@ -254,10 +254,11 @@ export class Member implements MemberHost {
   /** The received database, in place of the present one. */
   async #reopen(snapshot: Snapshot): Promise<MemberState> {
     const { dirs, fileSystem } = this.#parts;
-    await installReceivedDatabase(fileSystem, dirs, snapshot.metadata!.index);
+    const metadata = snapshot.metadata!;
+    await installReceivedDatabase(fileSystem, dirs, metadata.index);
     const database = await openDatabase(this.#parts, false);
     try {
-      correctMembers(database, snapshot.metadata!, []);
+      correctMembers(database, { snapshot: metadata, entries: [], commit: metadata.index }, NONE);
       this.#state = this.#openState(database, undefined, this.#state.auth);
     } catch (error) {
       await database.backend.close();

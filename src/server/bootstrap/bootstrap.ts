@@ -157,7 +157,7 @@ async function restartFromLog(
     ? forceRefusal(database, { memberId, entries: committedEntries(contents.entries, hardState, database) })
     : restartRefusal(database, { memberId, confState: start.confState, entries: contents.entries }, environment.dirs);
   if (refusal !== undefined) throw new BootstrapError(refusal);
-  correctMembers(database, start, contents.entries, hardState.commit, memberId);
+  correctMembers(database, { snapshot: start, entries: contents.entries, commit: hardState.commit }, memberId);
   const tooMany = learnersRefusal([...loadMembers(database.backend).values()], config.maxLearners);
   if (tooMany !== undefined) throw new BootstrapError(tooMany);
   const isFirstMember = holdsOnlyFirstMember(database, memberId);

@@ -6,9 +6,10 @@ import { SeededRandom } from "../../../test/sim/random.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { addChange, removeChange } from "../../core/membership/conf-change-context.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
+import type { MembersLog } from "../../core/membership/logged-roles.ts";
 import { createMember, sortedIds } from "../../core/membership/member.ts";
 import { loadMembers, loadRemovedIds, saveMember, saveMemberRemoval } from "../../core/membership/membership-store.ts";
-import { type Entry, EntryType } from "../../core/raft/types.ts";
+import { type Entry, EntryType, NONE } from "../../core/raft/types.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { ConfChange, ConfState } from "../../proto/generated/raft.ts";
 import { Snapshotter } from "../../storage/snap/snapshotter.ts";
@@ -21,11 +22,11 @@ const entries = changes.map((change, i): Entry => {
 const snapshot = { index: 10, confState: ConfState.create({ voters: [1n, 2n] }) };
 
 /** Members and removed ones that are left of 1, 2, 3 and 9, of which 1, 2 and 8 were removed once. */
-function left(index: number, ...rest: [{ index: number; confState: ConfState | undefined }, Entry[]]): string {
+function left(index: number, snapshot: MembersLog["snapshot"], entries: Entry[]): string {
   const backend = new MemoryBackend();
   for (const id of [1n, 2n, 8n]) saveMemberRemoval(backend, id);
   for (const id of [1n, 2n, 3n, 9n]) saveMember(backend, createMember({ id }));
-  correctMembers({ backend, consistent: { index } }, ...rest);
+  correctMembers({ backend, consistent: { index } }, { snapshot, entries, commit: snapshot.index }, NONE);
   return [loadMembers(backend).keys(), loadRemovedIds(backend)].map((ids) => sortedIds(ids).join()).join(" ");
 }
 
@@ -51,7 +52,7 @@ test("nobody is dropped by entries that a later leader has replaced: etcd applie
   const isKept = (term: number, commit: number): boolean => {
     const backend = new MemoryBackend();
     for (const id of [1n, 9n]) saveMember(backend, createMember({ id }));
-    correctMembers({ backend, consistent: { index: 13, term } }, snapshot, entries, commit);
+    correctMembers({ backend, consistent: { index: 13, term } }, { snapshot, entries, commit }, NONE);
     return loadMembers(backend).has(9n);
   };
   assert.equal(isKept(2, 10), true);
@@ -67,7 +68,7 @@ test("a correction is left out where it would leave no voter, or drop this membe
     for (const id of ids) saveMember(backend, createMember({ id }));
     saveMemberRemoval(backend, 2n);
     const start = { index: 11, confState: ConfState.create(confState) };
-    correctMembers({ backend, consistent: { index: 12 } }, start, [entries[1]!], 12, 1n);
+    correctMembers({ backend, consistent: { index: 12 } }, { snapshot: start, entries: [entries[1]!], commit: 12 }, 1n);
     return confStateOf([...loadMembers(backend).values()]).voters;
   };
   // etcd 3.7 takes a learner for a voter whose peer URLs 3.6.11 has changed, and lets the others be removed.
