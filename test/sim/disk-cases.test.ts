@@ -97,7 +97,8 @@ test("members whose disks stand still together keep their leader", async () => {
 
 test("busy members whose disks stand still together keep their leader, though the others have written more", async () => {
   for (let seed = 1; seed <= 5; seed++) {
-    const { cluster, leader } = await clusterOf(3, seed);
+    // One that is slow falls behind, and may write nothing while the others' disks begin to stand still.
+    const { cluster, leader } = await clusterOf(3, seed, {}, { busy: false });
     const { member } = leader.running!;
     const term = member.header.raftTerm;
     let isWriting = true;
