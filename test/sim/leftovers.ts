@@ -3,15 +3,20 @@ import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { LongCalls } from "./long-calls.ts";
 import type { SimulatedNode } from "./node.ts";
+import type { RoomKeeper } from "./room-keeper.ts";
 import { Violation } from "./violation.ts";
 
 const END_MS = 30_000;
 /** Some clients take a backup of several megabytes at a few blobs a second. */
 const ANSWER_MS = 60_000;
 
-export async function checkLeftovers(cluster: SimulatedCluster, calls: LongCalls): Promise<void> {
+export async function checkLeftovers(cluster: SimulatedCluster, calls: LongCalls, room: RoomKeeper): Promise<void> {
   if (!(await cluster.runUntil(() => calls.unanswered.length === 0, ANSWER_MS)))
     throw new Violation(`${ANSWER_MS} ms after the faults there is no answer to ${calls.unanswered.join("; ")}`);
+  // A slow member may have many before it: each has its own time.
+  for (let left = room.unanswered; left > 0; left = room.unanswered)
+    if (!(await cluster.runUntil(() => room.unanswered < left, ANSWER_MS)))
+      throw new Violation(`none of ${left} defragmentations has ended in ${ANSWER_MS} ms`);
   // Checks of corruption go on, and hold a reader now and then: each member is left alone at one time or another.
   let left = cluster.nodes;
   const areClear = (): boolean => {

@@ -4,6 +4,7 @@
  */
 import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest } from "../../src/proto/generated/rpc.ts";
+import type { RunningMember } from "../../src/server/running-member.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { ignore } from "./harm-tools.ts";
 
@@ -13,10 +14,19 @@ export class RoomKeeper {
   readonly #cluster: SimulatedCluster;
   /** How often alarms were taken back. */
   disarmed: number;
+  /** Defragmentations without an answer, with who was asked. A member makes one after the other. */
+  readonly #asked: Set<{ readonly running: RunningMember }>;
 
   constructor(cluster: SimulatedCluster) {
     this.#cluster = cluster;
     this.disarmed = 0;
+    this.#asked = new Set();
+  }
+
+  /** Defragmentations without an answer, of members that could give one. */
+  get unanswered(): number {
+    const serving = this.#cluster.alive.map(({ running }) => running);
+    return [...this.#asked].filter(({ running }) => serving.includes(running)).length;
   }
 
   start(): void {
@@ -36,12 +46,19 @@ export class RoomKeeper {
     member.proposer
       .request(RequestField.Compaction, CompactionRequest.encode({ revision, physical: false }))
       .catch(ignore);
-    for (const { running } of alive) running!.maintenance.defragment().catch(ignore);
+    for (const { running } of alive) this.#defragment(running!);
     for (const { memberID, alarm } of raised) {
       const request = AlarmRequest.encode({ action: AlarmAction.DEACTIVATE, memberID, alarm });
       member.proposer.request(RequestField.Alarm, request).then(() => {
         this.disarmed++;
       }, ignore);
     }
+  }
+
+  #defragment(running: RunningMember): void {
+    const asked = { running };
+    const answered = (): void => void this.#asked.delete(asked);
+    this.#asked.add(asked);
+    running.maintenance.defragment().then(answered, answered);
   }
 }

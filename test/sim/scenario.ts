@@ -195,7 +195,7 @@ export async function runOn(
   await checkLeases(cluster, crowd.leases);
   await checkLocks(cluster, crowd.locks);
   checkHistory(cluster, past);
-  await checkLeftovers(cluster, nemesis.calls);
+  await checkLeftovers(cluster, nemesis.calls, room);
   const { world, revisions, raft, network } = cluster;
   return {
     seed: cluster.seed,
