@@ -112,6 +112,11 @@ export class KeyAccess {
     return headerOf(await this.#parts.caller.unary(KVService.compact, request, "write", options));
   }
 
+  /** @internal A key as the server knows it. */
+  wholeKey(key: Bytes): Uint8Array {
+    return this.#prefix.key(key);
+  }
+
   /** @internal Waits before a repetition. */
   pause(attempt: number): Promise<void> {
     return this.#parts.caller.pause(attempt);

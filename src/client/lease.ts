@@ -28,8 +28,8 @@ export interface LeaseRenewals {
 export interface Place {
   /** Calls of this client that stand there, each with the revision of the key that it found; undefined while it is on its way. */
   readonly calls: Map<object, number | undefined>;
-  /** What the last of them has to take back, if anything; without a revision: whatever is there. */
-  key: { readonly keyBytes: Uint8Array; readonly revision?: number } | undefined;
+  /** The key that the last of them has to take back, if any; without a revision: whatever is there. */
+  key: { readonly revision?: number } | undefined;
 }
 
 /** A lease that is renewed by itself until it is revoked, released or lost: `await client.lease(seconds)`. */
@@ -48,7 +48,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   renewAtMs: number;
   /** @internal When the renewals were asked for that have no answer yet, of the clock. */
   askedAtMs: number[];
-  /** @internal Its places in queues, by their keys. */
+  /** @internal Its places in queues, by their keys as the server knows them: a lease may be used in several namespaces. */
   readonly places: Map<string, Place>;
   /** @internal Places in queues on this lease that are being given up: who joins with it again would find such a place, and lose it. */
   leaving: Promise<void> | undefined;

@@ -217,3 +217,27 @@ test("a leader whose key was deleted, and who is elected again with the same lea
   await third.resign();
   assert.equal(await election.leader(), undefined);
 });
+
+test("locks of one name in two namespaces, on one lease, are released each for itself", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const lease = await client.lease(60);
+  const front = await client.namespace("front/").lock("door", { lease });
+  const back = await client.namespace("back/").lock("door", { lease });
+  await front.release();
+  assert.deepEqual([await client.count({ prefix: "front/" }), await client.count({ prefix: "back/" })], [0, 1]);
+  await back.release();
+  assert.equal(await client.count({ prefix: "" }), 0);
+});
+
+test("a lock that is held with one lease through a namespace and by its whole name goes when both have released it", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const lease = await client.lease(60);
+  const inside = await client.namespace("front/").lock("door", { lease });
+  const outside = await client.lock("front/door", { lease });
+  await outside.release();
+  await assert.rejects(client.lock("front/door", { wait: false }), { kind: "Locked" });
+  await inside.release();
+  assert.equal(await client.count({ prefix: "" }), 0);
+});

@@ -17,6 +17,8 @@ export class QueueLease {
   readonly lease: Lease;
   readonly #queue: Queue;
   readonly #isOwn: boolean;
+  /** Among the places of the lease. */
+  readonly #placeName: string;
   /** While this call is counted there. */
   #place: Place | undefined;
   /** A lease of its own has ended here once it is to be revoked, also when the cluster has yet to hear of that. */
@@ -27,6 +29,7 @@ export class QueueLease {
     this.#queue = queue;
     this.lease = lease;
     this.#isOwn = isOwn;
+    this.#placeName = latin1(queue.space.wholeKey(queue.keyOf(lease)));
     this.#place = undefined;
     this.#isRevoking = false;
     this.#hasLeft = false;
@@ -67,7 +70,7 @@ export class QueueLease {
       return key;
     } catch (error) {
       const isInDoubt = isAway(error) || isGivenUp();
-      if (isInDoubt && key?.isShared !== true) place.key = { keyBytes: this.#queue.keyOf(lease) };
+      if (isInDoubt && key?.isShared !== true) place.key = {};
       throw error;
     }
   }
@@ -112,9 +115,8 @@ export class QueueLease {
 
   /** Counts this call among those at the lease's place. */
   #enter(): Place {
-    const name = latin1(this.#queue.keyOf(this.lease));
-    const place = this.lease.places.get(name) ?? { calls: new Map(), key: undefined };
-    this.lease.places.set(name, place);
+    const place = this.lease.places.get(this.#placeName) ?? { calls: new Map(), key: undefined };
+    this.lease.places.set(this.#placeName, place);
     place.calls.set(this, undefined);
     this.#place = place;
     return place;
@@ -132,8 +134,9 @@ export class QueueLease {
     const place = this.#place;
     this.#place = undefined;
     if (place === undefined || !place.calls.delete(this) || place.calls.size > 0) return undefined;
-    this.lease.places.delete(latin1(this.#queue.keyOf(this.lease)));
-    return place.key;
+    this.lease.places.delete(this.#placeName);
+    // The call that found it may know it by its name in another namespace.
+    return place.key === undefined ? undefined : { ...place.key, keyBytes: this.#queue.keyOf(this.lease) };
   }
 
   /** Outlasts a server that is away for longer than the client's timeout: the caller's lease does too. */
