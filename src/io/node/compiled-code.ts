@@ -7,9 +7,9 @@
  */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 import { Script } from "node:vm";
+import { realGlobal } from "../real-global.ts";
 
 const DIGEST_BYTES = 32;
 
@@ -41,6 +41,8 @@ export function loadBundle(bundle: URL): LoadedBundle {
     isPrepared: script.cachedDataRejected === false,
     run: () => {
       const module = { exports: {} };
+      // The bundle runs outside of Jest's context, and so must its packages: in there bcrypt refuses our objects, and jose does not load.
+      const { createRequire } = realGlobal.process.getBuiltinModule("node:module");
       (script.runInThisContext() as BundleFunction)(createRequire(bundle), bundle.href, module);
       return module.exports;
     },
