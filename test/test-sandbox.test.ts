@@ -47,3 +47,15 @@ test("a member in a sandbox checks passwords and signs tokens", { skip: SKIP_WIT
   await client.auth.enable();
   await client.put("key", "value");
 });
+
+test("a client goes on in a sandbox whose timers were fake before it was loaded", {
+  skip: SKIP_WITHOUT_PROGRAM,
+}, async () => {
+  const fake = (): never => assert.fail("a fake timer would never fire");
+  const timers = { setTimeout: fake, clearTimeout: fake, setImmediate: fake, queueMicrotask: fake };
+  const { startEtcd } = loadInSandbox("server") as typeof Server;
+  const { EtcdClient } = loadInSandbox("client", { ...timers, process: { hrtime: fake } }) as typeof Client;
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  await client.put("key", "value", { timeoutMs: 5000 });
+});

@@ -1,4 +1,6 @@
 /** Time as the server sees it. Real: `io/node`. Simulated: `test/sim`. Nothing else in the server asks for time or sets a timer. */
+import { realGlobal } from "./real-global.ts";
+
 export interface Clock {
   /** Milliseconds of a monotonic clock, fractions allowed; only differences mean something. */
   now(): number;
@@ -21,7 +23,7 @@ export interface Timer {
 }
 
 /** The platform's own, also when a test of the program that we are part of puts a fake one in its place later. */
-export const queueMicrotask: typeof globalThis.queueMicrotask = globalThis.queueMicrotask;
+export const queueMicrotask: typeof globalThis.queueMicrotask = realGlobal.queueMicrotask;
 
 /** The same time and timers, with turns of somebody's own. */
 export function withTurns(clock: Clock, nextTurn: Clock["nextTurn"]): Clock {

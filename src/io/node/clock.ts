@@ -1,9 +1,10 @@
 /** The operating system's time and the event loop's timers behind {@link Clock}. */
 import type { Clock, Timer } from "../clock.ts";
+import { realGlobal } from "../real-global.ts";
 
 // Node's own, also when a test of the program that we are part of puts fake ones in their place later.
-const { clearTimeout, setImmediate, setTimeout } = globalThis;
-const { hrtime } = process;
+const { clearTimeout, setImmediate, setTimeout } = realGlobal;
+const { hrtime } = realGlobal.process;
 
 /** setTimeout fires at once above this: longer delays are waited for in pieces. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1;
