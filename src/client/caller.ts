@@ -1,5 +1,5 @@
 /** What all calls of a client share: the pool, tokens and limits, and who must hear when the client is closed. */
-import { type Clock, sleep, yieldTurn } from "../io/clock.ts";
+import { type Clock, type Timer, yieldTurn } from "../io/clock.ts";
 import type { Init, MethodInfo } from "../proto/message-codec.ts";
 import type { CallOptions, CallPolicy, Pin } from "./call-options.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
@@ -59,9 +59,31 @@ export class Caller implements CallHost {
     process.emitWarning(`${error.message}; what has no timeout goes on trying`, "EtcdWarning");
   }
 
+  /** A timer between two attempts. When the client is closed it calls back in the next turn: the attempt finds that out. */
+  setPause(delayMs: number, callback: () => void): Timer {
+    const cancel = (): void => {
+      timer.cancel();
+      this.unregister(user);
+    };
+    const user = {
+      closeWith: (): void => {
+        cancel();
+        this.clock.nextTurn(callback);
+      },
+    };
+    const timer = this.clock.setTimer(this.#closed ? 0 : delayMs, () => {
+      this.unregister(user);
+      callback();
+    });
+    this.register(user);
+    return { cancel };
+  }
+
   /** Waits before a repetition, the longer the more there were. */
   async pause(attempt: number): Promise<void> {
-    await sleep(this.clock, this.retryDelayMs() * Math.min(attempt, 20));
+    await new Promise<void>((resolve) => {
+      this.setPause(this.retryDelayMs() * Math.min(attempt, 20), resolve);
+    });
     await yieldTurn(this.clock);
   }
 

@@ -81,7 +81,7 @@ export async function* rangeEntries(
       if (!again) throw error;
       if (isOneKey && given > 0) return;
       await new Promise<void>((resolve) => {
-        caller.clock.setTimer(caller.retryDelayMs() * attempts, resolve);
+        caller.setPause(caller.retryDelayMs() * attempts, resolve);
       });
     }
     if (limit !== 0 && given >= limit) return;

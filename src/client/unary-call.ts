@@ -33,6 +33,7 @@ export interface CallHost {
   readonly attemptsMax: number;
   readonly isClosed: boolean;
   retryDelayMs(): number;
+  setPause(delayMs: number, callback: () => void): Timer;
   /** A call without a timeout has found nobody for a while. */
   warn(error: EtcdError): void;
 }
@@ -228,7 +229,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
       }
       delayMs = Math.min(delayMs, leftMs);
     }
-    this.#timer = caller.clock.setTimer(delayMs, () => {
+    this.#timer = caller.setPause(delayMs, () => {
       this.#timer = undefined;
       this.#attempt();
     });
