@@ -44,7 +44,8 @@ export async function withTimeout<T>(
   try {
     return await withAnyOf([signal, timeout], use);
   } catch (error) {
-    const isLate = error instanceof EtcdError && error.kind === "Aborted" && signal?.aborted !== true;
+    const isLate =
+      error instanceof EtcdError && error.kind === "Aborted" && timeout.aborted && signal?.aborted !== true;
     throw isLate ? timeoutError() : error;
   }
 }

@@ -61,3 +61,10 @@ test("each call may take the whole timeout, though it be longer than the client'
   await runSoftwareTransaction({ txn } as unknown as KeyAccess, () => undefined, { timeoutMs: 60_000 });
   assert.deepEqual(seen, [60_000]);
 });
+
+test("an abort of the function's own is no timeout", async () => {
+  const run = (): never => {
+    throw abortedError(AbortSignal.abort());
+  };
+  await assert.rejects(runSoftwareTransaction({} as KeyAccess, run, { timeoutMs: 60_000 }), { kind: "Aborted" });
+});
