@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../../test/support/free-port.ts";
+import { NodeClock } from "../io/node/clock.ts";
 import type { EtcdError } from "./errors.ts";
 import { EtcdClient } from "./etcd-client.ts";
 
@@ -17,4 +18,17 @@ test("close() ends the pauses between attempts", async () => {
     await Promise.all(kinds.map((kind) => Promise.race([kind, late]))),
     calls.map(() => "ClientClosed"),
   );
+});
+
+test("close() in a listener for the loss of a watch's stream leaves no timer", async (t) => {
+  const client = new EtcdClient({ endpoints: `127.0.0.1:${await freePort()}` });
+  const watcher = client.watch("key").on("error", () => undefined);
+  const setTimer = t.mock.method(NodeClock.prototype, "setTimer");
+  await new Promise<void>((resolve) =>
+    watcher.once("disconnected", () => {
+      resolve(client.close());
+      setTimer.mock.resetCalls();
+    }),
+  );
+  assert.equal(setTimer.mock.callCount(), 0);
 });

@@ -215,6 +215,8 @@ export class WatchStream implements WatchCarrier, CallListener {
       return;
     }
     for (const watcher of this.#watchers) watcher.onDisconnected(error);
+    // A listener may have ended them all.
+    if (this.#closed || this.#watchers.size === 0) return;
     if (error.kind === "NotConnected" && this.#backoffMs === BACKOFF_MAX_MS) this.#caller.warn(error);
     this.#backoffMs = Math.min(BACKOFF_MAX_MS, Math.max(BACKOFF_MIN_MS, this.#backoffMs * 2));
     this.#timer = clock.setTimer(this.#backoffMs, () => {
