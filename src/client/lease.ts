@@ -52,6 +52,8 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   readonly places: Map<string, Place>;
   /** @internal Places in queues on this lease that are being given up: who joins with it again would find such a place, and lose it. */
   leaving: Promise<void> | undefined;
+  /** @internal It has ended here only: the cluster has it, and its keys, until its time has passed. */
+  isReleased: boolean;
 
   /**
    * Use `client.lease()`.
@@ -73,6 +75,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     this.askedAtMs = [];
     this.places = new Map();
     this.leaving = undefined;
+    this.isReleased = false;
   }
 
   /** Aborts when the lease is gone: for whatever must not go on without it. */
@@ -102,6 +105,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
 
   /** Stops the renewals; the lease ends by itself when its time has passed. */
   release(): void {
+    if (!this.isEnded) this.isReleased = true;
     this.#keeper.forget(this);
     this.end(new EtcdError("LeaseLost", GrpcCode.NotFound, "the lease was released"));
   }

@@ -241,3 +241,14 @@ test("a lock that is held with one lease through a namespace and by its whole na
   await inside.release();
   assert.equal(await client.count({ prefix: "" }), 0);
 });
+
+test("a lock whose lease is no longer renewed can still be released", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  for (const options of [{}, { lease: await client.lease(60) }]) {
+    const lock = await client.lock("door", options);
+    lock.lease.release();
+    await lock.release();
+    assert.equal(await client.count({ prefix: "door" }), 0);
+  }
+});

@@ -80,7 +80,8 @@ export class QueueLease {
    * has failed.
    */
   async leave(key: QueueKey): Promise<void> {
-    if (this.#hasLeft || (this.lease.isEnded && !this.#isRevoking)) return;
+    const isGone = this.lease.isEnded && !this.lease.isReleased && !this.#isRevoking;
+    if (this.#hasLeft || isGone) return;
     // After a failure others may have come to the place since.
     (this.#place ?? this.#enter()).key ??= key;
     const last = this.#exit();
