@@ -129,7 +129,8 @@ export function endOfRange(rangeEnd: Uint8Array): string | undefined {
 export function prefixRangeEnd(prefix: Uint8Array): Uint8Array {
   for (let i = prefix.length - 1; i >= 0; i--) {
     if (prefix[i]! < 0xff) {
-      const end = prefix.slice(0, i + 1);
+      // Not slice(): that of a Buffer makes no copy.
+      const end = new Uint8Array(prefix.subarray(0, i + 1));
       end[i]!++;
       return end;
     }

@@ -7,7 +7,7 @@
  *   { from: "a" }           a <= key
  */
 import { EMPTY_BYTES, prefixRangeEnd } from "../base/bytes.ts";
-import { type Bytes, toBytes } from "./key-value.ts";
+import { type Bytes, keptBytes, toBytes } from "./key-value.ts";
 
 /** One key, all keys that begin with `prefix`, or those from `from` up to but not including `to` (without `to`: to the last key). */
 export type KeySelector =
@@ -29,7 +29,7 @@ export class KeyPrefix {
   readonly #end: Uint8Array;
 
   constructor(bytes: Uint8Array) {
-    this.bytes = bytes;
+    this.bytes = keptBytes(bytes);
     this.#end = bytes.length === 0 ? NO_END : prefixRangeEnd(bytes);
   }
 

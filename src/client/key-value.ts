@@ -13,6 +13,11 @@ export function toBytes(data: Bytes): Uint8Array {
   return data;
 }
 
+/** As {@link toBytes}, for what is used after the call has returned: the caller may fill its buffer anew. */
+export function keptBytes(data: Bytes): Uint8Array {
+  return typeof data === "string" ? utf8(data) : new Uint8Array(toBytes(data));
+}
+
 /** A message that holds a much larger buffer is copied out of it: users keep keys and values. */
 export function ownBytes(message: Uint8Array): Uint8Array {
   return message.buffer.byteLength > 2 * message.length + 256 ? message.slice() : message;

@@ -11,7 +11,7 @@ import { GrpcCode } from "../base/grpc-code.ts";
 import type { CallOptions } from "./call-options.ts";
 import { EtcdError } from "./errors.ts";
 import type { KeyAccess } from "./key-access.ts";
-import { type Bytes, type KeyValue, toBytes } from "./key-value.ts";
+import { type Bytes, type KeyValue, keptBytes } from "./key-value.ts";
 import { type Operation, op, type PutOptions, type RangeResult } from "./operation.ts";
 import { withTimeout } from "./patience.ts";
 import { type Condition, compare } from "./transaction.ts";
@@ -68,20 +68,20 @@ export class SoftwareTransaction {
 
   /** The value as bytes, as {@link get} gives it as text. */
   async getBytes(key: Bytes): Promise<Uint8Array | undefined> {
-    const bytes = toBytes(key);
+    const bytes = keptBytes(key);
     const written = this.#writes.get(latin1(bytes));
     return written === undefined ? (await this.#read(bytes))?.valueBytes : written.value;
   }
 
   /** Written when the function has ended and nothing that it read has changed. */
   put(key: Bytes, value: Bytes, options: PutOptions = {}): void {
-    const bytes = toBytes(key);
-    this.#writes.set(latin1(bytes), { key: bytes, value: toBytes(value), options });
+    const bytes = keptBytes(key);
+    this.#writes.set(latin1(bytes), { key: bytes, value: keptBytes(value), options });
   }
 
   /** Deleted as {@link put} writes. */
   delete(key: Bytes): void {
-    const bytes = toBytes(key);
+    const bytes = keptBytes(key);
     this.#writes.set(latin1(bytes), { key: bytes, value: undefined, options: {} });
   }
 

@@ -13,7 +13,7 @@ import type { Init } from "../proto/message-codec.ts";
 import { abortedError, asEtcdError, type EtcdError, errorOfText, WatchCompactedError } from "./errors.ts";
 import { EventQueue } from "./event-queue.ts";
 import type { KeyPrefix, KeySelector } from "./key-range.ts";
-import { type Header, headerOf, KeyValue, NO_HEADER } from "./key-value.ts";
+import { type Header, headerOf, KeyValue, keptBytes, NO_HEADER } from "./key-value.ts";
 import { forgetAborted, tell, whenAborted } from "./listeners.ts";
 import { isStaleToken } from "./token-keeper.ts";
 import type { WatchEvent, WatcherEventMap, WatchOptions } from "./watch-types.ts";
@@ -60,8 +60,10 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     super();
     this.#carrier = carrier;
     this.#prefix = prefix;
+    const { key, rangeEnd } = prefix.range(selector);
     this.#request = {
-      ...prefix.range(selector),
+      key: keptBytes(key),
+      rangeEnd: keptBytes(rangeEnd),
       progressNotify: options.progressNotify,
       prevKv: options.prevKv,
       filters: options.ignore === undefined ? [] : [options.ignore === "put" ? FilterType.NOPUT : FilterType.NODELETE],
