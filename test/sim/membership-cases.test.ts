@@ -82,8 +82,10 @@ test("a leader that is asked to remove itself answers that it did, though it hea
   cluster.toBeRemoved.add(leader);
   const { member, cluster: service } = leader.running!;
   const removal = service.removeMember(member.memberId);
-  assert.ok(await cluster.runUntil(() => member.leader !== NONE && !member.isLeader, 1000), "it hands over");
   const others = cluster.nodes.filter((node) => node !== leader);
+  await cluster.world.runWhile(() =>
+    others.every(({ running }) => running!.member.node.confChangeObstacle !== "uncommitted change"),
+  );
   for (const { name } of others) cluster.network.block(name, leader.name);
   const isRemoved = (): boolean =>
     others.every(({ running }) => running!.member.state.cluster.isRemoved(member.memberId));
@@ -94,6 +96,26 @@ test("a leader that is asked to remove itself answers that it did, though it hea
   const left = others.map(({ running }) => running!.member.memberId);
   const answer = await cluster.await(removal, 100, "the answer");
   assert.deepEqual(new Set(answer.map(({ id }) => id)), new Set(left));
+});
+
+test("the removal of a leader is checked again when it has handed over: another one may have been made meanwhile", async () => {
+  const { cluster, leader } = await clusterOf(4, 1);
+  await cluster.run(6000);
+  const [asked, other, down] = cluster.nodes.filter((node) => node !== leader);
+  cluster.crash(down!, false);
+  await cluster.run(1000);
+  const remove = (node: typeof leader): Promise<string> => {
+    cluster.toBeRemoved.add(node);
+    return asked!.running!.cluster.removeMember(node.running!.member.memberId).then(
+      () => "removed",
+      (error: Error) => error.message,
+    );
+  };
+  const first = remove(leader);
+  await cluster.run(100);
+  const outcomes = await cluster.await(Promise.all([first, remove(other!)]), 3000, "the answers");
+  assert.deepEqual(outcomes, ["etcdserver: unhealthy cluster", "removed"]);
+  await put(cluster, asked!, "key", "value");
 });
 
 test("a promotion that was asked of a follower goes to the next leader when the present one has gone", async () => {

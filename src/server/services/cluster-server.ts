@@ -69,14 +69,10 @@ export class MemberClusterServer implements ClusterServer {
   }
 
   async removeMember(id: bigint, call?: AskingCall): Promise<readonly ClusterMember[]> {
-    await this.#lastChangeApplied();
-    const { config, state, clock } = this.#member;
-    if (config.strictReconfigCheck) {
-      const { cluster } = state;
-      const refusal = refuseRemove(id, cluster.member(id), cluster.votingMembers(), this.#links, clock.now());
-      if (refusal !== undefined) throw this.#refused("remove", refusal, { "requested-member-remove-id": idHex(id) });
-    }
+    await this.#checkRemoval(id);
     await this.#takeLeadershipFrom(id);
+    // Meanwhile another member may have been removed, or have failed.
+    await this.#checkRemoval(id);
     try {
       return await this.#change(removeChange(id), call);
     } catch (error) {
@@ -84,6 +80,15 @@ export class MemberClusterServer implements ClusterServer {
       if (id !== this.#member.memberId || !this.#member.isRemoved) throw error;
       return this.members().filter((member) => member.id !== id);
     }
+  }
+
+  async #checkRemoval(id: bigint): Promise<void> {
+    await this.#lastChangeApplied();
+    const { config, state, clock } = this.#member;
+    if (!config.strictReconfigCheck) return;
+    const { cluster } = state;
+    const refusal = refuseRemove(id, cluster.member(id), cluster.votingMembers(), this.#links, clock.now());
+    if (refusal !== undefined) throw this.#refused("remove", refusal, { "requested-member-remove-id": idHex(id) });
   }
 
   /**
