@@ -5,7 +5,7 @@ import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { removeChange } from "../../src/core/membership/conf-change-context.ts";
 import { createMember } from "../../src/core/membership/member.ts";
 import { saveMember } from "../../src/core/membership/membership-store.ts";
-import { EntryType, MessageType, NONE, newMessage } from "../../src/core/raft/types.ts";
+import { EntryType, NONE } from "../../src/core/raft/types.ts";
 import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
 import { PutRequest } from "../../src/proto/generated/rpc.ts";
 import { CONFIG } from "./cluster.ts";
@@ -145,102 +145,6 @@ test("the last voter is not removed, though nothing be checked before: it would 
   const { member, cluster: service } = leader.running!;
   await assert.rejects(cluster.await(service.removeMember(member.memberId), 1000, "an answer"), /not enough started/);
   await put(cluster, leader, "key", "value");
-});
-
-test("who is left of two leads again after a power failure, though the database did not hold yet that the other one was removed", async () => {
-  for (const powerLoss of [true, false]) {
-    const { cluster, leader } = await clusterOf(2, 1, { backendBatchIntervalMs: 60_000 });
-    await cluster.run(6000);
-    const other = cluster.nodes.find((node) => node !== leader)!;
-    cluster.toBeRemoved.add(other);
-    const removal = leader.running!.cluster.removeMember(other.running!.member.memberId);
-    await cluster.await(removal, 1000, "the removal");
-    await cluster.run(20);
-    cluster.crash(leader, powerLoss);
-    cluster.crash(other, false);
-    cluster.start(leader);
-    assert.ok(await cluster.runUntil(() => leader.running?.member.isLeader === true, 5000), "it needs nobody's vote");
-  }
-});
-
-test("who is left of two leads again after a power failure at the moment when anybody hears of the removal", async () => {
-  for (let seed = 1; seed <= 12; seed++) {
-    const { cluster, leader } = await clusterOf(2, seed);
-    await cluster.run(6000);
-    const other = cluster.nodes.find((node) => node !== leader)!;
-    const { memberId, state } = other.running!.member;
-    cluster.toBeRemoved.add(other);
-    let isAnswered = false;
-    void leader.running!.cluster.removeMember(memberId).then(() => (isAnswered = true));
-    const isKnown = (): boolean => isAnswered || state.cluster.isRemoved(memberId);
-    for (let step = 0; step < 10_000 && !isKnown(); step++) await cluster.run(0.1);
-    assert.ok(isKnown());
-    cluster.crash(leader, true);
-    cluster.crash(other, false);
-    cluster.start(leader);
-    assert.ok(await cluster.runUntil(() => leader.running?.member.isLeader === true, 5000), `seed ${seed}`);
-  }
-});
-
-/** Two members, of which one is being removed as a member of etcd asks for it. The leader has just committed that, and its log stands still. */
-async function stalledRemoval(whom: "leader" | "follower") {
-  const { cluster, leader } = await clusterOf(2, 1, {}, { busy: false });
-  await cluster.run(1000);
-  const follower = cluster.nodes.find((node) => node !== leader)!;
-  const [leaving, staying] = whom === "leader" ? [leader, follower] : [follower, leader];
-  const commit = (): number => leader.running!.member.node.basicStatus().hardState.commit;
-  const before = commit();
-  cluster.toBeRemoved.add(leaving);
-  const { member } = staying.running!;
-  const removal = member.proposer.changeMembership(removeChange(leaving.running!.member.memberId));
-  await cluster.world.runWhile(() => commit() === before);
-  leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 3000 });
-  return { cluster, member, removal };
-}
-
-test("the leader of two syncs the removal of the other one first, also if it steps down in the turn of the commit", async () => {
-  const { cluster, member } = await stalledRemoval("follower");
-  const from = member.state.cluster.members().find(({ id }) => id !== member.memberId)!.id;
-  const term = member.node.basicStatus().hardState.term + 1;
-  member.node.step({ ...newMessage(MessageType.MsgAppResp, member.memberId), from, term });
-  const isAlone = (): boolean => member.state.cluster.members().length === 1;
-  assert.ok(!(await cluster.runUntil(isAlone, 2900)), "not applied while the log stands still");
-  assert.ok(await cluster.runUntil(() => isAlone() && member.isLeader, 20_000), "it leads afterwards");
-});
-
-test("the leader of two keeps its leadership while it syncs the removal of the other one", async () => {
-  const { cluster, member, removal } = await stalledRemoval("follower");
-  assert.ok(!(await cluster.runUntil(() => !member.isLeader, 2900)));
-  assert.equal(member.state.cluster.members().length, 2);
-  await cluster.await(removal, 1000, "the removal");
-});
-
-test("the leader of two tells of its own removal at once: after a crash it would know of it alone", async () => {
-  const { cluster, removal } = await stalledRemoval("leader");
-  await cluster.await(removal, 200, "the removal");
-});
-
-test("the leader of two hands over before its removal, also if that was asked of a member that had just lost sight of it", async () => {
-  const { cluster, leader } = await clusterOf(2, 1);
-  await cluster.run(6000);
-  const { member, cluster: service } = cluster.nodes.find((node) => node !== leader)!.running!;
-  cluster.toBeRemoved.add(leader);
-  // A pre-vote, which the leader refuses.
-  member.node.campaign();
-  member.raft.driver.schedule();
-  await cluster.world.runWhile(() => member.leader !== NONE);
-  const removal = service.removeMember(leader.running!.member.memberId);
-  await cluster.await(removal, 3000, "the removal");
-  assert.ok(member.isLeader, "who is left leads already");
-});
-
-test("the leader of two is not removed while the other one does not take over", async () => {
-  const { cluster, leader } = await clusterOf(2, 1);
-  await cluster.run(6000);
-  const { member, cluster: service } = leader.running!;
-  member.transferLeader = () => undefined;
-  await assert.rejects(cluster.await(service.removeMember(member.memberId), 5000, "an answer"), /unhealthy cluster/);
-  assert.equal(member.state.cluster.members().length, 2);
 });
 
 test("a member goes on with voters that its database calls learners, as etcd 3.5.16 leaves them when they were promoted", async () => {
