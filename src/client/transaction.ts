@@ -122,11 +122,12 @@ export class Transaction<
     return new Transaction(this.#context, this.#conditions, this.#then, operations);
   }
 
-  /** This transaction as an operation of another one. */
+  /** This transaction as an operation of another one. Its keys stay those of the client or namespace that began it. */
   asOperation(): Operation<TxnResult<Then, Else>> {
+    const { prefix } = this.#context;
     return {
-      request: (prefix) => ({ requestTxn: this.#request(prefix) }),
-      result: (prefix, response) => this.#result(prefix, answer(response?.responseTxn)),
+      request: () => ({ requestTxn: this.#request(prefix) }),
+      result: (_outer, response) => this.#result(prefix, answer(response?.responseTxn)),
     };
   }
 
