@@ -21,6 +21,7 @@ import { type Endpoint, parseEndpoint } from "./endpoint.ts";
 import { asEtcdError, type EtcdError } from "./errors.ts";
 import { KeyPrefix } from "./key-range.ts";
 import { KeySpace } from "./key-space.ts";
+import { toBytes } from "./key-value.ts";
 import { LeaseClient } from "./lease-client.ts";
 import { LeaseKeeper } from "./lease-keeper.ts";
 import { MaintenanceClient } from "./maintenance-client.ts";
@@ -53,7 +54,7 @@ export interface EtcdClientOptions {
   readonly messageBytesMax?: number | undefined;
   /** Watches move to another member when theirs has lost its leader; default true. */
   readonly requireLeader?: boolean | undefined;
-  /** A prefix before every key. */
+  /** A prefix before every key, but for those in permissions. */
   readonly namespace?: string | Uint8Array | undefined;
   /** For tests. */
   readonly clock?: Clock | undefined;
@@ -111,13 +112,13 @@ export class EtcdClient extends KeySpace {
     });
     const keeper = new LeaseKeeper(caller);
     const watches = new WatchStream(caller, { requireLeader: options.requireLeader ?? true });
-    const prefix = new KeyPrefix(EMPTY_BYTES);
+    const prefix = new KeyPrefix(options.namespace === undefined ? EMPTY_BYTES : toBytes(options.namespace));
     const shared = { caller, watches, leases: keeper, streamSupport: new StreamSupport() };
-    super(shared, options.namespace === undefined ? prefix : new KeyPrefix(prefix.key(options.namespace)));
+    super(shared, prefix);
     this.cluster = new ClusterClient(caller);
     this.maintenance = new MaintenanceClient(caller);
     this.auth = new AuthClient(caller);
-    this.leases = new LeaseClient(caller, keeper);
+    this.leases = new LeaseClient(caller, keeper, prefix);
     this.#caller = caller;
     this.#tlsGiven = tlsGiven;
     this.#syncTimer =

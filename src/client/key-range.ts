@@ -6,7 +6,7 @@
  *   { from: "a", to: "c" }  a <= key < c
  *   { from: "a" }           a <= key
  */
-import { EMPTY_BYTES, prefixRangeEnd } from "../base/bytes.ts";
+import { EMPTY_BYTES, equalBytes, prefixRangeEnd } from "../base/bytes.ts";
 import { type Bytes, keptBytes, toBytes } from "./key-value.ts";
 
 /** One key, all keys that begin with `prefix`, or those from `from` up to but not including `to` (without `to`: to the last key). */
@@ -51,6 +51,11 @@ export class KeyPrefix {
   /** The key as the user of this prefix knows it. */
   strip(key: Uint8Array): Uint8Array {
     return this.bytes.length === 0 ? key : key.subarray(this.bytes.length);
+  }
+
+  /** Whether a key as the server knows it is one of those below this prefix. */
+  covers(key: Uint8Array): boolean {
+    return equalBytes(key.subarray(0, this.bytes.length), this.bytes);
   }
 
   range(selector: KeySelector): KeyRange {

@@ -2,6 +2,7 @@
 import { LeaseService } from "../proto/generated/rpc.ts";
 import type { CallOptions } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
+import type { KeyPrefix } from "./key-range.ts";
 import type { Lease } from "./lease.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
 
@@ -11,7 +12,7 @@ export interface LeaseTime {
   /** Seconds that are left; -1 when there is no such lease. */
   readonly ttlSeconds: number;
   readonly grantedTtlSeconds: number;
-  /** With the option `keys`. */
+  /** With the option `keys`. Of a client with a `namespace`: those in it, without the prefix. */
   readonly keys: readonly Uint8Array[];
 }
 
@@ -19,14 +20,16 @@ export interface LeaseTime {
 export class LeaseClient {
   readonly #caller: Caller;
   readonly #keeper: LeaseKeeper;
+  readonly #prefix: KeyPrefix;
 
   /**
    * Use `client.leases`.
    * @internal
    */
-  constructor(caller: Caller, keeper: LeaseKeeper) {
+  constructor(caller: Caller, keeper: LeaseKeeper, prefix: KeyPrefix) {
     this.#caller = caller;
     this.#keeper = keeper;
+    this.#prefix = prefix;
   }
 
   /** Keeps a lease alive that somebody else has granted. */
@@ -51,7 +54,8 @@ export class LeaseClient {
   ): Promise<LeaseTime> {
     const request = { id, keys: options.keys };
     const { ttl, grantedTTL, keys } = await this.#caller.unary(LeaseService.leaseTimeToLive, request, "read", options);
-    return { id, ttlSeconds: ttl, grantedTtlSeconds: grantedTTL, keys };
+    const own = keys.filter((key) => this.#prefix.covers(key)).map((key) => this.#prefix.strip(key));
+    return { id, ttlSeconds: ttl, grantedTtlSeconds: grantedTTL, keys: own };
   }
 
   /** The IDs of all leases. */

@@ -18,3 +18,13 @@ test("a nested transaction stays in its namespace", async () => {
   assert.equal(outer.results[0].results[0].prevKvs.map(({ key }) => key).join(), "a");
   assert.equal(await client.count("other"), 1);
 });
+
+test("a client with a namespace names the keys of a lease as it names all others", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  await using app = new EtcdClient({ endpoints: etcd.clientUrl, namespace: "app/" });
+  const lease = await app.lease(60);
+  for (const key of ["a", "app/mine", "other/key"]) await client.put(key, "", { lease });
+  const { keys } = await app.leases.timeToLive(lease.id, { keys: true });
+  assert.equal(keys.map((key) => Buffer.from(key)).join(), "mine");
+});
