@@ -2,7 +2,7 @@
 import { KVService } from "../proto/generated/rpc.ts";
 import type { CallOptions } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
-import type { KeyPrefix, KeySelector } from "./key-range.ts";
+import { type KeyPrefix, type KeySelector, keptSelector } from "./key-range.ts";
 import { type Bytes, type Header, headerOf, type KeyValue } from "./key-value.ts";
 import type { Lease } from "./lease.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
@@ -71,7 +71,7 @@ export class KeyAccess {
   /** All keys of a range in order of their names, as of one revision, however many there are. */
   entries(selector: KeySelector, options: EntriesOptions = {}): AsyncGenerator<KeyValue, void, void> {
     const { caller, streamSupport } = this.#parts;
-    return rangeEntries(caller, this.#prefix, selector, options, streamSupport);
+    return rangeEntries(caller, this.#prefix, keptSelector(selector), options, streamSupport);
   }
 
   /** Writes one key. Rejects with kind ConnectionLost when the write may have taken effect or not. */

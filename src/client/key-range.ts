@@ -7,13 +7,25 @@
  *   { from: "a" }           a <= key
  */
 import { EMPTY_BYTES, equalBytes, prefixRangeEnd } from "../base/bytes.ts";
-import { type Bytes, keptBytes, toBytes } from "./key-value.ts";
+import { type Bytes, kept, keptBytes, toBytes } from "./key-value.ts";
 
 /** One key, all keys that begin with `prefix`, or those from `from` up to but not including `to` (without `to`: to the last key). */
 export type KeySelector =
   | Bytes
   | { readonly prefix: Bytes }
   | { readonly from: Bytes; readonly to?: Bytes | undefined };
+
+/** A copy, for what is sent later: the caller may change its object and fill its buffers anew. */
+export function keptSelector(selector: KeySelector): KeySelector {
+  if (isOneKey(selector)) return kept(selector);
+  if ("prefix" in selector) return { prefix: kept(selector.prefix) };
+  return { from: kept(selector.from), to: selector.to === undefined ? undefined : kept(selector.to) };
+}
+
+/** Also what is no selector at all: the key's check says so. */
+function isOneKey(selector: KeySelector): selector is Bytes {
+  return typeof selector !== "object" || selector === null || ArrayBuffer.isView(selector);
+}
 
 /** As requests carry it: an empty end for one key, a zero byte for no end. */
 export interface KeyRange {
@@ -59,10 +71,7 @@ export class KeyPrefix {
   }
 
   range(selector: KeySelector): KeyRange {
-    // Also what is no selector at all: the key's check says so.
-    if (typeof selector !== "object" || selector === null || ArrayBuffer.isView(selector)) {
-      return { key: this.key(selector), rangeEnd: EMPTY_BYTES };
-    }
+    if (isOneKey(selector)) return { key: this.key(selector), rangeEnd: EMPTY_BYTES };
     if ("prefix" in selector) {
       const prefix = this.key(selector.prefix);
       return prefix.length === 0

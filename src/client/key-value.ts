@@ -18,6 +18,11 @@ export function keptBytes(data: Bytes): Uint8Array {
   return typeof data === "string" ? utf8(data) : new Uint8Array(toBytes(data));
 }
 
+/** As {@link keptBytes}, but text, which cannot change, stays text. */
+export function kept(data: Bytes): Bytes {
+  return typeof data === "string" ? data : keptBytes(data);
+}
+
 /** A message that holds a much larger buffer is copied out of it: users keep keys and values. */
 export function ownBytes(message: Uint8Array): Uint8Array {
   return message.buffer.byteLength > 2 * message.length + 256 ? message.slice() : message;

@@ -17,8 +17,8 @@ import {
   SortTarget,
 } from "../proto/generated/rpc.ts";
 import type { Init } from "../proto/message-codec.ts";
-import type { KeyPrefix, KeySelector } from "./key-range.ts";
-import { type Bytes, type Header, headerOf, KeyValue, toBytes } from "./key-value.ts";
+import { type KeyPrefix, type KeySelector, keptSelector } from "./key-range.ts";
+import { type Bytes, type Header, headerOf, KeyValue, kept, toBytes } from "./key-value.ts";
 
 /** What a range gives, and in which order. */
 export interface RangeOptions {
@@ -172,33 +172,42 @@ export function answer<T>(part: T | undefined): T {
   return part;
 }
 
-/** Operations for transactions: `op.get("a")`, `op.range({ prefix: "a/" })`, `op.put("a", "1")`, `op.delete("a")`. */
+/** Operations for transactions: `op.get("a")`, `op.range({ prefix: "a/" })`, `op.put("a", "1")`, `op.delete("a")`. They copy what they are given. */
 export const op = {
   /** One key: its value, or undefined when it does not exist. */
   get(key: Bytes, options: RangeOptions = {}): Operation<KeyValue | undefined> {
+    const name = keptSelector(key);
+    const how = { ...options };
     return {
-      request: (prefix) => ({ requestRange: rangeRequest(prefix, key, options) }),
+      request: (prefix) => ({ requestRange: rangeRequest(prefix, name, how) }),
       result: (prefix, response) => rangeResult(prefix, answer(response?.responseRange)).kvs[0],
     };
   },
   /** The keys of a range. */
   range(selector: KeySelector, options: RangeOptions = {}): Operation<RangeResult> {
+    const keys = keptSelector(selector);
+    const how = { ...options };
     return {
-      request: (prefix) => ({ requestRange: rangeRequest(prefix, selector, options) }),
+      request: (prefix) => ({ requestRange: rangeRequest(prefix, keys, how) }),
       result: (prefix, response) => rangeResult(prefix, answer(response?.responseRange)),
     };
   },
   /** Writes one key. */
   put(key: Bytes, value: Bytes, options: PutOptions = {}): Operation<PutResult> {
+    const name = kept(key);
+    const data = kept(value);
+    const how = { ...options };
     return {
-      request: (prefix) => ({ requestPut: putRequest(prefix, key, value, options) }),
+      request: (prefix) => ({ requestPut: putRequest(prefix, name, data, how) }),
       result: (prefix, response) => putResult(prefix, answer(response?.responsePut)),
     };
   },
   /** Deletes a key or a range. */
   delete(selector: KeySelector, options: DeleteOptions = {}): Operation<DeleteResult> {
+    const keys = keptSelector(selector);
+    const how = { ...options };
     return {
-      request: (prefix) => ({ requestDeleteRange: deleteRequest(prefix, selector, options) }),
+      request: (prefix) => ({ requestDeleteRange: deleteRequest(prefix, keys, how) }),
       result: (prefix, response) => deleteResult(prefix, answer(response?.responseDeleteRange)),
     };
   },

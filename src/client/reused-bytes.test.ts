@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startEtcd } from "../server/index.ts";
 import { EtcdClient } from "./etcd-client.ts";
+import { op } from "./operation.ts";
+import { compare } from "./transaction.ts";
 
 test("a software transaction may read and write all its keys through one buffer", async () => {
   await using etcd = await startEtcd();
@@ -40,4 +42,34 @@ test("a prefix may be a Buffer, whose slice() makes no copy", async () => {
   for (const key of ["a1", "a2", "b1"]) await client.put(key, "");
   const prefix = Buffer.from("a");
   assert.deepEqual([await client.count({ prefix }), prefix.toString()], [2, "a"]);
+});
+
+test("conditions, operations and entries() are about the keys that they were given", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  for (const key of ["a", "b", "c"]) await client.put(key, key);
+  const buffer = Buffer.alloc(1);
+  const entries = client.entries({ from: buffer.fill("c") });
+  const { succeeded } = await client
+    .txn()
+    .if(compare.missing(buffer.fill("z")), compare.value("a", "=", buffer.fill("a")))
+    .then(op.delete({ prefix: buffer }), op.put(buffer.fill("d"), buffer), op.get(buffer.fill("b")))
+    .commit();
+  const read: string[] = [];
+  for await (const { key, value } of entries) read.push(`${key}=${value}`);
+  assert.deepEqual([succeeded, read.join(), await client.count({ from: "a", to: "c" })], [true, "c=c,d=d", 1]);
+});
+
+test("a put in a transaction keeps the lease that its options had", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const options = { lease: 0n };
+  const put = op.put("a", "", options);
+  const { id } = await client.lease(60);
+  await client.stm((transaction) => {
+    transaction.put("b", "", options);
+    options.lease = id;
+  });
+  await client.txn().then(put).commit();
+  assert.deepEqual([(await client.get("a"))?.lease, (await client.get("b"))?.lease], [0n, 0n]);
 });

@@ -76,7 +76,7 @@ export class SoftwareTransaction {
   /** Written when the function has ended and nothing that it read has changed. */
   put(key: Bytes, value: Bytes, options: PutOptions = {}): void {
     const bytes = keptBytes(key);
-    this.#writes.set(latin1(bytes), { key: bytes, value: keptBytes(value), options });
+    this.#writes.set(latin1(bytes), { key: bytes, value: keptBytes(value), options: { ...options } });
   }
 
   /** Deleted as {@link put} writes. */

@@ -17,8 +17,8 @@ import {
 import type { Init } from "../proto/message-codec.ts";
 import type { CallOptions } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
-import type { KeyPrefix, KeySelector } from "./key-range.ts";
-import { type Bytes, type Header, headerOf, toBytes } from "./key-value.ts";
+import { type KeyPrefix, type KeySelector, keptSelector } from "./key-range.ts";
+import { type Bytes, type Header, headerOf, keptBytes } from "./key-value.ts";
 import { answer, type Operation } from "./operation.ts";
 
 /** How a condition compares. */
@@ -41,7 +41,8 @@ function condition(selector: KeySelector, relation: Relation, target: CompareTar
   const result: CompareResult | undefined = RELATIONS[relation];
   // Without types; it would count as "=".
   if (result === undefined) throw new TypeError(`a condition compares with =, !=, < or >, not with ${relation}`);
-  return { request: (prefix) => ({ result, target, ...prefix.range(selector), ...value }) };
+  const keys = keptSelector(selector);
+  return { request: (prefix) => ({ result, target, ...prefix.range(keys), ...value }) };
 }
 
 /** Conditions for transactions. A key that does not exist has version, revisions and lease 0, and no value equals its value. */
@@ -57,7 +58,7 @@ export const compare = {
     condition(selector, relation, CompareTarget.MOD, { modRevision }),
   /** What the key holds, compared as bytes. */
   value: (selector: KeySelector, relation: Relation, value: Bytes): Condition =>
-    condition(selector, relation, CompareTarget.VALUE, { value: toBytes(value) }),
+    condition(selector, relation, CompareTarget.VALUE, { value: keptBytes(value) }),
   /** The lease that the key is attached to. */
   lease: (selector: KeySelector, relation: Relation, lease: bigint): Condition =>
     condition(selector, relation, CompareTarget.LEASE, { lease }),
