@@ -34,6 +34,8 @@ export class LeaseClient {
 
   /** Keeps a lease alive that somebody else has granted. */
   keepAlive(id: bigint, ttlSeconds: number): Lease {
+    // Text would be renewed but never found by the answers, a number would throw in the timer.
+    if (typeof id !== "bigint") throw new TypeError(`the ID of a lease is a bigint, not a ${typeof id}`);
     return this.#keeper.keep(id, ttlSeconds);
   }
 

@@ -58,6 +58,9 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
    */
   constructor(carrier: WatchCarrier, prefix: KeyPrefix, selector: KeySelector, options: WatchOptions) {
     super();
+    // Here and not when it is sent, which would take the other watches of the stream with it. No event is at or above NaN.
+    if (!Number.isInteger(options.startRevision ?? 0))
+      throw new TypeError(`startRevision is no whole number: ${typeof options.startRevision} ${options.startRevision}`);
     this.#carrier = carrier;
     this.#prefix = prefix;
     const { key, rangeEnd } = prefix.range(selector);

@@ -1,0 +1,13 @@
+/** What programs pass by mistake is refused at the call, and does no harm later. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { startEtcd } from "../server/index.ts";
+import { EtcdClient } from "./etcd-client.ts";
+
+test("a watch begins at a whole number, and a lease is kept by a bigint", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  for (const startRevision of [Number.NaN, 2n as unknown as number])
+    assert.throws(() => client.watch("a", { startRevision }), TypeError);
+  for (const id of JSON.parse('["7", 7]')) assert.throws(() => client.leases.keepAlive(id, 60), TypeError);
+});
