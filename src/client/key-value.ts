@@ -10,6 +10,8 @@ export type Bytes = string | Uint8Array;
 export function toBytes(data: Bytes): Uint8Array {
   if (typeof data === "string") return utf8(data);
   if (!ArrayBuffer.isView(data)) throw new TypeError(`neither text nor bytes: ${typeof data}`);
+  // Of a Float32Array one byte of each number would be sent.
+  if (data.BYTES_PER_ELEMENT !== 1) throw new TypeError(`neither text nor bytes: ${data.constructor.name}`);
   return data;
 }
 

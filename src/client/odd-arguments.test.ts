@@ -11,3 +11,10 @@ test("a watch begins at a whole number, and a lease is kept by a bigint", async 
     assert.throws(() => client.watch("a", { startRevision }), TypeError);
   for (const id of JSON.parse('["7", 7]')) assert.throws(() => client.leases.keepAlive(id, 60), TypeError);
 });
+
+test("a view of anything but bytes is refused", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  for (const view of [Float32Array.of(1.5, 300), new DataView(new ArrayBuffer(2))])
+    await assert.rejects(client.put("a", view as unknown as Uint8Array), TypeError);
+});
