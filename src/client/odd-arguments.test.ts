@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startEtcd } from "../server/index.ts";
 import { EtcdClient } from "./etcd-client.ts";
+import { op } from "./operation.ts";
 
 test("a watch begins at a whole number, and a lease is kept by a bigint", async () => {
   await using etcd = await startEtcd();
@@ -17,4 +18,11 @@ test("a view of anything but bytes is refused", async () => {
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   for (const view of [Float32Array.of(1.5, 300), new DataView(new ArrayBuffer(2))])
     await assert.rejects(client.put("a", view as unknown as Uint8Array), TypeError);
+});
+
+test("a branch of a transaction is given once", async () => {
+  await using client = new EtcdClient();
+  const transaction = client.txn().then(op.put("a", "")).else(op.put("b", ""));
+  assert.throws(() => transaction.then(op.put("c", "")), TypeError);
+  assert.throws(() => transaction.else(op.put("c", "")), TypeError);
 });

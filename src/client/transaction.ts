@@ -115,11 +115,13 @@ export class Transaction<
   then<Ops extends readonly Operation<unknown>[]>(...operations: Ops): Transaction<Ops, Else> {
     if (operations.some((operation) => typeof operation === "function"))
       throw new TypeError("a transaction is not a promise: end it with commit()");
+    if (this.#then.length > 0) throw new TypeError("then() was called before: give it all operations at once");
     return new Transaction(this.#context, this.#conditions, operations, this.#else);
   }
 
   /** What is done when one of them does not. */
   else<Ops extends readonly Operation<unknown>[]>(...operations: Ops): Transaction<Then, Ops> {
+    if (this.#else.length > 0) throw new TypeError("else() was called before: give it all operations at once");
     return new Transaction(this.#context, this.#conditions, this.#then, operations);
   }
 
