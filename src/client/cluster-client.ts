@@ -38,7 +38,7 @@ export class ClusterClient {
     return this.#caller.unary(ClusterService.memberList, request, "read", options);
   }
 
-  /** Adds a member that has yet to start, as a voter unless `learner` says otherwise. */
+  /** Adds a member that has yet to start, as a voter unless `isLearner` says otherwise. */
   add(
     peerURLs: readonly string[],
     options: CallOptions & { readonly isLearner?: boolean | undefined } = {},
