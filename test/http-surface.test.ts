@@ -2,9 +2,10 @@
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { startEtcd } from "../src/server/index.ts";
 import { json, text64 } from "./support/gateway-client.ts";
-import { http1, http2, statusAndBody } from "./support/http-client.ts";
+import { http1, http2, LineStream, statusAndBody } from "./support/http-client.ts";
 import { until } from "./support/until.ts";
 
 test("keys are written and read over HTTP/1.1 and h2, integers as text, bytes as base64", async () => {
@@ -196,4 +197,22 @@ test("what is pipelined behind a request for another protocol is served too", { 
   );
   const answers = (await socket.toArray()).join("");
   assert.deepEqual(answers.match(/(?<="revision":")\d+/g), ["2", "3", "4"]);
+});
+
+test("a request whose Grpc-Timeout is over when its body has come is not served", async () => {
+  await using etcd = await startEtcd();
+  const body = '{"key":"Zm9v"}';
+  for (const path of ["/v3/kv/put", "/v3/watch", "/v3/election/observe"]) {
+    for (const timeout of ["1n", "-1S"]) {
+      const answer = await http1(etcd.clientUrl + path, { body, headers: { "grpc-timeout": timeout } });
+      assert.deepEqual(statusAndBody(answer), [504, '{"code":4,"message":"context deadline exceeded"}']);
+    }
+  }
+  const slow = LineStream.post(`${etcd.clientUrl}/v3/kv/put`, "{", { "grpc-timeout": "1m" });
+  await delay(200);
+  slow.send(body.slice(1));
+  await until(() => slow.status !== 0);
+  slow.close();
+  assert.equal(slow.status, 504);
+  assert.equal((await json(etcd, "/v3/kv/put", { key: "YmFy" })).header.revision, "2");
 });

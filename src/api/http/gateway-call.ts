@@ -35,7 +35,7 @@ export interface GatewayReceiver {
 const HIGH_WATER_BYTES = 1024 * 1024;
 
 export const CANCELED: GatewayFailure = { code: GrpcCode.Canceled, message: "context canceled" };
-const EXPIRED: GatewayFailure = { code: GrpcCode.DeadlineExceeded, message: "context deadline exceeded" };
+export const EXPIRED: GatewayFailure = { code: GrpcCode.DeadlineExceeded, message: "context deadline exceeded" };
 
 export class GatewayCall implements ServerCall {
   readonly method: string;
@@ -75,15 +75,15 @@ export class GatewayCall implements ServerCall {
     receiverOf: (call: GatewayCall) => GatewayReceiver;
     metrics: TransportMetrics;
     clock: Clock;
-    timeoutMs: number | undefined;
+    deadlineMs: number | undefined;
     tracer: Tracer | undefined;
   }) {
-    const { clock, timeoutMs } = options;
+    const { clock, deadlineMs } = options;
     this.method = options.method;
     // Not the client's TLS: its certificate's name counts for gRPC only.
     this.connection = { ...options.connection, tls: undefined };
     this.charge = options.charge;
-    this.deadlineMs = timeoutMs === undefined ? undefined : clock.now() + timeoutMs;
+    this.deadlineMs = deadlineMs;
     this.cancelled = false;
     this.span = options.tracer?.call(options.method, options.connection, (key) => gatewayMetadata(options.header, key));
     this.onMessage = undefined;
@@ -106,7 +106,8 @@ export class GatewayCall implements ServerCall {
     this.#paused = false;
     this.#onResume = undefined;
     this.#metrics.method(this.method).started++;
-    if (timeoutMs !== undefined) this.#timer = clock.setTimer(timeoutMs, () => this.refuse(EXPIRED));
+    if (deadlineMs !== undefined)
+      this.#timer = clock.setTimer(deadlineMs - this.#startedMs, () => this.refuse(EXPIRED));
   }
 
   get finished(): boolean {

@@ -19,7 +19,7 @@ import type { TransportMetrics } from "../../net/transport/server/transport-metr
 import type { MessageCodec, MethodInfo } from "../../proto/message-codec.ts";
 import { wireError } from "../grpc/call-gate.ts";
 import { GatewayAnswer, refuse } from "./gateway-answer.ts";
-import { CANCELED, GatewayCall, type GatewayFailure } from "./gateway-call.ts";
+import { CANCELED, EXPIRED, GatewayCall, type GatewayFailure } from "./gateway-call.ts";
 import { gatewayTimeoutMs } from "./gateway-metadata.ts";
 import { GATEWAY_ROUTES } from "./gateway-routes.ts";
 import { type InputResult, JsonInput } from "./json-input.ts";
@@ -71,7 +71,8 @@ export function gatewayHandler(options: GatewayOptions): HttpHandler {
     const body = { pieces: exchange.bodyStream(), announcedBytes, charge: exchange.charge, asker: exchange };
     const input = new JsonInput(body, route.request as MessageCodec<object>, inputs);
     // A timeout of zero counts as none, as in grpc-gateway.
-    const request = new GatewayRequest(exchange, route, input, options, timeoutMs === 0 ? undefined : timeoutMs);
+    const deadlineMs = timeoutMs === undefined || timeoutMs === 0 ? undefined : clock.now() + timeoutMs;
+    const request = new GatewayRequest(exchange, route, input, options, deadlineMs);
     void request.run(method).catch((error: unknown) => request.broke(error));
   };
 }
@@ -88,7 +89,8 @@ class GatewayRequest {
   readonly #route: MethodInfo;
   readonly #options: GatewayOptions;
   readonly #input: JsonInput;
-  readonly #timeoutMs: number | undefined;
+  /** The time that the body takes counts. */
+  readonly #deadlineMs: number | undefined;
   #call: GatewayCall | undefined;
 
   constructor(
@@ -96,12 +98,12 @@ class GatewayRequest {
     route: MethodInfo,
     input: JsonInput,
     options: GatewayOptions,
-    timeoutMs: number | undefined,
+    deadlineMs: number | undefined,
   ) {
     this.#exchange = exchange;
     this.#route = route;
     this.#options = options;
-    this.#timeoutMs = timeoutMs;
+    this.#deadlineMs = deadlineMs;
     this.#input = input;
     this.#call = undefined;
   }
@@ -109,6 +111,7 @@ class GatewayRequest {
   async run(method: GrpcMethod): Promise<void> {
     if (this.#route.clientStreaming && method.kind === "stream") {
       const call = this.#begin();
+      if (call === undefined) return await this.#input.discard();
       method.open(call);
       await this.#feed(call);
       return;
@@ -128,6 +131,7 @@ class GatewayRequest {
 
   #serve(method: GrpcMethod, message: Uint8Array): void {
     const call = this.#begin();
+    if (call === undefined) return;
     if (method.kind === "unary") {
       call.handle(method, message);
     } else {
@@ -137,9 +141,14 @@ class GatewayRequest {
     }
   }
 
-  #begin(): GatewayCall {
+  /** Undefined for a request whose time is over: it was refused. */
+  #begin(): GatewayCall | undefined {
     const { metrics, clock, tracer } = this.#options;
     const exchange = this.#exchange;
+    if (this.#deadlineMs !== undefined && clock.now() >= this.#deadlineMs) {
+      refuse(exchange, EXPIRED);
+      return undefined;
+    }
     const call = new GatewayCall({
       method: this.#route.path,
       connection: exchange.connection,
@@ -148,7 +157,7 @@ class GatewayRequest {
       receiverOf: (made) => new GatewayAnswer(made, exchange, this.#route, this.#options),
       metrics,
       clock,
-      timeoutMs: this.#timeoutMs,
+      deadlineMs: this.#deadlineMs,
       tracer,
     });
     this.#call = call;
