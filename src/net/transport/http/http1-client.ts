@@ -23,6 +23,8 @@ export class Http1Client {
   readonly heads: LongHeads;
   /** To the last request that has arrived. */
   lastResponse: ServerResponse | undefined;
+  /** Another protocol has taken the connection over. */
+  isUpgraded: boolean;
   readonly #socket: ReadSocket;
   /** The last one that was begun. */
   #exchange: Http1Exchange | undefined;
@@ -35,6 +37,7 @@ export class Http1Client {
     socket.once("close", () => this.account.close());
     this.heads = new LongHeads(this.account);
     this.lastResponse = undefined;
+    this.isUpgraded = false;
     this.#socket = socket;
     this.#exchange = undefined;
     this.#unanswered = 0;
@@ -64,6 +67,12 @@ export class Http1Client {
   begin(request: IncomingMessage, response: ServerResponse, uploaded?: AsyncIterable<Uint8Array>): Http1Exchange {
     this.#exchange = new Http1Exchange(request, response, this, uploaded);
     return this.#exchange;
+  }
+
+  /** The server drains: closes the connection if all its requests have come, and the kernel has all their answers. */
+  drain(): void {
+    if (this.isUpgraded) return;
+    if (this.#unanswered === 0 && this.lastResponse?.req.complete !== false) this.#socket.destroy();
   }
 
   #answered(): void {

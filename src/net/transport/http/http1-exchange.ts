@@ -10,8 +10,6 @@ import { ClientGoneError, type HttpExchange, headerOf, splitTarget } from "./htt
 
 /** Pieces of a streamed response up to this size are copied into one chunk. */
 const DIRECT_BYTES_MAX = 65536;
-/** The send buffer that a new TCP connection has. */
-const TAKEN_AT_ONCE_BYTES = 16384;
 const DONE: Promise<void> = Promise.resolve();
 
 /** The name that Go writes over HTTP/1.1 (`Content-Type`): scripts search answers for it. */
@@ -128,9 +126,7 @@ export class Http1Exchange implements HttpExchange {
     const counted = bodyless ? {} : { "content-length": String(length) };
     response.writeHead(status, writtenHeaders(counted, this.commonHeaders, headers));
     if (bodyless) response.end();
-    else if (length <= TAKEN_AT_ONCE_BYTES) response.end(body);
-    // A server that drains closes the connection of a response that has ended, whatever still waits in its socket.
-    else response.write(body, () => response.end());
+    else response.end(body);
   }
 
   start(status: number, headers: Readonly<Record<string, string>>): void {
@@ -189,10 +185,7 @@ export class Http1Exchange implements HttpExchange {
 
   end(): void {
     const response = this.#response;
-    if (response.destroyed || response.writableEnded) return;
-    if (response.writableLength === 0) response.end();
-    // Once the kernel has all pieces, as in `respond`.
-    else response.write("", () => response.end());
+    if (!response.destroyed && !response.writableEnded) response.end();
   }
 
   abort(): void {

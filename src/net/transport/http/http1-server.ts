@@ -5,6 +5,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { TransientSet } from "../../../base/transient-set.ts";
 import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { Charge } from "../socket/charge.ts";
@@ -39,11 +40,14 @@ export class Http1Server {
   readonly #server: Server<typeof CountedRequest>;
   readonly #options: Http1ServerOptions;
   readonly #clients: WeakMap<Duplex, Http1Client>;
+  /** Those whose sockets are open. */
+  readonly #open: TransientSet<Http1Client>;
   #draining: boolean;
 
   constructor(options: Http1ServerOptions) {
     this.#options = options;
     this.#clients = new WeakMap();
+    this.#open = new TransientSet();
     this.#draining = false;
     const { limits, upgrade } = options;
     this.#server = createServer(
@@ -88,7 +92,7 @@ export class Http1Server {
     const client = this.#clientOf(request.socket);
     client.arrived(request, response);
     const serve = (): void => {
-      if (!request.socket.destroyed) this.#serve(client.begin(request, response, uploaded), response);
+      if (!request.socket.destroyed) this.#serve(client, client.begin(request, response, uploaded), response);
     };
     // One at a time and a turn for each, as they come: others are served in between.
     // Only the response that has the socket hears of its end. Behind a refusal that node:http makes itself, none gets it.
@@ -96,21 +100,27 @@ export class Http1Server {
     else response.once("socket", () => this.#options.clock.nextTurn(serve));
   }
 
-  #serve(exchange: Http1Exchange, response: ServerResponse): void {
+  #serve(client: Http1Client, exchange: Http1Exchange, response: ServerResponse): void {
     response.on("finish", () => {
-      // The connection counts as idle a little later.
-      if (this.#draining) this.#options.clock.nextTurn(() => this.#server.closeIdleConnections());
+      // The end of the request may be read a little later.
+      if (this.#draining) this.#options.clock.nextTurn(() => client.drain());
     });
     serveExchange(exchange, this.#options.http, this.#options.logger);
   }
 
   /** The first time, the socket is open. */
   #clientOf(socket: Socket): Http1Client {
-    let client = this.#clients.get(socket);
-    if (client === undefined) {
-      client = new Http1Client(socket, this.#options.clientMemory);
-      this.#clients.set(socket, client);
-    }
+    return this.#clients.get(socket) ?? this.#newClient(socket);
+  }
+
+  #newClient(socket: Socket): Http1Client {
+    const client = new Http1Client(socket, this.#options.clientMemory);
+    this.#clients.set(socket, client);
+    this.#open.add(client);
+    socket.once("close", () => {
+      this.#open.delete(client);
+      this.#closeIfDrained();
+    });
     return client;
   }
 
@@ -152,9 +162,10 @@ export class Http1Server {
     }
     if (socket.destroyed) return;
     if (first.length > 0) socket.unshift(first);
-    const { connection, account, heads } = this.#clientOf(socket);
+    const client = this.#clientOf(socket);
+    const { connection, account, heads } = client;
     heads.ended(request);
-    const taken = upgrade({
+    client.isUpgraded = upgrade({
       method: request.method ?? "GET",
       ...splitTarget(request.url ?? "/"),
       connection,
@@ -162,7 +173,7 @@ export class Http1Server {
       header: (name) => headerOf(request, name),
       socket,
     });
-    if (taken) return;
+    if (client.isUpgraded) return;
     // Read again once node:http is done with what it has just read.
     socket.unshift(plainHead(request));
     this.#server.emit("connection", socket);
@@ -171,8 +182,13 @@ export class Http1Server {
   /** Closes idle connections; those in use close after their response. */
   drain(): void {
     this.#draining = true;
-    this.#server.close();
-    this.#server.closeIdleConnections();
+    for (const client of this.#open) client.drain();
+    this.#closeIfDrained();
+  }
+
+  /** Not earlier: node:http would close the connection of a response that has ended, whatever still waits in its socket. */
+  #closeIfDrained(): void {
+    if (this.#draining && this.#open.size === 0) this.#server.close();
   }
 
   destroy(): void {

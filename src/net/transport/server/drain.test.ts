@@ -6,6 +6,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
 import {
@@ -111,4 +112,27 @@ test("a client of HTTP/1.1 that reads slowly gets the end of a response that com
     exchange.end();
   });
   assert.equal(received.slice(-8), "x\r\n0\r\n\r\n");
+});
+
+test("a client of HTTP/1.1 gets a small response that found the kernel's buffer full", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-drain-"));
+  const socketPath = join(folder, "socket");
+  const body = "x".repeat(10_000);
+  let answered = 0;
+  const http = (exchange: HttpExchange): void => {
+    exchange.respond(200, {}, body);
+    answered++;
+  };
+  const server = await echoTransport({ http }, undefined, { socketPath });
+  const socket = connect(socketPath);
+  // Until one is not served, because the response before it has not left.
+  for (let asked = 0; answered === asked; asked++) {
+    socket.write("GET / HTTP/1.1\r\nHost: test\r\n\r\n");
+    for (let i = 0; i < 50 && answered === asked; i++) await delay(2);
+  }
+  const closed = server.transport.close(100_000);
+  const received = (await socket.toArray()).join("");
+  await closed;
+  rmSync(folder, { recursive: true });
+  assert.equal(received.split(body).length - 1, answered);
 });
