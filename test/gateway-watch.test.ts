@@ -1,7 +1,12 @@
 /** Watches through the JSON gateway, over HTTP/1.1 and WebSocket. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mkdtemp, rm } from "node:fs/promises";
 import { connect } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
+import { CloseCode, closeFrame } from "../src/api/http/websocket-frames.ts";
 import { startEtcd } from "../src/server/index.ts";
 import { json, post, text64 } from "./support/gateway-client.ts";
 import { LineStream, metric } from "./support/http-client.ts";
@@ -123,4 +128,27 @@ test("a watch over WebSocket, with the token in the protocol's name", async () =
   watch.close();
   await assert.rejects(LineStream.socket(`${etcd.clientUrl}/version`), /not upgraded: 200/);
   await assert.rejects(LineStream.socket(url, { "sec-websocket-version": "8" }), /not upgraded: 400/);
+});
+
+test("a stop does not wait for a WebSocket that has asked nothing, and does not take it for an empty request", async () => {
+  const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-websocket-"));
+  const etcd = await startEtcd({ dataDir });
+  // It will not close either.
+  const socket = connect({ port: etcd.port, host: "127.0.0.1", allowHalfOpen: true });
+  socket.write(
+    "GET /v3/lease/grant HTTP/1.1\r\nHost: test\r\nConnection: upgrade\r\nUpgrade: websocket\r\n" +
+      "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n",
+  );
+  await once(socket, "data");
+  const last = once(socket, "data");
+  const startMs = performance.now();
+  await etcd.close();
+  assert.ok(performance.now() - startMs < 4000);
+  assert.deepEqual([...(await last)[0]], [...closeFrame(CloseCode.GoingAway)]);
+  socket.destroy();
+  const again = await startEtcd({ dataDir });
+  const { leases } = await json(again, "/v3/lease/leases", {});
+  await again.close();
+  await rm(dataDir, { recursive: true });
+  assert.equal(leases, undefined);
 });

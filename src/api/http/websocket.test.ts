@@ -64,6 +64,7 @@ function opened(version = "13", clock: Clock = new NodeClock()): { socket: Stuck
     charge: new Charge(),
     header: (name) => headers[name],
     socket,
+    whenDraining: () => undefined,
   });
   return { socket, exchange: exchange! };
 }

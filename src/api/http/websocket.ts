@@ -106,6 +106,8 @@ class WebSocketExchange implements HttpExchange {
   readonly #reader: FrameReader;
   readonly #queue: Fifo<Uint8Array>;
   #queuedBytes: number;
+  /** Idle until the first message. Dismissed: the server stopped before that, and there is no request. */
+  #state: "idle" | "asked" | "dismissed";
   #inputEnded: boolean;
   #wake: (() => void) | undefined;
   readonly #lines: LineFramer;
@@ -125,6 +127,7 @@ class WebSocketExchange implements HttpExchange {
     this.#ping = undefined;
     this.#queue = new Fifo();
     this.#queuedBytes = 0;
+    this.#state = "idle";
     this.#inputEnded = false;
     this.#wake = undefined;
     this.#lines = new LineFramer((bytes) => void this.#socket.write(bytes));
@@ -155,6 +158,15 @@ class WebSocketExchange implements HttpExchange {
     this.#socket.on("error", () => this.#lost());
     this.#socket.on("close", () => this.#lost());
     this.#socket.on("end", () => this.#socket.end());
+    request.whenDraining(() => this.#dismissIfIdle());
+  }
+
+  #dismissIfIdle(): void {
+    if (this.#state !== "idle" || this.#ended) return;
+    this.#state = "dismissed";
+    // No answer could be lost to a reset: the client is not waited for.
+    this.#socket.once("finish", () => this.#socket.destroy());
+    this.#gone(CloseCode.GoingAway);
   }
 
   #countFrames(): void {
@@ -170,6 +182,7 @@ class WebSocketExchange implements HttpExchange {
 
   #onMessage(payload: Uint8Array): void {
     if (this.#ended) return;
+    this.#state = "asked";
     this.#queue.push(payload);
     this.#queue.push(NEWLINE);
     this.#queuedBytes += payload.length + NEWLINE.length;
@@ -235,7 +248,8 @@ class WebSocketExchange implements HttpExchange {
         this.#countFrames();
         if (this.#queue.length === 0) this.#socket.resume();
         yield piece;
-      } else if (this.#inputEnded) return;
+      } else if (this.#state === "dismissed") throw new ClientGoneError("the server stops");
+      else if (this.#inputEnded) return;
       else
         await new Promise<void>((resolve) => {
           this.#wake = resolve;

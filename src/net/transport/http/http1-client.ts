@@ -25,6 +25,8 @@ export class Http1Client {
   lastResponse: ServerResponse | undefined;
   /** Another protocol has taken the connection over. */
   isUpgraded: boolean;
+  /** Tells that protocol of a drain. */
+  onDraining: (() => void) | undefined;
   readonly #socket: ReadSocket;
   /** The last one that was begun. */
   #exchange: Http1Exchange | undefined;
@@ -38,6 +40,7 @@ export class Http1Client {
     this.heads = new LongHeads(this.account);
     this.lastResponse = undefined;
     this.isUpgraded = false;
+    this.onDraining = undefined;
     this.#socket = socket;
     this.#exchange = undefined;
     this.#unanswered = 0;
@@ -71,8 +74,8 @@ export class Http1Client {
 
   /** The server drains: closes the connection if all its requests have come, and the kernel has all their answers. */
   drain(): void {
-    if (this.isUpgraded) return;
-    if (this.#unanswered === 0 && this.lastResponse?.req.complete !== false) this.#socket.destroy();
+    if (this.isUpgraded) this.onDraining?.();
+    else if (this.#unanswered === 0 && this.lastResponse?.req.complete !== false) this.#socket.destroy();
   }
 
   #answered(): void {

@@ -172,6 +172,9 @@ export class Http1Server {
       charge: new Charge(account),
       header: (name) => headerOf(request, name),
       socket,
+      whenDraining: (callback) => {
+        client.onDraining = callback;
+      },
     });
     if (client.isUpgraded) return;
     // Read again once node:http is done with what it has just read.

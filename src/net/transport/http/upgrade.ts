@@ -15,6 +15,8 @@ export interface UpgradeRequest {
   header(name: string): string | undefined;
   /** Yours once the request was taken; bytes that follow the request are readable from it. */
   readonly socket: Duplex;
+  /** Calls back, perhaps more than once, when the server begins to wait for its connections to end. */
+  whenDraining(callback: () => void): void;
 }
 
 /** Takes the connection over and returns true, or returns false: the request is then served as if it had asked for nothing. */
