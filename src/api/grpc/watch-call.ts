@@ -1,9 +1,7 @@
 /** One client's stream of watches: its requests in, its responses out as fast as it reads. */
-import { END_OF_KEYS, endOfRange, latin1, latin1Bytes } from "../../base/bytes.ts";
-import { type EtcdError, type EtcdErrorName, etcdError } from "../../base/etcd-error.ts";
-import { GRPC_CODE_NAMES } from "../../base/grpc-code.ts";
+import { endOfRange, latin1 } from "../../base/bytes.ts";
+import type { EtcdError } from "../../base/etcd-error.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
-import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { needsFragments, responseMessages, responseSize } from "../../core/watch/response-bytes.ts";
 import type { WatchHub } from "../../core/watch/watch-hub.ts";
 import type { WatchResponse } from "../../core/watch/watch-response.ts";
@@ -20,6 +18,7 @@ import { MessageBacklog } from "./message-backlog.ts";
 import { type MessageRun, RUN_MESSAGE_BYTES_MAX } from "./message-run.ts";
 import { decoded } from "./received-message.ts";
 import { PIECES_AT_ONCE, sendPieces } from "./send-pieces.ts";
+import { refusalText, WatchCaller } from "./watch-caller.ts";
 import { SentCounts, type WatchSendSeconds } from "./watch-send-seconds.ts";
 import type { WatchServer } from "./watch-server.ts";
 
@@ -28,8 +27,6 @@ const COST_BYTES = 2048;
 /** Of those that have waited. */
 const REQUESTS_PER_TURN = 256;
 const KNOWN_FILTERS: readonly FilterType[] = [FilterType.NOPUT, FilterType.NODELETE];
-/** Refusals whose text clients see as they are; everything else is PermissionDenied. */
-const NAMED_REFUSALS: readonly EtcdErrorName[] = ["InvalidAuthToken", "AuthOldRevision", "UserEmpty"];
 
 /** All calls of a server: what they share, and who gives them their turns. */
 export interface WatchCalls {
@@ -51,6 +48,7 @@ export class WatchCall implements WatchSignals {
   readonly #charge: Charge;
   readonly #hub: WatchHub;
   readonly #stream: WatchStream;
+  readonly #caller: WatchCaller;
   /** Messages of a response of which the call took only a part so far. */
   #unsent: Uint8Array[][];
   /** Taken from the queue when the call asked to wait. */
@@ -65,9 +63,6 @@ export class WatchCall implements WatchSignals {
   /** Requests that came while the caller of the one before them is being verified; undefined when none waits. */
   #backlog: MessageBacklog | undefined;
   #isVerifying: boolean;
-  /** Who was allowed to watch; undefined while authentication was off. */
-  #caller: AuthInfo | undefined;
-  #releaseToken: (() => void) | undefined;
   /** Of watches that run, when the call is traced. */
   #spans: Map<number, Span> | undefined;
 
@@ -77,6 +72,7 @@ export class WatchCall implements WatchSignals {
     this.#charge = call.charge;
     this.#hub = service.server.hub;
     this.#stream = this.#hub.openStream(this);
+    this.#caller = new WatchCaller(service, call, this.#stream);
     this.#unsent = [];
     this.#held = undefined;
     this.#blocked = false;
@@ -86,8 +82,6 @@ export class WatchCall implements WatchSignals {
     this.#progressTimer = undefined;
     this.#backlog = undefined;
     this.#isVerifying = false;
-    this.#caller = undefined;
-    this.#releaseToken = undefined;
     this.#spans = undefined;
     setCallbacks(call, {
       onMessage: (message) => this.#receive(message),
@@ -119,7 +113,7 @@ export class WatchCall implements WatchSignals {
    */
   pump(budget: number): number {
     this.#listed = false;
-    if (this.#ended) return 0;
+    if (this.#ended || this.#caller.isInDoubt) return 0;
     const { clock } = this.#service.server;
     const { run } = this.#service;
     const startMs = clock.now();
@@ -137,6 +131,7 @@ export class WatchCall implements WatchSignals {
       const response = this.#held ?? this.#hub.take(this.#stream);
       if (response === undefined) break;
       this.#held = undefined;
+      if (this.#caller.withholds(response)) continue;
       const headerField = this.#service.headerField(response.headerRevision);
       const bytes = responseSize(response, headerField);
       const { fragmentBytesMax } = this.#service.server;
@@ -243,20 +238,13 @@ export class WatchCall implements WatchSignals {
       if (request.key.length === 0) request.key = new Uint8Array(1);
       const refusal = error ?? this.#service.server.checkWatch(identity, request.key, request.rangeEnd);
       if (refusal === undefined) {
-        this.#rememberCaller(identity);
+        this.#caller.remember(identity);
         this.#start(request);
       } else this.#hub.refuse(this.#stream, refusalText(refusal));
       this.#isVerifying = false;
       if (isLater) this.#handleBacklog();
     });
     isLater = true;
-  }
-
-  #rememberCaller(identity: AuthInfo | undefined): void {
-    if (identity === undefined || this.#caller !== undefined) return;
-    this.#caller = identity;
-    // DIVERGES: clientv3 puts all its watches on one stream, with the token of the first. Once that has ended, etcd refuses every further watch.
-    this.#releaseToken = this.#service.gate.holdToken(this.#call);
   }
 
   #start(request: WatchCreateRequest): void {
@@ -284,18 +272,7 @@ export class WatchCall implements WatchSignals {
   }
 
   recheckPermissions(authRevision: number): void {
-    const recheck = (identity: AuthInfo | undefined, error: EtcdError | undefined): void => {
-      if (this.#ended) return;
-      for (const { id, key, end } of this.#stream.watchers.values()) {
-        const rangeEnd = end === undefined ? "" : end === END_OF_KEYS ? "\0" : end;
-        const refusal = error ?? this.#service.server.checkWatch(identity, latin1Bytes(key), latin1Bytes(rangeEnd));
-        if (refusal === undefined) this.#rememberCaller(identity);
-        else this.#hub.cancel(this.#stream, id, refusalText(refusal));
-      }
-    };
-    // The token has done its part: it may have ended since, and a signed one names the revision of its login.
-    if (this.#caller === undefined) this.#service.gate.identify(this.#call, recheck);
-    else recheck({ username: this.#caller.username, revision: authRevision }, undefined);
+    this.#caller.recheck(authRevision, () => this.#list());
   }
 
   fail(error: EtcdError): void {
@@ -313,18 +290,11 @@ export class WatchCall implements WatchSignals {
     if (this.#ended) return;
     this.#ended = true;
     this.#progressTimer?.cancel();
-    this.#releaseToken?.();
+    this.#caller.release();
     this.#forget();
     this.#backlog = undefined;
     if (this.#spans !== undefined) for (const span of this.#spans.values()) span.end();
     this.#hub.closeStream(this.#stream);
     this.#service.callEnded(this);
   }
-}
-
-/** The refusal as Go prints a gRPC status: that is what etcd puts into cancel_reason. */
-function refusalText(refusal: EtcdError): string {
-  const named = refusal.kind !== undefined && NAMED_REFUSALS.includes(refusal.kind);
-  const { code, message } = named ? refusal : etcdError("PermissionDenied");
-  return `rpc error: code = ${GRPC_CODE_NAMES[code]!} desc = ${message}`;
 }

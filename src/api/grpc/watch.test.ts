@@ -271,6 +271,29 @@ test("so does a watch that began before its member had applied the enabling of a
   assert.equal(w.gate.holding, 0);
 });
 
+test("such a watch gets nothing while its token is looked at, and nothing of that time if it is refused", () => {
+  const w = new World();
+  const call = w.open();
+  for (const key of ["k", "b", "b"]) request(call, create({ key: utf8(key) }));
+  w.clock.settle();
+  received(call);
+  w.gate.later = [];
+  w.service.recheckPermissions(5);
+  w.put({ key: "k", value: "1" }, { key: "b", value: "1" });
+  // No way around the check.
+  request(call, { cancelRequest: WatchCancelRequest.create({ watchId: 2 }) });
+  w.clock.settle();
+  assert.deepEqual(received(call), []);
+  w.refused = { key: "b", error: etcdError("PermissionDenied") };
+  w.gate.later[0]!();
+  w.clock.settle();
+  assert.deepEqual(received(call), [
+    "0:2 k@2",
+    "2:2 canceled",
+    "1:2 canceled rpc error: code = PermissionDenied desc = etcdserver: permission denied",
+  ]);
+});
+
 test("progress comes on request, and by itself for watches that asked for it, at an interval with jitter", () => {
   const w = new World();
   const call = w.open();
