@@ -61,7 +61,8 @@ test("a database that stays locked is refused after --timeout", async () => {
     ["hashkv", path],
     ["defrag", `--data-dir=${folder}`],
   ])
-    assert.deepEqual(await etcdutl(...command, "--timeout=10ms"), { code: 2, stdout: "", stderr });
+    for (const timeout of ["10ms", "-1s"])
+      assert.deepEqual(await etcdutl(...command, `--timeout=${timeout}`), { code: 2, stdout: "", stderr });
   await other.close();
 });
 

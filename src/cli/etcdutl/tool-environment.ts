@@ -36,10 +36,9 @@ export function storageFailure(error: unknown): Error | undefined {
   return error instanceof Error ? storageFailure(error.cause) : undefined;
 }
 
-/** How long a locked database is waited for in milliseconds; 0: without end. */
 const LOCK_RETRY_MS = 100;
 
-/** Tries until the lock is free. Throws a ToolError after `timeoutMs` (0: never). */
+/** Tries until the lock is free. Throws a ToolError after `timeoutMs` (0: never; negative: at once). */
 export async function withLockWait<T>(clock: Clock, timeoutMs: number, open: () => Promise<T>): Promise<T> {
   const start = clock.now();
   for (;;) {
@@ -47,7 +46,7 @@ export async function withLockWait<T>(clock: Clock, timeoutMs: number, open: () 
       return await open();
     } catch (error) {
       if (!(error instanceof BoltLockedError)) throw error;
-      if (timeoutMs > 0 && clock.now() - start >= timeoutMs) {
+      if (timeoutMs !== 0 && clock.now() - start >= timeoutMs) {
         const message = `failed to open database: timeout: ${error.path} is locked by another process`;
         throw new ToolError(message, ExitStatus.Crash, error);
       }
