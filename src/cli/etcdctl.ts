@@ -1,7 +1,7 @@
 /** The program `etcdctl`: a client for the command line, with etcd's commands, flags, output and exit codes. */
 import { runProgram } from "./cobra/program.ts";
 import { ETCDCTL } from "./etcdctl/etcdctl-program.ts";
-import { processArguments } from "./etcdctl/terminal/exact-process.ts";
+import { processArguments } from "./exact-process.ts";
 import { writeError, writeOut } from "./print/output.ts";
 import { endWhenUncaught } from "./print/uncaught.ts";
 import { takeSignals } from "./signals.ts";

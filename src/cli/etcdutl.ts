@@ -6,6 +6,7 @@ import { NodeFileSystem } from "../io/node/file-system.ts";
 import { MACHINE_RESOLVER } from "../server/discovery/name-resolver.ts";
 import { ConsoleLogger } from "./etcdutl/console-logger.ts";
 import { runEtcdutl } from "./etcdutl/run-etcdutl.ts";
+import { processArguments } from "./exact-process.ts";
 import { writeError, writeOut } from "./print/output.ts";
 import { endWhenUncaught } from "./print/uncaught.ts";
 import { takeSignals } from "./signals.ts";
@@ -16,7 +17,7 @@ const clock = new NodeClock();
 const logger = new ConsoleLogger(writeError, () => clock.wallNow());
 const environment = { fileSystem: new NodeFileSystem({ log: logger }), clock, logger, resolve };
 
-void runEtcdutl(process.argv.slice(2), { environment, stdout: writeOut, stderr: writeError }).then((status) => {
+void runEtcdutl(processArguments(), { environment, stdout: writeOut, stderr: writeError }).then((status) => {
   process.exitCode = status;
 });
 

@@ -1,9 +1,12 @@
 /** etcdutl on snapshots of our own server: restored members serve what was saved, damage is refused. The original is compared in test/real. */
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { copyFile, mkdir, mkdtemp, open, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { EtcdClient } from "../../client/index.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
@@ -64,6 +67,14 @@ test("a database that stays locked is refused after --timeout", async () => {
     for (const timeout of ["10ms", "-1s"])
       assert.deepEqual(await etcdutl(...command, `--timeout=${timeout}`), { code: 2, stdout: "", stderr });
   await other.close();
+});
+
+test("paths that are not UTF-8 keep their bytes", { skip: process.platform !== "linux" && "needs /proc" }, async () => {
+  const main = fileURLToPath(new URL("../etcdutl.ts", import.meta.url));
+  // Node cannot pass such arguments on.
+  const script = `name="$1/$(printf '\\377')"; shift; cp "\${name%/*}/snapshot.db" "$name.db" &&
+    "$@" snapshot restore "$name.db" --data-dir "$name" && "$@" defrag --data-dir "$name" && test -f "$name/member/snap/db"`;
+  await promisify(execFile)("sh", ["-c", script, "sh", folder, process.execPath, "--import", "tsx", main]);
 });
 
 test("status and hashkv tell what the server told, and leave the file as it is", async () => {

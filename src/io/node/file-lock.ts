@@ -13,10 +13,12 @@ import { randomBytes } from "node:crypto";
 import { link, readFile, readlink, rename, unlink, writeFile } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import { basename, dirname, join } from "node:path";
+import { hasRawBytes, rawText } from "../../base/raw-text.ts";
 import { FileError, type LockOptions } from "../file-system.ts";
 import type { Logger } from "../logger.ts";
 import { type ProgramEnd, type ProgramThread, runOnDescriptor } from "./descriptor-program.ts";
 import { codeOf, fileError } from "./file-error.ts";
+import { systemPath } from "./system-path.ts";
 
 export interface LockTarget extends Required<Pick<LockOptions, "flockOnly">> {
   readonly fd: number;
@@ -93,7 +95,7 @@ async function flock(program: string, { fd, thread, next }: LockTarget): Promise
 /** Gives back a lock file that {@link takeLock} took. The descriptor must still be open. */
 export async function releaseLock(target: Pick<LockTarget, "fd" | "path" | "inode">, held: LockFile): Promise<void> {
   const lockFile = await lockFilePath(target);
-  await succeeds(() => unlink(lockFile), "ENOENT", lockFile);
+  await succeeds(() => unlink(systemPath(lockFile)), "ENOENT", lockFile);
   held.socket?.close();
   await removeSocket(lockFile, held.socketName);
 }
@@ -102,7 +104,7 @@ export async function releaseLock(target: Pick<LockTarget, "fd" | "path" | "inod
 async function lockFilePath(target: Pick<LockTarget, "fd" | "path" | "inode">): Promise<string> {
   let path = target.path;
   try {
-    path = await readlink(`/proc/self/fd/${target.fd}`);
+    path = rawText(await readlink(`/proc/self/fd/${target.fd}`, "buffer"));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error; // no /proc on this system
   }
@@ -139,7 +141,7 @@ async function takeLockFile(lockFile: string): Promise<LockFile | undefined> {
     await writeSmall(mine, `${process.pid} ${await processStart(process.pid)} ${socketName}\n`);
     for (;;) {
       // link() fails when the name exists and the content is complete at once: no reader sees a half-written owner.
-      isTaken = await succeeds(() => link(mine, lockFile), "EEXIST", lockFile);
+      isTaken = await succeeds(() => link(systemPath(mine), systemPath(lockFile)), "EEXIST", lockFile);
       if (isTaken) return { socket, socketName };
       const owner = await readSmall(lockFile);
       if (owner === undefined) continue;
@@ -151,20 +153,21 @@ async function takeLockFile(lockFile: string): Promise<LockFile | undefined> {
       if (!isGone && start !== undefined && (await processStart(Number(pid))) === start) return undefined;
       // The owner is dead. Move its file away, and look again at what was moved: somebody else may have been faster.
       const stale = `${mine}.stale`;
-      if (!(await succeeds(() => rename(lockFile, stale), "ENOENT", lockFile))) continue;
+      if (!(await succeeds(() => rename(systemPath(lockFile), systemPath(stale)), "ENOENT", lockFile))) continue;
       const moved = await readSmall(stale);
-      if (moved !== undefined && moved !== owner) await succeeds(() => link(stale, lockFile), "EEXIST", lockFile);
+      if (moved !== undefined && moved !== owner)
+        await succeeds(() => link(systemPath(stale), systemPath(lockFile)), "EEXIST", lockFile);
       else if (ownerSocket !== undefined) await removeSocket(lockFile, ownerSocket);
-      await unlink(stale);
+      await unlink(systemPath(stale));
     }
   } finally {
     if (!isTaken) socket?.close();
-    await succeeds(() => unlink(mine), "ENOENT", mine);
+    await succeeds(() => unlink(systemPath(mine)), "ENOENT", mine);
   }
 }
 
 function canBeSocket(path: string): boolean {
-  return Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX;
+  return !hasRawBytes(path) && Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX;
 }
 
 /** Undefined where the file system has no sockets or the path is too long for one: then ids have to do. */
@@ -196,7 +199,7 @@ function answers(path: string): Promise<boolean | undefined> {
 /** Closing a socket removes it, but not when its folder has another name by now, and not after a crash. */
 async function removeSocket(lockFile: string, name: string): Promise<void> {
   const path = join(dirname(lockFile), name);
-  await succeeds(() => unlink(path), "ENOENT", path);
+  await succeeds(() => unlink(systemPath(path)), "ENOENT", path);
 }
 
 /** Start time of a process in clock ticks since boot (field 22 of its stat line); {@link UNKNOWN_START} without /proc; undefined when there is no such process. */
@@ -218,7 +221,7 @@ async function processStart(pid: number): Promise<string | undefined> {
 
 async function readSmall(path: string): Promise<string | undefined> {
   try {
-    return await readFile(path, "latin1");
+    return await readFile(systemPath(path), "latin1");
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "ENOENT" || code === "ESRCH") return undefined;
@@ -228,7 +231,7 @@ async function readSmall(path: string): Promise<string | undefined> {
 
 async function writeSmall(path: string, text: string): Promise<void> {
   try {
-    await writeFile(path, text, { mode: 0o600 });
+    await writeFile(systemPath(path), text, { mode: 0o600 });
   } catch (error) {
     throw fileError("lock", path, error as NodeJS.ErrnoException);
   }

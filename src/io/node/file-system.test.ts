@@ -32,6 +32,20 @@ const hasFlock = spawnSync("flock", ["--version"]).error === undefined;
 const failsWith = (code: string) => (error: unknown) => error instanceof FileError && error.code === code;
 
 describe("NodeFileSystem", () => {
+  it("takes raw bytes in paths, also for a lock file", {
+    skip: process.platform !== "linux" && "refused",
+  }, async () => {
+    const withoutFlock = new NodeFileSystem({ flockProgram: null });
+    await withoutFlock.makeDirectory(path("raw\udcff"));
+    assert.ok(existsSync(Buffer.concat([Buffer.from(path("raw")), Uint8Array.of(0xff)])));
+    const file = await withoutFlock.open(path("raw\udcff/db"), "create");
+    const again = await withoutFlock.open(path("raw\udcff/db"), "write");
+    assert.deepEqual([await file.lock(), await again.lock()], [true, false]);
+    await again.close();
+    await file.close();
+    assert.deepEqual(await withoutFlock.list(path("raw\udcff")), ["db"]);
+  });
+
   it("opens by mode: read and create refuse, write keeps, truncate empties", async () => {
     await assert.rejects(fileSystem.open(path("modes"), "read"), failsWith("ENOENT"));
     const created = await fileSystem.open(path("modes"), "create");

@@ -8,6 +8,7 @@ import { AlignedMemory } from "./aligned-memory.ts";
 import { ProgramThread } from "./descriptor-program.ts";
 import { type FileEnvironment, NodeFile } from "./file.ts";
 import { fileError, isAbsent } from "./file-error.ts";
+import { systemPath } from "./system-path.ts";
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
@@ -40,7 +41,7 @@ export class NodeFileSystem implements FileSystem {
 
   open(path: string, mode: OpenMode): Promise<File> {
     return new Promise((resolve, reject) => {
-      fs.open(path, OPEN_FLAGS[mode], FILE_MODE, (error, fd) =>
+      fs.open(systemPath(path), OPEN_FLAGS[mode], FILE_MODE, (error, fd) =>
         error ? reject(fileError("open", path, error)) : resolve(new NodeFile(path, fd, this.#environment)),
       );
     });
@@ -48,7 +49,7 @@ export class NodeFileSystem implements FileSystem {
 
   list(path: string): Promise<string[]> {
     return new Promise((resolve, reject) => {
-      fs.readdir(path, (error, names) =>
+      fs.readdir(systemPath(path), (error, names) =>
         // Code units, not the locale: the order that Go's sort.Strings gives for these names.
         error ? reject(fileError("list", path, error)) : resolve(names.sort()),
       );
@@ -57,7 +58,7 @@ export class NodeFileSystem implements FileSystem {
 
   stat(path: string): Promise<FileStat | undefined> {
     return new Promise((resolve, reject) => {
-      fs.stat(path, (error, stat) => {
+      fs.stat(systemPath(path), (error, stat) => {
         if (!error)
           resolve({
             size: stat.size,
@@ -77,7 +78,7 @@ export class NodeFileSystem implements FileSystem {
     if (above?.isDirectory === false) throw new FileError("mkdir", parent, "ENOTDIR");
     if (parent !== path && above === undefined) await this.makeDirectory(parent);
     await new Promise<void>((resolve, reject) => {
-      fs.mkdir(path, { mode: DIRECTORY_MODE }, (error) => {
+      fs.mkdir(systemPath(path), { mode: DIRECTORY_MODE }, (error) => {
         if (!error) resolve();
         else if (error.code !== "EEXIST") reject(fileError("mkdir", path, error));
         else
@@ -91,30 +92,31 @@ export class NodeFileSystem implements FileSystem {
 
   rename(from: string, to: string): Promise<void> {
     return new Promise((resolve, reject) => {
-      fs.rename(from, to, (error) => (error ? reject(fileError("rename", from, error)) : resolve()));
+      fs.rename(systemPath(from), systemPath(to), (error) =>
+        error ? reject(fileError("rename", from, error)) : resolve(),
+      );
     });
   }
 
   remove(path: string): Promise<void> {
     return new Promise((resolve, reject) => {
-      fs.unlink(path, (error) =>
+      fs.unlink(systemPath(path), (error) =>
         error && error.code !== "ENOENT" ? reject(fileError("remove", path, error)) : resolve(),
       );
     });
   }
 
-  /** Also of a folder whose name is not UTF-8. */
-  syncDirectory(path: string | Buffer): Promise<void> {
+  syncDirectory(path: string): Promise<void> {
     return new Promise((resolve, reject) => {
-      fs.open(path, constants.O_RDONLY, (openError, fd) => {
+      fs.open(systemPath(path), constants.O_RDONLY, (openError, fd) => {
         // A folder that others keep to themselves, with ours below it.
         if (openError?.code === "EACCES") return resolve();
-        if (openError) return reject(fileError("syncDirectory", String(path), openError));
+        if (openError) return reject(fileError("syncDirectory", path, openError));
         fs.fsync(fd, (syncError) => {
           fs.close(fd, (closeError) => {
             // EINVAL: such file systems have nothing to sync (a read-only root of squashfs).
             const error = syncError?.code === "EINVAL" ? closeError : (syncError ?? closeError);
-            if (error) reject(fileError("syncDirectory", String(path), error));
+            if (error) reject(fileError("syncDirectory", path, error));
             else resolve();
           });
         });

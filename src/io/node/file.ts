@@ -15,6 +15,7 @@ import { DurableWrites } from "./durable-writes.ts";
 import { codeOf, fileError, isAbsent } from "./file-error.ts";
 import { type HeldLock, type LockTarget, releaseLock, takeLock } from "./file-lock.ts";
 import { freeBytes, mayFit } from "./free-space.ts";
+import { systemPath } from "./system-path.ts";
 import { writeAll } from "./write-all.ts";
 
 /** What the files of one file system share. */
@@ -145,7 +146,7 @@ export class NodeFile implements File {
       );
     });
     return new Promise((resolve, reject) => {
-      fs.stat(this.path, { bigint: true }, (error, named) => {
+      fs.stat(systemPath(this.path), { bigint: true }, (error, named) => {
         if (!error) resolve(named.dev === own.dev && named.ino === own.ino);
         else if (isAbsent(error)) resolve(false);
         else reject(fileError("stat", this.path, error));

@@ -1,10 +1,11 @@
 /** What the file system of a path says of its room (statfs(2)). */
 import { type StatsFs, statfs } from "node:fs";
 import { fileError } from "./file-error.ts";
+import { systemPath } from "./system-path.ts";
 
 function statOf(path: string): Promise<StatsFs> {
   return new Promise((resolve, reject) => {
-    statfs(path, (error, stat) => (error ? reject(fileError("statfs", path, error)) : resolve(stat)));
+    statfs(systemPath(path), (error, stat) => (error ? reject(fileError("statfs", path, error)) : resolve(stat)));
   });
 }
 

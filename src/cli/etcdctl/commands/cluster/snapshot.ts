@@ -5,10 +5,10 @@
 import { constants } from "node:fs";
 import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
-import { rawBytes } from "../../../../base/raw-text.ts";
 import { runOnDescriptor } from "../../../../io/node/descriptor-program.ts";
 import { fileErrorText } from "../../../../io/node/file-error.ts";
 import { NodeFileSystem } from "../../../../io/node/file-system.ts";
+import { systemPath } from "../../../../io/node/system-path.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";
@@ -49,11 +49,6 @@ export async function runSnapshotSave(invocation: Invocation): Promise<void> {
   if (version !== "") writeOut(`Server version ${version}\n`);
 }
 
-/** The path for the system: names of files are bytes. */
-function named(path: string): Buffer {
-  return Buffer.from(rawBytes(path));
-}
-
 /** Go says of a directory in the way that it exists. */
 function renameErrorText(error: unknown): string {
   return (error as NodeJS.ErrnoException).code === "EISDIR" ? "file exists" : fileErrorText(error);
@@ -64,7 +59,7 @@ function renameErrorText(error: unknown): string {
  * (/dev/null likewise).
  */
 async function refuseDevice(path: string): Promise<void> {
-  const found = await stat(named(path)).catch(() => undefined);
+  const found = await stat(systemPath(path)).catch(() => undefined);
   const isPlain = found === undefined || found.isFile() || found.isDirectory();
   if (!isPlain || dirname(resolve(path)) === "/dev")
     throw refusal(`could not save to ${path}: not a regular file, and the snapshot would take its place`);
@@ -83,14 +78,14 @@ async function save(connection: Connection, path: string, deadline: Deadline): P
       throw refusal(`could not fsync snapshot: ${fileErrorText(error)}`);
     };
     await file.sync().catch(unsynced);
-    await rename(named(partPath), named(path)).catch((error: unknown) => {
+    await rename(systemPath(partPath), systemPath(path)).catch((error: unknown) => {
       throw refusal(`could not rename ${partPath} to ${path} (rename ${partPath} ${path}: ${renameErrorText(error)})`);
     });
-    await new NodeFileSystem().syncDirectory(named(dirname(path))).catch(unsynced);
+    await new NodeFileSystem().syncDirectory(dirname(path)).catch(unsynced);
     return download.version;
   } catch (error) {
     // The reason why it failed matters more, and the next one writes over what stays.
-    await rm(named(partPath), { force: true, recursive: true }).catch(() => undefined);
+    await rm(systemPath(partPath), { force: true, recursive: true }).catch(() => undefined);
     throw error;
   } finally {
     // Last of all: with it the lock ends, and the name may be somebody else's.
@@ -107,14 +102,14 @@ async function openPart(path: string): Promise<FileHandle> {
     throw refusal(`could not open ${path} (open ${path}: ${fileErrorText(error)})`);
   };
   for (;;) {
-    const file = await open(named(path), constants.O_WRONLY | constants.O_CREAT, 0o600).catch(unopened);
+    const file = await open(systemPath(path), constants.O_WRONLY | constants.O_CREAT, 0o600).catch(unopened);
     const end = await runOnDescriptor("flock", ["-xn", "3"], file.fd);
     if (end.kind === "exit" && end.status === 1) {
       await file.close();
       throw refusal(`could not open ${path}: another snapshot is being saved to it`);
     }
     const { ino, size } = await file.stat().catch(unopened);
-    const found = await stat(named(path)).catch(() => undefined);
+    const found = await stat(systemPath(path)).catch(() => undefined);
     if (found?.ino === ino) {
       if (size > 0) await file.truncate().catch(unopened);
       return file;
