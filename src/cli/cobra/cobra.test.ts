@@ -66,6 +66,15 @@ describe("runProgram()", () => {
           },
         ],
       },
+      {
+        use: "mend",
+        short: "Mends",
+        flags: [
+          { name: "dir", kind: "string", default: "", usage: "", required: true, isDirectory: true },
+          { name: "form", shorthand: "f", kind: "string", default: "", usage: "", choices: ["json", "table"] },
+        ],
+        run: () => undefined,
+      },
       { use: "lock <name>", short: "Locks", run: () => Promise.reject(new CommandExit(9, "no")) },
     ],
   };
@@ -105,6 +114,33 @@ describe("runProgram()", () => {
     );
     const refused = await run("lease", "grant", "--nope");
     assert.match(refused.err, /^Error: unknown flag: --nope\nUsage:\n {2}prog lease grant <ttl> \[flags\]\n/);
+  });
+
+  it("takes the word behind --help for its value while it looks for the command", async () => {
+    assert.match((await run("lease", "-h", "grant")).out, /^Leases\n/);
+    assert.match((await run("--help", "lease", "grant")).err, /^Error: unknown command "grant" for "prog"/);
+  });
+
+  it("measures a misspelling in bytes, and quotes an unknown topic as Go does", async () => {
+    assert.doesNotMatch((await run("lea😀")).err, /Did you mean/);
+    assert.match((await run("help", "a`b", "c")).err, /^Unknown help topic \["a`b" `c`\]\n/);
+  });
+
+  it("completes by what the line holds already", async () => {
+    const cases: [line: string, out: string][] = [
+      ["--where=there __completeNoDesc le", "lease :4"],
+      ["__completeNoDesc mend ", "--dir :0"],
+      ["__completeNoDesc mend --dir ", ":16"],
+      ["__completeNoDesc mend --dir=x -f json --", "--where --help :4"],
+      ["__completeNoDesc mend -f=j", "json :0"],
+      ["__completeNoDesc lease nope ", ":0"],
+      ["__completeNoDesc lease -h ", ":4"],
+      ["__completeNoDesc lock -- -", ":0"],
+      ["__completeNoDesc --nope ", ":0"],
+      ["__completeNoDesc --nope=", ":0"],
+    ];
+    for (const [line, out] of cases)
+      assert.equal((await run(...line.split(" "))).out, `${out.replaceAll(" ", "\n")}\n`, line);
   });
 
   it("completes names for shells", async () => {

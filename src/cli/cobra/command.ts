@@ -3,6 +3,7 @@
  * where the program allows it), its flags are its own, its persistent ones and those of its parents.
  * Source of behaviour: cobra 1.10.2 (command.go, args.go).
  */
+import { latin1, utf8 } from "../../base/bytes.ts";
 import { goQuote } from "../../base/go-quote.ts";
 import { Flag, FlagSet, type FlagSpec } from "./flag-set.ts";
 
@@ -43,7 +44,7 @@ export interface CommandSpec {
 export interface ProgramSpec extends CommandSpec {
   readonly prefixMatching?: boolean;
   readonly helpGroup?: string;
-  /** Hides `-h, --help` in the root's own usage. */
+  /** The root declares `-h, --help` itself, and hides it in its usage. */
   readonly hideRootHelpFlag?: boolean;
   /** Help is the usage alone, without the description (etcdutl). */
   readonly helpIsUsage?: boolean;
@@ -105,6 +106,11 @@ export class Command {
     return this.parent !== undefined && this.parent.parent === undefined && this.name === "help";
   }
 
+  /** Else cobra adds `--help` only once the command is found. */
+  get declaresHelpFlag(): boolean {
+    return this.parent === undefined && this.program.hideRootHelpFlag === true;
+  }
+
   /** Whether help lists it and a misspelled name may suggest it. */
   get available(): boolean {
     if (this.spec.hidden === true || this.isHelp) return false;
@@ -116,14 +122,13 @@ export class Command {
     if (this.#flags === undefined) {
       const set = new FlagSet([...this.#own, ...this.#persistent]);
       for (let at = this.parent; at !== undefined; at = at.parent) for (const flag of at.#persistent) set.add(flag);
-      const hidden = this.parent === undefined && this.program.hideRootHelpFlag === true;
       this.#help = new Flag({
         name: "help",
         shorthand: "h",
         kind: "bool",
         default: "false",
         usage: `help for ${this.name}`,
-        hidden,
+        hidden: this.declaresHelpFlag,
       });
       set.add(this.#help);
       this.#flags = set;
@@ -162,9 +167,9 @@ export class Command {
 
   /** Walks down by the words of the command line. */
   find(args: readonly string[]): FoundCommand {
-    const word = this.#words(args)[0];
+    const { word, rest } = this.firstWord(args);
     const child = word === undefined ? undefined : this.#child(word);
-    if (child !== undefined) return child.find(this.#without(args, word!));
+    if (child !== undefined) return child.find(rest);
     let refusal: string | undefined;
     if (
       this.spec.checkArgs === undefined &&
@@ -178,7 +183,8 @@ export class Command {
 
   /** A block that offers names near to the typed one, or nothing. */
   suggestions(typed: string): string {
-    const lower = typed.toLowerCase();
+    // Distances are in bytes.
+    const lower = latin1(utf8(typed.toLowerCase()));
     const inOrder = (this.spec.commands ?? []).flatMap(({ use }) =>
       this.commands.filter((child) => child.spec.use === use),
     );
@@ -204,32 +210,21 @@ export class Command {
     return matches.length === 1 ? matches[0] : undefined;
   }
 
-  /** The arguments that are not flags or values of flags. */
-  #words(args: readonly string[]): string[] {
-    const words: string[] = [];
-    for (let i = 0; i < args.length; i++) {
+  /** The first argument that is not a flag or the value of one, and all others. */
+  firstWord(args: readonly string[]): { word: string | undefined; rest: readonly string[] } {
+    for (let i = 0; i < args.length && args[i] !== "--"; i++) {
       const arg = args[i]!;
-      if (arg === "--") break;
-      if (this.#takesNext(arg)) {
-        if (i + 1 >= args.length) break;
-        i++;
-      } else if (arg !== "" && !arg.startsWith("-")) words.push(arg);
-    }
-    return words;
-  }
-
-  #without(args: readonly string[], word: string): readonly string[] {
-    for (let i = 0; i < args.length; i++) {
-      const arg = args[i]!;
-      if (arg === "--") break;
       if (this.#takesNext(arg)) i++;
-      else if (arg === word) return [...args.slice(0, i), ...args.slice(i + 1)];
+      else if (arg !== "" && !arg.startsWith("-"))
+        return { word: arg, rest: [...args.slice(0, i), ...args.slice(i + 1)] };
     }
-    return args;
+    return { word: undefined, rest: args };
   }
 
+  /** So does a flag that is not known. */
   #takesNext(arg: string): boolean {
     if (arg.includes("=")) return false;
+    if (arg === "--help" || arg === "-h") return !this.declaresHelpFlag;
     if (arg.startsWith("--")) return this.flags().lookup(arg.slice(2))?.spec.kind !== "bool";
     return arg.startsWith("-") && arg.length === 2 && this.flags().lookupShorthand(arg[1]!)?.spec.kind !== "bool";
   }

@@ -6,63 +6,123 @@ import type { Command } from "./command.ts";
 import type { Flag } from "./flag-set.ts";
 import type { ProgramOutput } from "./program-output.ts";
 
-const Directive = { Default: 0, NoSpace: 2, NoFileComp: 4 } as const;
+const DIRECTIVE_BITS = { Default: 0, NoFileComp: 4, FilterDirs: 16 } as const;
+
+type Candidate = readonly [word: string, description?: string];
+
+interface Completion {
+  readonly directive: keyof typeof DIRECTIVE_BITS;
+  readonly candidates?: readonly Candidate[];
+  /** Why the line cannot be completed. */
+  readonly refusal?: string;
+}
 
 /** Writes the candidates for the last of `args`, the word at the cursor. */
 export function complete(root: Command, args: readonly string[], describe: boolean, output: ProgramOutput): void {
-  const typed = args.at(-1) ?? "";
-  const found = root.find(args.slice(0, -1));
-  if (found.refusal !== undefined) {
-    output.stdout(`:${Directive.Default}\n`);
-    output.stderr(`[Debug] [Error] unable to find a command for arguments: [${args.slice(0, -1).join(" ")}]\n`);
-    output.stderr("Completion ended with directive: ShellCompDirectiveDefault\n");
-    return;
-  }
-  const { command } = found;
-  const candidates: string[] = [];
-  const offer = (name: string, description: string): void => {
-    if (name.startsWith(typed)) candidates.push(describe && description !== "" ? `${name}\t${description}` : name);
-  };
-  let directive: number = Directive.Default;
-  const previous = args.at(-2) ?? "";
-  const open = openFlag(command, previous);
-  const inline = /^--([^=]+)=(.*)$/.exec(typed);
-  const valueFlag = open ?? (inline === null ? undefined : command.flags().lookup(inline[1]!));
-  if (valueFlag !== undefined) {
-    const start = open === undefined ? inline![2]! : typed;
-    for (const choice of valueFlag.spec.choices ?? []) if (choice.startsWith(start)) candidates.push(choice);
-  } else if (typed.startsWith("-")) {
-    offerFlags(command, offer);
-    directive = Directive.NoFileComp;
-  } else {
-    // Behind `help` stand the words of the command that it explains.
-    const named = command.isHelp ? root.find(found.args) : found;
-    const children = named.refusal === undefined ? named.command.commands : [];
-    for (const child of children) if (child.available || child.isHelp) offer(child.name, child.spec.short);
-    for (const word of command.spec.validArgs ?? []) offer(word, "");
-    if (command.isHelp || children.length > 0 || command.spec.validArgs !== undefined) directive = Directive.NoFileComp;
-  }
-  output.stdout(`${candidates.map((line) => `${line}\n`).join("")}:${directive}\n`);
-  const name = directive === Directive.Default ? "ShellCompDirectiveDefault" : "ShellCompDirectiveNoFileComp";
-  output.stderr(`Completion ended with directive: ${name}\n`);
+  const { directive, candidates = [], refusal } = completionOf(root, args.slice(0, -1), args.at(-1) ?? "");
+  const lines = candidates.map(([word, text = ""]) => (describe && text !== "" ? `${word}\t${text}\n` : `${word}\n`));
+  if (refusal !== undefined) output.stderr(`[Debug] [Error] ${refusal}\n`);
+  output.stdout(`${lines.join("")}:${DIRECTIVE_BITS[directive]}\n`);
+  output.stderr(`Completion ended with directive: ShellCompDirective${directive}\n`);
 }
 
-/** Those that must be given come alone; else the parents' flags, then the command's own. */
-function offerFlags(command: Command, offer: (name: string, description: string) => void): void {
-  const missing = new Set(command.missingFlags());
-  const groups = [command.inheritedFlags(), command.localFlags()].map((flags) => flags.sorted());
-  for (const { spec, changed } of groups.flat()) {
-    if (spec.hidden === true || (changed && spec.kind !== "stringSlice")) continue;
-    if (missing.size > 0 && !missing.has(spec.name)) continue;
-    offer(`--${spec.name}`, spec.usage);
-    if (spec.shorthand !== undefined) offer(`-${spec.shorthand}`, spec.usage);
-  }
-}
-
-/** The flag that waits for its value after this argument. */
-function openFlag(command: Command, arg: string): Flag | undefined {
-  if (!arg.startsWith("-") || arg.includes("=")) return undefined;
+function completionOf(root: Command, before: readonly string[], typed: string): Completion {
+  const { command, args, refusal } = root.find(before);
+  if (refusal !== undefined) return refused(`unable to find a command for arguments: [${before.join(" ")}]`);
   const flags = command.flags();
-  const flag = arg.startsWith("--") ? flags.lookup(arg.slice(2)) : flags.lookupShorthand(arg.slice(-1));
-  return flag === undefined || flag.spec.kind === "bool" ? undefined : flag;
+  const value = valueAtCursor(command, args.at(-1) ?? "", typed);
+  const given = value?.flag !== undefined && !value.isJoined ? args.slice(0, -1) : args;
+  const parsed = flags.parse(given);
+  if (!parsed.ok) return refused(`Error while parsing flags from args [${given.join(" ")}]: ${parsed.reason}`);
+  // Behind `--`, another one is a word.
+  const further = flags.parse([...given, "--"]);
+  const takesFlags = further.ok && further.args.length === parsed.args.length;
+  if (takesFlags && value !== undefined && value.flag === undefined)
+    return refused(`Subcommand '${command.name}' does not support flag '${value.name}'`);
+  if (flags.lookup("help")!.changed && !command.declaresHelpFlag) return { directive: "NoFileComp" };
+  if (value?.flag !== undefined) return takesFlags ? valuesOf(value.flag, value.start) : { directive: "Default" };
+  return takesFlags && typed.startsWith("-") ? flagsOf(command, typed) : wordsOf(command, parsed.args, typed);
+}
+
+function refused(refusal: string): Completion {
+  return { directive: "Default", refusal };
+}
+
+/** The flag whose value is being typed: behind `=`, or as a word of its own. No `flag`: the command has none of that name. */
+function valueAtCursor(
+  command: Command,
+  previous: string,
+  typed: string,
+): { name: string; flag: Flag | undefined; start: string; isJoined: boolean } | undefined {
+  const isJoined = typed.startsWith("-");
+  // Of joined shorthands, the last one takes the value.
+  const match = isJoined
+    ? /^(?:--([^=]+)|-[^=]*([^=-]))=(.*)$/s.exec(typed)
+    : /^(?:--([^=]+)|-[^=]*([^=-]))$/.exec(previous);
+  if (match === null) return undefined;
+  const name = match[1] ?? match[2]!;
+  const flag = name.length === 1 ? command.flags().lookupShorthand(name) : command.flags().lookup(name);
+  return !isJoined && flag?.spec.kind === "bool" ? undefined : { name, flag, start: match[3] ?? typed, isJoined };
+}
+
+function valuesOf({ spec }: Flag, start: string): Completion {
+  if (spec.isDirectory === true) return { directive: "FilterDirs" };
+  // DIVERGES: cobra gives all, and its scripts choose.
+  return {
+    directive: "Default",
+    candidates: beginning(
+      start,
+      (spec.choices ?? []).map((choice) => [choice]),
+    ),
+  };
+}
+
+/** Those that must be given come alone. */
+function flagsOf(command: Command, typed: string): Completion {
+  const required = flagNames(command, typed, isMissing);
+  const mayCome = ({ spec, changed }: Flag): boolean => !changed || spec.kind === "stringSlice";
+  return { directive: "NoFileComp", candidates: required.length > 0 ? required : flagNames(command, typed, mayCome) };
+}
+
+function wordsOf(command: Command, words: readonly string[], typed: string): Completion {
+  if (command.isHelp) {
+    // Behind `help` stand the words of the command that it explains.
+    const named = command.root.find(words);
+    return {
+      directive: "NoFileComp",
+      candidates: named.refusal === undefined ? beginning(typed, commandsOf(named.command)) : [],
+    };
+  }
+  const isFirst = words.length === 0 && !command.flags().lookup("help")!.changed;
+  const names = isFirst
+    ? [...commandsOf(command), ...(command.spec.validArgs ?? []).map((word): Candidate => [word])]
+    : [];
+  return {
+    directive: names.length > 0 ? "NoFileComp" : "Default",
+    candidates: [...beginning(typed, names), ...flagNames(command, typed, isMissing)],
+  };
+}
+
+function commandsOf({ commands }: Command): Candidate[] {
+  return commands.filter((child) => child.available || child.isHelp).map((child) => [child.name, child.spec.short]);
+}
+
+function isMissing({ spec, changed }: Flag): boolean {
+  return spec.required === true && !changed;
+}
+
+/** The parents' flags, then the command's own. */
+function flagNames(command: Command, typed: string, isWanted: (flag: Flag) => boolean): Candidate[] {
+  const names: Candidate[] = [];
+  for (const flag of [...command.inheritedFlags().sorted(), ...command.localFlags().sorted()]) {
+    const { hidden, name, shorthand, usage } = flag.spec;
+    if (hidden === true || !isWanted(flag)) continue;
+    names.push([`--${name}`, usage]);
+    if (shorthand !== undefined) names.push([`-${shorthand}`, usage]);
+  }
+  return beginning(typed, names);
+}
+
+function beginning(start: string, candidates: readonly Candidate[]): Candidate[] {
+  return candidates.filter(([word]) => word.startsWith(start));
 }

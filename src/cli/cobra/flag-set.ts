@@ -31,6 +31,8 @@ export interface FlagSpec {
   readonly required?: boolean;
   /** For completion: values to offer. */
   readonly choices?: readonly string[];
+  /** For completion: the value is a directory. */
+  readonly isDirectory?: boolean;
 }
 
 export type FlagValue = boolean | string | bigint | readonly string[];

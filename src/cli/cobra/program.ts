@@ -2,6 +2,7 @@
  * Runs a program built from a {@link ProgramSpec}: finds the command, parses its flags, shows help or a refusal, calls it, and gives the exit
  * code. Source of behaviour: cobra 1.10.2 (Command.ExecuteC), etcd pkg/cobrautl (exit codes).
  */
+import { goQuote } from "../../base/go-quote.ts";
 import { Command, type CommandSpec, type Invocation, type ProgramSpec } from "./command.ts";
 import type { ProgramOutput } from "./program-output.ts";
 import { helpText, usageText } from "./usage-text.ts";
@@ -38,9 +39,11 @@ export class CommandExit extends Error {
 export async function runProgram(spec: ProgramSpec, args: readonly string[], output: ProgramOutput): Promise<number> {
   const program: ProgramSpec = { ...spec, commands: [...(spec.commands ?? []), helpCommand(spec, output)] };
   const root = new Command(program, program, undefined);
-  if (args[0] === "__complete" || args[0] === "__completeNoDesc") {
+  // Flags come before it where the shell calls a wrapper that adds them.
+  const { word, rest } = root.firstWord(args);
+  if (word === "__complete" || word === "__completeNoDesc") {
     const { complete } = await import("./completion.ts");
-    complete(root, args.slice(1), args[0] === "__complete", output);
+    complete(root, rest, word === "__complete", output);
     return ExitCode.Success;
   }
   const found = root.find(args);
@@ -96,7 +99,12 @@ function helpCommand(program: ProgramSpec, output: ProgramOutput): CommandSpec {
         writeHelp(found.command, output);
         return;
       }
-      output.stderr(`Unknown help topic [${args.map((arg) => `\`${arg}\``).join(" ")}]\n${usageText(command.root)}`);
+      output.stderr(`Unknown help topic [${args.map(backQuoted).join(" ")}]\n${usageText(command.root)}`);
     },
   };
+}
+
+/** Go's `%#q`. */
+function backQuoted(text: string): string {
+  return /^(?:[\t -_a-~]|[^\p{ASCII}\p{Cs}\ufeff])*$/u.test(text) ? `\`${text}\`` : goQuote(text);
 }

@@ -69,6 +69,7 @@ function defragCommand({ environment }: CommandSurroundings): CommandSpec {
         kind: "string",
         default: "",
         usage: "Required. Defragments a data directory not in use by etcd.",
+        isDirectory: true,
         required: true,
       },
     ],
@@ -133,12 +134,13 @@ function restoreCommand({ environment }: CommandSurroundings): CommandSpec {
     use: "restore <filename> --data-dir {output dir} [options]",
     short: "Restores an etcd member snapshot to an etcd directory",
     flags: [
-      { name: "data-dir", kind: "string", default: "", usage: "Path to the output data directory" },
+      { name: "data-dir", kind: "string", default: "", usage: "Path to the output data directory", isDirectory: true },
       {
         name: "wal-dir",
         kind: "string",
         default: "",
         usage: "Path to the WAL directory (use --data-dir if none given)",
+        isDirectory: true,
       },
       {
         name: "initial-cluster",
@@ -249,7 +251,14 @@ function migrateCommand({ environment }: CommandSurroundings): CommandSpec {
     use: "migrate",
     short: "Migrates schema of etcd data dir files to make them compatible with different etcd version",
     flags: [
-      { name: "data-dir", kind: "string", default: "", usage: "Path to the etcd data dir", required: true },
+      {
+        name: "data-dir",
+        kind: "string",
+        default: "",
+        usage: "Path to the etcd data dir",
+        isDirectory: true,
+        required: true,
+      },
       {
         name: "target-version",
         kind: "string",
