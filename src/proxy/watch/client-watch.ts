@@ -95,10 +95,12 @@ export class ClientWatch {
     return compactRevision === 0 ? canceled && token !== this.token : this.nextRevision >= compactRevision;
   }
 
-  /** The cluster has forgotten the token of a client that watches already, as a member does when it restarts. */
+  /** The cluster no longer takes the token of a client that watches already: a member has restarted, or it was signed before users or roles changed. */
   needsNewToken({ response }: SharedResponse): boolean {
     const { canceled, cancelReason } = response;
-    return canceled && this.#isCreated && errorOfText(cancelReason).kind === "InvalidAuthToken";
+    if (!canceled || !this.#isCreated) return false;
+    const { kind } = errorOfText(cancelReason);
+    return kind === "InvalidAuthToken" || kind === "AuthOldRevision";
   }
 
   /** Tells the client that it exists, of a watch at the cluster that began earlier. */

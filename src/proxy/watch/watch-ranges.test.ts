@@ -341,13 +341,17 @@ test("a watch that has to begin again and is refused then is ended, not created 
   assert.deepEqual(other.heard, ["@5 created", "@9 canceled denied"]);
 });
 
-test("a client whose token the cluster has forgotten loses its stream, so that it logs in again", () => {
-  const cluster = new Cluster();
-  const client = cluster.client();
-  cluster.watches[0]!.listener.onResponse(created(5));
-  const cancelReason = "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token";
-  cluster.watches[0]!.listener.onResponse(WatchResponse.create({ header: header(5), canceled: true, cancelReason }));
-  assert.deepEqual([client.heard, cluster.refused], [["@5 created"], ["0 etcdserver: invalid auth token"]]);
+test("a client whose token is forgotten, or older than the last change of users, loses its stream, so that it logs in again", () => {
+  for (const cancelReason of [
+    "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token",
+    "rpc error: code = InvalidArgument desc = etcdserver: revision of auth store is old",
+  ]) {
+    const cluster = new Cluster();
+    const client = cluster.client();
+    cluster.watches[0]!.listener.onResponse(created(5));
+    cluster.watches[0]!.listener.onResponse(WatchResponse.create({ header: header(5), canceled: true, cancelReason }));
+    assert.deepEqual([client.heard, cluster.refused], [["@5 created"], ["0 etcdserver: invalid auth token"]]);
+  }
 });
 
 test("a client hears of no progress from before what it has had or asked for: it would resume from there", () => {
