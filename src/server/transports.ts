@@ -65,15 +65,25 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
     limits: { ...limits, connectionsMax, http1RequestTimeoutMs: CLIENT_REQUEST_TIMEOUT_MS },
   };
   const splitHttp = config.listenClientHttpUrls.length > 0;
+  // Where etcd serves HTTP over TLS, gRPC passes through Go's HTTP server too, which counts no pings. Clients are set up accordingly.
+  const withHttp = { http: http.client, upgrade: http.upgrade, allowsTlsPings: true };
   return {
     client: new Transport({
       ...forClients,
       router: running.methods,
       tracer,
-      ...(splitHttp ? {} : { http: http.client, upgrade: http.upgrade, originHeaders: http.originHeaders }),
+      ...(splitHttp ? {} : { ...withHttp, originHeaders: http.originHeaders }),
     }),
-    clientHttp: new Transport({ ...forClients, http: http.client, upgrade: http.upgrade }),
-    metricsHttp: new Transport({ clock, logger, keepalive, limits, clientMemory, http: http.metrics }),
+    clientHttp: new Transport({ ...forClients, ...withHttp }),
+    metricsHttp: new Transport({
+      clock,
+      logger,
+      keepalive,
+      limits,
+      clientMemory,
+      http: http.metrics,
+      allowsTlsPings: true,
+    }),
     peer: new Transport({
       clock,
       logger,

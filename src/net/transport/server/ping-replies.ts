@@ -12,15 +12,16 @@ const PATH_BYTES = 16384;
 
 export class PingReplies {
   readonly #connection: Http2Connection;
-  readonly #police: PingPolice;
+  readonly #police: PingPolice | undefined;
   /** A PING whose acknowledgement can wait. */
   readonly #held: HeldPing;
   /** Bytes that had been sent at the last acknowledgement. */
   #acknowledgedAtBytes: number;
 
-  constructor(connection: Http2Connection, heldPings: HeldPings, keepalive: KeepaliveOptions) {
+  /** Without `keepalive` only a flood is too many, which the connection sees itself. */
+  constructor(connection: Http2Connection, heldPings: HeldPings, keepalive: KeepaliveOptions | undefined) {
     this.#connection = connection;
-    this.#police = new PingPolice(keepalive);
+    this.#police = keepalive === undefined ? undefined : new PingPolice(keepalive);
     this.#held = new HeldPing(heldPings, (opaque) => this.#acknowledge(opaque));
     this.#acknowledgedAtBytes = 0;
   }
@@ -34,7 +35,7 @@ export class PingReplies {
     this.#held.send();
     if (excused && !isHolding && !this.#sentMuch && measuresPath(opaque)) this.#held.hold(opaque.slice());
     else this.#acknowledge(opaque);
-    return this.#police.allows(connection.clock.now(), connection.streams.size, excused);
+    return this.#police?.allows(connection.clock.now(), connection.streams.size, excused) ?? true;
   }
 
   /** Something is about to leave: takes along the acknowledgement that has waited for it. */

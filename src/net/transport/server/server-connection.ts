@@ -60,6 +60,7 @@ export interface ServerConnectionContext {
   readonly replyTurns: TurnBudget;
   readonly inflater: Inflater;
   readonly keepalive: KeepaliveOptions;
+  readonly allowsTlsPings: boolean;
   /** What the server sends first on every connection. */
   readonly preface: Uint8Array;
   /** Names of services that have methods in the router. */
@@ -111,7 +112,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.okTrailers = new PreparedBlock(["grpc-status", "0", "grpc-message", ""], context.replyBlocks);
     this.#context = context;
     this.#heads = new HeadCache(context.heads, context.makeHead);
-    this.#pings = new PingReplies(this, context.heldPings, context.keepalive);
+    const isPoliced = info.tls === undefined || !context.allowsTlsPings;
+    this.#pings = new PingReplies(this, context.heldPings, isPoliced ? context.keepalive : undefined);
     this.#pinger = new Pinger(clock, this, context.keepalive);
     this.#resets = new FloodBudget(clock, limits.resetBurst, limits.resetsPerSecond);
     this.#onGone = onGone;

@@ -52,6 +52,8 @@ export interface TransportOptions {
   readonly originHeaders?: OriginHeaders | undefined;
   readonly limits?: Partial<TransportLimits> | undefined;
   readonly keepalive?: Partial<KeepaliveOptions> | undefined;
+  /** Clients with TLS may ping more often than `keepalive` says, and without calls. A flood still ends their connection. */
+  readonly allowsTlsPings?: boolean | undefined;
   readonly metrics?: TransportMetrics | undefined;
   /** May be shared with other transports. Default: no bound on all connections together. */
   readonly clientMemory?: ClientMemory | undefined;
@@ -109,6 +111,7 @@ export class Transport {
       replyTurns: new TurnBudget(options.clock),
       inflater: new Inflater(this.#limits.messageBytesMax),
       keepalive: { ...DEFAULT_KEEPALIVE, ...options.keepalive },
+      allowsTlsPings: options.allowsTlsPings ?? false,
       preface: serverPreface(this.#limits),
       services: servicesOf(options.router),
     };
