@@ -52,7 +52,7 @@ export interface ServerConfig {
   readonly maxRequestBytes: number;
   readonly maxConcurrentStreams: number;
   readonly grpcKeepaliveMinTimeMs: number;
-  /** 0 disables. */
+  /** Raised to a second. 0 disables, here or as the timeout. */
   readonly grpcKeepaliveIntervalMs: number;
   readonly grpcKeepaliveTimeoutMs: number;
   readonly socketReusePort: boolean;

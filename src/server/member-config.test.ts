@@ -16,3 +16,10 @@ test("watches are told of progress ten times a second at most, and every ten min
   );
   assert.deepEqual(intervals, [600_000, 600_000, 100, 100, 5000]);
 });
+
+test("silent clients are pinged once a second at most, and not at all without a timeout for their answer", () => {
+  const interval = (grpcKeepaliveIntervalMs: number, grpcKeepaliveTimeoutMs: number): number =>
+    memberConfig({ ...DEFAULT_SERVER_CONFIG, grpcKeepaliveIntervalMs, grpcKeepaliveTimeoutMs }, 1 << 30)
+      .grpcKeepaliveIntervalMs;
+  assert.deepEqual([interval(0, 20), interval(0.00003, 20), interval(5000, 20), interval(5000, 0)], [0, 1000, 5000, 0]);
+});

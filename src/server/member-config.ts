@@ -1,6 +1,7 @@
 /** The settings of a server as its member reads them: the same names, but parsed, judged as a whole, and without zeros that stand for a default. */
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
 import { CONNECTION_TIMEOUT_MS } from "../net/peer/stall-watch.ts";
+import { serverIntervalMs } from "../net/transport/http2/keepalive.ts";
 import { BootstrapError } from "./bootstrap/bootstrap-error.ts";
 import { electionTicks, type ServerConfig, timingRefusal } from "./config.ts";
 import { type MemoryBudget, memoryBudget } from "./memory-budget.ts";
@@ -56,6 +57,7 @@ export function memberConfig(config: ServerConfig, memoryBytes: number): MemberC
     compactionBatchLimit: config.compactionBatchLimit || 1000,
     compactionSleepIntervalMs: config.compactionSleepIntervalMs || 10,
     watchProgressNotifyIntervalMs: progressIntervalMs(config.watchProgressNotifyIntervalMs),
+    grpcKeepaliveIntervalMs: config.grpcKeepaliveTimeoutMs > 0 ? serverIntervalMs(config.grpcKeepaliveIntervalMs) : 0,
     raftReadTimeoutMs: Math.max(config.raftReadTimeoutMs, CONNECTION_TIMEOUT_MS),
     raftWriteTimeoutMs: Math.max(config.raftWriteTimeoutMs, CONNECTION_TIMEOUT_MS),
     keysPerStep: 500,

@@ -80,7 +80,7 @@ const MEMBER_FLAGS: readonly Flag[] = [
   flag("grpc-keepalive-interval", "duration", "2h0m0s", "Time between pings to an idle client (0 sends none).", {
     shown: "2h",
   }),
-  flag("grpc-keepalive-timeout", "duration", "20s", "Wait for the answer to a ping before closing (0 waits on)."),
+  flag("grpc-keepalive-timeout", "duration", "20s", "Wait for the answer to a ping before closing (0 sends none)."),
   flag("socket-reuse-port", "bool", "false", "Set SO_REUSEPORT on listeners."),
   flag("socket-reuse-address", "bool", "false", "Set SO_REUSEADDR on listeners."),
   flag("enable-grpc-gateway", "bool", "true", "Serve the JSON gateway.", BARE),

@@ -9,7 +9,7 @@ import { reasonOf } from "../../base/failure-reason.ts";
 import { splitHostPort } from "../../base/go-address.ts";
 import { goQuote } from "../../base/go-quote.ts";
 import { isSecure, parseGoUrl } from "../../base/go-url.ts";
-import { clientIntervalMs } from "../../net/transport/http2/keepalive.ts";
+import { clientIntervalMs, serverIntervalMs } from "../../net/transport/http2/keepalive.ts";
 import type { ListenAddress } from "../../net/transport/server/incoming-sockets.ts";
 import { bindHost, LISTENING, listenErrorText } from "../../net/transport/socket/bind-host.ts";
 import { listenTarget } from "../../proxy/gateway/tcp-gateway.ts";
@@ -93,7 +93,7 @@ async function serve(flags: FlagSet, surroundings: ProxySurroundings, root: Serv
         listen,
         listenTls,
         keepalive: {
-          intervalMs: flags.durationMs("grpc-keepalive-interval"),
+          intervalMs: serverIntervalMs(flags.durationMs("grpc-keepalive-interval")),
           timeoutMs: flags.durationMs("grpc-keepalive-timeout"),
           minTimeMs: flags.durationMs("grpc-keepalive-min-time"),
         },

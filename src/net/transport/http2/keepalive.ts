@@ -28,6 +28,11 @@ export function clientIntervalMs(givenMs: number): number {
   return givenMs > 0 ? Math.max(10_000, givenMs) : 0;
 }
 
+/** Likewise for a server, whose pings are a second apart at least. */
+export function serverIntervalMs(givenMs: number): number {
+  return givenMs > 0 ? Math.max(1000, givenMs) : 0;
+}
+
 /** What the pinger needs of its connection. */
 export interface KeepaliveTarget {
   /** Set whenever bytes arrived; the pinger clears it. */
