@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import type { LookupOptions } from "node:dns";
 import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { createServer as createSecureServer } from "node:https";
@@ -88,6 +89,33 @@ for (const isStream of [false, true])
       name: "DialError",
       message: "lookup silent.test: i/o timeout",
     });
+  });
+
+for (const isStream of [false, true])
+  it(`from a local address, ${isStream ? "a stream" : "a request"} goes to the peer's address of the same family`, async (t) => {
+    const server = createHttpServer((_, response) => response.end());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const dialer = new NodeDialer({
+      clock: new NodeClock(),
+      dialTimeoutMs: DIAL_TIMEOUT_MS,
+      localAddress: "127.0.0.1",
+    });
+    t.after(() => {
+      dialer.close();
+      server.close();
+    });
+    const both = [
+      { address: "::1", family: 6 },
+      { address: "127.0.0.1", family: 4 },
+    ];
+    t.mock.method(MACHINE_SOURCES, "file", async () => undefined);
+    t.mock.method(MACHINE_SOURCES, "system", async (_: string, { family }: LookupOptions) =>
+      both.filter((found) => !family || found.family === family),
+    );
+    const url = `http://both.test:${(server.address() as AddressInfo).port}/raft`;
+    const dialed = dialer.dial({ method: "GET", url, headers: {}, body: undefined, isStream });
+    assert.equal((await dialed.response).status, 200);
+    dialed.abort("done");
   });
 
 describe("a peer over TLS where one side refuses the other's certificate", () => {

@@ -10,7 +10,7 @@ import {
   type RequestOptions,
 } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest, type RequestOptions as TlsRequestOptions } from "node:https";
-import type { LookupFunction, Socket } from "node:net";
+import { isIP, type LookupFunction, type Socket } from "node:net";
 import { reasonOf } from "../../base/failure-reason.ts";
 import { ipv4Localhost, tlsServerName } from "../../base/go-address.ts";
 import { isSecure, parseGoUrl } from "../../base/go-url.ts";
@@ -30,7 +30,7 @@ import {
   type PeerDialer,
 } from "./dialer.ts";
 import { gatheredBody } from "./gathered-body.ts";
-import { StreamExchange } from "./stream-exchange.ts";
+import { type DialSource, StreamExchange } from "./stream-exchange.ts";
 
 export interface NodeDialerOptions {
   readonly clock: Clock;
@@ -52,6 +52,7 @@ export class NodeDialer implements PeerDialer {
   readonly #options: NodeDialerOptions;
   readonly #plain: HttpAgent;
   readonly #input: InputBuffer;
+  readonly #source: DialSource | undefined;
   #secure: HttpsAgent | undefined;
   #material: DialTls | undefined;
 
@@ -59,6 +60,8 @@ export class NodeDialer implements PeerDialer {
     this.#options = options;
     this.#plain = new HttpAgent({ keepAlive: true, timeout: IDLE_CONNECTION_MS });
     this.#input = new InputBuffer();
+    const { localAddress } = options;
+    this.#source = localAddress === undefined ? undefined : { localAddress, family: isIP(localAddress) };
     this.#secure = undefined;
     this.#material = undefined;
   }
@@ -86,11 +89,10 @@ export class NodeDialer implements PeerDialer {
     if (!parsed.ok || Number(parsed.url.port) > 0xffff) return undefined;
     const { host, hostname, port, path } = parsed.url;
     const fields = Object.entries({ Host: host, ...headers }).map(([name, value]) => `${name}: ${value}\r\n`);
-    const { localAddress } = this.#options;
     const target = {
       host: ipv4Localhost(hostname),
       port: port === "" ? 80 : Number(port),
-      localAddress,
+      source: this.#source,
       head: `${method} ${path === "" ? "/" : path} HTTP/1.1\r\n${fields.join("")}\r\n`,
     };
     return new StreamExchange(target, { ...this.#options, input: this.#input });
@@ -102,7 +104,6 @@ export class NodeDialer implements PeerDialer {
     const { scheme, host, hostname, port, path } = parsed.url;
     const { body, method, headers } = request;
     const known = body instanceof Uint8Array ? { "Content-Length": String(body.length) } : {};
-    const { localAddress } = this.#options;
     const secure = isSecure(parsed.url);
     const options: RequestOptions = {
       method,
@@ -111,7 +112,7 @@ export class NodeDialer implements PeerDialer {
       ...(scheme === "unix" || scheme === "unixs"
         ? { socketPath: host }
         : { host: ipv4Localhost(hostname), port: port === "" ? (secure ? 443 : 80) : port, lookup }),
-      ...(localAddress === undefined ? {} : { localAddress }),
+      ...this.#source,
     };
     // A body in pieces has a connection of its own: as its first request the receiver takes it past node:http.
     const isOwn = body !== undefined && !(body instanceof Uint8Array);

@@ -12,10 +12,16 @@ import { limitConnecting } from "./connect-limits.ts";
 import { DialError, type Dialed, type DialResponse } from "./dialer.ts";
 import { gatheredBody } from "./gathered-body.ts";
 
+/** Where connections come from. With a local address Node tries only the first address of a name: that must be of the same family. */
+export interface DialSource {
+  readonly localAddress: string;
+  readonly family: number;
+}
+
 export interface StreamTarget {
   readonly host: string;
   readonly port: number;
-  readonly localAddress?: string | undefined;
+  readonly source?: DialSource | undefined;
   /** The whole request. */
   readonly head: string;
 }
@@ -60,10 +66,8 @@ export class StreamExchange implements Dialed, DialResponse {
         else this.#onChunk(bytes);
       },
     });
-    const { host, port, localAddress, head } = target;
-    const socket = withHostLookup((lookup) =>
-      connect({ host, port, lookup, noDelay: true, ...(localAddress === undefined ? {} : { localAddress }) }),
-    );
+    const { host, port, source, head } = target;
+    const socket = withHostLookup((lookup) => connect({ host, port, lookup, noDelay: true, ...source }));
     this.#socket = socket;
     limitConnecting(socket, host, { clock, dialTimeoutMs }, (reason) => this.abort(reason));
     socket.on("connect", () => {
