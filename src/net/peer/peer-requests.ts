@@ -39,6 +39,8 @@ export interface FetchedCluster {
 
 const JOIN_TIMEOUT_MS = 10_000;
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
+/** So much of a refusal is logged. */
+const REFUSAL_BYTES_MAX = 200;
 const LEASE_ANSWER_BYTES_MAX = 100 * 1024 * 1024;
 
 interface Answer {
@@ -214,7 +216,10 @@ export class PeerRequests {
   async #get(address: string, complaint: string | undefined, timeoutMs?: number): Promise<Answer | undefined> {
     try {
       const request: DialRequest = { method: "GET", url: address, headers: {}, body: undefined };
-      return await this.#ask(request, ANSWER_BYTES_MAX, timeoutMs);
+      const answer = await this.#ask(request, ANSWER_BYTES_MAX, timeoutMs);
+      if (answer.status === 200) return answer;
+      // As that of a member that is stopping.
+      throw new DialError(`status ${answer.status}: ${utf8Text(answer.body.subarray(0, REFUSAL_BYTES_MAX)).trimEnd()}`);
     } catch (error) {
       if (!(error instanceof DialError)) throw error;
       if (complaint !== undefined) this.#options.logger.warn(complaint, { address, error: error.message });
