@@ -294,6 +294,12 @@ test("a file that --wal-dir names stays, and an empty folder is no member's", ()
   assert.match(ofOthers.stderr, /"member-initialized":false.*"initial-cluster":"a=http:\/\/b:1"/);
 });
 
+test("a log that lies in the data directory, as after a restore without --wal-dir, is pointed to", async () => {
+  const refused = start(copyOf(await plain), "--wal-dir", join(root, "elsewhere"));
+  assert.equal(refused.status, 1, refused.stderr);
+  assert.match(refused.stderr, /elsewhere: no segment file, but [^"]*\/member\/wal has a log: if it was just restored/);
+});
+
 test("the program says it in one line and ends with code 1", async (t) => {
   const dataDir = copyOf(await plain);
   truncateSync(join(dataDir, WAL), 0);

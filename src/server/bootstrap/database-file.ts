@@ -10,11 +10,12 @@ import type { FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import { BoltDamagedError, BoltLockedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt, type OfflineOptions } from "../../storage/bolt/offline.ts";
+import { walExists } from "../../storage/wal/wal-reader.ts";
 import { loadConsistentIndex } from "../apply/consistent-index.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
 import { BootstrapError } from "./bootstrap-error.ts";
-import type { DataDir } from "./data-dir.ts";
+import { type DataDir, dataDir } from "./data-dir.ts";
 
 /** The database that came with the snapshot of this index takes the place of the present one. */
 export async function installReceivedDatabase(fileSystem: FileSystem, dirs: DataDir, index: number): Promise<void> {
@@ -102,6 +103,15 @@ export async function defragmentAtStart(
     "bootstrap-defrag-threshold-bytes": thresholdBytes,
     "bootstrap-defrag-threshold": humanBytes(thresholdBytes),
   });
+}
+
+/** For a member that has found no log. Throws BootstrapError if its database belongs to one in the data directory, which --wal-dir hides. */
+export async function requireNoHiddenLog(fileSystem: FileSystem, dirs: DataDir, database: OpenDatabase): Promise<void> {
+  const usual = dataDir(dirs.root, "").wal;
+  if (database.consistent.index > 0 && (await walExists(fileSystem, usual)))
+    throw new BootstrapError(
+      `wal: ${dirs.wal}: no segment file, but ${usual} has a log: if it was just restored, move its files there`,
+    );
 }
 
 /** Throws BootstrapError that names what does not fit, and where. */

@@ -4,7 +4,13 @@ import type { MemberNetwork } from "../member-parts.ts";
 import { type OpenDatabase, openDatabase } from "../member-state.ts";
 import { type BootstrappedRaft, bootstrapNew, bootstrapRestart, newestSnapshot, syncLog } from "./bootstrap.ts";
 import { prepareDataDir, removeUnfinished } from "./data-dir.ts";
-import { adoptReceivedDatabase, checkDatabase, defragmentAtStart, requireDatabase } from "./database-file.ts";
+import {
+  adoptReceivedDatabase,
+  checkDatabase,
+  defragmentAtStart,
+  requireDatabase,
+  requireNoHiddenLog,
+} from "./database-file.ts";
 
 /** Rejects with BootstrapError, or with the typed errors of the storage. */
 export async function openDataDir(
@@ -23,6 +29,7 @@ export async function openDataDir(
   try {
     await removeUnfinished(fileSystem, dirs);
     await defragmentAtStart(database, config.bootstrapDefragThresholdMegabytes, logger);
+    if (!haveWal) await requireNoHiddenLog(fileSystem, dirs, database);
     checkDatabase(database, haveWal, snapshot, dirs);
     const raft = haveWal
       ? await bootstrapRestart(environment, snapshot, database)
