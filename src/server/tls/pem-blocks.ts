@@ -18,6 +18,10 @@ export function plainPem(pem: string): string {
   });
 }
 
+export function hasPemBlock(text: string): boolean {
+  return text.search(BLOCK) >= 0;
+}
+
 const isKey = (type: string): boolean => type.endsWith("PRIVATE KEY");
 
 /** Undefined when there is a block of the wanted kind. */

@@ -46,3 +46,10 @@ test("a server's common name proves nothing", async () => {
   const addressed = await refusal(root.issue({ commonName: "localhost", hosts: ["127.0.0.1"] }), root);
   assert.equal(addressed, named);
 });
+
+test("a key in the place of the authorities is refused by the name of its file", () => {
+  const cacert = join(folder, "key.pem");
+  writeFileSync(cacert, new CertificateAuthority("root").issue().key);
+  const flags = { cert: "", key: "", cacert, serverName: "", insecureTransport: true, insecureSkipVerify: false };
+  assert.throws(() => tlsFromFlags(flags), { message: `${cacert} holds no PEM certificate` });
+});

@@ -7,7 +7,7 @@ import { readErrorText } from "../../../io/node/file-error.ts";
 import { alternativeNames, hostMismatch, matchesHost } from "../../../net/transport/socket/certificate-names.ts";
 import type { DialTls } from "../../../net/transport/socket/second-opinion.ts";
 import { goTrust } from "../../../server/tls/go-trust.ts";
-import { pemCertificates, plainPem } from "../../../server/tls/pem-blocks.ts";
+import { hasPemBlock, missingBlock, pemCertificates, plainPem } from "../../../server/tls/pem-blocks.ts";
 import { systemAuthorities } from "../../../server/tls/system-authorities.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
 import { keyPairRefusal } from "./key-pair-check.ts";
@@ -30,7 +30,7 @@ export function tlsFromFlags(flags: SecureFlags): DialTls {
     minVersion: "TLSv1.2",
     rejectUnauthorized: !flags.insecureSkipVerify,
     checkServerIdentity: refuseName,
-    ...(cacert === "" ? { ca: systemAuthorities() } : authorities(read(cacert))),
+    ...(cacert === "" ? { ca: systemAuthorities() } : authorities(cacert)),
     // Go trusts whatever is in the file, roots or not.
     allowPartialTrustChain: true,
     ...(cert === "" ? {} : keyPair(cert, key)),
@@ -39,7 +39,11 @@ export function tlsFromFlags(flags: SecureFlags): DialTls {
   return options;
 }
 
-function authorities(pem: string): DialTls {
+function authorities(path: string): DialTls {
+  const pem = read(path);
+  // As for Go, a text without any block is a list of no authorities.
+  if (hasPemBlock(pem) && missingBlock(pem, "certificate") !== undefined)
+    throw refusal(`${path} holds no PEM certificate`);
   // In a list: for an empty text Node would take its own authorities.
   return { ca: [pem], secondOpinion: goTrust(pemCertificates(pem), "server", { wallNow: Date.now }) };
 }
