@@ -8,10 +8,12 @@
  * Nothing is connected until the first call. `close()` ends everything: open calls, watches and waiting readers reject with kind
  * `ClientClosed`; leases are left to end by themselves.
  */
+
 import type { ConnectionOptions } from "node:tls";
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import type { Clock, Timer } from "../io/clock.ts";
 import { NodeClock } from "../io/node/clock.ts";
+import { checkedNumber } from "./argument-checks.ts";
 import { AuthClient } from "./auth-client.ts";
 import type { CallOptions } from "./call-options.ts";
 import { Caller } from "./caller.ts";
@@ -67,6 +69,17 @@ const ATTEMPTS_MAX = 100;
 const RETRY_DELAY_MS = 25;
 const KEEPALIVE_INTERVAL_MS = 30_000;
 const KEEPALIVE_TIMEOUT_MS = 10_000;
+/** The least of each option that is a number. A timeout of 0 would let nothing through. */
+const MINIMA = {
+  dialTimeoutMs: 1,
+  timeoutMs: 1,
+  attemptsMax: 1,
+  retryDelayMs: 0,
+  keepaliveIntervalMs: 0,
+  keepaliveTimeoutMs: 1,
+  syncIntervalMs: 0,
+  messageBytesMax: 1,
+} as const;
 
 /**
  * A client of a cluster. It connects when it is first used, goes round its endpoints, and repeats what may be repeated.
@@ -85,8 +98,10 @@ export class EtcdClient extends KeySpace {
   readonly #tlsGiven: boolean;
   readonly #syncTimer: Timer | undefined;
 
-  /** Throws TypeError for text that is no endpoint. */
+  /** Throws TypeError for text that is no endpoint, and for a number that cannot work. */
   constructor(options: EtcdClientOptions = {}) {
+    for (const [name, min] of Object.entries(MINIMA))
+      checkedNumber(name, options[name as keyof typeof MINIMA] ?? min, min);
     const clock = options.clock ?? new NodeClock();
     const intervalMs = options.keepaliveIntervalMs ?? KEEPALIVE_INTERVAL_MS;
     const tlsGiven = options.tls !== undefined;
@@ -97,7 +112,7 @@ export class EtcdClient extends KeySpace {
         dialTimeoutMs: options.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
         keepalive: { intervalMs, timeoutMs: options.keepaliveTimeoutMs ?? KEEPALIVE_TIMEOUT_MS },
         userAgent: "etcd-ts-client",
-        messageBytesMax: options.messageBytesMax,
+        messageBytesMax: options.messageBytesMax ?? undefined,
       },
       parseEndpoints(options.endpoints ?? "127.0.0.1:2379", tlsGiven),
     );
@@ -106,7 +121,7 @@ export class EtcdClient extends KeySpace {
       clock,
       pool,
       tokens,
-      timeoutMs: options.timeoutMs,
+      timeoutMs: options.timeoutMs ?? undefined,
       attemptsMax: options.attemptsMax ?? ATTEMPTS_MAX,
       retryDelayMs: options.retryDelayMs ?? RETRY_DELAY_MS,
     });
@@ -121,10 +136,11 @@ export class EtcdClient extends KeySpace {
     this.leases = new LeaseClient(caller, keeper, prefix);
     this.#caller = caller;
     this.#tlsGiven = tlsGiven;
+    const syncIntervalMs = options.syncIntervalMs ?? 0;
     this.#syncTimer =
-      options.syncIntervalMs === undefined || options.syncIntervalMs === 0
+      syncIntervalMs === 0
         ? undefined
-        : clock.setRepeating(options.syncIntervalMs, () => {
+        : clock.setRepeating(syncIntervalMs, () => {
             this.syncEndpoints().catch((error: unknown) => {
               if (!this.isClosed) options.onSyncError?.(asEtcdError(error));
             });

@@ -1,5 +1,7 @@
 /** Leases by their numbers, for programs that do not hold the {@link Lease} itself (clientv3 Lease). */
+
 import { LeaseService } from "../proto/generated/rpc.ts";
+import { checkedNumber } from "./argument-checks.ts";
 import type { CallOptions } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
 import type { KeyPrefix } from "./key-range.ts";
@@ -36,7 +38,7 @@ export class LeaseClient {
   keepAlive(id: bigint, ttlSeconds: number): Lease {
     // Text would be renewed but never found by the answers, a number would throw in the timer.
     if (typeof id !== "bigint") throw new TypeError(`the ID of a lease is a bigint, not a ${typeof id}`);
-    return this.#keeper.keep(id, ttlSeconds);
+    return this.#keeper.keep(id, checkedNumber("ttlSeconds", ttlSeconds));
   }
 
   /** One renewal; resolves to the seconds that the lease has. Rejects with kind LeaseNotFound. */

@@ -6,11 +6,13 @@
  * A member that is paused or switched off ends no stream, and a ping takes longer to find that out than many a lease lives. So an overdue renewal is also
  * asked of another endpoint, and the stream moves there if that one answers first.
  */
+
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { Timer } from "../io/clock.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../net/transport/client/grpc-client-call.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../proto/generated/rpc.ts";
+import { checkedNumber } from "./argument-checks.ts";
 import type { CallOptions } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
 import { asEtcdError, closedError, EtcdError, errorOfStatus } from "./errors.ts";
@@ -58,6 +60,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
 
   /** Grants a lease and keeps it alive. `id` 0n: the server chooses. */
   async grant(ttlSeconds: number, id: bigint, options: CallOptions): Promise<Lease> {
+    checkedNumber("ttlSeconds", ttlSeconds);
     const startMs = this.nowMs();
     const response = await this.#caller.unary(LeaseService.leaseGrant, { ttl: ttlSeconds, id }, "write", options);
     if (response.error !== "") throw new EtcdError("Other", GrpcCode.Unknown, response.error);

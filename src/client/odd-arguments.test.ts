@@ -26,3 +26,19 @@ test("a branch of a transaction is given once", async () => {
   assert.throws(() => transaction.then(op.put("c", "")), TypeError);
   assert.throws(() => transaction.else(op.put("c", "")), TypeError);
 });
+
+test("a time or a count that is no number is refused by its name", async () => {
+  const wrong = { timeoutMs: "5000", dialTimeoutMs: 0, attemptsMax: Number.NaN, syncIntervalMs: -1 };
+  for (const [name, value] of Object.entries(wrong))
+    assert.throws(() => void new EtcdClient({ [name]: value }).close(), new RegExp(`^TypeError: ${name} `));
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl, timeoutMs: null as never });
+  await client.put("a", "1");
+  for (const timeoutMs of ["5000" as never, Number.NaN]) {
+    await assert.rejects(client.get("a", { timeoutMs }), /^TypeError: timeoutMs /);
+    await assert.rejects(client.lock("a", { timeoutMs }), /^TypeError: timeoutMs /);
+    await assert.rejects(client.entries({ prefix: "" }, { timeoutMs }).next(), /^TypeError: timeoutMs /);
+  }
+  await assert.rejects(client.lease(Number.NaN), /^TypeError: ttlSeconds /);
+  assert.throws(() => client.leases.keepAlive(7n, undefined as never), /^TypeError: ttlSeconds /);
+});

@@ -1,5 +1,7 @@
 /** How long a caller waits for what takes more than one call, or is none. */
+
 import { GrpcCode } from "../base/grpc-code.ts";
+import { checkedNumber } from "./argument-checks.ts";
 import type { CallOptions } from "./call-options.ts";
 import { abortedError, EtcdError, timeoutError } from "./errors.ts";
 import { forgetAborted, whenAborted, withAnyOf } from "./listeners.ts";
@@ -40,6 +42,7 @@ export async function withTimeout<T>(
   use: (signal: AbortSignal | undefined) => Promise<T>,
 ): Promise<T> {
   if (timeoutMs === undefined) return await use(signal);
+  checkedNumber("timeoutMs", timeoutMs);
   const timeout = AbortSignal.timeout(Math.max(0, Math.min(Math.ceil(timeoutMs), TIMER_MS_MAX)));
   try {
     return await withAnyOf([signal, timeout], use);

@@ -2,11 +2,13 @@
  * All keys of a range, one after the other, as of one revision, however many there are: by RangeStream where the server has it (etcd 3.7), in
  * pages where it has not. When a connection breaks, the rest is read from another one, behind the last key.
  */
+
 import { keyAfter } from "../base/bytes.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { RangeResponse } from "../proto/generated/rpc.ts";
 import { KVService, type RangeRequest } from "../proto/generated/rpc.ts";
 import type { Init } from "../proto/message-codec.ts";
+import { checkedNumber } from "./argument-checks.ts";
 import type { CallOptions } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
 import { asEtcdError, EtcdError } from "./errors.ts";
@@ -42,7 +44,7 @@ export async function* rangeEntries(
   const limit = options.limit ?? 0;
   const isOneKey = base.rangeEnd!.length === 0;
   const timeoutMs = options.timeoutMs ?? caller.timeoutMs;
-  const beginByMs = timeoutMs === undefined ? undefined : caller.clock.now() + timeoutMs;
+  const beginByMs = timeoutMs === undefined ? undefined : caller.clock.now() + checkedNumber("timeoutMs", timeoutMs);
   let from = base.key!;
   let revision = options.revision ?? 0;
   let given = 0;

@@ -8,11 +8,13 @@
  * - a token that the server no longer takes is fetched anew, and the call made again;
  * - at most 100 attempts, 25 ms apart (a tenth more or less), never beyond the call's timeout.
  */
+
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { Clock, Timer } from "../io/clock.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../net/transport/client/grpc-client-call.ts";
 import type { MethodInfo } from "../proto/message-codec.ts";
+import { checkedNumber } from "./argument-checks.ts";
 import type { CallOptions, CallPolicy, Pin } from "./call-options.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
 import { abortedError, closedError, EtcdError, errorOfStatus, timeoutError } from "./errors.ts";
@@ -74,7 +76,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
     this.#policy = policy;
     this.#signal = options.signal;
     const timeoutMs = options.timeoutMs ?? caller.timeoutMs;
-    this.#deadlineMs = timeoutMs === undefined ? undefined : caller.clock.now() + timeoutMs;
+    this.#deadlineMs = timeoutMs === undefined ? undefined : caller.clock.now() + checkedNumber("timeoutMs", timeoutMs);
     this.#pinned = undefined;
     this.#reply = undefined;
     this.#replies = 0;

@@ -1,0 +1,13 @@
+/** For programs without types, and for what was read from a configuration: each check throws a TypeError that names the argument. */
+
+/** Neither text, which `+` would append, nor NaN. */
+export function checkedNumber(name: string, value: number, min: number = Number.NEGATIVE_INFINITY): number {
+  if (typeof value === "number" && value >= min) return value;
+  const bound = min === Number.NEGATIVE_INFINITY ? "" : ` of at least ${min}`;
+  throw new TypeError(`${name} must be a number${bound}, not ${shown(value)}`);
+}
+
+function shown(value: unknown): string {
+  if (typeof value === "string") return JSON.stringify(value);
+  return typeof value === "number" || value === undefined || value === null ? String(value) : `of type ${typeof value}`;
+}
