@@ -7,6 +7,12 @@ export function checkedNumber(name: string, value: number, min: number = Number.
   throw new TypeError(`${name} must be a number${bound}, not ${shown(value)}`);
 }
 
+/** What a word stands for. Left out of a request, it would be the first of its kind. */
+export function chosen<Word extends string, T>(name: string, word: Word, meanings: Readonly<Record<Word, T>>): T {
+  if (Object.hasOwn(meanings, word)) return meanings[word];
+  throw new TypeError(`${name} must be one of ${Object.keys(meanings).join(", ")}, not ${shown(word)}`);
+}
+
 function shown(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value);
   return typeof value === "number" || value === undefined || value === null ? String(value) : `of type ${typeof value}`;

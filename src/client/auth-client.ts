@@ -1,8 +1,10 @@
 /** Users, roles and their permissions (clientv3 Auth). */
+
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import { PermissionType, type Permission as WirePermission } from "../proto/generated/auth.ts";
 import { AuthService, type AuthStatusResponse } from "../proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../proto/message-codec.ts";
+import { chosen } from "./argument-checks.ts";
 import type { CallOptions } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
 import { KeyPrefix, type KeySelector } from "./key-range.ts";
@@ -110,9 +112,9 @@ export class AuthClient {
   }
 
   /** Lets a role read or write a range of keys. */
-  grantPermission(role: string, access: Access, keys: KeySelector, options: CallOptions = {}): Promise<void> {
-    const perm = { permType: TYPES[access], ...ALL_KEYS.range(keys) };
-    return this.#write(AuthService.roleGrantPermission, { name: role, perm }, options);
+  async grantPermission(role: string, access: Access, keys: KeySelector, options: CallOptions = {}): Promise<void> {
+    const perm = { permType: chosen("access", access, TYPES), ...ALL_KEYS.range(keys) };
+    await this.#write(AuthService.roleGrantPermission, { name: role, perm }, options);
   }
 
   /** Takes back what was granted for exactly this range. */

@@ -1,4 +1,5 @@
 /** Looking after members: status, hash, snapshot, defragmentation, alarms, leader, downgrade (clientv3 Maintenance). */
+
 import {
   AlarmAction,
   type AlarmMember,
@@ -11,6 +12,7 @@ import {
   type MoveLeaderResponse,
   type StatusResponse,
 } from "../proto/generated/rpc.ts";
+import { chosen } from "./argument-checks.ts";
 import type { CallOptions, Pin } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
 import { replies } from "./reply-stream.ts";
@@ -91,7 +93,7 @@ export class MaintenanceClient {
   }
 
   /** `version` such as "3.6.0"; not needed to cancel. */
-  downgrade(
+  async downgrade(
     action: "validate" | "enable" | "cancel",
     version: string,
     options: CallOptions = {},
@@ -101,9 +103,9 @@ export class MaintenanceClient {
       enable: DowngradeAction.ENABLE,
       cancel: DowngradeAction.CANCEL,
     } as const;
-    return this.#caller.unary(
+    return await this.#caller.unary(
       MaintenanceService.downgrade,
-      { action: actions[action], version },
+      { action: chosen("action", action, actions), version },
       action === "validate" ? "read" : "write",
       options,
     );

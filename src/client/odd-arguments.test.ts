@@ -42,3 +42,18 @@ test("a time or a count that is no number is refused by its name", async () => {
   await assert.rejects(client.lease(Number.NaN), /^TypeError: ttlSeconds /);
   assert.throws(() => client.leases.keepAlive(7n, undefined as never), /^TypeError: ttlSeconds /);
 });
+
+test("a misspelt word is not taken for another one", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const calls = {
+    access: () => client.auth.grantPermission("role", "rw" as never, "a"),
+    "sort.order": () => client.range("a", { sort: { by: "key", order: "desc" as never } }),
+    "sort.by": () => client.range("a", { sort: { by: "mod" as never } }),
+    ignore: () => client.watch("a", { ignore: "PUT" as never }),
+    isolation: () => client.stm(() => undefined, { isolation: "snapshot" as never }),
+    action: () => client.maintenance.downgrade("enabel" as never, "3.6.0"),
+  };
+  for (const [name, call] of Object.entries(calls))
+    await assert.rejects(async () => call(), new RegExp(`^TypeError: ${name} must be one of `));
+});

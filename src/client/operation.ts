@@ -17,6 +17,7 @@ import {
   SortTarget,
 } from "../proto/generated/rpc.ts";
 import type { Init } from "../proto/message-codec.ts";
+import { chosen } from "./argument-checks.ts";
 import { type KeyPrefix, type KeySelector, keptSelector } from "./key-range.ts";
 import { type Bytes, type Header, headerOf, KeyValue, kept, toBytes } from "./key-value.ts";
 
@@ -91,6 +92,7 @@ export interface Operation<R> {
   readonly result: (prefix: KeyPrefix, response: ResponseOp | undefined) => R;
 }
 
+const SORT_ORDERS = { ascend: SortOrder.ASCEND, descend: SortOrder.DESCEND } as const;
 const SORT_TARGETS: Readonly<Record<SortKey, SortTarget>> = {
   key: SortTarget.KEY,
   version: SortTarget.VERSION,
@@ -108,8 +110,8 @@ export function rangeRequest(prefix: KeyPrefix, selector: KeySelector, options: 
     rangeEnd,
     limit: options.limit,
     revision: options.revision,
-    sortOrder: sort === undefined ? SortOrder.NONE : sort.order === "descend" ? SortOrder.DESCEND : SortOrder.ASCEND,
-    sortTarget: sort === undefined ? SortTarget.KEY : SORT_TARGETS[sort.by],
+    sortOrder: sort === undefined ? SortOrder.NONE : chosen("sort.order", sort.order ?? "ascend", SORT_ORDERS),
+    sortTarget: sort === undefined ? SortTarget.KEY : chosen("sort.by", sort.by ?? "key", SORT_TARGETS),
     serializable: options.serializable,
     keysOnly: options.keysOnly,
     minModRevision: options.minModRevision,

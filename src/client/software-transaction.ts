@@ -6,8 +6,10 @@
  * - `serializable`: all reads are of one revision.
  * - `repeatableReads`: a key is read once and must not have changed at the commit.
  */
+
 import { latin1, utf8Text } from "../base/bytes.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
+import { chosen } from "./argument-checks.ts";
 import type { CallOptions } from "./call-options.ts";
 import { EtcdError } from "./errors.ts";
 import type { KeyAccess } from "./key-access.ts";
@@ -41,10 +43,21 @@ interface Write {
 
 const ATTEMPTS_MAX = 100;
 
+interface Guarantees {
+  readonly pinsRevision: boolean;
+  readonly guardsWrites: boolean;
+}
+
+const GUARANTEES: Readonly<Record<Isolation, Guarantees>> = {
+  serializableSnapshot: { pinsRevision: true, guardsWrites: true },
+  serializable: { pinsRevision: true, guardsWrites: false },
+  repeatableReads: { pinsRevision: false, guardsWrites: false },
+};
+
 /** What the function works with. */
 export class SoftwareTransaction {
   readonly #space: KeyAccess;
-  readonly #isolation: Isolation;
+  readonly #guarantees: Guarantees;
   readonly #options: CallOptions;
   readonly #reads: Map<string, Read>;
   readonly #writes: Map<string, Write>;
@@ -53,7 +66,7 @@ export class SoftwareTransaction {
 
   constructor(space: KeyAccess, isolation: Isolation, options: CallOptions) {
     this.#space = space;
-    this.#isolation = isolation;
+    this.#guarantees = chosen("isolation", isolation, GUARANTEES);
     this.#options = options;
     this.#reads = new Map();
     this.#writes = new Map();
@@ -104,7 +117,7 @@ export class SoftwareTransaction {
   }
 
   async #range(key: Uint8Array): Promise<RangeResult> {
-    const isPinned = this.#isolation !== "repeatableReads" && this.#first !== undefined;
+    const isPinned = this.#guarantees.pinsRevision && this.#first !== undefined;
     const pinned = isPinned ? { revision: (await this.#first!).header.revision } : {};
     return await this.#space.range(key, { ...this.#options, ...pinned });
   }
@@ -114,7 +127,7 @@ export class SoftwareTransaction {
     const conditions: Condition[] = [];
     for (const { key, result } of this.#reads.values())
       conditions.push(compare.modRevision(key, "=", (await result).kvs[0]?.modRevision ?? 0));
-    if (this.#isolation === "serializableSnapshot" && this.#first !== undefined) {
+    if (this.#guarantees.guardsWrites && this.#first !== undefined) {
       const { revision } = (await this.#first).header;
       for (const [name, { key }] of this.#writes) {
         if (!this.#reads.has(name)) conditions.push(compare.modRevision(key, "<", revision + 1));

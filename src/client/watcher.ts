@@ -4,12 +4,14 @@
  *
  * Invariant: all events below `nextRevision` were handed to the user or wait in the queue; none at or above it.
  */
+
 import { EventEmitter } from "node:events";
 import { type Settlement, settlement } from "../base/settlement.ts";
 import { queueMicrotask } from "../io/clock.ts";
 import { type Event, EventType } from "../proto/generated/kv.ts";
 import { FilterType, type WatchCreateRequest, type WatchResponse } from "../proto/generated/rpc.ts";
 import type { Init } from "../proto/message-codec.ts";
+import { chosen } from "./argument-checks.ts";
 import { abortedError, asEtcdError, type EtcdError, errorOfText, WatchCompactedError } from "./errors.ts";
 import { EventQueue } from "./event-queue.ts";
 import type { KeyPrefix, KeySelector } from "./key-range.ts";
@@ -19,6 +21,7 @@ import { isStaleToken } from "./token-keeper.ts";
 import type { WatchEvent, WatcherEventMap, WatchOptions } from "./watch-types.ts";
 
 const QUEUE_MAX = 10_000;
+const FILTERS = { put: FilterType.NOPUT, delete: FilterType.NODELETE } as const;
 
 /** The stream that carries watches. */
 export interface WatchCarrier {
@@ -69,7 +72,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
       rangeEnd: keptBytes(rangeEnd),
       progressNotify: options.progressNotify,
       prevKv: options.prevKv,
-      filters: options.ignore === undefined ? [] : [options.ignore === "put" ? FilterType.NOPUT : FilterType.NODELETE],
+      filters: options.ignore === undefined ? [] : [chosen("ignore", options.ignore, FILTERS)],
       fragment: true,
     };
     this.#options = options;
