@@ -7,6 +7,12 @@ export function checkedNumber(name: string, value: number, min: number = Number.
   throw new TypeError(`${name} must be a number${bound}, not ${shown(value)}`);
 }
 
+/** The message does not show the value: it may be a password. */
+export function checkedText(name: string, value: string): string {
+  if (typeof value === "string") return value;
+  throw new TypeError(`${name} must be text, not ${value === null ? "null" : `of type ${typeof value}`}`);
+}
+
 /** What a word stands for. Left out of a request, it would be the first of its kind. */
 export function chosen<Word extends string, T>(name: string, word: Word, meanings: Readonly<Record<Word, T>>): T {
   if (Object.hasOwn(meanings, word)) return meanings[word];

@@ -4,7 +4,7 @@ import { EMPTY_BYTES } from "../base/bytes.ts";
 import { PermissionType, type Permission as WirePermission } from "../proto/generated/auth.ts";
 import { AuthService, type AuthStatusResponse } from "../proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../proto/message-codec.ts";
-import { chosen } from "./argument-checks.ts";
+import { checkedText, chosen } from "./argument-checks.ts";
 import type { CallOptions } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
 import { KeyPrefix, type KeySelector } from "./key-range.ts";
@@ -55,9 +55,10 @@ export class AuthClient {
   }
 
   /** Without a password the user can only come with a certificate. */
-  addUser(name: string, password?: string, options: CallOptions = {}): Promise<void> {
+  async addUser(name: string, password?: string, options: CallOptions = {}): Promise<void> {
+    if (password !== undefined) checkedText("password", password);
     const request = { name, password: password ?? "", options: { noPassword: password === undefined } };
-    return this.#write(AuthService.userAdd, request, options);
+    await this.#write(AuthService.userAdd, request, options);
   }
 
   /** Rejects with kind UserNotFound; `root` cannot be deleted while authentication is on. */
@@ -66,8 +67,9 @@ export class AuthClient {
   }
 
   /** Tokens that the user has end with the old password. */
-  changePassword(name: string, password: string, options: CallOptions = {}): Promise<void> {
-    return this.#write(AuthService.userChangePassword, { name, password }, options);
+  async changePassword(name: string, password: string, options: CallOptions = {}): Promise<void> {
+    checkedText("password", password);
+    await this.#write(AuthService.userChangePassword, { name, password }, options);
   }
 
   /** The names of all users. */

@@ -57,3 +57,14 @@ test("a misspelt word is not taken for another one", async () => {
   for (const [name, call] of Object.entries(calls))
     await assert.rejects(async () => call(), new RegExp(`^TypeError: ${name} must be one of `));
 });
+
+test("a password is text: null does not make a user whom the empty password lets in", async () => {
+  await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  await assert.rejects(client.auth.addUser("a", null as never), /^TypeError: password /);
+  await assert.rejects(client.auth.changePassword("a", undefined as never), /^TypeError: password /);
+  assert.throws(() => new EtcdClient({ auth: { username: "a", password: 1234 as never } }), {
+    message: "auth.password must be text, not of type number",
+  });
+  assert.throws(() => new EtcdClient({ auth: { user: "a", password: "b" } as never }), /^TypeError: auth.username /);
+});

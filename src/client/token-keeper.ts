@@ -1,8 +1,10 @@
 /** The token that a user's name and password are exchanged for; fetched when first needed and again when the server no longer takes it. */
+
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../net/transport/client/grpc-error.ts";
 import { AuthenticateRequest, AuthenticateResponse, AuthService } from "../proto/generated/rpc.ts";
+import { checkedText } from "./argument-checks.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
 import { EtcdError, errorOfStatus } from "./errors.ts";
 
@@ -23,6 +25,8 @@ export class TokenKeeper {
   #renewing: Promise<void> | undefined;
 
   constructor(pool: ConnectionPool, credentials: Credentials) {
+    checkedText("auth.username", credentials.username);
+    checkedText("auth.password", credentials.password);
     this.#pool = pool;
     this.#credentials = credentials;
     this.#token = undefined;
