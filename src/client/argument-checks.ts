@@ -7,6 +7,12 @@ export function checkedNumber(name: string, value: number, min: number = Number.
   throw new TypeError(`${name} must be a number${bound}, not ${shown(value)}`);
 }
 
+/** IDs have 64 bits, and one that is missing would be sent as 0. */
+export function checkedId(name: string, id: bigint): bigint {
+  if (typeof id === "bigint") return id;
+  throw new TypeError(`${name} must be a bigint, not ${shown(id)}`);
+}
+
 /** The message does not show the value: it may be a password. */
 export function checkedText(name: string, value: string): string {
   if (typeof value === "string") return value;

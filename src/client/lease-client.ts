@@ -1,7 +1,7 @@
 /** Leases by their numbers, for programs that do not hold the {@link Lease} itself (clientv3 Lease). */
 
 import { LeaseService } from "../proto/generated/rpc.ts";
-import { checkedNumber } from "./argument-checks.ts";
+import { checkedId, checkedNumber } from "./argument-checks.ts";
 import type { CallOptions } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
 import type { KeyPrefix } from "./key-range.ts";
@@ -37,7 +37,7 @@ export class LeaseClient {
   /** Keeps a lease alive that somebody else has granted. */
   keepAlive(id: bigint, ttlSeconds: number): Lease {
     // Text would be renewed but never found by the answers, a number would throw in the timer.
-    if (typeof id !== "bigint") throw new TypeError(`the ID of a lease is a bigint, not a ${typeof id}`);
+    checkedId("the ID of a lease", id);
     return this.#keeper.keep(id, checkedNumber("ttlSeconds", ttlSeconds));
   }
 
@@ -47,8 +47,8 @@ export class LeaseClient {
   }
 
   /** Also for one that is gone already. */
-  revoke(id: bigint, options: CallOptions = {}): Promise<void> {
-    return this.#keeper.revokeId(id, options);
+  async revoke(id: bigint, options: CallOptions = {}): Promise<void> {
+    await this.#keeper.revokeId(checkedId("the ID of a lease", id), options);
   }
 
   /** Seconds that a lease has left; with `keys` also the keys attached to it. */

@@ -12,7 +12,7 @@ import {
   type MoveLeaderResponse,
   type StatusResponse,
 } from "../proto/generated/rpc.ts";
-import { chosen } from "./argument-checks.ts";
+import { checkedId, chosen } from "./argument-checks.ts";
 import type { CallOptions, Pin } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
 import { replies } from "./reply-stream.ts";
@@ -78,6 +78,7 @@ export class MaintenanceClient {
 
   /** Clears one alarm, or all of them. */
   async disarm(alarm?: AlarmMember, options: CallOptions = {}): Promise<readonly AlarmMember[]> {
+    if (alarm !== undefined) checkedId("alarm.memberID", alarm.memberID);
     const targets = alarm === undefined ? await this.alarms(options) : [alarm];
     const cleared: AlarmMember[] = [];
     for (const target of targets) {
@@ -111,7 +112,10 @@ export class MaintenanceClient {
     );
   }
 
-  #pin({ endpoint }: MemberOptions): Pin | undefined {
+  #pin(options: MemberOptions): Pin | undefined {
+    // As clientv3 takes it. The call would go to whichever member is next.
+    if (typeof options === "string") throw new TypeError("a member is named by { endpoint }, not by text alone");
+    const { endpoint } = options;
     return endpoint === undefined ? undefined : () => this.#caller.pool.channelTo(endpoint);
   }
 }

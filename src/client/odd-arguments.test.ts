@@ -68,3 +68,11 @@ test("a password is text: null does not make a user whom the empty password lets
   });
   assert.throws(() => new EtcdClient({ auth: { user: "a", password: "b" } as never }), /^TypeError: auth.username /);
 });
+
+test("a call about a member, an alarm or a lease that names none does not succeed", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  await assert.rejects(client.maintenance.defragment(etcd.clientUrl as never), /^TypeError: .*\{ endpoint \}/);
+  await assert.rejects(client.maintenance.disarm({ timeoutMs: 1000 } as never), /^TypeError: alarm.memberID /);
+  await assert.rejects(client.leases.revoke(undefined as never), /^TypeError: the ID of a lease /);
+});
