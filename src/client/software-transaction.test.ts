@@ -1,8 +1,10 @@
 /** What the function of a software transaction sees. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { startEtcd } from "../server/index.ts";
 import type { CallOptions } from "./call-options.ts";
 import { abortedError } from "./errors.ts";
+import { EtcdClient } from "./etcd-client.ts";
 import type { KeyAccess } from "./key-access.ts";
 import { runSoftwareTransaction, SoftwareTransaction } from "./software-transaction.ts";
 
@@ -67,4 +69,26 @@ test("an abort of the function's own is no timeout", async () => {
     throw abortedError(AbortSignal.abort());
   };
   await assert.rejects(runSoftwareTransaction({} as KeyAccess, run, { timeoutMs: 60_000 }), { kind: "Aborted" });
+});
+
+test("ignoreValue and ignoreLease keep what the key has, also when the transaction itself has written that", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const lease = await client.lease(60);
+  for (const key of ["a", "b", "c"]) await client.put(key, "old");
+  await client.stm(async (transaction) => {
+    transaction.put("a", "", { ignoreValue: true, lease });
+    transaction.put("b", "new");
+    transaction.put("b", "", { ignoreValue: true, lease });
+    transaction.put("c", "", { ignoreValue: true, lease });
+    transaction.put("c", "new", { ignoreLease: true });
+    assert.deepEqual([await transaction.get("a"), await transaction.get("b")], ["old", "new"]);
+    transaction.delete("d");
+    assert.throws(() => transaction.put("d", "", { ignoreValue: true }), { kind: "KeyNotFound" });
+  });
+  const { kvs } = await client.range({ prefix: "" });
+  assert.deepEqual(
+    kvs.map((kv) => [kv.value, kv.lease]),
+    ["old", "new", "new"].map((value) => [value, lease.id]),
+  );
 });

@@ -8,6 +8,7 @@
  */
 
 import { latin1, utf8Text } from "../base/bytes.ts";
+import { ETCD_ERRORS } from "../base/etcd-error.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import { chosen } from "./argument-checks.ts";
 import type { CallOptions } from "./call-options.ts";
@@ -83,13 +84,16 @@ export class SoftwareTransaction {
   async getBytes(key: Bytes): Promise<Uint8Array | undefined> {
     const bytes = keptBytes(key);
     const written = this.#writes.get(latin1(bytes));
-    return written === undefined ? (await this.#read(bytes))?.valueBytes : written.value;
+    const isStored = written === undefined || written.options.ignoreValue === true;
+    return isStored ? (await this.#read(bytes))?.valueBytes : written.value;
   }
 
   /** Written when the function has ended and nothing that it read has changed. */
   put(key: Bytes, value: Bytes, options: PutOptions = {}): void {
     const bytes = keptBytes(key);
-    this.#writes.set(latin1(bytes), { key: bytes, value: keptBytes(value), options: { ...options } });
+    const write = { key: bytes, value: keptBytes(value), options: { ...options } };
+    const earlier = this.#writes.get(latin1(bytes));
+    this.#writes.set(latin1(bytes), earlier === undefined ? write : merged(earlier, write));
   }
 
   /** Deleted as {@link put} writes. */
@@ -139,6 +143,19 @@ export class SoftwareTransaction {
     const transaction = this.#space.txn().if(...conditions);
     return (await transaction.then(...operations).commit(this.#options)).succeeded;
   }
+}
+
+/** Two writes of a key are sent as one: what the later one leaves as it is comes from the earlier one. */
+function merged(earlier: Write, later: Write): Write {
+  const ofValue = later.options.ignoreValue === true ? earlier : later;
+  const ofLease = later.options.ignoreLease === true ? earlier : later;
+  if (ofValue.value === undefined || ofLease.value === undefined) {
+    const { code, message } = ETCD_ERRORS.KeyNotFound;
+    throw new EtcdError("KeyNotFound", code, message, { unprocessed: true });
+  }
+  const { lease, ignoreLease } = ofLease.options;
+  const options = { ignoreValue: ofValue.options.ignoreValue, lease, ignoreLease };
+  return { key: later.key, value: ofValue.value, options };
 }
 
 /** Runs the function until its transaction goes through; resolves to its last result. */
