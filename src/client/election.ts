@@ -4,7 +4,7 @@ import { GrpcCode } from "../base/grpc-code.ts";
 import type { CallOptions } from "./call-options.ts";
 import { EtcdError } from "./errors.ts";
 import type { KeyAccess } from "./key-access.ts";
-import { type Bytes, type KeyValue, toBytes } from "./key-value.ts";
+import { type Bytes, type KeyValue, kept, toBytes } from "./key-value.ts";
 import type { Lease } from "./lease.ts";
 import { op } from "./operation.ts";
 import { repeated, withTimeout } from "./patience.ts";
@@ -32,7 +32,7 @@ export class Election {
 
   /** Resolves when elected. Rejects with Aborted, CallTimeout or LeaseLost. */
   campaign(value: Bytes, options: CampaignOptions = {}): Promise<Leadership> {
-    return withTimeout(options, (signal) => this.#campaign(value, { ...options, signal }));
+    return withTimeout(options, (signal) => this.#campaign(kept(value), { ...options, signal }));
   }
 
   async #campaign(value: Bytes, options: CampaignOptions): Promise<Leadership> {

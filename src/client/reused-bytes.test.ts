@@ -73,3 +73,14 @@ test("a put in a transaction keeps the lease that its options had", async () => 
   await client.txn().then(put).commit();
   assert.deepEqual([(await client.get("a"))?.lease, (await client.get("b"))?.lease], [0n, 0n]);
 });
+
+test("a campaign tells the value that it was called with", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const election = client.election("chair");
+  const value = Buffer.from("one");
+  const elected = election.campaign(value);
+  value.write("two");
+  await elected;
+  assert.equal((await election.leader())?.value, "one");
+});
