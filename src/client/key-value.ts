@@ -67,6 +67,21 @@ export class KeyValue {
   json<T = unknown>(): T {
     return JSON.parse(this.value) as T;
   }
+
+  /** For `JSON.stringify()`: key and value as text, and the lease in decimal digits, since JSON has no bigint. */
+  toJSON(): Pick<KeyValue, "key" | "value" | "createRevision" | "modRevision" | "version"> & { lease: string } {
+    const { key, value, createRevision, modRevision, version, lease } = this;
+    return { key, value, createRevision, modRevision, version, lease: String(lease) };
+  }
+
+  static {
+    // For `console.log()`, which shows no getters. Not a method: declarations cannot name a symbol from the registry.
+    Object.defineProperty(KeyValue.prototype, Symbol.for("nodejs.util.inspect.custom"), {
+      value(this: KeyValue, _depth: number, options: object, inspect: (value: object, options: object) => string) {
+        return `KeyValue ${inspect({ ...this.toJSON(), lease: this.lease }, options)}`;
+      },
+    });
+  }
 }
 
 /** What every answer carries of the cluster. */
