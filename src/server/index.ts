@@ -8,7 +8,7 @@
  *
  * Everything that the program's flags say can be said in `config`. With TLS, and a certificate made on the spot:
  *
- *   const clientTls = { ...DEFAULT_SERVER_CONFIG.clientTls, autoTls: true };
+ *   const clientTls = { autoTls: true };
  *   await startEtcd({ config: { clientTls, listenClientUrls: [hostUrl("https", "127.0.0.1:0")] } });
  */
 import { mkdtemp, rm } from "node:fs/promises";
@@ -16,7 +16,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { joinHostPort } from "../base/go-address.ts";
 import { type GoUrl, hostUrl } from "../base/go-url.ts";
-import { type Logger, SILENT_LOGGER } from "../io/logger.ts";
+import { SILENT_LOGGER } from "../io/logger.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { NodeFileSystem } from "../io/node/file-system.ts";
 import { NodeRandom } from "../io/node/random.ts";
@@ -24,6 +24,7 @@ import type { ServerConfig } from "./config.ts";
 import { DEFAULT_SERVER_CONFIG } from "./default-config.ts";
 import { startEtcdServer } from "./etcd-server.ts";
 import { publish } from "./publication.ts";
+import { givenSettings, type StartEtcdOptions } from "./start-options.ts";
 
 export { type GoUrl, hostUrl } from "../base/go-url.ts";
 export type { LogFields, Logger, LogValue } from "../io/logger.ts";
@@ -40,21 +41,10 @@ export type {
   TracingConfig,
 } from "./config.ts";
 export { DEFAULT_SERVER_CONFIG } from "./default-config.ts";
+export type { PartialServerConfig, StartEtcdOptions } from "./start-options.ts";
 
 /** For a folder that goes with the member: nothing in it has to outlast a power failure, and many such members share the memory of a process. */
 const TEMPORARY: Partial<ServerConfig> = { unsafeNoFsync: true, backendCacheBytes: 16 << 20 };
-
-/** Where a member keeps its data, and how it is configured. */
-export interface StartEtcdOptions {
-  /** Kept by close. Absent: a temporary folder that close removes. */
-  readonly dataDir?: string | undefined;
-  /** Client port on 127.0.0.1; 0 or absent: any. */
-  readonly port?: number | undefined;
-  readonly name?: string | undefined;
-  readonly logger?: Logger | undefined;
-  /** Anything else that the server can be configured with. */
-  readonly config?: Partial<ServerConfig> | undefined;
-}
 
 /** A member that serves. */
 export interface Etcd {
@@ -72,10 +62,7 @@ export interface Etcd {
 
 /** Starts a member of a cluster of one. Resolves when it serves clients. Rejects with an error that names what does not fit. */
 export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
-  // What is there but undefined (an option passed on) is not given.
-  const given: Partial<ServerConfig> = Object.fromEntries(
-    Object.entries(options.config ?? {}).filter(([, value]) => value !== undefined),
-  );
+  const given = givenSettings(options);
   const keptDir = options.dataDir ?? given.dataDir;
   const isTemporary = keptDir === undefined;
   const dataDir = keptDir ?? (await mkdtemp(join(tmpdir(), "etcd-ts-")));
