@@ -188,3 +188,22 @@ test("withProgress() visits members in the order of their IDs; progress is shown
   ]);
   assert.deepEqual(member.raw.status().progress.list, []);
 });
+
+test("with maxSizePerMsg 0 committed entries come one by one", () => {
+  const member = new Member(1n, [1n], { maxSizePerMsg: 0 });
+  member.raw.campaign();
+  const pages: number[] = [];
+  while (member.raw.hasReady()) {
+    const ready = member.raw.ready();
+    member.handle(ready);
+    if (ready.committedEntries.length > 0) pages.push(ready.committedEntries.length);
+    member.raw.advance();
+    if (ready.softState?.lead === 1n) member.raw.propose(Uint8Array.of(1));
+  }
+  assert.deepEqual(pages, [1, 1]);
+});
+
+test("a node without its ticks is refused: it would never stand for election", () => {
+  assert.throws(() => new Member(1n, [1n], { electionTick: undefined as never }), /election tick/);
+  assert.throws(() => new Member(1n, [1n], { heartbeatTick: undefined as never }), /heartbeat tick must/);
+});

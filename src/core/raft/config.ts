@@ -67,8 +67,8 @@ export function resolveConfig(config: Config): ResolvedConfig {
   const problems: readonly (readonly [boolean, string])[] = [
     [config.id === NONE, "cannot use none as id"],
     [isLocalMessageTarget(config.id), "cannot use local target as id"],
-    [config.heartbeatTick <= 0, "heartbeat tick must be greater than 0"],
-    [config.electionTick <= config.heartbeatTick, "election tick must be greater than heartbeat tick"],
+    [!(config.heartbeatTick > 0), "heartbeat tick must be greater than 0"],
+    [!(config.electionTick > config.heartbeatTick), "election tick must be greater than heartbeat tick"],
     [config.maxInflightMsgs <= 0, "max inflight messages must be greater than 0"],
     [
       maxInflightBytes !== 0 && maxInflightBytes < config.maxSizePerMsg,
@@ -91,8 +91,8 @@ export function resolveConfig(config: Config): ResolvedConfig {
     applied: config.applied ?? 0,
     asyncStorageWrites: config.asyncStorageWrites ?? false,
     maxSizePerMsg: config.maxSizePerMsg,
-    // Both were one parameter once, hence this default.
-    maxCommittedSizePerReady: config.maxCommittedSizePerReady || config.maxSizePerMsg,
+    // Both were one parameter once, hence this default. With 0 nothing could be handed out; 1 lets one entry through.
+    maxCommittedSizePerReady: config.maxCommittedSizePerReady || config.maxSizePerMsg || 1,
     maxUncommittedEntriesSize: config.maxUncommittedEntriesSize || NO_LIMIT,
     maxInflightMsgs: config.maxInflightMsgs,
     maxInflightBytes: maxInflightBytes || NO_LIMIT,
