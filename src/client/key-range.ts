@@ -18,6 +18,7 @@ export type KeySelector =
 /** A copy, for what is sent later: the caller may change its object and fill its buffers anew. */
 export function keptSelector(selector: KeySelector): KeySelector {
   if (isOneKey(selector)) return kept(selector);
+  checkWords(selector);
   if ("prefix" in selector) return { prefix: kept(selector.prefix) };
   return { from: kept(selector.from), to: selector.to === undefined ? undefined : kept(selector.to) };
 }
@@ -25,6 +26,16 @@ export function keptSelector(selector: KeySelector): KeySelector {
 /** Also what is no selector at all: the key's check says so. */
 function isOneKey(selector: KeySelector): selector is Bytes {
   return typeof selector !== "object" || selector === null || ArrayBuffer.isView(selector);
+}
+
+/** A bound that is misspelt, or stands beside a prefix, would be passed over: a deletion would then take more than it was meant to. */
+function checkWords(selector: object): void {
+  const hasPrefix = "prefix" in selector;
+  for (const [word, value] of Object.entries(selector)) {
+    const isKnown = hasPrefix ? word === "prefix" : word === "from" || word === "to";
+    if (!isKnown && value !== undefined)
+      throw new TypeError(`a range has either prefix, or from and to: ${word} does not belong`);
+  }
 }
 
 /** As requests carry it: an empty end for one key, a zero byte for no end. */
@@ -72,6 +83,7 @@ export class KeyPrefix {
 
   range(selector: KeySelector): KeyRange {
     if (isOneKey(selector)) return { key: this.key(selector), rangeEnd: EMPTY_BYTES };
+    checkWords(selector);
     if ("prefix" in selector) {
       const prefix = this.key(selector.prefix);
       return prefix.length === 0

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startEtcd } from "../server/index.ts";
 import { EtcdClient } from "./etcd-client.ts";
+import { KeyPrefix } from "./key-range.ts";
 import { op } from "./operation.ts";
 
 test("a watch begins at a whole number, and a lease is kept by a bigint", async () => {
@@ -75,4 +76,14 @@ test("a call about a member, an alarm or a lease that names none does not succee
   await assert.rejects(client.maintenance.defragment(etcd.clientUrl as never), /^TypeError: .*\{ endpoint \}/);
   await assert.rejects(client.maintenance.disarm({ timeoutMs: 1000 } as never), /^TypeError: alarm.memberID /);
   await assert.rejects(client.leases.revoke(undefined as never), /^TypeError: the ID of a lease /);
+});
+
+test("a range with a word that would be passed over is refused: it would cover more keys than were meant", () => {
+  for (const selector of [
+    { from: "a", until: "c" },
+    { prefix: "a", from: "a5" },
+  ]) {
+    assert.throws(() => op.delete(selector), /^TypeError: a range has either prefix, or from and to/);
+    assert.throws(() => new KeyPrefix(new Uint8Array(0)).range(selector), TypeError);
+  }
 });
