@@ -9,19 +9,18 @@ import { EventEmitter } from "node:events";
 import { type Settlement, settlement } from "../base/settlement.ts";
 import { queueMicrotask } from "../io/clock.ts";
 import { type Event, EventType } from "../proto/generated/kv.ts";
-import { FilterType, type WatchCreateRequest, type WatchResponse } from "../proto/generated/rpc.ts";
+import type { WatchCreateRequest, WatchResponse } from "../proto/generated/rpc.ts";
 import type { Init } from "../proto/message-codec.ts";
-import { chosen } from "./argument-checks.ts";
 import { abortedError, asEtcdError, type EtcdError, errorOfText, WatchCompactedError } from "./errors.ts";
 import { EventQueue } from "./event-queue.ts";
 import type { KeyPrefix, KeySelector } from "./key-range.ts";
-import { type Header, headerOf, KeyValue, keptBytes, NO_HEADER } from "./key-value.ts";
+import { type Header, headerOf, KeyValue, NO_HEADER } from "./key-value.ts";
 import { forgetAborted, tell, whenAborted } from "./listeners.ts";
 import { isStaleToken } from "./token-keeper.ts";
+import { watchRequest } from "./watch-request.ts";
 import type { WatchEvent, WatcherEventMap, WatchOptions } from "./watch-types.ts";
 
 const QUEUE_MAX = 10_000;
-const FILTERS = { put: FilterType.NOPUT, delete: FilterType.NODELETE } as const;
 
 /** The stream that carries watches. */
 export interface WatchCarrier {
@@ -61,20 +60,9 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
    */
   constructor(carrier: WatchCarrier, prefix: KeyPrefix, selector: KeySelector, options: WatchOptions) {
     super();
-    // Here and not when it is sent, which would take the other watches of the stream with it. No event is at or above NaN.
-    if (!Number.isInteger(options.startRevision ?? 0))
-      throw new TypeError(`startRevision is no whole number: ${typeof options.startRevision} ${options.startRevision}`);
     this.#carrier = carrier;
     this.#prefix = prefix;
-    const { key, rangeEnd } = prefix.range(selector);
-    this.#request = {
-      key: keptBytes(key),
-      rangeEnd: keptBytes(rangeEnd),
-      progressNotify: options.progressNotify,
-      prevKv: options.prevKv,
-      filters: options.ignore === undefined ? [] : [chosen("ignore", options.ignore, FILTERS)],
-      fragment: true,
-    };
+    this.#request = watchRequest(prefix, selector, options);
     this.#options = options;
     this.#queue = new EventQueue(options.queueMax ?? QUEUE_MAX, {
       pause: () => carrier.remove(this),
