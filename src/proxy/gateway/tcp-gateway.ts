@@ -14,6 +14,7 @@ import type { Clock, Timer } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { bindHost, LISTENING } from "../../net/transport/socket/bind-host.ts";
 import { withHostLookup } from "../../net/transport/socket/host-lookup.ts";
+import { probeWhenSilent } from "../../net/transport/socket/tcp-keepalive.ts";
 import { dialErrorText } from "../dial-error-text.ts";
 import type { EndpointPicker, Remote } from "./endpoint-picker.ts";
 
@@ -29,7 +30,7 @@ const RETRY_DELAY_DEFAULT_MS = 5 * 60 * 1000;
 /** DIVERGES: etcd waits as long as the system does, two minutes where a machine is gone (ADR 0040). */
 const DIAL_TIMEOUT_MS = 5000;
 /** As Go's net package sets up connections. */
-const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000, allowHalfOpen: true };
+const SOCKET_OPTIONS = { noDelay: true, allowHalfOpen: true };
 
 export class TcpGateway {
   readonly #picker: EndpointPicker;
@@ -122,6 +123,7 @@ export class TcpGateway {
   }
 
   #keep(socket: Socket): void {
+    probeWhenSilent(socket);
     this.#sockets.add(socket);
     socket.on("close", () => this.#sockets.delete(socket));
     // "close" follows and does the work.

@@ -6,6 +6,7 @@ import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { bindHost, LISTENING } from "../socket/bind-host.ts";
 import type { TransportLimits } from "../socket/limits.ts";
+import { probeWhenSilent } from "../socket/tcp-keepalive.ts";
 import type { ListenerTls } from "../socket/tls-context.ts";
 import { ConnectionLimit } from "./connection-limit.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
@@ -32,8 +33,7 @@ export interface ListenOptions {
 const PREFACE_BYTES = 24;
 /** The content type of a TLS handshake record (RFC 8446, 5.1). */
 const TLS_HANDSHAKE = 0x16;
-/** Go probes accepted connections after 15 s of silence too. */
-const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 };
+const SOCKET_OPTIONS = { noDelay: true };
 
 /** Takes over sockets with the bytes that have arrived. */
 export interface SocketTaker {
@@ -151,6 +151,7 @@ export class IncomingSockets {
   }
 
   #track(socket: Socket): void {
+    probeWhenSilent(socket);
     this.#taker.connected();
     this.#sockets.add(socket);
     this.#metrics.connections++;
