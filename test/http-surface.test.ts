@@ -216,3 +216,9 @@ test("a request whose Grpc-Timeout is over when its body has come is not served"
   assert.equal(slow.status, 504);
   assert.equal((await json(etcd, "/v3/kv/put", { key: "YmFy" })).header.revision, "2");
 });
+
+test("an idle HTTP/1.1 connection of a client has no time limit, as in etcd", async () => {
+  await using etcd = await startEtcd();
+  // Where node:http has a limit, it names it in this header.
+  assert.equal((await fetch(`${etcd.clientUrl}/version`)).headers.get("keep-alive"), null);
+});

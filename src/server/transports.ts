@@ -14,6 +14,8 @@ import type { RunningMember } from "./running-member.ts";
 const MESSAGE_OVERHEAD_BYTES = 512 * 1024;
 /** None: the body of a watch through the gateway stays open as long as its client likes. The gateway limits those of other calls. */
 const CLIENT_REQUEST_TIMEOUT_MS = 0;
+/** None, as in etcd: a client or proxy that sends a POST on a connection that was just closed does not send it again. */
+const CLIENT_IDLE_TIMEOUT_MS = 0;
 /** etcd's listeners for peers end connections on which nothing arrives for this long. */
 const PEER_HEADER_TIMEOUT_MS = 5000;
 /** A snapshot takes as long as its database is large; one that no longer moves is ended by the peer network. */
@@ -62,7 +64,12 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
     metrics,
     clientMemory,
     onAccepted,
-    limits: { ...limits, connectionsMax, http1RequestTimeoutMs: CLIENT_REQUEST_TIMEOUT_MS },
+    limits: {
+      ...limits,
+      connectionsMax,
+      http1RequestTimeoutMs: CLIENT_REQUEST_TIMEOUT_MS,
+      http1IdleTimeoutMs: CLIENT_IDLE_TIMEOUT_MS,
+    },
   };
   const splitHttp = config.listenClientHttpUrls.length > 0;
   // Where etcd serves HTTP over TLS, gRPC passes through Go's HTTP server too, which counts no pings. Clients are set up accordingly.

@@ -20,7 +20,6 @@ import { takeUpload } from "./upload.ts";
 
 /** How often half-sent requests are looked for. */
 const CHECK_INTERVAL_MS = 1000;
-const IDLE_TIMEOUT_MS = 120_000;
 /** How long a connection waits for a response after the client has closed its half. */
 const HALF_CLOSED_MS_MAX = 1000;
 
@@ -56,7 +55,7 @@ export class Http1Server {
         requestTimeout: limits.http1RequestTimeoutMs,
         connectionsCheckingInterval: Math.min(CHECK_INTERVAL_MS, limits.http1HeaderTimeoutMs),
         maxHeaderSize: limits.headerListBytesMax,
-        keepAliveTimeout: IDLE_TIMEOUT_MS,
+        keepAliveTimeout: limits.http1IdleTimeoutMs,
         IncomingMessage: CountedRequest,
       },
       (request, response) => this.#onRequest(request, response),

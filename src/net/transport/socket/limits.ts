@@ -31,6 +31,8 @@ export interface TransportLimits {
   /** HTTP/1.1: time for the head of a request (HTTP/2: for a header block, and for a frame to go on), and for the whole request (0: no limit, where bodies may stay open). */
   readonly http1HeaderTimeoutMs: number;
   readonly http1RequestTimeoutMs: number;
+  /** HTTP/1.1: from a response to the next request; 0: no limit. */
+  readonly http1IdleTimeoutMs: number;
 }
 
 export const DEFAULT_LIMITS: TransportLimits = {
@@ -51,4 +53,5 @@ export const DEFAULT_LIMITS: TransportLimits = {
   resetsPerSecond: 2000,
   http1HeaderTimeoutMs: 60_000,
   http1RequestTimeoutMs: 300_000,
+  http1IdleTimeoutMs: 120_000,
 };
