@@ -131,7 +131,7 @@ function insecurity(endpoint: string, { domain, trustedCaFile }: DiscoveryOption
       ca,
       allowPartialTrustChain: true,
     };
-    const socket = withHostLookup((lookup) => connect({ ...options, lookup }));
+    const socket = withHostLookup((byName) => connect({ ...options, ...byName }));
     const finish = (problem: string | undefined): void => {
       socket.destroy();
       done(problem === undefined ? undefined : `${quoted} failed to dial (${problem})`);

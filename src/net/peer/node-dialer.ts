@@ -10,13 +10,13 @@ import {
   type RequestOptions,
 } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest, type RequestOptions as TlsRequestOptions } from "node:https";
-import { isIP, type LookupFunction, type Socket } from "node:net";
+import { isIP, type Socket } from "node:net";
 import { reasonOf } from "../../base/failure-reason.ts";
 import { ipv4Localhost, tlsServerName } from "../../base/go-address.ts";
 import { isSecure, parseGoUrl } from "../../base/go-url.ts";
 import type { Clock } from "../../io/clock.ts";
 import { headerOf } from "../transport/http/http-exchange.ts";
-import { withHostLookup } from "../transport/socket/host-lookup.ts";
+import { type LookupSettings, withHostLookup } from "../transport/socket/host-lookup.ts";
 import { askIfRequestRefused, type DialTls } from "../transport/socket/second-opinion.ts";
 import { InputBuffer } from "../transport/socket/socket-input.ts";
 import { CLOSED_AFTER_HANDSHAKE, tlsErrorText } from "../transport/socket/tls-error-text.ts";
@@ -73,7 +73,7 @@ export class NodeDialer implements PeerDialer {
     }
     return new NodeExchange(
       request,
-      (onResponse) => withHostLookup((lookup) => this.#open(request, lookup, onResponse)),
+      (onResponse) => withHostLookup((byName) => this.#open(request, byName, onResponse)),
       this.#options,
     );
   }
@@ -98,7 +98,7 @@ export class NodeDialer implements PeerDialer {
     return new StreamExchange(target, { ...this.#options, input: this.#input });
   }
 
-  #open(request: DialRequest, lookup: LookupFunction, onResponse: (response: IncomingMessage) => void): ClientRequest {
+  #open(request: DialRequest, byName: LookupSettings, onResponse: (response: IncomingMessage) => void): ClientRequest {
     const parsed = parseGoUrl(request.url);
     if (!parsed.ok) throw new DialError(parsed.reason);
     const { scheme, host, hostname, port, path } = parsed.url;
@@ -111,7 +111,7 @@ export class NodeDialer implements PeerDialer {
       headers: { Host: host, ...headers, ...known },
       ...(scheme === "unix" || scheme === "unixs"
         ? { socketPath: host }
-        : { host: ipv4Localhost(hostname), port: port === "" ? (secure ? 443 : 80) : port, lookup }),
+        : { host: ipv4Localhost(hostname), port: port === "" ? (secure ? 443 : 80) : port, ...byName }),
       ...this.#source,
     };
     // A body in pieces has a connection of its own: as its first request the receiver takes it past node:http.

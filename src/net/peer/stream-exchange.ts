@@ -67,7 +67,7 @@ export class StreamExchange implements Dialed, DialResponse {
       },
     });
     const { host, port, source, head } = target;
-    const socket = withHostLookup((lookup) => connect({ host, port, lookup, noDelay: true, ...source }));
+    const socket = withHostLookup((byName) => connect({ host, port, ...byName, noDelay: true, ...source }));
     this.#socket = socket;
     limitConnecting(socket, host, { clock, dialTimeoutMs }, (reason) => this.abort(reason));
     socket.on("connect", () => {

@@ -158,7 +158,9 @@ export class TcpGateway {
   > {
     return new Promise((resolve) => {
       const { target, port } = remote.record;
-      const socket = withHostLookup((lookup) => connect({ host: dialHost(target), port, lookup, ...SOCKET_OPTIONS }));
+      const socket = withHostLookup((byName) =>
+        connect({ host: dialHost(target), port, ...byName, ...SOCKET_OPTIONS }),
+      );
       const timer = this.#clock.setTimer(DIAL_TIMEOUT_MS, () => socket.destroy(new Error("i/o timeout")));
       // Stays when it is connected: the next failure may come before anybody else listens.
       socket.on("error", (error) => {

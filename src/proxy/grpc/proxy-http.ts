@@ -102,7 +102,7 @@ function passMetrics(exchange: HttpExchange, { metricsEndpoint, tls }: ProxyHttp
   const get = url.startsWith("https:") ? getHttps : getHttp;
   try {
     const servername = tlsServerName(new URL(url).hostname);
-    const request = withHostLookup((lookup) => get(url, { servername, ...tls, agent: false, lookup }));
+    const request = withHostLookup((byName) => get(url, { servername, ...tls, agent: false, ...byName }));
     askIfRequestRefused(request, tls?.secondOpinion);
     request.on("error", fail).on("response", (response) => {
       const chunks: Buffer[] = [];

@@ -1,6 +1,6 @@
 /** A connection that is being made: from the socket over the TLS handshake to the server's first SETTINGS, which show that it speaks HTTP/2. */
 
-import { connect as connectTcp, type LookupFunction, type Socket } from "node:net";
+import { connect as connectTcp, type Socket } from "node:net";
 import { tlsServerName } from "../../../base/go-address.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { type Settlement, settlement } from "../../../base/settlement.ts";
@@ -10,7 +10,7 @@ import { Deadlines } from "../grpc/deadlines.ts";
 import { FlushQueue } from "../http2/flush-queue.ts";
 import type { KeepaliveOptions } from "../http2/keepalive.ts";
 import { alternativeNames, matchesHost } from "../socket/certificate-names.ts";
-import { withHostLookup } from "../socket/host-lookup.ts";
+import { type LookupSettings, withHostLookup } from "../socket/host-lookup.ts";
 import { DEFAULT_LIMITS, type TransportLimits } from "../socket/limits.ts";
 import { askIfRefused, type DialTls } from "../socket/second-opinion.ts";
 import { InputBuffer } from "../socket/socket-input.ts";
@@ -66,7 +66,7 @@ export class Dialling {
       this.#connect();
       return;
     }
-    const tunnel = withHostLookup((lookup) => connectTcp({ port: proxy.port, host: proxy.host, lookup }));
+    const tunnel = withHostLookup((byName) => connectTcp({ port: proxy.port, host: proxy.host, ...byName }));
     this.#socket = tunnel;
     tunnel.once("error", (error) => this.#failOf(error));
     tunnel.once("connect", () =>
@@ -81,7 +81,7 @@ export class Dialling {
   #connect(tunnel?: Socket): void {
     let socket: Socket;
     try {
-      socket = withHostLookup((lookup) => openSocket(this.#options, lookup, tunnel));
+      socket = withHostLookup((byName) => openSocket(this.#options, byName, tunnel));
     } catch (error) {
       // Certificates that are none, for example.
       this.#failOf(error as Error);
@@ -178,9 +178,9 @@ export class Dialling {
 }
 
 /** Throws what Node finds wrong with the options. */
-function openSocket({ address, tls }: DialOptions, lookup: LookupFunction, tunnel?: Socket): Socket {
+function openSocket({ address, tls }: DialOptions, byName: LookupSettings, tunnel?: Socket): Socket {
   const target =
-    "socketPath" in address ? { path: address.socketPath } : { host: address.host, port: address.port, lookup };
+    "socketPath" in address ? { path: address.socketPath } : { host: address.host, port: address.port, ...byName };
   if (tls === undefined) return tunnel ?? connectTcp(target);
   const transport = tunnel === undefined ? target : { ...target, socket: tunnel };
   // Loaded where it is needed: it costs a program that makes one plain call a tenth of its time.

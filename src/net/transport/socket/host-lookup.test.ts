@@ -103,7 +103,7 @@ test("a socket that is given up takes its questions with it", async (t) => {
   const { silent, resolver } = await behindSilentServer(t);
   const find = t.mock.method(HostLookup.prototype, "find");
   const questions = t.mock.method(resolver, "resolve4");
-  const socket = withHostLookup((lookup) => connect({ host: "a", port: 1, lookup }));
+  const socket = withHostLookup((byName) => connect({ host: "a", port: 1, ...byName }));
   await once(silent, "message");
   socket.destroy();
   await assert.rejects(find.mock.calls[0]!.result!, { code: "ECANCELLED" });

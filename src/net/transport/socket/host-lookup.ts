@@ -7,7 +7,7 @@
 import type { LookupAddress, LookupOptions, ResolverOptions, SrvRecord } from "node:dns";
 import type { Resolver } from "node:dns/promises";
 import type { EventEmitter } from "node:events";
-import { isIP, type LookupFunction } from "node:net";
+import { getDefaultAutoSelectFamilyAttemptTimeout, isIP, type LookupFunction } from "node:net";
 import {
   asksFilesThenDns,
   listedAddresses,
@@ -148,16 +148,29 @@ function lookupError(host: string, code: string): NodeJS.ErrnoException {
   return Object.assign(new Error(`lookup ${host}: ${lookupFaultText(code)}`), { code, syscall: "getaddrinfo" });
 }
 
-/** A socket or an HTTP request that `open` makes with the option `lookup`. The search for its host ends when it closes. */
-export function withHostLookup<T extends EventEmitter>(open: (lookup: LookupFunction) => T): T {
+/**
+ * Of several addresses, Node gives up each but the last after 250 ms, where Go lets it go on beside the next. This is enough for a round trip between
+ * continents, and leaves time for a third address within the two seconds that peers and etcdctl have.
+ */
+const ADDRESS_ATTEMPT_MS = 750;
+
+/** Options of `net.connect`, which node:tls and node:http pass on. */
+export interface LookupSettings {
+  readonly lookup: LookupFunction;
+  readonly autoSelectFamilyAttemptTimeout: number;
+}
+
+/** A socket or an HTTP request that `open` makes with these options. The search for its host ends when it closes. */
+export function withHostLookup<T extends EventEmitter>(open: (byName: LookupSettings) => T): T {
   const search = new HostLookup();
-  const opened = open((host, options, done) => {
+  const lookup: LookupFunction = (host, options, done) => {
     search.find(host, options).then(
       (found) => (options.all === true ? done(null, found) : done(null, found[0]!.address, found[0]!.family)),
       (error: NodeJS.ErrnoException) => done(error, []),
     );
-  });
-  return opened.once("close", () => search.cancel());
+  };
+  const autoSelectFamilyAttemptTimeout = Math.max(ADDRESS_ATTEMPT_MS, getDefaultAutoSelectFamilyAttemptTimeout());
+  return open({ lookup, autoSelectFamilyAttemptTimeout }).once("close", () => search.cancel());
 }
 
 /** As {@link HostLookup.find}, without their families. */
