@@ -220,7 +220,8 @@ export class WatchCall implements WatchSignals {
       this.#hub.cancel(this.#stream, watchId);
       this.#spans?.get(watchId)?.end();
       this.#spans?.delete(watchId);
-    } else if (request.progressRequest !== undefined) this.#hub.requestProgress(this.#stream);
+    } else if (request.progressRequest !== undefined && !this.#caller.isInDoubt)
+      this.#hub.requestProgress(this.#stream);
   }
 
   #create(request: WatchCreateRequest): void {
@@ -268,7 +269,9 @@ export class WatchCall implements WatchSignals {
     if (watcher?.progressNotify !== true || this.#progressTimer !== undefined) return;
     const { clock, random, progressIntervalMs } = this.#service.server;
     const jitterMs = random.integer(Math.max(1, Math.floor(progressIntervalMs / 10)));
-    this.#progressTimer = clock.setRepeating(progressIntervalMs + jitterMs, () => this.#hub.progressTick(this.#stream));
+    this.#progressTimer = clock.setRepeating(progressIntervalMs + jitterMs, () => {
+      if (!this.#caller.isInDoubt) this.#hub.progressTick(this.#stream);
+    });
   }
 
   recheckPermissions(authRevision: number): void {

@@ -40,7 +40,10 @@ export class WatchCaller {
     this.#refused = undefined;
   }
 
-  /** Nothing is to be sent meanwhile: a forged token is waited for as long as that of a login which is yet to be applied. */
+  /**
+   * Nothing is to be sent meanwhile: a forged token is waited for as long as that of a login which is yet to be applied. Nor is progress to be
+   * queued: it would vouch for events that may be withheld.
+   */
   get isInDoubt(): boolean {
     return this.#waitingChecks > 0;
   }

@@ -294,6 +294,25 @@ test("such a watch gets nothing while its token is looked at, and nothing of tha
   ]);
 });
 
+test("nor is it told of progress past what it did not get: its client logs in again, and resumes from there", () => {
+  const w = new World();
+  const call = w.open();
+  request(call, create({ progressNotify: true }));
+  w.clock.settle();
+  received(call);
+  w.gate.later = [];
+  w.service.recheckPermissions(5);
+  w.put({ key: "k", value: "1" });
+  request(call, { progressRequest: WatchProgressRequest.create() });
+  w.clock.advance(2500);
+  w.refused = { key: "k", error: etcdError("InvalidAuthToken") };
+  w.gate.later[0]!();
+  w.clock.settle();
+  assert.deepEqual(received(call), [
+    "0:2 canceled rpc error: code = Unauthenticated desc = etcdserver: invalid auth token",
+  ]);
+});
+
 test("progress comes on request, and by itself for watches that asked for it, at an interval with jitter", () => {
   const w = new World();
   const call = w.open();
