@@ -1,5 +1,4 @@
 /** Users, roles and their permissions (clientv3 Auth). */
-
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import { PermissionType, type Permission as WirePermission } from "../proto/generated/auth.ts";
 import { AuthService, type AuthStatusResponse } from "../proto/generated/rpc.ts";

@@ -8,7 +8,6 @@
  * Nothing is connected until the first call. `close()` ends everything: open calls, watches and waiting readers reject with kind
  * `ClientClosed`; leases are left to end by themselves.
  */
-
 import type { ConnectionOptions } from "node:tls";
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import type { Clock, Timer } from "../io/clock.ts";

@@ -1,5 +1,4 @@
 /** Leases by their numbers, for programs that do not hold the {@link Lease} itself (clientv3 Lease). */
-
 import { LeaseService } from "../proto/generated/rpc.ts";
 import { checkedId, checkedNumber } from "./argument-checks.ts";
 import type { CallOptions } from "./call-options.ts";

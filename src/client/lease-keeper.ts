@@ -6,7 +6,6 @@
  * A member that is paused or switched off ends no stream, and a ping takes longer to find that out than many a lease lives. So an overdue renewal is also
  * asked of another endpoint, and the stream moves there if that one answers first.
  */
-
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { Timer } from "../io/clock.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";

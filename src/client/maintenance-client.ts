@@ -1,5 +1,4 @@
 /** Looking after members: status, hash, snapshot, defragmentation, alarms, leader, downgrade (clientv3 Maintenance). */
-
 import {
   AlarmAction,
   type AlarmMember,

@@ -1,5 +1,4 @@
 /** How long a caller waits for what takes more than one call, or is none. */
-
 import { GrpcCode } from "../base/grpc-code.ts";
 import { checkedNumber } from "./argument-checks.ts";
 import type { CallOptions } from "./call-options.ts";

@@ -2,7 +2,6 @@
  * All keys of a range, one after the other, as of one revision, however many there are: by RangeStream where the server has it (etcd 3.7), in
  * pages where it has not. When a connection breaks, the rest is read from another one, behind the last key.
  */
-
 import { keyAfter } from "../base/bytes.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { RangeResponse } from "../proto/generated/rpc.ts";

@@ -6,7 +6,6 @@
  * - `serializable`: all reads are of one revision.
  * - `repeatableReads`: a key is read once and must not have changed at the commit.
  */
-
 import { latin1, utf8Text } from "../base/bytes.ts";
 import { ETCD_ERRORS } from "../base/etcd-error.ts";
 import { GrpcCode } from "../base/grpc-code.ts";

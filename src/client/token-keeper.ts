@@ -1,5 +1,4 @@
 /** The token that a user's name and password are exchanged for; fetched when first needed and again when the server no longer takes it. */
-
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../net/transport/client/grpc-error.ts";

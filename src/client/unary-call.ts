@@ -8,7 +8,6 @@
  * - a token that the server no longer takes is fetched anew, and the call made again;
  * - at most 100 attempts, 25 ms apart (a tenth more or less), never beyond the call's timeout.
  */
-
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { Clock, Timer } from "../io/clock.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";

@@ -4,7 +4,6 @@
  *
  * Invariant: all events below `nextRevision` were handed to the user or wait in the queue; none at or above it.
  */
-
 import { EventEmitter } from "node:events";
 import { type Settlement, settlement } from "../base/settlement.ts";
 import { queueMicrotask } from "../io/clock.ts";
