@@ -68,7 +68,7 @@ const ATTEMPTS_MAX = 100;
 const RETRY_DELAY_MS = 25;
 const KEEPALIVE_INTERVAL_MS = 30_000;
 const KEEPALIVE_TIMEOUT_MS = 10_000;
-/** The least of each option that is a number. A timeout of 0 would let nothing through. */
+/** The least of each option that is a number. A timeout of 0 is refused: some mean no limit by it. */
 const MINIMA = {
   dialTimeoutMs: 1,
   timeoutMs: 1,
