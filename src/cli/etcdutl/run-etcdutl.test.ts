@@ -5,8 +5,8 @@ import { copyFile, mkdir, mkdtemp, open, readdir, readFile, rm, writeFile } from
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { repository } from "../../../test/support/repository.ts";
 import { EtcdClient } from "../../client/index.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
@@ -70,7 +70,7 @@ test("a database that stays locked is refused after --timeout", async () => {
 });
 
 test("paths that are not UTF-8 keep their bytes", { skip: process.platform !== "linux" && "needs /proc" }, async () => {
-  const main = fileURLToPath(new URL("../etcdutl.ts", import.meta.url));
+  const main = join(repository, "src/cli/etcdutl.ts");
   // Node cannot pass such arguments on.
   const script = `name="$1/$(printf '\\377')"; shift; cp "\${name%/*}/snapshot.db" "$name.db" &&
     "$@" snapshot restore "$name.db" --data-dir "$name" && "$@" defrag --data-dir "$name" && test -f "$name/member/snap/db"`;
