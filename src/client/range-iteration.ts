@@ -81,9 +81,7 @@ export async function* rangeEntries(
       const again = isPassing && !caller.isClosed && ++attempts < ATTEMPTS_MAX;
       if (!again) throw error;
       if (isOneKey && given > 0) return;
-      await new Promise<void>((resolve) => {
-        caller.setPause(caller.retryDelayMs() * attempts, resolve);
-      });
+      await caller.pause(attempts);
     }
     if (limit !== 0 && given >= limit) return;
   }

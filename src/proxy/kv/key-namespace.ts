@@ -1,5 +1,5 @@
 /** A prefix before every key and every end of a range, as requests of the protocol have them (etcd client/v3/namespace). */
-import { equalBytes, prefixRangeEnd } from "../../base/bytes.ts";
+import { prefixRangeEnd } from "../../base/bytes.ts";
 import { KeyPrefix } from "../../client/key-range.ts";
 
 export class KeyNamespace extends KeyPrefix {
@@ -7,9 +7,5 @@ export class KeyNamespace extends KeyPrefix {
   end(end: Uint8Array): Uint8Array {
     if (end.length === 0) return end;
     return end.length === 1 && end[0] === 0 ? prefixRangeEnd(this.bytes) : this.key(end);
-  }
-
-  has(key: Uint8Array): boolean {
-    return equalBytes(key.subarray(0, this.bytes.length), this.bytes);
   }
 }

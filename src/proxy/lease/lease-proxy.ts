@@ -95,7 +95,7 @@ function timeToLive(upstream: Upstream, space: KeyNamespace): GrpcMethod {
     const reply = await upstream.unary(LeaseService.leaseTimeToLive.path, bytes, scope);
     if (!LeaseTimeToLiveRequest.decode(bytes).keys) return reply;
     const decoded = LeaseTimeToLiveResponse.decode(reply);
-    const keys = decoded.keys.filter((key) => space.has(key)).map((key) => space.strip(key));
+    const keys = decoded.keys.filter((key) => space.covers(key)).map((key) => space.strip(key));
     return LeaseTimeToLiveResponse.encode({ ...decoded, keys });
   };
   return {
