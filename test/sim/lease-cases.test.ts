@@ -84,8 +84,7 @@ test("leases are renewed while the leadership is handed over", async () => {
     await grant(cluster, leader, 77n, 60);
     member.transferLeader(cluster.nodes.find((node) => node !== leader)!.running!.member.memberId);
     assert.equal(await cluster.await(leases.renew(77n, undefined), 2000, `a renewal, seed ${seed}`), 60);
-    // Now and then the renewal is the quicker of the two.
-    assert.ok(await cluster.runUntil(() => !member.isLeader, 1000));
+    assert.ok(!member.isLeader);
   }
 });
 

@@ -86,6 +86,7 @@ test("a leader that is asked to remove itself answers that it did, though it hea
   await cluster.world.runWhile(() =>
     others.every(({ running }) => running!.member.node.confChangeObstacle !== "uncommitted change"),
   );
+  assert.ok(member.leader !== NONE && !member.isLeader, "it hands over");
   for (const { name } of others) cluster.network.block(name, leader.name);
   const isRemoved = (): boolean =>
     others.every(({ running }) => running!.member.state.cluster.isRemoved(member.memberId));
