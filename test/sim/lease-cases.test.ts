@@ -82,8 +82,23 @@ test("leases are renewed while the leadership is handed over", async () => {
     const { cluster, leader } = await clusterOf(3, seed);
     const { member, leases } = leader.running!;
     await grant(cluster, leader, 77n, 60);
-    member.transferLeader(cluster.nodes.find((node) => node !== leader)!.running!.member.memberId);
-    assert.equal(await cluster.await(leases.renew(77n, undefined), 2000, `a renewal, seed ${seed}`), 60);
+    const [deaf, successor] = cluster.nodes.filter((node) => node !== leader) as [SimulatedNode, SimulatedNode];
+    cluster.network.block(leader.name, deaf.name);
+    member.transferLeader(deaf.running!.member.memberId);
+    await cluster.run(150);
+    assert.equal(await renewedAtOnce(cluster, leader), 60, `seed ${seed}`);
+    assert.ok(member.node.isTransferring);
+
+    // Nobody confirms the leader any more, so the next renewal outlasts its term.
+    cluster.network.healAll();
+    for (const { name } of [deaf, successor]) cluster.network.block(name, leader.name);
+    await cluster.run(150);
+    const renewal = leases.renew(77n, undefined);
+    member.transferLeader(successor.running!.member.memberId);
+    assert.ok(await cluster.runUntil(() => successor.running!.member.isLeader, 500));
+    assert.equal(await Promise.race([renewal, "waiting"]), "waiting", `seed ${seed}`);
+    cluster.network.healAll();
+    assert.equal(await cluster.await(renewal, 2000, `a renewal, seed ${seed}`), 60);
     assert.ok(!member.isLeader);
   }
 });
