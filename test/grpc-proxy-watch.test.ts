@@ -113,3 +113,29 @@ test("a refusal does not overtake the confirmation of an earlier watch: clients 
     await etcd.close();
   }
 });
+
+test("an event beyond --max-recv-bytes ends no watch: the stream that it comes on is that of all clients", async () => {
+  const etcd = await startEtcd();
+  const proxy = await startLocalProxy([etcd.clientUrl], { receiveBytesMax: 10_000 });
+  const endpoints = `127.0.0.1:${proxy.port}`;
+  const clients = [etcd.clientUrl, endpoints, endpoints].map((each) => new EtcdClient({ endpoints: each }));
+  const [writer, one, other] = clients as [EtcdClient, EtcdClient, EtcdClient];
+  try {
+    const watchers = [one.watch("small"), other.watch("large")];
+    for (const { established } of watchers) await established;
+    const events = Promise.all(watchers.map((watcher) => watcher.next()));
+    // Either way it is handled.
+    events.catch(() => undefined);
+    await writer.put("large", "x".repeat(20_000));
+    await writer.put("small", "x");
+    assert.deepEqual(
+      (await events).map(({ value }) => value?.kv.value.length),
+      [1, 20_000],
+    );
+    await assert.rejects(one.get("large"), /received message larger than max/);
+  } finally {
+    for (const client of clients) await client.close();
+    await proxy.close();
+    await etcd.close();
+  }
+});

@@ -29,6 +29,9 @@ export interface StreamOptions {
   readonly retryMaxMs: number;
 }
 
+/** DIVERGES: not --max-recv-bytes, at which a message for one client would end the stream of all (ADR 0040). */
+const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
+
 /** The connection broke before the listener knew its call. */
 const BROKEN: CallStatus = {
   code: GrpcCode.Unavailable,
@@ -110,6 +113,7 @@ export class SharedStream {
           call.cancel();
           return;
         }
+        call.messageBytesMax = MESSAGE_BYTES_MAX;
         own = call;
         this.#call = call;
         if (call.finished) this.#onEnd(BROKEN);

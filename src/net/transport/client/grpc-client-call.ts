@@ -39,6 +39,8 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
   deadlineSlot: number;
   deadlinePrevious: DeadlineEntry | undefined;
   deadlineNext: DeadlineEntry | undefined;
+  /** Of a reply: the connection's limit, unless another one is set before the first request. */
+  messageBytesMax: number;
   readonly #client: ClientConnection;
   readonly #listener: CallListener;
   readonly #head: PreparedBlock;
@@ -56,6 +58,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     this.deadlineSlot = -1;
     this.deadlinePrevious = undefined;
     this.deadlineNext = undefined;
+    this.messageBytesMax = client.limits.messageBytesMax;
     this.#client = client;
     this.#listener = listener;
     this.#head = head;
@@ -221,11 +224,11 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
       bytes[start] === 0 &&
       (bytes[start + 1]! << 24) + (bytes[start + 2]! << 16) + (bytes[start + 3]! << 8) + bytes[start + 4]! ===
         length - ENVELOPE_BYTES &&
-      length - ENVELOPE_BYTES <= this.http2.limits.messageBytesMax
+      length - ENVELOPE_BYTES <= this.messageBytesMax
     ) {
       this.takeMessage(0, bytes.subarray(start + ENVELOPE_BYTES, end));
     } else {
-      const gathering = reader ?? new MessageReader(this.http2.limits.messageBytesMax, REPLY_GROWTH);
+      const gathering = reader ?? new MessageReader(this.messageBytesMax, REPLY_GROWTH);
       this.#reader = gathering;
       gathering.push(bytes, start, end, this);
       // The next frame is likely to hold a whole message again.
@@ -244,7 +247,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
   }
 
   refuseOversizedMessage(messageBytes: number): void {
-    const max = this.http2.limits.messageBytesMax;
+    const max = this.messageBytesMax;
     this.#refuse(GrpcCode.ResourceExhausted, `grpc: received message larger than max (${messageBytes} vs. ${max})`);
   }
 
