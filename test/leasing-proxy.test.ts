@@ -172,3 +172,16 @@ test("a proxy that goes away loses its keys with its lease", async () => {
   await writing;
   assert.equal((await direct.get("g"))?.value, "2");
 });
+
+test("a read from memory tells a revision that a compaction has left: clients read and watch from there", async () => {
+  const [one] = clients as [EtcdClient, EtcdClient];
+  await one.put("quiet", "1");
+  await own(one, "quiet");
+  await direct.put("busy", "1");
+  await one.compact((await direct.put("busy", "2")).header.revision);
+  const { revision } = (await one.range("quiet")).header;
+  assert.equal((await one.get("busy", { revision }))?.value, "2");
+  const event = one.watch("quiet", { startRevision: revision + 1 }).next();
+  await one.put("quiet", "2");
+  assert.equal((await event).value?.kv.value, "2");
+});

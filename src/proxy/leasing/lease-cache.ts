@@ -75,7 +75,7 @@ export function noteWrite(owned: OwnedKey, header: ResponseHeader, put: PutReque
 }
 
 /** The answer to a read of one key. */
-export function answerFrom({ header, kv }: OwnedKey, request: RangeRequest): RangeResponse {
+export function answerFrom({ header, kv }: Pick<OwnedKey, "header" | "kv">, request: RangeRequest): RangeResponse {
   const count = kv === undefined ? 0 : 1;
   if (kv === undefined || request.countOnly || !isWanted(kv, request)) return RangeResponse.create({ header, count });
   const shown = request.keysOnly ? KeyValue.create({ ...kv, value: new Uint8Array(0) }) : KeyValue.create({ ...kv });

@@ -189,3 +189,13 @@ test("a write whose watch is refused pauses before it asks the owner again, whic
   await proxy.wait();
   assert.equal(proxy.txns.length, 3);
 });
+
+test("the revision of reads from memory follows the cluster also when nothing else is asked of it", async (t) => {
+  const proxy = await leasing(t);
+  await proxy.own();
+  proxy.below.range = async () => rpc.RangeResponse.create({ header: rpc.ResponseHeader.create({ revision: 50 }) });
+  proxy.lease.emit("renewed", 60);
+  await nextTurn();
+  const { header, kvs } = await proxy.kv.range(rpc.RangeRequest.create({ key: KEY }), scope());
+  assert.deepEqual([header?.revision, kvs], [50, [stored("owned")]]);
+});

@@ -36,6 +36,7 @@ import { OWN_SCOPE } from "../upstream.ts";
 import { answerFrom, LeaseCache, lock, noteWrite, type OwnedKey, unlock } from "./lease-cache.ts";
 import { createdAt, createdBefore, type KeyRange, noLease } from "./leasing-requests.ts";
 import { LeasingSession, type LeasingSessionOptions, REVOKE } from "./leasing-session.ts";
+import { NewestHeader } from "./newest-header.ts";
 import { untilDeleted } from "./until-deleted.ts";
 
 export interface LeasingOptions extends Omit<LeasingSessionOptions, "leasing" | "ttlSeconds"> {
@@ -62,7 +63,7 @@ interface Attempt {
 
 export class LeasingKv implements KvLayer {
   readonly #options: LeasingOptions;
-  readonly #below: KvLayer;
+  readonly #below: NewestHeader;
   readonly #leasing: KeyNamespace;
   readonly #cache: LeaseCache;
   readonly #session: LeasingSession;
@@ -73,7 +74,7 @@ export class LeasingKv implements KvLayer {
 
   constructor(options: LeasingOptions) {
     this.#options = options;
-    this.#below = options.below;
+    this.#below = new NewestHeader(options.below);
     this.#leasing = new KeyNamespace(utf8(options.prefix));
     this.#cache = new LeaseCache();
     this.#attempts = new Map();
@@ -87,7 +88,11 @@ export class LeasingKv implements KvLayer {
           this.#spoilAttempts(key, revision);
           if ((this.#cache.get(key)?.revision ?? revision) < revision) this.#cache.evict(key);
         },
-        onLost: () => this.#cache.clear(),
+        onRenewed: () => this.#below.refresh(this.#leasing.bytes),
+        onLost: () => {
+          this.#cache.clear();
+          this.#below.forget();
+        },
       },
     );
   }
@@ -103,7 +108,8 @@ export class LeasingKv implements KvLayer {
     if (!isPlain || leaseId === undefined) return this.#below.range(request, scope);
     const key = latin1(request.key);
     const owned = this.#cache.get(key);
-    if (owned?.token === scope.token && owned.writers === 0) return answerFrom(owned, request);
+    if (owned?.token === scope.token && owned.writers === 0)
+      return answerFrom({ kv: owned.kv, header: this.#below.atLeast(owned.header) }, request);
     if (owned !== undefined || request.serializable || !this.#mayAcquire(key)) return this.#below.range(request, scope);
     return (await this.#acquire(key, leaseId, request, scope)) ?? this.#below.range(request, scope);
   }
@@ -187,8 +193,7 @@ export class LeasingKv implements KvLayer {
     const isLeftOver = reply.responses[1]!.responseRange?.kvs[0]?.lease === leaseId;
     if (isLeftOver && this.#cache.get(key) === undefined && !this.#attempts.has(key))
       void this.#giveUp(key, header.revision);
-    const once: OwnedKey = { key, revision: 0, token: scope.token, header, kv, writers: 0 };
-    return answerFrom(once, request);
+    return answerFrom({ header, kv }, request);
   }
 
   /** Does the operations once nobody else owns what they write. The owned keys among it are locked: the caller unlocks them. */

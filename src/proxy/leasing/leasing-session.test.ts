@@ -35,7 +35,7 @@ test("a session whose watch has lost the leader ends, and the next one watches e
       leasing: new KeyNamespace(utf8("lk/")),
       ttlSeconds: 60,
     },
-    { onRevoked: () => undefined, onReleased: () => undefined, onLost: () => void lost++ },
+    { onRevoked: () => undefined, onReleased: () => undefined, onRenewed: () => undefined, onLost: () => void lost++ },
   );
   void session.run();
   for (const round of [1, 2]) {

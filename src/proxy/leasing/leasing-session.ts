@@ -29,6 +29,8 @@ export interface LeasingEvents {
   onRevoked(key: string, revision: number): void;
   /** The leasing key was deleted at this revision. */
   onReleased(key: string, revision: number): void;
+  /** The lease was renewed, as it is three times in its TTL. */
+  onRenewed(): void;
   /** Nothing is owned any more. */
   onLost(): void;
 }
@@ -103,6 +105,7 @@ export class LeasingSession {
     const { client, start, leasing, ttlSeconds } = this.#options;
     const lease = await client.lease(ttlSeconds);
     this.#lease = lease;
+    lease.on("renewed", () => this.#events.onRenewed());
     await new Promise<void>((resolve, reject) => {
       const { bytes: prefix } = leasing;
       const watch = start(
