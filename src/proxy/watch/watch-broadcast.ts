@@ -19,12 +19,17 @@ export interface BroadcastEvents {
   onRefused(broadcast: WatchBroadcast, status: { readonly code: GrpcCode; readonly message: string }): void;
 }
 
+/** A member sends so many revisions of the past at once. Who joins a watch that is further behind waits for it, and may end with it at a compaction. */
+const BATCH_REVISIONS = 1000;
+
 export class WatchBroadcast {
   readonly receivers: Set<ClientWatch>;
   /** The first revision that has not come yet; 0 before the cluster has said from where "now" counts. */
   nextRevision: number;
   /** False until the cluster has confirmed the watch. */
   hasStarted: boolean;
+  /** At its last response the store was further than the watch: events from the past may still be to come. */
+  #isCatchingUp: boolean;
   readonly #upstream: UpstreamWatch;
   readonly #counters: ProxyCounters;
   readonly #events: BroadcastEvents;
@@ -34,6 +39,7 @@ export class WatchBroadcast {
     this.receivers = new Set([first]);
     this.nextRevision = first.nextRevision;
     this.hasStarted = false;
+    this.#isCatchingUp = false;
     this.#counters = counters;
     this.#events = events;
     const { key, rangeEnd, nextRevision, token, requireLeader } = first;
@@ -50,7 +56,8 @@ export class WatchBroadcast {
   join(watch: ClientWatch): boolean {
     const isTooFar = this.nextRevision > watch.nextRevision;
     const awaitsNow = this.nextRevision === 0 && watch.nextRevision !== 0;
-    if (isTooFar || awaitsNow) return false;
+    const mayLag = this.#isCatchingUp || !this.hasStarted;
+    if (isTooFar || awaitsNow || (mayLag && watch.nextRevision - this.nextRevision > BATCH_REVISIONS)) return false;
     this.receivers.add(watch);
     return true;
   }
@@ -67,8 +74,10 @@ export class WatchBroadcast {
     for (const watch of this.receivers) watch.nextRevision = Math.max(watch.nextRevision, this.nextRevision);
   }
 
+  /** Not into one that has yet to catch up with this one from the past: the receivers would wait for it, and a compaction meanwhile would end them. */
   canMergeInto(other: WatchBroadcast): boolean {
-    return other.hasStarted && this.nextRevision >= other.nextRevision;
+    const lead = this.nextRevision - other.nextRevision;
+    return other.hasStarted && (other.#isCatchingUp ? lead === 0 : lead >= 0);
   }
 
   /** Ends the watch at the cluster. */
@@ -84,6 +93,7 @@ export class WatchBroadcast {
     if (last !== undefined) this.nextRevision = last + 1;
     else if (this.hasStarted || this.nextRevision === 0) this.nextRevision = (response.header?.revision ?? 0) + 1;
     this.hasStarted = true;
+    this.#isCatchingUp = this.nextRevision <= (response.header?.revision ?? 0);
     if (response.events.length > 0) this.#counters.eventsCoalesced += Math.max(0, this.receivers.size - 1);
     for (const watch of this.receivers) watch.send(shared);
     if (response.canceled) this.#events.onCanceled(this, shared);

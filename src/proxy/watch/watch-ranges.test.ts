@@ -302,12 +302,37 @@ test("a watch that waits long for its first event does not end with one from the
   cluster.watches[0]!.listener.onResponse(progress(100));
   cluster.client({ startRevision: 10 });
   const past = cluster.watches[1]!.listener;
-  past.onResponse(created(100));
+  // By a member that lags.
+  past.onResponse(created(9));
   cluster.watches[0]!.listener.onResponse(progress(101));
   assert.deepEqual(cluster.open, [cluster.watches[1]]);
   past.onResponse(WatchResponse.create({ header: header(101), canceled: true, compactRevision: 50 }));
   assert.deepEqual(quiet.heard, ["@5 created"]);
   assert.equal(cluster.watches[2]?.options.startRevision, 102);
+});
+
+test("a watch is not merged with one that catches up: it would wait for it, and end with it at a compaction", () => {
+  const cluster = new Cluster();
+  const present = cluster.client();
+  cluster.watches[0]!.listener.onResponse(created(5000));
+  cluster.client({ startRevision: 10 });
+  const past = cluster.watches[1]!.listener;
+  past.onResponse(created(5000));
+  cluster.watches[0]!.listener.onResponse(events(put(5001)));
+  past.onResponse(WatchResponse.create({ header: header(5001), events: [put(10), put(1009)] }));
+  for (const revision of [5002, 5003, 5004]) cluster.watches[0]!.listener.onResponse(events(put(revision)));
+  past.onResponse(WatchResponse.create({ header: header(5004), canceled: true, compactRevision: 5004 }));
+  assert.deepEqual(present.heard, ["@5000 created", ...[5001, 5002, 5003, 5004].map((at) => `@${at} put ${at}`)]);
+});
+
+test("a watch from the present revision does not join one that is far behind, confirmed or not", () => {
+  for (const isConfirmed of [false, true]) {
+    const cluster = new Cluster();
+    cluster.client({ startRevision: 10 });
+    if (isConfirmed) cluster.watches[0]!.listener.onResponse(created(5000));
+    cluster.client({ startRevision: 5001 });
+    assert.equal(cluster.watches[1]?.options.startRevision, 5001);
+  }
 });
 
 test("a user who may not read any more takes the watch from nobody else", () => {
