@@ -29,6 +29,18 @@ function valueKind(flag: string): ValueKind {
 const sameAsFlags = (names: readonly string[]): Keys => keysOf(Object.fromEntries(names.map((name) => [name, name])));
 const text = (flag: string): Key => ({ kind: "string", flag });
 
+/**
+ * What counts of a struct that has no names for JSON: the fields that `*-transport-security` does not overwrite and that keep somebody
+ * out. A file has no other way to name a revocation list.
+ */
+function tlsInfo(side: "client" | "peer"): Key {
+  return nested("transport.TLSInfo", "TLSInfo", {
+    crlfile: text(`${side}-crl-file`),
+    allowedcn: text(`${side}-AllowedCN`),
+    allowedhostname: text(`${side}-AllowedHostname`),
+  });
+}
+
 /** Keys of etcd's struct Config. */
 export const CONFIG_KEYS: Keys = {
   ...sameAsFlags([
@@ -49,6 +61,8 @@ export const CONFIG_KEYS: Keys = {
     ...["logger", "log-level", "log-format", "log-outputs", "enable-log-rotation", "log-rotation-config-json"],
   ]),
   "v2-deprecation": { ...text("v2-deprecation"), goType: "config.V2DeprecationEnum" },
+  clienttlsinfo: tlsInfo("client"),
+  peertlsinfo: tlsInfo("peer"),
   "socket-options": nested(
     "transport.SocketOpts",
     "SocketOpts",

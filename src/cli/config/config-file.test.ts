@@ -64,3 +64,16 @@ test("a file is read as Windows and old Macs save it", () => {
     reason: "error converting YAML to JSON: yaml: line 2: the text is not UTF-8",
   });
 });
+
+test("draftFromFile() takes revocation lists and allowed names by the names of Go's fields", () => {
+  const peer = "PeerTLSInfo: {CRLFile: p.crl, AllowedCN: member}\n";
+  const read = draftFromFile(`ClientTLSInfo: {CRLFile: c.crl, AllowedHostname: app}\n${peer}`);
+  assert.ok(read.kind === "ok");
+  const { clientTls, peerTls } = read.draft;
+  assert.deepEqual([clientTls.crlFile, clientTls.allowedHostnames], ["c.crl", ["app"]]);
+  assert.deepEqual([peerTls.crlFile, peerTls.allowedCNs], ["p.crl", ["member"]]);
+  assert.deepEqual(draftFromFile(`${peer}peer-transport-security: {allowed-cn: [other]}\n`), {
+    kind: "refused",
+    reason: "AllowedCN and AllowedCNs are mutually exclusive",
+  });
+});

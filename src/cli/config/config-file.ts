@@ -74,7 +74,26 @@ function draftFromValues(
   // No flags say these.
   draft.clientTls.allowedCNs = (values.get("cert-allowed-cn") ?? []) as readonly string[];
   draft.clientTls.skipClientSanVerification = values.get("skip-client-san-verification") === true;
-  return { kind: "ok", draft };
+  const reason = takeSingleNames(draft.clientTls, "client", text) ?? takeSingleNames(draft.peerTls, "peer", text);
+  return reason === undefined ? { kind: "ok", draft } : refused(reason);
+}
+
+/** The older fields with one allowed name. Returns why they are refused. */
+function takeSingleNames(
+  tls: ConfigDraft["peerTls"],
+  side: "client" | "peer",
+  text: (name: string) => string,
+): string | undefined {
+  for (const [field, list] of [
+    ["AllowedCN", "allowedCNs"],
+    ["AllowedHostname", "allowedHostnames"],
+  ] as const) {
+    const name = text(`${side}-${field}`);
+    if (name === "") continue;
+    if (tls[list].length > 0) return `${field} and ${field}s are mutually exclusive`;
+    tls[list] = [name];
+  }
+  return undefined;
 }
 
 function refused(reason: string): FileResult {
