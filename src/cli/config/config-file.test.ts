@@ -77,3 +77,11 @@ test("draftFromFile() takes revocation lists and allowed names by the names of G
     reason: "AllowedCN and AllowedCNs are mutually exclusive",
   });
 });
+
+test("draftFromFile() refuses control characters, such as zeros in place of the end of a file", () => {
+  for (const end of ["# TLS\0\0\0\0", "data-dir: /var/lib\0\0\0\0", "data-dir: d\x1a", "data-dir: d\x7f\n"])
+    assert.deepEqual(draftFromFile(`name:\tx\r\n${end}`), {
+      kind: "refused",
+      reason: "error converting YAML to JSON: yaml: line 2: control characters are not allowed",
+    });
+});

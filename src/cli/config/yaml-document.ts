@@ -37,6 +37,12 @@ const NO_NUMBER: ScalarTag = {
 export function readYaml(text: string): YamlResult {
   // Line breaks of old Macs are some in YAML 1.1, as in Go's library.
   const source = text.replace(/\r(?!\n)/g, "\n");
+  // Our library takes them for text. Zeros are what a crash leaves of the end of a file.
+  const control = source.search(/[^\P{Cc}\t\n\r\x85]/u);
+  if (control >= 0) {
+    const line = source.slice(0, control).split("\n").length;
+    return refused(`line ${line}: control characters are not allowed`);
+  }
   // Loaded here, because it costs every other start 50 ms of CPU.
   const { parseDocument } = createRequire(import.meta.url)("yaml") as typeof import("yaml");
   const document = parseDocument(source, {
