@@ -85,3 +85,11 @@ test("draftFromFile() refuses control characters, such as zeros in place of the 
       reason: "error converting YAML to JSON: yaml: line 2: control characters are not allowed",
     });
 });
+
+test("draftFromFile() refuses a merge of what is no map", () => {
+  for (const source of ["<<: *misspelt\n", "<<: defaults\n", "<<:\n", "<<: [1]\n"])
+    assert.deepEqual(draftFromFile(source), {
+      kind: "refused",
+      reason: "error converting YAML to JSON: yaml: map merge requires map or sequence of maps as the value",
+    });
+});

@@ -62,6 +62,8 @@ export function readYaml(text: string): YamlResult {
   try {
     return { ok: true, root: document.toJS({ mapAsMap: false }) };
   } catch (error) {
+    if (error instanceof Error && error.message.startsWith("Merge sources"))
+      return refused("map merge requires map or sequence of maps as the value");
     // An alias without its anchor, or one that stands for too much.
     if (!(error instanceof ReferenceError)) throw error;
     const anchor = /^Unresolved alias .*: (.*)$/.exec(error.message)?.[1];
