@@ -93,3 +93,8 @@ test("draftFromFile() refuses a merge of what is no map", () => {
       reason: "error converting YAML to JSON: yaml: map merge requires map or sequence of maps as the value",
     });
 });
+
+test("draftFromFile() takes for a text what is too large for a number", () => {
+  const read = draftFromFile("initial-cluster-token: 12e3456\n");
+  assert.deepEqual(read.kind === "ok" ? read.draft.initialClusterToken : read, "12e3456");
+});

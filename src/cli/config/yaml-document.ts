@@ -34,6 +34,14 @@ const NO_NUMBER: ScalarTag = {
   resolve: (text) => text,
 };
 
+/** Go takes for a text what no double can hold, such as the short hash `12e3456`. */
+const LARGE_EXPONENT: ScalarTag = {
+  tag: "tag:yaml.org,2002:float",
+  default: true,
+  test: /^[0-9]+[eE][0-9]+$/,
+  resolve: (text) => (Number.isFinite(Number(text)) ? Number(text) : text),
+};
+
 export function readYaml(text: string): YamlResult {
   // Line breaks of old Macs are some in YAML 1.1, as in Go's library.
   const source = text.replace(/\r(?!\n)/g, "\n");
@@ -50,6 +58,7 @@ export function readYaml(text: string): YamlResult {
     version: "1.1",
     customTags: (tags) => [
       NO_NUMBER,
+      LARGE_EXPONENT,
       ...tags.filter((tag) => typeof tag === "string" || (tag.format !== "TIME" && !tag.tag.endsWith(":timestamp"))),
     ],
     intAsBigInt: true,
