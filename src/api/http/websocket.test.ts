@@ -30,7 +30,11 @@ class StuckSocket extends Duplex {
   }
 }
 
-function opened(version = "13", clock: Clock = new NodeClock()): { socket: StuckSocket; exchange: HttpExchange } {
+function opened(
+  version = "13",
+  clock: Clock = new NodeClock(),
+  cookie = "",
+): { socket: StuckSocket; exchange: HttpExchange } {
   const rules = {
     cors: [],
     hostWhitelist: [],
@@ -42,6 +46,7 @@ function opened(version = "13", clock: Clock = new NodeClock()): { socket: Stuck
   const headers: Record<string, string> = {
     connection: "Upgrade",
     upgrade: "websocket",
+    cookie,
     "sec-websocket-version": version,
     "sec-websocket-key": "AAAAAAAAAAAAAAAAAAAAAA==",
   };
@@ -140,4 +145,9 @@ test("a client that does not close when all was sent loses its connection", asyn
   await nextTurn();
   clock.advance(60_000);
   assert.equal(socket.destroyed, true);
+});
+
+test("the quotes around a cookie are not part of the token (RFC 6265 section 4.1.1)", () => {
+  for (const cookie of ["a=b; token=abc.7", 'token="abc.7"; a=b'])
+    assert.equal(opened("13", new NodeClock(), cookie).exchange.header("authorization"), "Bearer abc.7");
 });

@@ -79,7 +79,7 @@ function handshake(key: string, protocol: string): string {
 function authorizationOf(request: UpgradeRequest): string | undefined {
   for (const cookie of (request.header("cookie") ?? "").split(";")) {
     const [name, ...value] = cookie.trim().split("=");
-    if (name === "token") return `Bearer ${value.join("=")}`;
+    if (name === "token") return `Bearer ${value.join("=").replace(/^"(.*)"$/, "$1")}`;
   }
   const protocol = request.header("sec-websocket-protocol");
   const token = protocol === undefined ? undefined : /Bearer,(.*)$/s.exec(protocol)?.[1];
