@@ -44,6 +44,8 @@ export interface FileStat {
 }
 
 export interface LockOptions {
+  /** For a file that is only read: LOCK_SH, which other readers may hold too. NFS refuses LOCK_EX on a file opened for reading. */
+  readonly shared?: boolean;
   readonly flockOnly?: boolean;
   readonly mayHoldLoop?: boolean;
   readonly reserveBytes?: number;

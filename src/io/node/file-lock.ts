@@ -1,5 +1,5 @@
 /**
- * Exclusive locks on open files.
+ * Locks on open files.
  *
  * The lock is flock(2) on our open file description, taken by a short-lived child (`flock -xn 3`) and left with us; it ends with the description,
  * also after kill -9. bbolt takes the same lock on `db`, so one of us and one of etcd exclude each other there. On WAL segments Linux etcd takes
@@ -20,7 +20,7 @@ import { type ProgramEnd, type ProgramThread, runOnDescriptor } from "./descript
 import { codeOf, fileError } from "./file-error.ts";
 import { systemPath } from "./system-path.ts";
 
-export interface LockTarget extends Required<Pick<LockOptions, "flockOnly">> {
+export interface LockTarget extends Required<Pick<LockOptions, "shared" | "flockOnly">> {
   readonly fd: number;
   readonly path: string;
   /** st_dev and st_ino of the open file. Inode numbers of some file systems need all 64 bits. */
@@ -83,13 +83,14 @@ export async function takeLock(target: LockTarget, program: string | null, log: 
 }
 
 /** With `next` a shell runs both: the second child that this process starts would cost it as much as the first. */
-async function flock(program: string, { fd, thread, next }: LockTarget): Promise<ProgramEnd> {
+async function flock(program: string, { fd, shared, thread, next }: LockTarget): Promise<ProgramEnd> {
+  const flags = shared ? "-sn" : "-xn";
   if (next !== undefined) {
-    const script = '"$0" -xn 3 && { "$@"; exit 0; }';
+    const script = `"$0" ${flags} 3 && { "$@"; exit 0; }`;
     const end = await runOnDescriptor("sh", ["-c", script, program, ...next], fd, thread);
     if (end.kind === "exit" && end.status !== NOT_FOUND) return end;
   }
-  return runOnDescriptor(program, ["-xn", "3"], fd, thread);
+  return runOnDescriptor(program, [flags, "3"], fd, thread);
 }
 
 /** Gives back a lock file that {@link takeLock} took. The descriptor must still be open. */

@@ -205,18 +205,19 @@ export class NodeFile implements File {
     return (await mayFit(this.path, bytes)) ? fallocateProgram : undefined;
   }
 
-  async lock({ flockOnly = false, mayHoldLoop = false, reserveBytes = 0 }: LockOptions = {}): Promise<boolean> {
+  async lock(options: LockOptions = {}): Promise<boolean> {
+    const { shared = false, flockOnly = false, mayHoldLoop = false, reserveBytes = 0 } = options;
     assert(this.#fd !== CLOSED_FD, "a closed file is not locked");
     if (this.#lock !== undefined || this.#environment.isPrivate) return true;
     const { flockProgram, programThread, log } = this.#environment;
     const thread = mayHoldLoop ? undefined : programThread;
     const program = reserveBytes > 0 ? await this.#reserver(reserveBytes) : undefined;
     const next = program === undefined ? undefined : [program, ...reservation(reserveBytes)];
-    this.#lock = await takeLock({ ...this.#lockTarget(), flockOnly, thread, next }, flockProgram, log);
+    this.#lock = await takeLock({ ...this.#lockTarget(), shared, flockOnly, thread, next }, flockProgram, log);
     return this.#lock !== undefined;
   }
 
-  #lockTarget(): Omit<LockTarget, "flockOnly" | "thread" | "next"> {
+  #lockTarget(): Omit<LockTarget, "shared" | "flockOnly" | "thread" | "next"> {
     try {
       const { dev, ino } = fs.fstatSync(this.#fd, { bigint: true });
       // Node gives it a sign, which /proc/locks does not.

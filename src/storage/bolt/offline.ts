@@ -36,7 +36,7 @@ export class OfflineBolt {
   static async open(options: OfflineOptions): Promise<OfflineBolt> {
     const file = await options.fileSystem.open(options.path, "read");
     try {
-      if (options.lock !== false && !(await file.lock())) throw new BoltLockedError(options.path);
+      if (options.lock !== false && !(await file.lock({ shared: true }))) throw new BoltLockedError(options.path);
       const settings = { clock: options.clock, cache: options.cacheBytes ?? CACHE_BYTES };
       const bolt = await BoltFile.open(file, settings, options.visit);
       return new OfflineBolt(file, options.clock, bolt);

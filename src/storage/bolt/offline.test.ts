@@ -1,0 +1,35 @@
+/** The lock of a reader, on real files. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import type { File, FileSystem } from "../../io/file-system.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import { NodeFileSystem } from "../../io/node/file-system.ts";
+import { BoltFile } from "./bolt-file.ts";
+import { BoltLockedError } from "./errors.ts";
+import { OfflineBolt } from "./offline.ts";
+
+const clock = new NodeClock();
+
+async function emptyDatabase(fileSystem: FileSystem, path: string): Promise<File> {
+  const file = await fileSystem.open(path, "create");
+  await BoltFile.create(file, 4096, [], false);
+  return file;
+}
+
+test("readers share their lock, as NFS grants no other on a file opened for reading, and keep a writer out", async (t) => {
+  if (spawnSync("flock", ["--version"]).error !== undefined) return t.skip("no flock here");
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-offline-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const options = { fileSystem: new NodeFileSystem(), clock, path: join(folder, "db") };
+  const writer = await emptyDatabase(options.fileSystem, options.path);
+  const readers = [await OfflineBolt.open(options), await OfflineBolt.open(options)];
+  assert.equal(await writer.lock(), false);
+  for (const reader of readers) await reader.close();
+  assert.equal(await writer.lock(), true);
+  await assert.rejects(OfflineBolt.open(options), BoltLockedError);
+  await writer.close();
+});
