@@ -50,6 +50,8 @@ const NOT_FOUND = 127;
 const SOCKET_PATH_BYTES_MAX = 103;
 /** In the place of a start time that the system does not tell. */
 const UNKNOWN_START = "0";
+/** Why a folder takes no lock file. */
+const UNWRITABLE = ["EROFS", "EACCES", "EPERM", "ENOSPC", "EDQUOT"];
 
 /** Takes the lock or resolves to undefined when another open of the file holds it. Rejects with FileError. */
 export async function takeLock(target: LockTarget, program: string | null, log: Logger): Promise<HeldLock | undefined> {
@@ -74,9 +76,14 @@ export async function takeLock(target: LockTarget, program: string | null, log: 
     path: target.path,
   });
   const lockFile = await lockFilePath(target);
-  const held = await takeLockFile(lockFile);
+  const held = await takeLockFile(lockFile).catch(async (error: unknown) => {
+    if (!target.shared || !UNWRITABLE.includes(codeOf(error))) throw error;
+    // A backup on a read-only volume: its reader can only look whether somebody has it.
+    const owner = await readSmall(lockFile);
+    return owner !== undefined && (await isAlive(lockFile, owner)) ? undefined : "descriptor";
+  });
   if (held !== undefined && (await lockedByOthers(target, ["FLOCK", "OFDLCK", "POSIX"]))) {
-    await releaseLock(target, held);
+    if (held !== "descriptor") await releaseLock(target, held);
     return undefined;
   }
   return held;
@@ -146,12 +153,8 @@ async function takeLockFile(lockFile: string): Promise<LockFile | undefined> {
       if (isTaken) return { socket, socketName };
       const owner = await readSmall(lockFile);
       if (owner === undefined) continue;
-      const [pid, start, ownerSocket] = owner.trim().split(" ");
-      const listens = ownerSocket === undefined ? undefined : await answers(join(dirname(lockFile), ownerSocket));
-      if (listens === true) return undefined;
-      // Without a start time the id says less than the socket: after a reboot it may be anybody's, in a container our own.
-      const isGone = listens === false && start === UNKNOWN_START;
-      if (!isGone && start !== undefined && (await processStart(Number(pid))) === start) return undefined;
+      if (await isAlive(lockFile, owner)) return undefined;
+      const [, , ownerSocket] = owner.trim().split(" ");
       // The owner is dead. Move its file away, and look again at what was moved: somebody else may have been faster.
       const stale = `${mine}.stale`;
       if (!(await succeeds(() => rename(systemPath(lockFile), systemPath(stale)), "ENOENT", lockFile))) continue;
@@ -165,6 +168,16 @@ async function takeLockFile(lockFile: string): Promise<LockFile | undefined> {
     if (!isTaken) socket?.close();
     await succeeds(() => unlink(systemPath(mine)), "ENOENT", mine);
   }
+}
+
+/** Whether the process still runs that the text of a lock file names. */
+async function isAlive(lockFile: string, owner: string): Promise<boolean> {
+  const [pid, start, socket] = owner.trim().split(" ");
+  const listens = socket === undefined ? undefined : await answers(join(dirname(lockFile), socket));
+  if (listens === true) return true;
+  // Without a start time the id says less than the socket: after a reboot it may be anybody's, in a container our own.
+  const isGone = listens === false && start === UNKNOWN_START;
+  return !isGone && start !== undefined && (await processStart(Number(pid))) === start;
 }
 
 function canBeSocket(path: string): boolean {

@@ -1,10 +1,11 @@
 /** The lock of a reader, on real files. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { smallFileSystem } from "../../../test/support/small-file-system.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
@@ -29,6 +30,21 @@ test("readers share their lock, as NFS grants no other on a file opened for read
   const readers = [await OfflineBolt.open(options), await OfflineBolt.open(options)];
   assert.equal(await writer.lock(), false);
   for (const reader of readers) await reader.close();
+  assert.equal(await writer.lock(), true);
+  await assert.rejects(OfflineBolt.open(options), BoltLockedError);
+  await writer.close();
+});
+
+test("without flock(1), a file on a read-only mount is read, unless a writer has it", async (t) => {
+  const disk = smallFileSystem(1);
+  if (typeof disk === "string") return t.skip(disk);
+  t.after(disk.remove);
+  for (const name of ["data", "view"]) mkdirSync(join(disk.path, name));
+  const { status } = spawnSync("mount", ["-o", "bind,ro", "data", "view"], { cwd: disk.path });
+  assert.equal(status, 0);
+  const options = { fileSystem: new NodeFileSystem({ flockProgram: null }), clock, path: join(disk.path, "view/db") };
+  const writer = await emptyDatabase(options.fileSystem, join(disk.path, "data/db"));
+  await (await OfflineBolt.open(options)).close();
   assert.equal(await writer.lock(), true);
   await assert.rejects(OfflineBolt.open(options), BoltLockedError);
   await writer.close();
