@@ -6,7 +6,7 @@ import { constants } from "node:fs";
 import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { runOnDescriptor } from "../../../../io/node/descriptor-program.ts";
-import { fileErrorText } from "../../../../io/node/file-error.ts";
+import { fileErrorText, isAbsent } from "../../../../io/node/file-error.ts";
 import { NodeFileSystem } from "../../../../io/node/file-system.ts";
 import { systemPath } from "../../../../io/node/system-path.ts";
 import type { Invocation } from "../../../cobra/command.ts";
@@ -109,7 +109,7 @@ async function openPart(path: string): Promise<FileHandle> {
       throw refusal(`could not open ${path}: another snapshot is being saved to it`);
     }
     const { ino, size } = await file.stat().catch(unopened);
-    const found = await stat(systemPath(path)).catch(() => undefined);
+    const found = await stat(systemPath(path)).catch((error) => (isAbsent(error) ? undefined : unopened(error)));
     if (found?.ino === ino) {
       if (size > 0) await file.truncate().catch(unopened);
       return file;
