@@ -26,6 +26,17 @@ test("a defragmentation that fails leaves the old file in use and no other behin
   await backend.close();
 });
 
+test("a defragmentation says why it failed, though its copy cannot be removed either", async (t) => {
+  const disk = new MemoryDisk();
+  const backend = await BoltBackend.open(options(disk));
+  put(backend, 0, 5000, "a");
+  await backend.commit();
+  disk.failAt("write", 1, "EIO");
+  t.mock.method(disk, "remove", (path: string) => Promise.reject(new FileError("remove", path, "EROFS")));
+  await assert.rejects(backend.defragment(), { code: "EIO" });
+  await backend.close();
+});
+
 test("who is refused a database that is in use leaves the copy of its defragmentation alone", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));

@@ -290,7 +290,10 @@ export class BoltBackend implements Backend {
       await defragmentation.copy();
       await this.#switchTo(defragmentation);
     } catch (error) {
-      await defragmentation.abandon();
+      // The first error matters more. The next start removes a copy that stays.
+      await defragmentation.abandon().catch((left: unknown) => {
+        this.#log.warn("failed to remove the copy of a defragmentation", { path: this.path, error: String(left) });
+      });
       throw error;
     } finally {
       this.#defragmentation = undefined;
