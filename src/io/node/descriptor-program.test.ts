@@ -21,6 +21,11 @@ for (const [where, run] of Object.entries({ here: runOnDescriptor, "in a thread"
     assert.deepEqual(ends, [{ kind: "exit", status: 7 }, { kind: "missing" }, { kind: "failed", cause: "SIGKILL" }]);
   });
 
+  // The error of a search is that of its last place, and PATH may end with what is no folder.
+  test(`a program below a file is missing: ${where}`, async () => {
+    assert.deepEqual(await run(join(process.execPath, "flock"), [], 2), { kind: "missing" });
+  });
+
   // Node throws this one, as it does ENOMEM, and tells of others by an event.
   test(`a program that the system does not start has failed, and nothing is thrown: ${where}`, async () => {
     const end = await run(process.execPath, ["x".repeat(4 << 20)], 2);

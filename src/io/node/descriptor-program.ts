@@ -122,6 +122,6 @@ function endOfAnswer(answer: WorkerAnswer): ProgramEnd {
 }
 
 function endOfError(cause: unknown): ProgramEnd {
-  const { code } = cause as { readonly code?: string };
-  return code === "ENOENT" || code === "EACCES" || code === "EPERM" ? { kind: "missing" } : { kind: "failed", cause };
+  const { code = "" } = cause as { readonly code?: string };
+  return ["ENOENT", "ENOTDIR", "EACCES", "EPERM"].includes(code) ? { kind: "missing" } : { kind: "failed", cause };
 }

@@ -22,6 +22,11 @@ test("an exceeded disk quota counts as a full disk, though Node has no name for 
 test("what NFS and damaged file systems answer is told in words", { skip }, () => {
   const texts = [constants.errno.ESTALE, constants.errno.EBADMSG, 117].map((errno) => fileErrorText(failure(errno)));
   assert.deepEqual(texts, ["stale file handle", "bad message", "structure needs cleaning"]);
+  const refusals = ["EINVAL", "ENOTSUP", "EXDEV"] as const;
+  assert.deepEqual(
+    refusals.map((name) => fileErrorText(failure(constants.errno[name]))),
+    ["invalid argument", "operation not supported", "invalid cross-device link"],
+  );
 });
 
 test("other errors keep their code, or have none", () => {

@@ -252,7 +252,7 @@ describe("NodeFileSystem", () => {
     writeFileSync(path("failing"), "#!/bin/sh\nexit 65\n", { mode: 0o755 });
     for (const [flockProgram, reason] of [
       [path("failing"), /^lock .*unlocked: flock ended with status 65$/],
-      [path("failing/flock"), /^start flock for .*unlocked: not a directory$/],
+      [path("x".repeat(300)), /^start flock for .*unlocked: file name too long$/],
     ] as const) {
       const file = await new NodeFileSystem({ flockProgram }).open(path("unlocked"), "write");
       await assert.rejects(file.lock(), { name: "FileError", message: reason });
