@@ -3,8 +3,9 @@ import type { LookupOptions } from "node:dns";
 import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { createServer as createSecureServer } from "node:https";
-import { type AddressInfo, createServer, type Socket } from "node:net";
+import { type AddressInfo, createServer, Socket } from "node:net";
 import { describe, it } from "node:test";
+import { TLSSocket } from "node:tls";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { CA_CERTIFICATE, SERVER_CERTIFICATE, SERVER_KEY } from "../../../test/support/test-certificates.ts";
 import { settlement } from "../../base/settlement.ts";
@@ -165,4 +166,15 @@ it("a port that cannot exist fails the response like any other address, so that 
     await assert.rejects(dialer.dial({ method: "GET", url, headers: {}, body: undefined, isStream }).response, /65536/);
   }
   dialer.close();
+});
+
+it("a connection over TLS sends small pieces at once, not when the last one is acknowledged", async (t) => {
+  const { mock } = t.mock.method(Socket.prototype, "setNoDelay");
+  await withSilentPeer(async (dialed, _, answer) => {
+    answer();
+    await dialed.response;
+    const { calls } = mock;
+    const isDialed = (socket: unknown): boolean => socket instanceof TLSSocket && socket.authorized;
+    assert.ok(calls.some((call) => isDialed(call.this) && call.arguments[0] === true));
+  });
 });

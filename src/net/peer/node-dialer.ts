@@ -124,7 +124,10 @@ export class NodeDialer implements PeerDialer {
       ...options,
       agent: isOwn ? false : tls.agent,
     };
-    return askIfRequestRefused(httpsRequest(secureOptions, onResponse), tls.material.secondOpinion);
+    const opened = httpsRequest(secureOptions, onResponse);
+    // An agent asks for it, but node:tls does not take the option. A write would wait up to 40 ms for the acknowledgement of the one before.
+    opened.setNoDelay(true);
+    return askIfRequestRefused(opened, tls.material.secondOpinion);
   }
 
   /** Connections made with earlier material are closed once they are idle. */
