@@ -14,7 +14,9 @@ import { alternativeNames, hostMismatch, matchesHost } from "../../net/transport
 import type { DialTls } from "../../net/transport/socket/second-opinion.ts";
 import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import type { ServerConfig } from "../config.ts";
+import { FollowedFiles } from "./followed-files.ts";
 import { refuseAddress, refuseNames, SYSTEM_DNS } from "./peer-names.ts";
+import { RevokedIssuers } from "./revoked-issuers.ts";
 import { asksForCertificates, dialMaterial, RevokedCertificates, serverMaterial } from "./tls-material.ts";
 import {
   describeTls,
@@ -107,6 +109,7 @@ export function listenerTls(
   if (files.clientCertFile !== "") dialMaterial(settings, outside);
   const asks = asksForCertificates(settings);
   const revoked = new RevokedCertificates(files.crlFile, outside.logger);
+  const issuers = new RevokedIssuers(revoked, new FollowedFiles([files.crlFile, files.trustedCaFile]), outside.clock);
   const checksNames = files.allowedCNs.length > 0 || files.allowedHostnames.length > 0;
   const checksRevocation = files.crlFile !== "";
   return {
@@ -118,7 +121,7 @@ export function listenerTls(
       if (chain === undefined) return undefined;
       // No more of the chain is read than these checks need.
       let refusal = checksNames ? refuseNames(chain.leaf, files) : undefined;
-      if (checksRevocation) refusal ??= revoked.refuse([chain.leaf]) ?? revoked.refuse(chain.issuers());
+      if (checksRevocation) refusal ??= revoked.refuse([chain.leaf]) ?? issuers.refuse(chain);
       if (refusal !== undefined || !checksAddress) return refusal;
       return refuseAddress(chain.leaf, remoteHost, SYSTEM_DNS);
     },

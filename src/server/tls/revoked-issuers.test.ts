@@ -1,0 +1,63 @@
+/** Node never frees the issuers that are read of a connection: a client that connects again and again must not have them read each time. */
+import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { CertificateAuthority } from "../../../test/support/certificate-authority.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import { NodeRandom } from "../../io/node/random.ts";
+import { PeerChain } from "../../net/transport/socket/peer-chain.ts";
+import { DEFAULT_SERVER_CONFIG } from "../default-config.ts";
+import { listenerTls } from "./server-tls.ts";
+import { tlsSettings } from "./tls-settings.ts";
+
+const root = new CertificateAuthority("root");
+const middle = new CertificateAuthority("middle", root);
+const revoked = new CertificateAuthority("revoked", root);
+const client = middle.issue();
+
+function listener(t: TestContext) {
+  const folder = mkdtempSync(join(tmpdir(), "revoked-issuers-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const write = (name: string, content: string | Uint8Array): string => {
+    writeFileSync(join(folder, name), content);
+    return join(folder, name);
+  };
+  const own = root.issue();
+  const clientTls = {
+    ...DEFAULT_SERVER_CONFIG.clientTls,
+    certFile: write("cert", own.cert),
+    keyFile: write("key", own.key),
+    trustedCaFile: write("ca", root.cert),
+    crlFile: write("crl", root.revocationList([revoked])),
+  };
+  const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
+  const tls = listenerTls(tlsSettings({ ...DEFAULT_SERVER_CONFIG, clientTls }, "client", outside), outside, false)!;
+  /** What becomes of the client when it comes with this issuer. */
+  const verdict = (issuer: CertificateAuthority): string => {
+    const chain = new PeerChain(new X509Certificate(client.cert).raw, () => undefined);
+    const { mock } = t.mock.method(chain, "issuers", () => [new X509Certificate(issuer.cert)]);
+    if (tls.verifyPeer!(chain, "127.0.0.1") !== undefined) return "refused";
+    return mock.callCount() === 0 ? "known" : "read";
+  };
+  return { verdict, write, clock: outside.clock };
+}
+
+test("the issuers of a certificate are read until none of them is revoked, and then no more", (t) => {
+  const { verdict } = listener(t);
+  assert.deepEqual([revoked, revoked, middle, middle].map(verdict), ["refused", "refused", "read", "known"]);
+});
+
+test("they are read again when the list or the authorities change, or one of them expires", (t) => {
+  const { verdict, write, clock } = listener(t);
+  verdict(middle);
+  write("ca", root.cert + revoked.cert);
+  assert.deepEqual([middle, middle].map(verdict), ["read", "known"]);
+  t.mock.method(clock, "wallNow", () => Date.parse(new X509Certificate(middle.cert).validTo) + 1);
+  assert.deepEqual([middle, middle].map(verdict), ["read", "known"]);
+  write("crl", root.revocationList([revoked, middle]));
+  assert.equal(verdict(middle), "refused");
+});
