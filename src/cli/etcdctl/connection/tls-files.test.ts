@@ -8,6 +8,9 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { connect, createServer } from "node:tls";
 import { CertificateAuthority, type TestCertificate } from "../../../../test/support/certificate-authority.ts";
+import { echoTransport } from "../../../../test/support/echo-transport.ts";
+import { NodeClock } from "../../../io/node/clock.ts";
+import { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
 import { tlsFromFlags } from "./tls-files.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "tls-files-"));
@@ -52,4 +55,20 @@ test("a key in the place of the authorities is refused by the name of its file",
   writeFileSync(cacert, new CertificateAuthority("root").issue().key);
   const flags = { cert: "", key: "", cacert, serverName: "", insecureTransport: true, insecureSkipVerify: false };
   assert.throws(() => tlsFromFlags(flags), { message: `${cacert} holds no PEM certificate` });
+});
+
+test("a server on a Unix socket proves the name of the file, without a port, as for Go", async (t) => {
+  const root = new CertificateAuthority("root");
+  const cacert = join(folder, "ca.pem");
+  writeFileSync(cacert, root.cert);
+  const flags = { cert: "", key: "", cacert, serverName: "", insecureTransport: true, insecureSkipVerify: false };
+  const { cert, key } = root.issue({ hosts: ["etcd.sock", "member", "127.0.0.1"] });
+  const dial = async (name: string): Promise<void> => {
+    const address = { socketPath: join(folder, name) };
+    const { transport } = await echoTransport({}, { material: () => ({ cert, key }) }, address);
+    t.after(() => transport.destroy());
+    (await GrpcChannel.dial({ clock: new NodeClock(), address, tls: tlsFromFlags(flags) })).close();
+  };
+  for (const name of ["etcd.sock", "member:2379", "127.0.0.1:2379"]) await dial(name);
+  await assert.rejects(dial("other.sock"), /not other\.sock/);
 });

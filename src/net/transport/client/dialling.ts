@@ -1,7 +1,8 @@
 /** A connection that is being made: from the socket over the TLS handshake to the server's first SETTINGS, which show that it speaks HTTP/2. */
 
 import { connect as connectTcp, type Socket } from "node:net";
-import { tlsServerName } from "../../../base/go-address.ts";
+import { basename } from "node:path";
+import { splitHostPort, tlsServerName } from "../../../base/go-address.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { type Settlement, settlement } from "../../../base/settlement.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
@@ -25,7 +26,7 @@ export interface DialOptions {
   readonly address: { readonly host: string; readonly port: number } | { readonly socketPath: string };
   /** On the way to a host, not to a Unix socket. */
   readonly proxy?: HttpProxy | undefined;
-  /** TLS when set; "h2" is negotiated, and `servername` is the host unless it says another. */
+  /** TLS when set; "h2" is negotiated, and `servername` is the host, or the name of the socket's file, unless it says another. */
   readonly tls?: DialTls | undefined;
   /** For the connection, the TLS handshake and the server's first SETTINGS. */
   readonly dialTimeoutMs?: number | undefined;
@@ -177,6 +178,13 @@ export class Dialling {
   }
 }
 
+/** What etcd's clients want a certificate to name: `etcd.sock` for `/run/etcd.sock`, `member` for `member:2379`. */
+function socketName(path: string): string {
+  const name = basename(path);
+  const parts = splitHostPort(name);
+  return parts.ok ? parts.host : name;
+}
+
 /** Throws what Node finds wrong with the options. */
 function openSocket({ address, tls }: DialOptions, byName: LookupSettings, tunnel?: Socket): Socket {
   const target =
@@ -186,7 +194,7 @@ function openSocket({ address, tls }: DialOptions, byName: LookupSettings, tunne
   // Loaded where it is needed: it costs a program that makes one plain call a tenth of its time.
   const { connect, checkServerIdentity } = process.getBuiltinModule("node:tls");
   const secure = { ...transport, ALPNProtocols: ["h2"], ...tls };
-  const name = tls.servername ?? ("host" in address ? address.host : "localhost");
+  const name = tls.servername ?? ("host" in address ? address.host : socketName(address.socketPath));
   const servername = tlsServerName(name);
   // What Go's clients accept, and what Node's do.
   const either: typeof checkServerIdentity = (host, certificate) =>
