@@ -46,13 +46,14 @@ bundle(["server/index=src/server/index.ts"], AS_FUNCTION);
 const IMPORTED = ["server/index=src/server/library.ts", "client/index=src/client/index.ts", "core/raft/index=src/core/raft/index.ts"];
 bundle(IMPORTED, ["--format=esm", "--out-extension:.js=.mjs"]);
 // For bundlers, which would leave behind the file that server/index.mjs reads. Addons are looked for from where their bundle stands.
+// Not by `typeof __filename`: webpack makes that "string" even in an ES module, which has none.
 bundle(
   ["server/bundled=src/server/index.ts"],
   [
     "--format=esm",
     "--out-extension:.js=.mjs",
     "--define:import.meta.url=bundleUrl",
-    '--banner:js=import { pathToFileURL as bundleToUrl } from "node:url"; const bundleUrl = typeof __filename === "string" ? bundleToUrl(__filename).href : import.meta.url;',
+    '--banner:js=import { pathToFileURL as bundleToUrl } from "node:url"; let bundleUrl; try { bundleUrl = bundleToUrl(__filename).href; } catch { bundleUrl = import.meta.url; }',
   ],
 );
 // For Jest, which takes no ES modules by itself. Node takes the ES modules for `require` too, so that a program has each class once.

@@ -1,7 +1,7 @@
 /** Programs that a bundler has made one file of, with `etcd-ts/server` in it. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -33,3 +33,9 @@ for (const format of ["esm", "cjs"] as const) {
     }
   });
 }
+
+test("what bundlers take of the server has nothing that webpack rewrites wrongly", () => {
+  const text = readFileSync(join(repository, "dist", "server", "bundled.mjs"), "utf8");
+  assert.ok(!text.includes('from "node:module"'), "an imported createRequire() becomes undefined");
+  assert.ok(!text.includes("typeof __filename"), 'that becomes "string" in an ES module too');
+});

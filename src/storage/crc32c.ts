@@ -2,7 +2,6 @@
  * CRC32C as fast as this machine has it: the native function of @node-rs/crc32 where its addon loads, else slicing-by-8 in TypeScript.
  * A call into the addon costs about as much as 128 bytes of the TypeScript loop (0.13 us), so short inputs stay in TypeScript.
  */
-import { createRequire } from "node:module";
 import { type Crc32c, crc32c as portable } from "../codec/crc32c.ts";
 
 const NATIVE_BYTES_MIN = 128;
@@ -11,6 +10,8 @@ const native = loadNative();
 
 function loadNative(): Crc32c | undefined {
   try {
+    // Not imported: webpack would take the call out.
+    const { createRequire } = process.getBuiltinModule("node:module");
     const addon = createRequire(import.meta.url)("@node-rs/crc32") as { crc32c?: Crc32c };
     // An addon that does not give the check value is as good as none.
     return addon.crc32c?.(new Uint8Array(32)) === 0x8a9136aa ? addon.crc32c : undefined;

@@ -6,7 +6,6 @@
  * Hashes carry the prefix $2a$ as Go's do. Passwords count up to 72 bytes: longer ones cannot be set, and are cut when compared, as in Go.
  */
 
-import { createRequire } from "node:module";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import type { Asker } from "../../base/cancellation.ts";
 import { textError } from "../../base/etcd-error.ts";
@@ -15,7 +14,8 @@ import type { Logger } from "../../io/logger.ts";
 import type { Random } from "../../io/random.ts";
 import { Semaphore } from "../../io/semaphore.ts";
 
-const require = createRequire(import.meta.url);
+// Not imported: webpack puts `undefined` in place of an imported createRequire() whose argument it does not know.
+const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);
 
 const BCRYPT_COST_DEFAULT = 10;
 const BCRYPT_COST_MIN = 4;
