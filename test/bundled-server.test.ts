@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
+import { build } from "esbuild";
 import { repository } from "./support/repository.ts";
 
 const execute = promisify(execFile);
@@ -38,4 +39,16 @@ test("what bundlers take of the server has nothing that webpack rewrites wrongly
   const text = readFileSync(join(repository, "dist", "server", "bundled.mjs"), "utf8");
   assert.ok(!text.includes('from "node:module"'), "an imported createRequire() becomes undefined");
   assert.ok(!text.includes("typeof __filename"), 'that becomes "string" in an ES module too');
+});
+
+test("a bundle has the client and Raft once, whether its parts import or require them", async () => {
+  const contents = ["etcd-ts", "etcd-ts/client", "etcd-ts/raft"]
+    .map((name, i) => `import * as imported${i} from "${name}"; console.log(isSame(imported${i}, require("${name}")));`)
+    .concat("function isSame(one, other) { return Object.keys(one).every((name) => one[name] === other[name]); }")
+    .join("\n");
+  const stdin = { contents, resolveDir: repository };
+  const { outputFiles } = await build({ stdin, bundle: true, platform: "node", format: "esm", write: false });
+  const running = execute(process.execPath, ["--input-type=module"]);
+  running.child.stdin!.end(outputFiles[0]!.text);
+  assert.equal((await running).stdout, "true\ntrue\ntrue\n");
 });
