@@ -28,6 +28,8 @@ export interface UpstreamOptions {
   readonly receiveBytesMax: number;
   /** Takes the members' client URLs as endpoints every so often; 0: never. */
   readonly syncIntervalMs: number;
+  /** Hears of the endpoints that a sync has taken. */
+  readonly onEndpoints?: (endpoints: readonly string[]) => void;
 }
 
 const DIAL_TIMEOUT_MS = 5000;
@@ -63,7 +65,7 @@ export class Upstream {
       options.syncIntervalMs <= 0
         ? undefined
         : options.clock.setRepeating(options.syncIntervalMs, () => {
-            this.#syncEndpoints().catch((error: unknown) =>
+            this.#syncEndpoints(options.onEndpoints).catch((error: unknown) =>
               this.#logger.info("Auto sync endpoints failed.", { error: String(error) }),
             );
           });
@@ -136,12 +138,13 @@ export class Upstream {
     });
   }
 
-  async #syncEndpoints(): Promise<void> {
+  async #syncEndpoints(onEndpoints: UpstreamOptions["onEndpoints"]): Promise<void> {
     const { members } = await this.call(ClusterService.memberList, {}, OWN_SCOPE);
     const urls = members.filter(({ name, isLearner }) => name !== "" && !isLearner).flatMap((m) => m.clientURLs);
     if (urls.length === 0 || urls.join() === this.endpoints.join()) return;
     this.#logger.info("endpoints of the cluster have changed", { endpoints: urls });
     this.#pool.setEndpoints(urls.map((url) => parseEndpoint(url, this.#tlsGiven)));
+    onEndpoints?.(urls);
   }
 
   close(): void {

@@ -107,6 +107,7 @@ export class GrpcProxy {
       logger,
       tls: options.clusterTls,
       keepalive: clusterKeepalive(options),
+      onEndpoints: (endpoints) => own.cluster.setEndpoints(endpoints),
     });
     const own = ownClients(options, clock);
     const services = proxyServices(options, outside, { upstream, client: own.cluster, counters });
