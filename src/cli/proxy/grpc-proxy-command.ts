@@ -140,12 +140,12 @@ async function clusterOptions(
   };
   const discovered = await discoveredClients(discovery, logger, resolveSrv);
   const endpoints = discovered.endpoints.length > 0 ? discovered.endpoints : flags.list("endpoints");
-  const tls = clusterTls(flags, outside);
+  const tls = clusterTls(flags, endpoints, outside);
   if (flags.bool("insecure-skip-tls-verify"))
     logger.warn(
       "--insecure-skip-tls-verify was given, this grpc proxy process skips authentication of etcd server TLS certificates. This option should be enabled only for testing purposes.",
     );
-  if (tls !== undefined) logger.info("gRPC proxy client TLS", { "tls-info": tls.text });
+  if (tls?.text !== undefined) logger.info("gRPC proxy client TLS", { "tls-info": tls.text });
   if (endpoints.length === 0) throw refusal("etcdclient: no available endpoints\n");
   const sendBytes = flags.number("max-send-bytes");
   const receiveBytes = flags.number("max-recv-bytes");

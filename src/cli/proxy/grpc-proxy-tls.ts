@@ -78,16 +78,18 @@ export function ownDialTls({ settings }: OwnTls, outside: TlsOutside): Connectio
 
 export interface ClusterTls {
   readonly options: ConnectionOptions;
-  readonly text: string;
+  /** For the log; undefined when no flag asked for TLS. */
+  readonly text: string | undefined;
 }
 
-/** Undefined without TLS towards the cluster. Throws TlsSettingsError or TlsFileError. */
-export function clusterTls(flags: FlagSet, outside: TlsOutside): ClusterTls | undefined {
+/** Undefined unless a flag asks for TLS or, as in etcd, the first endpoint does. Throws TlsSettingsError or TlsFileError. */
+export function clusterTls(flags: FlagSet, endpoints: readonly string[], outside: TlsOutside): ClusterTls | undefined {
   const certFile = flags.text("cert");
   const keyFile = flags.text("key");
   const files = tlsFiles({ certFile, keyFile, trustedCaFile: flags.text("cacert") });
   const skipsVerification = flags.bool("insecure-skip-tls-verify");
-  if (isEmpty(files) && !skipsVerification) return undefined;
+  const isAsked = !isEmpty(files) || skipsVerification;
+  if (!isAsked && !/^(https|unixs):/.test(endpoints[0] ?? "")) return undefined;
   if ((certFile === "") !== (keyFile === ""))
     throw new TlsSettingsError(`KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`);
   requireReadable([certFile, keyFile, files.trustedCaFile]);
@@ -101,7 +103,7 @@ export function clusterTls(flags: FlagSet, outside: TlsOutside): ClusterTls | un
     maxVersion: undefined,
     serverName: "",
   };
-  return { options: followed(dialTls(settings, outside)), text: tlsText(files) };
+  return { options: followed(dialTls(settings, outside)), text: isAsked ? tlsText(files) : undefined };
 }
 
 /** The cluster would take the name for a user, and every client of the proxy for that one. */

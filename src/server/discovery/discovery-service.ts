@@ -148,12 +148,12 @@ export class DiscoveryService {
   async #dial(endpoint: string): Promise<GrpcChannel> {
     const { dialTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs, user, password } = this.#config;
     const { address, scheme } = parseEndpoint(endpoint);
-    const given = await tlsOptions(this.#config, this.#clock);
-    const isTls = scheme === "https" || scheme === "unixs" || (scheme === "" && given !== undefined);
+    const isSecure = scheme === "https" || scheme === "unixs";
+    const tls = isSecure || asksForTls(this.#config) ? await tlsOptions(this.#config, this.#clock) : undefined;
     const channel = await GrpcChannel.dial({
       clock: this.#clock,
       address,
-      tls: isTls ? (given ?? {}) : undefined,
+      tls: isSecure || scheme === "" ? tls : undefined,
       dialTimeoutMs,
       keepalive: { intervalMs: clientIntervalMs(keepaliveTimeMs), timeoutMs: keepaliveTimeoutMs },
     });
@@ -191,10 +191,13 @@ function parseEndpoint(text: string): { readonly address: ChannelOptions["addres
   return { address: { host: parts.host, port: Number(parts.port) }, scheme };
 }
 
-/** Undefined when nothing asks for TLS. Rejects when a file cannot be read, or a certificate has no key. */
-async function tlsOptions(config: DiscoveryConfig, clock: Clock): Promise<DialTls | undefined> {
-  const { cert, key, cacert, insecureTransport, insecureSkipTlsVerify } = config;
-  if (cert === "" && key === "" && cacert === "" && insecureTransport && !insecureSkipTlsVerify) return undefined;
+function asksForTls({ cert, key, cacert, insecureTransport, insecureSkipTlsVerify }: DiscoveryConfig): boolean {
+  return cert !== "" || key !== "" || cacert !== "" || !insecureTransport || insecureSkipTlsVerify;
+}
+
+/** Rejects when a file cannot be read, or a certificate has no key. */
+async function tlsOptions(config: DiscoveryConfig, clock: Clock): Promise<DialTls> {
+  const { cert, key, cacert, insecureSkipTlsVerify } = config;
   // Nothing could be shown to a service that wants a certificate: it would be asked again and again.
   if ((cert === "") !== (key === ""))
     throw new BootstrapError(

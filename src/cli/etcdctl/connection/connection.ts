@@ -87,6 +87,8 @@ function hasRawText(value: unknown): boolean {
 export class Connection {
   readonly clock: Clock;
   readonly config: ConnectionConfig;
+  /** For endpoints whose scheme asks for TLS. */
+  schemeTls: ConnectionOptions | undefined;
   readonly #endpoints: readonly Endpoint[];
   #next: number;
   #token: string;
@@ -97,6 +99,7 @@ export class Connection {
   private constructor(config: ConnectionConfig, clock: Clock) {
     this.clock = clock;
     this.config = config;
+    this.schemeTls = config.tls;
     this.#endpoints = config.endpoints.map((text) => {
       const address = endpointAddress(text);
       const failure = address.target === undefined ? "not a host and a port" : "no connection in time";
@@ -120,6 +123,8 @@ export class Connection {
         GrpcCode.InvalidArgument,
         undefined,
       );
+    if (connection.#endpoints.some(({ address }) => address.tls === "always"))
+      connection.schemeTls ??= (await import("./tls-files.ts")).tlsWithoutFlags();
     for (const endpoint of connection.#endpoints) connection.#dial(endpoint);
     if (config.token === "" && config.username !== "" && config.password !== "") {
       try {
@@ -281,7 +286,7 @@ export class Connection {
     if (endpoint.dialing || endpoint.channel?.usable === true || this.#closed || target === undefined) return;
     endpoint.dialing = true;
     const { keepaliveTimeMs, keepaliveTimeoutMs, receiveBytesMax } = this.config;
-    const configured = this.config.tls ?? (tls === "always" ? {} : undefined);
+    const configured = tls === "always" ? this.schemeTls : this.config.tls;
     GrpcChannel.dial({
       clock: this.clock,
       address: target,

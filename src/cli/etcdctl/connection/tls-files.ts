@@ -39,6 +39,18 @@ export function tlsFromFlags(flags: SecureFlags): DialTls {
   return options;
 }
 
+/** For an endpoint whose scheme asks for TLS, when no flag does. */
+export function tlsWithoutFlags(): DialTls {
+  return tlsFromFlags({
+    cert: "",
+    key: "",
+    cacert: "",
+    serverName: "",
+    insecureTransport: false,
+    insecureSkipVerify: false,
+  });
+}
+
 function authorities(path: string): DialTls {
   const pem = read(path);
   // As for Go, a text without any block is a list of no authorities.

@@ -38,7 +38,7 @@ export async function runCheckDatascale(invocation: Invocation): Promise<void> {
   const endpoint = settings.endpoints[0]!;
   try {
     await requireEmpty(connection!, prefix, "");
-    const before = await memoryBytes(endpoint, config.tls, "before");
+    const before = await memoryBytes(endpoint, connection!.schemeTls, "before");
     writeOut(
       `Start data scale check for work load [${keys} key-value pairs, ${PAIR_BYTES} bytes per key-value, ${clients} concurrent clients].\n`,
     );
@@ -51,7 +51,7 @@ export async function runCheckDatascale(invocation: Invocation): Promise<void> {
     };
     await putInParallel(connections, { prefix, keyBytes: 512, valueBytes: 512 }, next, report);
     progress.end();
-    const after = await memoryBytes(endpoint, config.tls, "after");
+    const after = await memoryBytes(endpoint, connection!.schemeTls, "after");
     const revision = await deleteKeys(connection!, prefix);
     if (flags.bool("auto-compact")) await compactAfterCheck(connection!, revision);
     if (flags.bool("auto-defrag")) await defragAfterCheck(connection!, endpoint);
