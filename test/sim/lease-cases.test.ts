@@ -96,7 +96,7 @@ test("leases are renewed while the leadership is handed over", async () => {
     const renewal = leases.renew(77n, undefined);
     member.transferLeader(successor.running!.member.memberId);
     assert.ok(await cluster.runUntil(() => successor.running!.member.isLeader, 500));
-    assert.equal(await Promise.race([renewal, "waiting"]), "waiting", `seed ${seed}`);
+    assert.equal(await Promise.race([renewal, Promise.resolve("waiting")]), "waiting", `seed ${seed}`);
     cluster.network.healAll();
     assert.equal(await cluster.await(renewal, 2000, `a renewal, seed ${seed}`), 60);
     assert.ok(!member.isLeader);
