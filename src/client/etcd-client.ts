@@ -79,6 +79,26 @@ const MINIMA = {
   syncIntervalMs: 0,
   messageBytesMax: 1,
 } as const;
+const OTHER_OPTIONS: Readonly<Record<Exclude<keyof EtcdClientOptions, keyof typeof MINIMA>, true>> = {
+  endpoints: true,
+  tls: true,
+  auth: true,
+  requireLeader: true,
+  namespace: true,
+  clock: true,
+  onSyncError: true,
+};
+
+/** With a name that was passed over, a client would talk to the default endpoint, or outside its namespace. */
+function checkOptions(options: EtcdClientOptions): void {
+  if (typeof options !== "object") throw new TypeError("a client takes an object of options, such as { endpoints }");
+  for (const name of Object.keys(options)) {
+    if (!Object.hasOwn(MINIMA, name) && !Object.hasOwn(OTHER_OPTIONS, name))
+      throw new TypeError(`unknown option ${name}`);
+  }
+  for (const [name, min] of Object.entries(MINIMA))
+    checkedNumber(name, options[name as keyof typeof MINIMA] ?? min, min);
+}
 
 /**
  * A client of a cluster. It connects when it is first used, goes round its endpoints, and repeats what may be repeated.
@@ -97,10 +117,9 @@ export class EtcdClient extends KeySpace {
   readonly #tlsGiven: boolean;
   readonly #syncTimer: Timer | undefined;
 
-  /** Throws TypeError for text that is no endpoint, and for a number that cannot work. */
+  /** Throws TypeError for an unknown option, for text that is no endpoint, and for a number that cannot work. */
   constructor(options: EtcdClientOptions = {}) {
-    for (const [name, min] of Object.entries(MINIMA))
-      checkedNumber(name, options[name as keyof typeof MINIMA] ?? min, min);
+    checkOptions(options);
     const clock = options.clock ?? new NodeClock();
     const intervalMs = options.keepaliveIntervalMs ?? KEEPALIVE_INTERVAL_MS;
     const tlsGiven = options.tls !== undefined;

@@ -44,6 +44,12 @@ test("a time or a count that is no number is refused by its name", async () => {
   assert.throws(() => client.leases.keepAlive(7n, undefined as never), /^TypeError: ttlSeconds /);
 });
 
+test("a misspelt option of the client is refused: it would talk to another cluster, or outside its namespace", () => {
+  for (const name of ["hosts", "endpoint", "prefix", "username"])
+    assert.throws(() => void new EtcdClient({ [name]: "a" }).close(), new TypeError(`unknown option ${name}`));
+  assert.throws(() => void new EtcdClient("10.0.0.1:2379" as never).close(), /^TypeError: .*\{ endpoints \}/);
+});
+
 test("a misspelt word is not taken for another one", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
