@@ -6,7 +6,7 @@
  *   ...                                             // etcd.clientUrl
  *   await etcd.close();                             // stops it and removes the temporary folder
  *
- * Everything that the program's flags say can be said in `config`. With TLS, and a certificate made on the spot:
+ * Everything that the program's flags say can be said in `config`, but for the log, which goes to `logger`. With TLS, and a certificate made on the spot:
  *
  *   const clientTls = { autoTls: true };
  *   await startEtcd({ config: { clientTls, listenClientUrls: [hostUrl("https", "127.0.0.1:0")] } });

@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { hostUrl, type StartEtcdOptions, startEtcd } from "./index.ts";
+import { DEFAULT_SERVER_CONFIG, hostUrl, type StartEtcdOptions, startEtcd } from "./index.ts";
 
 async function startAndClose(options: object): Promise<void> {
   await (await startEtcd(options as StartEtcdOptions)).close();
@@ -34,6 +34,21 @@ test("startEtcd() names what it does not know, and what has the wrong type", asy
   ];
   for (const [options, message] of refusals)
     await assert.rejects(startAndClose(options), { name: "TypeError", message });
+});
+
+test("startEtcd() refuses a word that it would take for another one, and a log that it would not write", async () => {
+  const refusals: [object, RegExp][] = [
+    [{ tlsMaxVersion: "TLSv1.2" }, /^config.tlsMaxVersion must be one of "", "TLS1.2", "TLS1.3", not "TLSv1.2"$/],
+    [{ tlsMinVersion: "TLSv1.3" }, /^config.tlsMinVersion must be one of /],
+    [{ initialClusterState: "exists" }, /^config.initialClusterState must be one of /],
+    [{ backendFreelistType: "hashmap" }, /^config.backendFreelistType must be one of /],
+    [{ autoCompaction: { mode: "revisions" } }, /^config.autoCompaction.mode must be one of /],
+    [{ logging: { outputs: ["etcd.log"] } }, /^config.logging .* logger/],
+    [{ logging: { level: "error" } }, /^config.logging .* logger/],
+  ];
+  for (const [config, message] of refusals)
+    await assert.rejects(startAndClose({ config }), { name: "TypeError", message });
+  await startAndClose({ config: { logging: DEFAULT_SERVER_CONFIG.logging, tlsMaxVersion: "TLS1.2" } });
 });
 
 test("startEtcd() does not advertise a port that it does not listen on", async () => {

@@ -1,6 +1,7 @@
 /** The options of `startEtcd()`, and their check: programs without types pass them too, and a misspelt one must not go unnoticed. */
+import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../io/logger.ts";
-import type { ServerConfig } from "./config.ts";
+import type { ServerConfig, TlsVersion } from "./config.ts";
 import { DEFAULT_SERVER_CONFIG } from "./default-config.ts";
 
 /** Some of a member's settings. Of a group, such as `clientTls`, also a part may be given. */
@@ -31,6 +32,15 @@ const OPTION_NAMES: readonly string[] = [
 ] satisfies (keyof StartEtcdOptions)[];
 /** Each setting with a value of its type. */
 const SETTINGS: Required<ServerConfig> = { ...DEFAULT_SERVER_CONFIG, walSegmentBytes: 0 };
+const TLS_VERSIONS: readonly TlsVersion[] = ["", "TLS1.2", "TLS1.3"];
+/** Of the settings that take one of a few words. */
+const WORDS: Readonly<Record<string, readonly string[]>> = {
+  "config.backendFreelistType": ["array", "map"],
+  "config.initialClusterState": ["new", "existing"],
+  "config.autoCompaction.mode": ["periodic", "revision"],
+  "config.tlsMinVersion": TLS_VERSIONS,
+  "config.tlsMaxVersion": TLS_VERSIONS,
+};
 
 /** The settings that were given, their groups completed. Throws a TypeError that names what is wrong. */
 export function givenSettings(options: StartEtcdOptions): Partial<ServerConfig> {
@@ -41,6 +51,8 @@ export function givenSettings(options: StartEtcdOptions): Partial<ServerConfig> 
     throw new TypeError("dataDir is empty: name a directory, or leave it out for a temporary one");
   if ((options.port ?? 0) !== 0 && given.listenClientUrls !== undefined)
     throw new TypeError("port and config.listenClientUrls both say where to listen: give one of them");
+  if (!isDeepStrictEqual(given.logging ?? SETTINGS.logging, SETTINGS.logging))
+    throw new TypeError("config.logging is for the program etcd: here the option logger gets the log");
   return given;
 }
 
@@ -61,6 +73,9 @@ function checkedSetting(path: string, value: unknown, example: unknown): unknown
   if (typeOf(value) !== type) throw new TypeError(`${path} must be of type ${type}, not ${typeOf(value)}`);
   if (path.endsWith("Urls") && !(value as unknown[]).every((url) => Object.hasOwn(url ?? {}, "scheme")))
     throw new TypeError(`${path} takes URLs as hostUrl("http", "127.0.0.1:2379") makes them`);
+  const words = WORDS[path];
+  if (words?.includes(value as string) === false)
+    throw new TypeError(`${path} must be one of "${words.join('", "')}", not ${JSON.stringify(value)}`);
   if (type !== "object") return value;
   return { ...(example as object), ...checkedGroup(path, value as object, example as object) };
 }
