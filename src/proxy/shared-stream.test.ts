@@ -40,7 +40,7 @@ function world(): {
     } as unknown as GrpcClientCall);
   };
   const scope = new CallScope({ token: "", requireLeader: false });
-  const upstream = { clock, open, hasOtherFor: () => false };
+  const upstream = { clock, endpoints: ["a"], open, hasOtherFor: () => false };
   const stream = new SharedStream(upstream, { path: "/x", scope, retryMinMs: 100, retryMaxMs: 400 }, owner);
   return { clock, stream, calls, heard, owner: state, settle: () => new Promise((resolve) => setImmediate(resolve)) };
 }

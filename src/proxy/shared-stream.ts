@@ -1,6 +1,6 @@
 /**
  * A stream to the cluster that several clients of the proxy share. While somebody needs it, it is opened again when it breaks; a refusal by the
- * cluster's word ends it for good, but that of a learner where there are other endpoints.
+ * cluster's word ends it for good, but that of a learner, or of a member without a leader, where there are other endpoints.
  */
 import { GrpcCode } from "../base/grpc-code.ts";
 import { errorOfStatus } from "../client/errors.ts";
@@ -29,6 +29,8 @@ export interface StreamOptions {
   readonly retryMaxMs: number;
 }
 
+type StreamUpstream = Pick<Upstream, "clock" | "endpoints" | "open" | "hasOtherFor">;
+
 /** DIVERGES: not --max-recv-bytes, at which a message for one client would end the stream of all (ADR 0040). */
 const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
 
@@ -41,7 +43,7 @@ const BROKEN: CallStatus = {
 };
 
 export class SharedStream {
-  readonly #upstream: Pick<Upstream, "clock" | "open" | "hasOtherFor">;
+  readonly #upstream: StreamUpstream;
   readonly #options: StreamOptions;
   readonly #owner: StreamOwner;
   #call: GrpcClientCall | undefined;
@@ -49,8 +51,10 @@ export class SharedStream {
   #closed: boolean;
   #retry: Timer | undefined;
   #retryMs: number;
+  /** Since the last message. */
+  #noLeaderRefusals: number;
 
-  constructor(upstream: Pick<Upstream, "clock" | "open" | "hasOtherFor">, options: StreamOptions, owner: StreamOwner) {
+  constructor(upstream: StreamUpstream, options: StreamOptions, owner: StreamOwner) {
     this.#upstream = upstream;
     this.#options = options;
     this.#owner = owner;
@@ -59,6 +63,7 @@ export class SharedStream {
     this.#closed = false;
     this.#retry = undefined;
     this.#retryMs = options.retryMinMs;
+    this.#noLeaderRefusals = 0;
   }
 
   /** Sends when the stream is open. Otherwise the message is dropped, and the stream opened: `onOpen` asks for everything anew. */
@@ -100,6 +105,7 @@ export class SharedStream {
       onMessage: (message) => {
         if (!isCurrent()) return;
         this.#retryMs = this.#options.retryMinMs;
+        this.#noLeaderRefusals = 0;
         this.#owner.onMessage(message);
       },
       onEnd: (status) => {
@@ -132,7 +138,8 @@ export class SharedStream {
     const error = errorOfStatus(status);
     const isPassing = status.code === GrpcCode.Unavailable || status.code === GrpcCode.Internal || status.unprocessed;
     const comesBack = isPassing || this.#upstream.hasOtherFor(error);
-    if (!comesBack || (scope.requireLeader && error.kind === "NoLeader")) {
+    const isLeaderless = scope.requireLeader && error.kind === "NoLeader";
+    if (!comesBack || (isLeaderless && ++this.#noLeaderRefusals >= this.#upstream.endpoints.length)) {
       this.#closed = true;
       this.#owner.onRefused(status);
       return;

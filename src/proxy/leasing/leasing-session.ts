@@ -109,7 +109,7 @@ export class LeasingSession {
     await new Promise<void>((resolve, reject) => {
       const { bytes: prefix } = leasing;
       const watch = start(
-        // On a member that is cut off from the others nobody would be heard: the watch ends there, and a new session begins.
+        // On a member that is cut off from the others nobody would be heard: the watch moves to another one, or the session ends.
         { key: prefix, rangeEnd: prefixRangeEnd(prefix), startRevision: 0, token: "", requireLeader: true },
         {
           onResponse: (response) => {

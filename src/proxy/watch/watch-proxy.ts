@@ -55,6 +55,8 @@ const KEY_BYTES_MAX = 256 * 1024;
 const WAITING_REQUEST_BYTES = 768;
 /** Between two attempts to ask a cluster that is away. */
 const RETRY_MS = 100;
+/** Before the client is told that there is no leader. Calls go round the endpoints: one member that is cut off refuses some of every client's. */
+const NO_LEADER_REFUSALS_MAX = 20;
 const NO_HEADER: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
 
 export function watchProxy(options: WatchProxyOptions): Map<string, GrpcMethod> {
@@ -210,6 +212,7 @@ class WatchProxyStream implements ClientStream {
       countOnly: true,
       limit: 1,
     });
+    let noLeaderRefusals = 0;
     while (!this.#closed) {
       try {
         await this.#kv.range(request, this.#scope);
@@ -219,9 +222,9 @@ class WatchProxyStream implements ClientStream {
         const isKnown = Object.values(ETCD_ERRORS).some((row) => row.message === message);
         if (code !== GrpcCode.Unavailable)
           return isKnown ? message : `rpc error: code = ${GRPC_CODE_NAMES[code]} desc = ${message}`;
+        if (!this.#scope.requireLeader || message !== ETCD_ERRORS.NoLeader.message) await sleep(this.#clock, RETRY_MS);
         // The client wants to hear of this one: it looks for another way to the cluster.
-        if (this.#scope.requireLeader && message === ETCD_ERRORS.NoLeader.message) this.fail({ code, message });
-        else await sleep(this.#clock, RETRY_MS);
+        else if (++noLeaderRefusals === NO_LEADER_REFUSALS_MAX) this.fail({ code, message });
       }
     }
     return undefined;
