@@ -15,6 +15,7 @@ import {
   loadRemovedIds,
 } from "../core/membership/membership-store.ts";
 import { type BackendReader, Bucket } from "../core/mvcc/backend.ts";
+import { mainOf, REVISION_KEY_BYTES } from "../core/mvcc/revision-key.ts";
 import { StoredRevisions } from "../core/mvcc/stored-revisions.ts";
 import type { EntryVisitor } from "../storage/bolt/bolt-open.ts";
 import { BoltDamagedError } from "../storage/bolt/errors.ts";
@@ -47,10 +48,17 @@ export function entryCheck(path: string, revisions: RevisionReader = new StoredR
   return (bucket, key, value) => {
     let reason: string | undefined;
     if (bucket !== Bucket.Key) reason = unreadableEntry(bucket, key, value);
-    else if (!revisions.add(key, value))
-      reason = `bucket "key": entry ${Buffer.from(key).toString("hex")} is no revision, no KeyValue or out of order`;
+    else if (!revisions.add(key, value)) reason = refusedRevision(key);
     if (reason !== undefined) throw new BoltDamagedError(path, -1, -1, reason);
   };
+}
+
+/** DIVERGES: etcd has revisions up to 2^63. Only damage or a huge `--bump-revision` leads beyond 2^53, and we cannot tell which it was. */
+function refusedRevision(key: Uint8Array): string {
+  const entry = `bucket "key": entry ${Buffer.from(key).toString("hex")}`;
+  if (key.length >= REVISION_KEY_BYTES && !Number.isSafeInteger(mainOf(key)))
+    return `${entry} is damaged, or was bumped too far by a restore: revisions above ${Number.MAX_SAFE_INTEGER} are not supported`;
+  return `${entry} is no revision, no KeyValue or out of order`;
 }
 
 /** What is wrong with an entry, and which one it is; undefined when it can be read back. */
