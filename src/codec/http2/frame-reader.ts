@@ -2,7 +2,7 @@
  * Cuts a byte stream into frames. Payloads that lie whole in one chunk are handed over as ranges of that chunk; only a frame
  * that straddles chunks is copied together, into memory that the next such frame takes too. So a sink copies what it keeps of a payload.
  */
-import { FRAME_HEADER_BYTES, readU32 } from "./frame.ts";
+import { FRAME_HEADER_BYTES, FrameType, readU32 } from "./frame.ts";
 
 export interface FrameSink {
   /** One whole frame; the payload is `bytes[start, end)`. Returning false stops the reader for good. */
@@ -33,6 +33,12 @@ export class FrameReader {
   /** A part of a frame is here and the rest is not. */
   get isWithinFrame(): boolean {
     return this.#have > 0;
+  }
+
+  /** The stream of a HEADERS frame of which a part is here; else 0. */
+  get partialHeadersStreamId(): number {
+    const isHeaders = this.#have >= FRAME_HEADER_BYTES && this.#partial[3] === FrameType.Headers;
+    return isHeaders ? readU32(this.#partial, 5) & 0x7fffffff : 0;
   }
 
   /** Reads a chunk, of which only the first `end` bytes count. Returns false once the reader has stopped. */

@@ -78,7 +78,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
   protected get receiving(): UnfinishedState {
     return {
       sawSettings: this.#sawSettings,
-      blockStreamId: this.#block?.streamId ?? 0,
+      blockStreamId: this.#block?.streamId ?? this.#reader.partialHeadersStreamId,
       isWithinFrame: this.#reader.isWithinFrame,
       receivedBytes: this.receivedBytes,
       isPaused: this.readPaused,

@@ -368,6 +368,18 @@ test("what is begun over HTTP/2 and never finished is closed: the handshake, a h
   for (const raw of [idle, slow]) raw.destroy();
 });
 
+test("a header block must be whole in time, also if it is one frame that goes on arriving", async () => {
+  const own = await startOwn({ limits: { http1HeaderTimeoutMs: 1000, sweepIntervalMs: 20 } });
+  const raw = await RawHttp2.connect(own.port);
+  const headers = frame(FrameType.Headers, FrameFlag.EndHeaders, 1, new Uint8Array(1000));
+  raw.send(headers.subarray(0, FRAME_HEADER_BYTES));
+  for (let sent = 0; !raw.isClosed; sent++) {
+    assert.ok(sent < 500, "it is still open");
+    raw.send(Uint8Array.of(0x82));
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+});
+
 test("garbage of any kind ends its own connection, and never the server", async () => {
   const prng = new Prng(Number(process.env.SEED ?? Date.now()) >>> 0);
   console.log(`# seed ${prng.seed}`);
