@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { test } from "node:test";
-import { endpointAddress } from "../src/cli/etcdctl/connection/endpoint-address.ts";
 import { MACHINE_NAMES } from "../src/cli/proxy/proxy-surroundings.ts";
+import { endpointAddress } from "../src/net/transport/client/endpoint-address.ts";
 import { hostAddresses, MACHINE_SOURCES } from "../src/net/transport/socket/host-lookup.ts";
 import { srvClients } from "../src/proxy/srv-clients.ts";
 import { MACHINE_RESOLVER } from "../src/server/discovery/name-resolver.ts";

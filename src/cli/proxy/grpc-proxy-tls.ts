@@ -8,6 +8,7 @@ import { join } from "node:path";
 import type { ConnectionOptions } from "node:tls";
 import { hostUrl } from "../../base/go-url.ts";
 import { commonName } from "../../codec/subject-name.ts";
+import { endpointAddress } from "../../net/transport/client/endpoint-address.ts";
 import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import type { TlsConfig } from "../../server/config.ts";
 import { NO_TLS } from "../../server/default-config.ts";
@@ -89,7 +90,7 @@ export function clusterTls(flags: FlagSet, endpoints: readonly string[], outside
   const files = tlsFiles({ certFile, keyFile, trustedCaFile: flags.text("cacert") });
   const skipsVerification = flags.bool("insecure-skip-tls-verify");
   const isAsked = !isEmpty(files) || skipsVerification;
-  if (!isAsked && !/^(https|unixs):/.test(endpoints[0] ?? "")) return undefined;
+  if (!isAsked && endpointAddress(endpoints[0] ?? "").tls !== "always") return undefined;
   if ((certFile === "") !== (keyFile === ""))
     throw new TlsSettingsError(`KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`);
   requireReadable([certFile, keyFile, files.trustedCaFile]);

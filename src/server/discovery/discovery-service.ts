@@ -4,10 +4,10 @@
  */
 import { readFile } from "node:fs/promises";
 import { prefixRangeEnd, utf8, utf8Text } from "../../base/bytes.ts";
-import { splitHostPort } from "../../base/go-address.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import type { Clock } from "../../io/clock.ts";
-import { type ChannelOptions, GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
+import { endpointAddress } from "../../net/transport/client/endpoint-address.ts";
+import { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
 import { clientIntervalMs } from "../../net/transport/http2/keepalive.ts";
 import type { DialTls } from "../../net/transport/socket/second-opinion.ts";
@@ -74,8 +74,6 @@ export class DiscoveryService {
     const key = utf8(prefix);
     const ended = new Promise<void>((resolve, reject) => {
       let isDone = false;
-      const lost = (message: string): GrpcError =>
-        new GrpcError({ code: GrpcCode.Unavailable, message, trailers: [], unprocessed: false });
       const call = channel.open(WatchService.watch.path, {
         onMessage: (bytes) => {
           if (isDone) return;
@@ -83,7 +81,7 @@ export class DiscoveryService {
           if (response.canceled) {
             isDone = true;
             call.cancel();
-            reject(lost(`the watch was canceled: ${response.cancelReason}`));
+            reject(unavailable(`the watch was canceled: ${response.cancelReason}`));
             return;
           }
           for (const { kv } of response.events) {
@@ -95,7 +93,7 @@ export class DiscoveryService {
           }
         },
         onEnd: (status) => {
-          if (!isDone) reject(status.code === GrpcCode.OK ? lost("the watch ended") : new GrpcError(status));
+          if (!isDone) reject(status.code === GrpcCode.OK ? unavailable("the watch ended") : new GrpcError(status));
           isDone = true;
         },
       });
@@ -147,13 +145,13 @@ export class DiscoveryService {
 
   async #dial(endpoint: string): Promise<GrpcChannel> {
     const { dialTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs, user, password } = this.#config;
-    const { address, scheme } = parseEndpoint(endpoint);
-    const isSecure = scheme === "https" || scheme === "unixs";
-    const tls = isSecure || asksForTls(this.#config) ? await tlsOptions(this.#config, this.#clock) : undefined;
+    const { target, tls: use } = endpointAddress(endpoint, PORT_DEFAULT);
+    if (target === undefined) throw unavailable(`not a host and a port: ${endpoint}`);
+    const tls = use === "always" || asksForTls(this.#config) ? await tlsOptions(this.#config, this.#clock) : undefined;
     const channel = await GrpcChannel.dial({
       clock: this.#clock,
-      address,
-      tls: isSecure || scheme === "" ? tls : undefined,
+      address: target,
+      tls: use === "never" ? undefined : tls,
       dialTimeoutMs,
       keepalive: { intervalMs: clientIntervalMs(keepaliveTimeMs), timeoutMs: keepaliveTimeoutMs },
     });
@@ -182,13 +180,8 @@ function entryOf(kv: { key: Uint8Array; value: Uint8Array; createRevision: numbe
   return { key: utf8Text(kv.key).trim(), value: utf8Text(kv.value).trim(), createRevision: kv.createRevision };
 }
 
-function parseEndpoint(text: string): { readonly address: ChannelOptions["address"]; readonly scheme: string } {
-  const [, scheme = "", rest = ""] = /^(?:(https?|unixs?):(?:\/\/)?)?(.*)$/.exec(text) ?? [];
-  if (scheme.startsWith("unix")) return { address: { socketPath: rest }, scheme };
-  const authority = rest.replace(/\/.*$/, "");
-  const parts = splitHostPort(authority);
-  if (!parts.ok) return { address: { host: authority, port: PORT_DEFAULT }, scheme };
-  return { address: { host: parts.host, port: Number(parts.port) }, scheme };
+function unavailable(message: string): GrpcError {
+  return new GrpcError({ code: GrpcCode.Unavailable, message, trailers: [], unprocessed: false });
 }
 
 function asksForTls({ cert, key, cacert, insecureTransport, insecureSkipTlsVerify }: DiscoveryConfig): boolean {

@@ -8,6 +8,7 @@ import { GrpcCode } from "../../../base/grpc-code.ts";
 import { hasRawBytes } from "../../../base/raw-text.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
 import { Pauses } from "../../../io/pauses.ts";
+import { type EndpointAddress, endpointAddress } from "../../../net/transport/client/endpoint-address.ts";
 import { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
 import type { CallListener, GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
@@ -15,7 +16,6 @@ import { clientIntervalMs } from "../../../net/transport/http2/keepalive.ts";
 import { AuthAuthenticateMethod } from "../../../proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../../../proto/message-codec.ts";
 import { ClientError, clientError, deadlineExceeded, isKind } from "./client-error.ts";
-import { type EndpointAddress, endpointAddress } from "./endpoint-address.ts";
 import type { ProxyChoice } from "./proxy-from-environment.ts";
 
 export interface ConnectionConfig {

@@ -1,0 +1,90 @@
+/** An endpoint means the same to the client, the gRPC proxy and discovery as it does to etcdctl, and to all of etcd's programs. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mkdtemp, rm } from "node:fs/promises";
+import { type AddressInfo, createServer, type ListenOptions } from "node:net";
+import { networkInterfaces, tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { EtcdClient } from "../src/client/etcd-client.ts";
+import { NodeClock } from "../src/io/node/clock.ts";
+import { DEFAULT_SERVER_CONFIG } from "../src/server/default-config.ts";
+import { DiscoveryService } from "../src/server/discovery/discovery-service.ts";
+import { startLocalProxy } from "./support/local-proxy.ts";
+
+/** Asks once for a key. Nobody answers, so it rejects. */
+type Ask = (endpoint: string, isTlsGiven: boolean) => Promise<unknown>;
+
+const TLS = { rejectUnauthorized: false };
+
+const askAsClient: Ask = async (endpoint, isTlsGiven) => {
+  await using client = new EtcdClient({ endpoints: endpoint, tls: isTlsGiven ? TLS : undefined, attemptsMax: 1 });
+  await client.get("k");
+};
+
+const askAsProxy: Ask = async (endpoint, isTlsGiven) => {
+  const proxy = await startLocalProxy([endpoint], { clusterTls: isTlsGiven ? TLS : undefined });
+  await askAsClient(`127.0.0.1:${proxy.port}`, false).finally(() => proxy.close());
+};
+
+const askAsDiscovery: Ask = (endpoint, insecureSkipTlsVerify) => {
+  const config = { ...DEFAULT_SERVER_CONFIG.discovery, endpoints: [endpoint], insecureSkipTlsVerify };
+  return new DiscoveryService(config, new NodeClock()).get("k");
+};
+
+/** What a listener hears first while `ask` runs: "TLS", the first word, or "nothing". */
+async function heard(t: TestContext, address: ListenOptions, ask: (port: number) => Promise<unknown>): Promise<string> {
+  let first = "nothing";
+  const server = createServer((socket) => {
+    socket.on("error", () => undefined);
+    socket.once("data", (bytes: Buffer) => {
+      first = bytes[0] === 0x16 ? "TLS" : bytes.toString("latin1").split(" ")[0]!;
+      socket.destroy();
+    });
+  });
+  await once(server.listen(address), "listening");
+  t.after(() => server.close());
+  await assert.rejects(ask((server.address() as AddressInfo).port));
+  return first;
+}
+
+const LOOPBACK = { host: "127.0.0.1", port: 0 };
+const PLAIN = "PRI";
+const [linkLocal] = Object.entries(networkInterfaces()).flatMap(([zone, addresses = []]) =>
+  addresses.filter(({ address }) => address.startsWith("fe80:")).map(({ address }) => ({ address, zone })),
+);
+
+for (const [who, ask] of [
+  ["the client", askAsClient],
+  ["the gRPC proxy", askAsProxy],
+  ["discovery", askAsDiscovery],
+] as const) {
+  test(`${who} speaks TLS to a unix:// endpoint if TLS is configured`, async (t) => {
+    const dir = await mkdtemp(join(tmpdir(), "etcd-ts-"));
+    t.after(() => rm(dir, { recursive: true, force: true }));
+    for (const isTlsGiven of [false, true]) {
+      const path = join(dir, String(isTlsGiven));
+      assert.equal(await heard(t, { path }, () => ask(`unix://${path}`, isTlsGiven)), isTlsGiven ? "TLS" : PLAIN);
+    }
+  });
+
+  test(`${who} takes a port alone, a scheme in capitals, and what else a URL may have`, async (t) => {
+    for (const [form, expected] of [
+      [":PORT", PLAIN],
+      ["http://:PORT", PLAIN],
+      ["HTTP://127.0.0.1:PORT", PLAIN],
+      ["HTTPS://127.0.0.1:PORT", "TLS"],
+      ["http://user:password@127.0.0.1:PORT", PLAIN],
+      ["http://127.0.0.1:PORT?query", PLAIN],
+    ] as const)
+      assert.equal(await heard(t, LOOPBACK, (port) => ask(form.replace("PORT", String(port)), false)), expected, form);
+  });
+
+  test(`${who} reaches a link-local address by the zone in its URL`, {
+    skip: linkLocal === undefined && "this machine has no such address",
+  }, async (t) => {
+    const { address, zone } = linkLocal!;
+    const dial = (port: number) => ask(`http://[${address}%25${zone}]:${port}`, false);
+    assert.equal(await heard(t, { host: `${address}%${zone}`, port: 0 }, dial), PLAIN);
+  });
+}
