@@ -88,3 +88,13 @@ for (const [who, ask] of [
     assert.equal(await heard(t, { host: `${address}%${zone}`, port: 0 }, dial), PLAIN);
   });
 }
+
+test("discovery goes through HTTPS_PROXY", async (t) => {
+  const { env } = process;
+  t.after(() => Object.assign(process, { env }));
+  const dial = (port: number) => {
+    process.env = { HTTPS_PROXY: `127.0.0.1:${port}` };
+    return askAsDiscovery("discovery.test:2379", false);
+  };
+  assert.equal(await heard(t, LOOPBACK, dial), "CONNECT");
+});

@@ -9,6 +9,7 @@ import type { Clock } from "../../io/clock.ts";
 import { endpointAddress } from "../../net/transport/client/endpoint-address.ts";
 import { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
+import { proxyFromEnvironment } from "../../net/transport/client/proxy-from-environment.ts";
 import { clientIntervalMs } from "../../net/transport/http2/keepalive.ts";
 import type { DialTls } from "../../net/transport/socket/second-opinion.ts";
 import {
@@ -151,6 +152,7 @@ export class DiscoveryService {
     const channel = await GrpcChannel.dial({
       clock: this.#clock,
       address: target,
+      proxy: "host" in target ? proxyFromEnvironment(process.env)?.(target.host, target.port) : undefined,
       tls: use === "never" ? undefined : tls,
       dialTimeoutMs,
       keepalive: { intervalMs: clientIntervalMs(keepaliveTimeMs), timeoutMs: keepaliveTimeoutMs },

@@ -12,11 +12,11 @@ import { type EndpointAddress, endpointAddress } from "../../../net/transport/cl
 import { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
 import type { CallListener, GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
+import type { ProxyChoice } from "../../../net/transport/client/proxy-from-environment.ts";
 import { clientIntervalMs } from "../../../net/transport/http2/keepalive.ts";
 import { AuthAuthenticateMethod } from "../../../proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../../../proto/message-codec.ts";
 import { ClientError, clientError, deadlineExceeded, isKind } from "./client-error.ts";
-import type { ProxyChoice } from "./proxy-from-environment.ts";
 
 export interface ConnectionConfig {
   readonly endpoints: readonly string[];

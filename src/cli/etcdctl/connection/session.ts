@@ -4,6 +4,7 @@
  */
 import { goQuote } from "../../../base/go-quote.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
+import { proxyFromEnvironment } from "../../../net/transport/client/proxy-from-environment.ts";
 import type { Invocation } from "../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
 import { environmentVariable } from "../../exact-process.ts";
@@ -13,7 +14,6 @@ import { writeError } from "../../print/output.ts";
 import type { Printer } from "../../print/printer.ts";
 import { askPassword } from "../terminal/stdin.ts";
 import { Connection, type ConnectionConfig, type Deadline } from "./connection.ts";
-import { proxyFromEnvironment } from "./proxy-from-environment.ts";
 import type { SecureFlags } from "./tls-files.ts";
 
 export interface Session {

@@ -3,7 +3,7 @@
  * internal/resolver/delegatingresolver, golang.org/x/net/http/httpproxy.
  */
 import { BlockList, isIP } from "node:net";
-import type { HttpProxy } from "../../../net/transport/client/proxy-tunnel.ts";
+import type { HttpProxy } from "./proxy-tunnel.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 export type ProxyChoice = (host: string, port: number) => HttpProxy | undefined;
