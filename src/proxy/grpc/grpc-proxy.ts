@@ -9,12 +9,12 @@
 
 import { utf8 } from "../../base/bytes.ts";
 import type { PoolOptions } from "../../client/connection-pool.ts";
-import { EtcdClient } from "../../client/etcd-client.ts";
+import { EtcdClient, type EtcdClientOptions } from "../../client/etcd-client.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { memoryLimits } from "../../io/node/memory-usage.ts";
 import type { GrpcMethod } from "../../net/transport/grpc/server-call.ts";
-import type { KeepaliveOptions } from "../../net/transport/http2/keepalive.ts";
+import { DEFAULT_KEEPALIVE, type KeepaliveOptions } from "../../net/transport/http2/keepalive.ts";
 import type { ListenAddress } from "../../net/transport/server/incoming-sockets.ts";
 import { Transport } from "../../net/transport/server/transport.ts";
 import { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
@@ -169,6 +169,14 @@ function clusterKeepalive({ clusterKeepalive: given, leasingPrefix }: GrpcProxyO
   return { ...given, intervalMs: LEASING_PING_INTERVAL_MS };
 }
 
+/** Where no pings are asked for, the proxy's own client keeps those that every client sends. */
+function ownKeepalive(options: GrpcProxyOptions): EtcdClientOptions {
+  const { intervalMs = 0, timeoutMs = 0 } = options.clusterKeepalive ?? {};
+  if (intervalMs === 0) return {};
+  const keepaliveTimeoutMs = timeoutMs > 0 ? Math.ceil(timeoutMs) : DEFAULT_KEEPALIVE.timeoutMs;
+  return { keepaliveIntervalMs: intervalMs, keepaliveTimeoutMs };
+}
+
 /** The services, and what has to run beside them once they are open: until `client` is closed. */
 function proxyServices(
   options: GrpcProxyOptions,
@@ -244,6 +252,7 @@ function ownClients(
     endpoints: options.endpoints,
     tls: options.clusterTls,
     clock,
+    ...ownKeepalive(options),
     ...(options.namespace === "" ? {} : { namespace: options.namespace }),
   });
   const { advertiseClientUrl } = options;
