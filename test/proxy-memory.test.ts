@@ -8,7 +8,7 @@ import { dial } from "./bench/dial.ts";
 import { startProxy } from "./real/proxy-process.ts";
 import { freePort } from "./support/free-port.ts";
 import { HOARDERS } from "./support/hoarders.ts";
-import { hoard, MEGABYTE } from "./support/hoarding.ts";
+import { hoard, MEGABYTE, streams } from "./support/hoarding.ts";
 import { SERVER_PROGRAM, SKIP_WITHOUT_PROGRAM } from "./support/server-program.ts";
 
 const EVICTED = "clients hold too much memory";
@@ -39,3 +39,22 @@ for (const name of ["gets without a window", "watches", "transactions of many ge
     assert.ok((await write(new Uint8Array(1))).length > 0, "the other client is answered");
   });
 }
+
+test("pages without a window at --metrics-addr: the proxy closes that connection", {
+  skip: SKIP_WITHOUT_PROGRAM,
+}, async (t) => {
+  const [address, port] = [`127.0.0.1:${await freePort()}`, await freePort()];
+  const proxy = await startProxy({
+    command: [process.execPath, "--max-old-space-size=96", SERVER_PROGRAM],
+    args: ["grpc-proxy", "start", `--listen-addr=${address}`, `--metrics-addr=http://127.0.0.1:${port}`],
+    address,
+    ready: "started gRPC proxy",
+  });
+  t.after(() => proxy.stop("SIGKILL"));
+  const begin = streams("/proxy/metrics", new Uint8Array(0));
+  const hoarder = { name: "pages", bytesPerRequest: 5000, connections: 1, begin };
+  const sockets = await hoard(hoarder, port, 500 * MEGABYTE, () => proxy.log().includes(EVICTED));
+  t.after(() => sockets.map((socket) => socket.destroy()));
+  await proxy.until(EVICTED, 30_000);
+  assert.equal((await fetch(`http://127.0.0.1:${port}/proxy/metrics`)).status, 200);
+});

@@ -122,21 +122,22 @@ export class GrpcProxy {
       enablePprof: options.enablePprof,
       ...own,
     });
+    const clientMemory = new ClientMemory(
+      clientMemoryLimits({ ...memoryLimits(), messageBytesMax: REQUEST_BYTES_MAX }),
+      outside,
+    );
     const transport = new Transport({
       clock,
       logger,
       router: options.logsMessages ? loggedRouter(services.methods, logger) : services.methods,
       http: http.client,
       metrics,
-      clientMemory: new ClientMemory(
-        clientMemoryLimits({ ...memoryLimits(), messageBytesMax: REQUEST_BYTES_MAX }),
-        outside,
-      ),
+      clientMemory,
       limits: { messageBytesMax: REQUEST_BYTES_MAX, concurrentStreamsMax: options.concurrentStreamsMax },
       keepalive: options.keepalive,
     });
     const metricsTransport =
-      options.metrics === undefined ? undefined : new Transport({ clock, logger, http: http.metrics });
+      options.metrics === undefined ? undefined : new Transport({ clock, logger, clientMemory, http: http.metrics });
     const close = async (): Promise<void> => {
       upstream.close();
       await Promise.all([own.cluster.close(), own.self?.close()]);
