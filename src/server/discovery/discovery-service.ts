@@ -2,7 +2,6 @@
  * A client of the etcd cluster behind --discovery-endpoints: reads, writes and watches the registry. One connection, to the first endpoint
  * that takes one; after a failure the next is tried.
  */
-import { readFile } from "node:fs/promises";
 import { prefixRangeEnd, utf8, utf8Text } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -26,9 +25,8 @@ import {
 } from "../../proto/generated/rpc.ts";
 import { BootstrapError } from "../bootstrap/bootstrap-error.ts";
 import type { DiscoveryConfig } from "../config.ts";
-import { goTrust } from "../tls/go-trust.ts";
-import { pemCertificates } from "../tls/pem-blocks.ts";
-import { systemAuthorities } from "../tls/system-authorities.ts";
+import { clientTls } from "../tls/client-tls.ts";
+import { TlsSettingsError } from "../tls/tls-settings.ts";
 
 export interface RegistryEntry {
   readonly key: string;
@@ -148,7 +146,7 @@ export class DiscoveryService {
     const { dialTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs, user, password } = this.#config;
     const { target, tls: use } = endpointAddress(endpoint, PORT_DEFAULT);
     if (target === undefined) throw unavailable(`not a host and a port: ${endpoint}`);
-    const tls = use === "always" || asksForTls(this.#config) ? await tlsOptions(this.#config, this.#clock) : undefined;
+    const tls = use === "always" || asksForTls(this.#config) ? tlsOptions(this.#config, this.#clock) : undefined;
     const channel = await GrpcChannel.dial({
       clock: this.#clock,
       address: target,
@@ -190,22 +188,12 @@ function asksForTls({ cert, key, cacert, insecureTransport, insecureSkipTlsVerif
   return cert !== "" || key !== "" || cacert !== "" || !insecureTransport || insecureSkipTlsVerify;
 }
 
-/** Rejects when a file cannot be read, or a certificate has no key. */
-async function tlsOptions(config: DiscoveryConfig, clock: Clock): Promise<DialTls> {
-  const { cert, key, cacert, insecureSkipTlsVerify } = config;
-  // Nothing could be shown to a service that wants a certificate: it would be asked again and again.
-  if ((cert === "") !== (key === ""))
-    throw new BootstrapError(
-      `failed to join discovery cluster (KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}])`,
-    );
-  const ca = cacert === "" ? undefined : await readFile(cacert, "latin1");
-  return {
-    ...(cert === "" ? {} : { cert: await readFile(cert) }),
-    ...(key === "" ? {} : { key: await readFile(key) }),
-    // In a list: for an empty text Node would take its own authorities.
-    ca: ca === undefined ? systemAuthorities() : [ca],
-    secondOpinion: ca === undefined ? undefined : goTrust(pemCertificates(ca), "server", clock),
-    allowPartialTrustChain: true,
-    rejectUnauthorized: !insecureSkipTlsVerify,
-  };
+/** Files that cannot be read or do not fit end the start: the service would be asked again and again. */
+function tlsOptions(config: DiscoveryConfig, clock: Clock): DialTls {
+  try {
+    return clientTls({ ...config, serverName: "", insecureSkipVerify: config.insecureSkipTlsVerify }, clock);
+  } catch (error) {
+    if (!(error instanceof TlsSettingsError)) throw error;
+    throw new BootstrapError(`failed to join discovery cluster (${error.message})`, { cause: error });
+  }
 }

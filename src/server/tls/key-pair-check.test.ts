@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { test } from "node:test";
-import { CertificateAuthority } from "../../../../test/support/certificate-authority.ts";
+import { CertificateAuthority } from "../../../test/support/certificate-authority.ts";
 import { keyPairRefusal } from "./key-pair-check.ts";
 
 const authority = new CertificateAuthority("the CA");
