@@ -34,7 +34,7 @@ import { WatchStream } from "./watch-stream.ts";
 export interface EtcdClientOptions {
   /** `127.0.0.1:2379`, `http://host:2379`, `https://host:2379`, `unix:///path`; calls go round them. Default: `127.0.0.1:2379`. */
   readonly endpoints?: string | readonly string[] | undefined;
-  /** As node:tls takes it: `ca`, `cert`, `key`, `servername`, `rejectUnauthorized`. Set: TLS also for endpoints without a scheme. */
+  /** As node:tls takes it: `ca`, `cert`, `key`, `servername`, `rejectUnauthorized`. Set: TLS for every endpoint but `http://`. */
   readonly tls?: ConnectionOptions | undefined;
   readonly auth?: Credentials | undefined;
   /** For a connection to be made, in milliseconds; default 5000. */
