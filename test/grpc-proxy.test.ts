@@ -269,6 +269,16 @@ test("a member that says nothing is no longer asked for its metrics when the cli
   member.close();
 });
 
+test("the metrics of a member are found however its endpoint is written", async () => {
+  const { port } = new URL(endpoint);
+  for (const text of [`:${port}`, `http://127.0.0.1:${port}/`, `HTTP://127.0.0.1:${port}?a`]) {
+    const proxy = await startLocalProxy([text]);
+    const metrics = await page(proxy, "/metrics");
+    await proxy.close();
+    assert.match(metrics.text, /^etcd_server_has_leader 1$/m, text);
+  }
+});
+
 test("health, metrics of the member and of the proxy, and nothing else, are served over HTTP", async () => {
   await withProxy({ metrics: { listen: { host: "127.0.0.1", port: 0 }, tls: undefined } }, async (_client, proxy) => {
     assert.deepEqual(await page(proxy, "/health"), { status: 200, text: '{"health":"true","reason":""}' });

@@ -13,6 +13,7 @@ import { HttpRouter } from "../../api/http/router.ts";
 import { reasonOf } from "../../base/failure-reason.ts";
 import { tlsServerName } from "../../base/go-address.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
+import { parseEndpoint } from "../../client/endpoint.ts";
 import { EtcdError } from "../../client/errors.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -96,13 +97,14 @@ async function ownHealth(client: EtcdClient | undefined, clock: Clock): Promise<
 }
 
 function passMetrics(exchange: HttpExchange, { metricsEndpoint, tls }: ProxyHttpOptions): void {
-  const scheme = exchange.connection.tls === undefined ? "http" : "https";
-  const url = `${metricsEndpoint.startsWith("http") ? metricsEndpoint : `${scheme}://${metricsEndpoint}`}/metrics`;
   const fail = (): void => httpError(exchange, 500, "Internal server error");
-  const get = url.startsWith("https:") ? getHttps : getHttp;
   try {
-    const servername = tlsServerName(new URL(url).hostname);
-    const request = withHostLookup((byName) => get(url, { servername, ...tls, agent: false, ...byName }));
+    // As in etcd, without a scheme the member is asked in the way that the proxy was.
+    const { address, tls: isTls } = parseEndpoint(metricsEndpoint, exchange.connection.tls !== undefined);
+    const get = isTls ? getHttps : getHttp;
+    const servername = "host" in address ? tlsServerName(address.host) : undefined;
+    const options = { ...address, path: "/metrics", servername, ...tls, agent: false };
+    const request = withHostLookup((byName) => get({ ...options, ...byName }));
     askIfRequestRefused(request, tls?.secondOpinion);
     request.on("error", fail).on("response", (response) => {
       const chunks: Buffer[] = [];
