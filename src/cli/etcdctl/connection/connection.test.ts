@@ -3,12 +3,15 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http2";
 import { type AddressInfo, createServer as createTcpServer, type Socket } from "node:net";
 import { test } from "node:test";
+import { CutProxy } from "../../../../test/support/cut-proxy.ts";
+import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { PLAIN_CONNECTION } from "../../../../test/support/etcdctl-connection.ts";
-import { ETCD_ERRORS } from "../../../base/etcd-error.ts";
+import { ETCD_ERRORS, etcdError } from "../../../base/etcd-error.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { settlement } from "../../../base/settlement.ts";
 import type { Timer } from "../../../io/clock.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
+import type { GrpcMethod, ServerCall } from "../../../net/transport/grpc/server-call.ts";
 import { KVService } from "../../../proto/generated/rpc.ts";
 import { Connection } from "./connection.ts";
 
@@ -74,6 +77,28 @@ test("an endpoint that is away is dialled five times a second: a short lease out
   connection.close();
   await assert.rejects(call, { code: GrpcCode.Canceled });
   assert.ok(Math.max(...pausesMs) <= 200, pausesMs.join(" "));
+});
+
+test("an endpoint that comes late is dialled although another one is connected", async (t) => {
+  const clock = new NodeClock();
+  const refuse = (call: ServerCall): void => call.fail(etcdError("NotSupportedForLearner"));
+  const answer = (call: ServerCall): void => call.reply(new Uint8Array(0));
+  const [learner, voter] = await Promise.all(
+    [refuse, answer].map((handle) =>
+      echoTransport({ router: new Map<string, GrpcMethod>([[KVService.put.path, { kind: "unary", handle }]]) }),
+    ),
+  );
+  const late = await CutProxy.start(voter!.port);
+  late.refuses = true;
+  const endpoints = [learner!, late].map(({ port }) => `127.0.0.1:${port}`);
+  const connection = await Connection.open({ ...PLAIN_CONNECTION, endpoints }, clock);
+  t.after(() => {
+    connection.close();
+    return Promise.all([late.close(), learner!.transport.close(0), voter!.transport.close(0)]);
+  });
+  await assert.rejects(connection.call(KVService.put, {}, clock.now() + 300));
+  late.refuses = false;
+  await connection.call(KVService.put, {}, undefined);
 });
 
 test("a call that ran into its deadline tells which endpoints are to blame, and why", async () => {

@@ -267,9 +267,10 @@ export class Connection {
           this.#next = (this.#next + i + 1) % this.#endpoints.length;
           return endpoint.channel;
         }
+        // Also when another one is connected: that may be a learner, or cut off from the others.
+        this.#dial(endpoint);
       }
       if (this.#closed) throw new ClientError("context canceled", GrpcCode.Canceled, undefined);
-      for (const endpoint of this.#endpoints) this.#dial(endpoint);
       await this.#untilChange(deadline);
       if (this.#passed(deadline)) throw this.#outOfTime();
     }
@@ -280,7 +281,7 @@ export class Connection {
     return this.#pauses.wait(deadline === undefined ? BACKOFF_MAX_MS : Math.max(0, deadline - this.clock.now()));
   }
 
-  /** Dials in the background, again and again with growing pauses, until the endpoint answers. */
+  /** Dials in the background, unless the pause after the last failure still lasts; the pauses grow. */
   #dial(endpoint: Endpoint): void {
     const { target, authority, tls } = endpoint.address;
     if (endpoint.dialing || endpoint.channel?.usable === true || this.#closed || target === undefined) return;
