@@ -136,13 +136,16 @@ export class ConnectionPool {
     return other === channel ? undefined : other;
   }
 
-  /** Gives a connection when there is one, or the error when no endpoint could be reached. Returns what takes the request back. */
-  whenReady(onChannel: OnChannel): () => void {
+  /**
+   * Gives a connection when there is one, or the error when no endpoint could be reached. Returns what takes the request back. `failed` is given only
+   * when no other is up: other calls move the turn on, and one that a learner has refused leaves it at the learner again.
+   */
+  whenReady(onChannel: OnChannel, failed?: GrpcChannel): () => void {
     if (this.#closed) {
       onChannel(undefined, closedError());
       return () => undefined;
     }
-    const channel = this.ready();
+    const channel = this.readyBesides(failed) ?? this.ready();
     if (channel !== undefined) {
       onChannel(channel, undefined);
       return () => undefined;

@@ -188,8 +188,10 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
 
   async #connect(): Promise<void> {
     const { tokens } = this.#caller;
+    // After a login the turn is with the member that knows the token.
+    const failed = tokens?.isMissing === true ? undefined : this.#channel;
     if (tokens?.isMissing === true) await tokens.renew();
-    const channel = await channelFor(this.#caller, undefined);
+    const channel = await channelFor(this.#caller, undefined, failed);
     this.#openOn(channel);
   }
 
@@ -255,6 +257,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   #stop(): void {
     this.#ticker?.cancel();
     this.#ticker = undefined;
+    this.#channel = undefined;
     const call = this.#call;
     this.#call = undefined;
     call?.cancel();

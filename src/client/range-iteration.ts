@@ -4,6 +4,7 @@
  */
 import { keyAfter } from "../base/bytes.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
+import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import type { RangeResponse } from "../proto/generated/rpc.ts";
 import { KVService, type RangeRequest } from "../proto/generated/rpc.ts";
 import type { Init } from "../proto/message-codec.ts";
@@ -49,12 +50,15 @@ export async function* rangeEntries(
   let given = 0;
   let attempts = 0;
   let streams = options.by === "stream" || (options.by !== "page" && !support.isMissing && !isOneKey);
+  /** Of the last stream. */
+  let channel: GrpcChannel | undefined;
   for (;;) {
     const rest = limit === 0 ? 0 : limit - given;
     const request: Init<RangeRequest> = { ...base, key: from, revision, limit: rest };
     try {
+      if (streams) channel = await withinTime(caller, options, (signal) => channelFor(caller, signal, channel));
       const answers = streams
-        ? streamed(caller, request, options, beginByMs)
+        ? streamed(caller, channel!, request, options, beginByMs)
         : paged(caller, request, options.pageSize ?? PAGE_SIZE, options);
       for await (const response of answers) {
         attempts = 0;
@@ -90,11 +94,11 @@ export async function* rangeEntries(
 /** `beginByMs`: of the clock, for all attempts to find the revision together. */
 async function* streamed(
   caller: Caller,
+  channel: GrpcChannel,
   request: Init<RangeRequest>,
   options: CallOptions,
   beginByMs: number | undefined,
 ): AsyncGenerator<RangeResponse, void, void> {
-  const channel = await withinTime(caller, options, (signal) => channelFor(caller, signal));
   let { revision } = request;
   if (revision === 0) {
     // A stream says its revision in its last part, too late for a caller that has to read the rest from another member. On the same connection: with

@@ -17,8 +17,12 @@ import { isStaleToken, RENEWALS_MAX } from "./token-keeper.ts";
 /** Replies that may wait before the server is held back. */
 const QUEUE_MAX = 4;
 
-/** Waits for a connection. Rejects with EtcdError. */
-export function channelFor(caller: Caller, signal: AbortSignal | undefined): Promise<GrpcChannel> {
+/** Waits for a connection, another than `failed` if there is one. Rejects with EtcdError. */
+export function channelFor(
+  caller: Caller,
+  signal: AbortSignal | undefined,
+  failed?: GrpcChannel,
+): Promise<GrpcChannel> {
   return new Promise((resolve, reject) => {
     if (caller.isClosed) {
       reject(closedError());
@@ -37,7 +41,7 @@ export function channelFor(caller: Caller, signal: AbortSignal | undefined): Pro
       forgetAborted(signal, onAbort);
       if (channel === undefined) reject(error!);
       else resolve(channel);
-    });
+    }, failed);
   });
 }
 

@@ -10,6 +10,7 @@
  */
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { Timer } from "../io/clock.ts";
+import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../net/transport/client/grpc-client-call.ts";
 import {
   type WatchRequest,
@@ -50,6 +51,8 @@ export class WatchStream implements WatchCarrier, CallListener {
   #takesNumbers: boolean;
   #nextId: number;
   #call: GrpcClientCall | undefined;
+  /** Of the last stream. */
+  #channel: GrpcChannel | undefined;
   /** That the last stream was opened with. */
   #token: string | undefined;
   #opening: boolean;
@@ -68,6 +71,7 @@ export class WatchStream implements WatchCarrier, CallListener {
     this.#takesNumbers = false;
     this.#nextId = 1;
     this.#call = undefined;
+    this.#channel = undefined;
     this.#token = undefined;
     this.#opening = false;
     this.#timer = undefined;
@@ -132,13 +136,16 @@ export class WatchStream implements WatchCarrier, CallListener {
 
   async #connect(): Promise<void> {
     const { tokens } = this.#caller;
+    // After a login the turn is with the member that knows the token.
+    const failed = tokens?.isMissing === true ? undefined : this.#channel;
     if (tokens?.isMissing === true) await tokens.renew();
-    const channel = await channelFor(this.#caller, undefined);
+    const channel = await channelFor(this.#caller, undefined, failed);
     // Not a moment later: a watch that comes after what is decided here has to open the stream itself.
     this.#opening = false;
     // Meanwhile the last watch may have gone, or the client.
     if (this.#closed || this.#watchers.size === 0) return;
     const options = this.#metadata === undefined ? undefined : { metadata: this.#metadata };
+    this.#channel = channel;
     this.#token = tokens?.token;
     this.#call = channel.open(WatchService.watch.path, this, options);
     for (const watcher of this.#watchers) this.#create(watcher);
@@ -228,6 +235,7 @@ export class WatchStream implements WatchCarrier, CallListener {
   #stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
+    this.#channel = undefined;
     const call = this.#call;
     this.#call = undefined;
     this.#forgetNumbers();

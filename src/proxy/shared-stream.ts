@@ -47,6 +47,8 @@ export class SharedStream {
   readonly #options: StreamOptions;
   readonly #owner: StreamOwner;
   #call: GrpcClientCall | undefined;
+  /** The last one that was opened: the next goes to another endpoint. */
+  #last: GrpcClientCall | undefined;
   #opening: boolean;
   #closed: boolean;
   #retry: Timer | undefined;
@@ -59,6 +61,7 @@ export class SharedStream {
     this.#options = options;
     this.#owner = owner;
     this.#call = undefined;
+    this.#last = undefined;
     this.#opening = false;
     this.#closed = false;
     this.#retry = undefined;
@@ -77,7 +80,7 @@ export class SharedStream {
     if (this.#call === undefined) this.#open();
   }
 
-  /** Leaves the open stream for one at the next endpoint in turn. */
+  /** Leaves the open stream for one at another endpoint. */
   move(): void {
     const call = this.#call;
     if (call === undefined) return;
@@ -112,7 +115,7 @@ export class SharedStream {
         if (isCurrent()) this.#onEnd(status);
       },
     };
-    this.#upstream.open(this.#options.path, listener, this.#options.scope).then(
+    this.#upstream.open(this.#options.path, listener, this.#options.scope, this.#last).then(
       (call) => {
         this.#opening = false;
         if (this.#closed) {
@@ -122,6 +125,7 @@ export class SharedStream {
         call.messageBytesMax = MESSAGE_BYTES_MAX;
         own = call;
         this.#call = call;
+        this.#last = call;
         if (call.finished) this.#onEnd(BROKEN);
         else this.#owner.onOpen();
       },

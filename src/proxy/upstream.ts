@@ -1,5 +1,5 @@
 /**
- * The cluster behind the proxy: calls go round its endpoints. A call that certainly did not reach a server, or reached a learner, is made again on the next one; any
+ * The cluster behind the proxy: calls go round its endpoints. A call that certainly did not reach a server, or reached a learner, is made again on another one; any
  * other failure is the client's to judge, with the status that the server gave.
  */
 import { GrpcCode } from "../base/grpc-code.ts";
@@ -43,6 +43,8 @@ export class Upstream {
   readonly #sendBytesMax: number;
   readonly #tlsGiven: boolean;
   readonly #sync: Timer | undefined;
+  /** Where streams were opened. */
+  readonly #channels: WeakMap<GrpcClientCall, GrpcChannel>;
 
   /** Throws TypeError for text that is no endpoint. */
   constructor(options: UpstreamOptions) {
@@ -61,6 +63,7 @@ export class Upstream {
       },
       options.endpoints.map((text) => parseEndpoint(text, this.#tlsGiven)),
     );
+    this.#channels = new WeakMap();
     this.#sync =
       options.syncIntervalMs <= 0
         ? undefined
@@ -83,8 +86,9 @@ export class Upstream {
         GrpcCode.ResourceExhausted,
         `trying to send message larger than max (${length} vs. ${this.#sendBytesMax})`,
       );
+    let channel: GrpcChannel | undefined;
     for (let attempt = 1; ; attempt++) {
-      const channel = await this.channel(scope);
+      channel = await this.#channel(scope, channel);
       try {
         return await unaryOn(channel, path, request, scope, this.clock);
       } catch (error) {
@@ -113,15 +117,17 @@ export class Upstream {
     return this.#pool.hasOtherFor(error);
   }
 
-  /** Opens a stream. Rejects with GrpcError when no endpoint can be reached or the client has gone. */
-  async open(path: string, listener: CallListener, scope: CallScope): Promise<GrpcClientCall> {
-    const channel = await this.channel(scope);
-    return channel.open(path, listener, { metadata: scope.metadata, timeoutMs: scope.timeLeftMs(this.clock) });
+  /** Opens a stream, elsewhere than `failed` if it can. Rejects with GrpcError when no endpoint can be reached or the client has gone. */
+  async open(path: string, listener: CallListener, scope: CallScope, failed?: GrpcClientCall): Promise<GrpcClientCall> {
+    const channel = await this.#channel(scope, failed === undefined ? undefined : this.#channels.get(failed));
+    const call = channel.open(path, listener, { metadata: scope.metadata, timeoutMs: scope.timeLeftMs(this.clock) });
+    this.#channels.set(call, channel);
+    return call;
   }
 
-  /** A connection that is up. */
-  channel(scope: CallScope): Promise<GrpcChannel> {
-    const ready = scope.cancelled ? undefined : this.#pool.ready();
+  /** A connection that is up; `failed` only when no other is. */
+  #channel(scope: CallScope, failed: GrpcChannel | undefined): Promise<GrpcChannel> {
+    const ready = scope.cancelled ? undefined : this.#pool.readyBesides(failed);
     if (ready !== undefined) return Promise.resolve(ready);
     return new Promise((resolve, reject) => {
       let takeBack: (() => void) | undefined;

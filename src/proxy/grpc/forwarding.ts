@@ -1,9 +1,9 @@
 /**
  * Methods that the proxy passes on as they are: the bytes of requests and replies are not looked at. Streams of replies wait for slow clients.
- * Until its first reply, a stream goes to the next endpoint where a unary call would.
+ * Until its first reply, a stream goes to another endpoint where a unary call would.
  */
 import { setCallbacks } from "../../base/set-callbacks.ts";
-import type { CallListener } from "../../net/transport/client/grpc-client-call.ts";
+import type { CallListener, GrpcClientCall } from "../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
 import type { GrpcMethod, ServerCall, UnaryMethod } from "../../net/transport/grpc/server-call.ts";
 import type { MethodInfo } from "../../proto/message-codec.ts";
@@ -62,28 +62,26 @@ async function pass(
   call: ServerCall,
   scope: CallScope,
   attempt = 1,
+  failed?: GrpcClientCall,
 ): Promise<void> {
   let hasBegun = false;
-  let resume = (): void => undefined;
-  let pause = (): void => undefined;
+  let opened: GrpcClientCall | undefined;
   const listener: CallListener = {
     onMessage(message) {
       hasBegun = true;
-      if (!call.send(message)) pause();
+      if (!call.send(message)) opened?.pauseReceiving();
     },
     onEnd(status) {
       call.onDrain = undefined;
       if (status.code === 0) call.end();
       else if (hasBegun || !upstream.goesToNext(new GrpcError(status), attempt, scope)) call.fail(status);
-      else void pass(upstream, path, request, call, scope, attempt + 1);
+      else void pass(upstream, path, request, call, scope, attempt + 1, opened);
     },
   };
-  setCallbacks(call, { onDrain: () => resume() });
+  setCallbacks(call, { onDrain: () => opened?.resumeReceiving() });
   try {
-    const opened = await upstream.open(path, listener, scope);
-    pause = () => opened.pauseReceiving();
-    resume = () => opened.resumeReceiving();
-    scope.onCancel(() => opened.cancel());
+    opened = await upstream.open(path, listener, scope, failed);
+    scope.onCancel(() => opened?.cancel());
     opened.sendLast(request);
   } catch (error) {
     call.fail(statusOf(error));
