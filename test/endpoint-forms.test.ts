@@ -8,8 +8,11 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { EtcdClient } from "../src/client/etcd-client.ts";
 import { NodeClock } from "../src/io/node/clock.ts";
+import type { HttpExchange } from "../src/net/transport/http/http-exchange.ts";
 import { DEFAULT_SERVER_CONFIG } from "../src/server/default-config.ts";
 import { DiscoveryService } from "../src/server/discovery/discovery-service.ts";
+import { CertificateAuthority } from "./support/certificate-authority.ts";
+import { echoTransport } from "./support/echo-transport.ts";
 import { startLocalProxy } from "./support/local-proxy.ts";
 
 /** Asks once for a key. Nobody answers, so it rejects. */
@@ -97,4 +100,23 @@ test("discovery goes through HTTPS_PROXY", async (t) => {
     return askAsDiscovery("discovery.test:2379", false);
   };
   assert.equal(await heard(t, LOOPBACK, dial), "CONNECT");
+});
+
+test("the gRPC proxy asks a member on unixs:// for its metrics by the name of the socket, as for calls", async (t) => {
+  const dir = await mkdtemp(join(tmpdir(), "etcd-ts-"));
+  t.after(() => rm(dir, { recursive: true, force: true }));
+  const root = new CertificateAuthority("root");
+  const { cert, key } = root.issue({ hosts: ["etcd.sock", "127.0.0.1"] });
+  const http = (exchange: HttpExchange): void => exchange.respond(200, {}, "metrics");
+  for (const [name, status] of [
+    ["etcd.sock", 200],
+    ["127.0.0.1:2379", 200],
+    ["other.sock", 500],
+  ] as const) {
+    const socketPath = join(dir, name);
+    const { transport } = await echoTransport({ http }, { material: () => ({ cert, key }) }, { socketPath });
+    const proxy = await startLocalProxy([`unixs://${socketPath}`], { clusterTls: { ca: root.cert } });
+    t.after(() => proxy.close().finally(() => transport.destroy()));
+    assert.equal((await fetch(`http://127.0.0.1:${proxy.port}/metrics`)).status, status, name);
+  }
 });

@@ -18,6 +18,7 @@ import { EtcdError } from "../../client/errors.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
+import { serverNameOf } from "../../net/transport/client/dialling.ts";
 import { httpError } from "../../net/transport/http/http-answer.ts";
 import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
@@ -102,8 +103,8 @@ function passMetrics(exchange: HttpExchange, { metricsEndpoint, tls }: ProxyHttp
     // As in etcd, without a scheme the member is asked in the way that the proxy was.
     const { address, tls: isTls } = parseEndpoint(metricsEndpoint, exchange.connection.tls !== undefined);
     const get = isTls ? getHttps : getHttp;
-    const servername = "host" in address ? tlsServerName(address.host) : undefined;
-    const options = { ...address, path: "/metrics", servername, ...tls, agent: false };
+    const host = serverNameOf(address);
+    const options = { ...address, host, path: "/metrics", servername: tlsServerName(host), ...tls, agent: false };
     const request = withHostLookup((byName) => get({ ...options, ...byName }));
     askIfRequestRefused(request, tls?.secondOpinion);
     request.on("error", fail).on("response", (response) => {

@@ -178,9 +178,10 @@ export class Dialling {
   }
 }
 
-/** What etcd's clients want a certificate to name: `etcd.sock` for `/run/etcd.sock`, `member` for `member:2379`. */
-function socketName(path: string): string {
-  const name = basename(path);
+/** What etcd's clients want a certificate to name: the host, or of a socket `etcd.sock` for `/run/etcd.sock` and `member` for `member:2379`. */
+export function serverNameOf(address: DialOptions["address"]): string {
+  if ("host" in address) return address.host;
+  const name = basename(address.socketPath);
   const parts = splitHostPort(name);
   return parts.ok ? parts.host : name;
 }
@@ -194,7 +195,7 @@ function openSocket({ address, tls }: DialOptions, byName: LookupSettings, tunne
   // Loaded where it is needed: it costs a program that makes one plain call a tenth of its time.
   const { connect, checkServerIdentity } = process.getBuiltinModule("node:tls");
   const secure = { ...transport, ALPNProtocols: ["h2"], ...tls };
-  const name = tls.servername ?? ("host" in address ? address.host : socketName(address.socketPath));
+  const name = tls.servername ?? serverNameOf(address);
   const servername = tlsServerName(name);
   // What Go's clients accept, and what Node's do.
   const either: typeof checkServerIdentity = (host, certificate) =>
