@@ -95,6 +95,8 @@ test("draftFromFile() refuses a merge of what is no map", () => {
 });
 
 test("draftFromFile() takes for a text what is too large for a number", () => {
-  const read = draftFromFile("initial-cluster-token: 12e3456\n");
-  assert.deepEqual(read.kind === "ok" ? read.draft.initialClusterToken : read, "12e3456");
+  for (const token of ["12e3456", "-12e3456", "12e+3456", "1.5E3456"]) {
+    const read = draftFromFile(`initial-cluster-token: ${token}\n`);
+    assert.deepEqual(read.kind === "ok" ? read.draft.initialClusterToken : read, token);
+  }
 });

@@ -38,7 +38,7 @@ const NO_NUMBER: ScalarTag = {
 const LARGE_EXPONENT: ScalarTag = {
   tag: "tag:yaml.org,2002:float",
   default: true,
-  test: /^[0-9]+[eE][0-9]+$/,
+  test: /^[-+]?([0-9]+\.?|[0-9]*\.[0-9]+)[eE]\+?[0-9]+$/,
   resolve: (text) => (Number.isFinite(Number(text)) ? Number(text) : text),
 };
 
