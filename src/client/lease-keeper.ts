@@ -17,7 +17,7 @@ import type { Caller } from "./caller.ts";
 import { asEtcdError, closedError, EtcdError, errorOfStatus } from "./errors.ts";
 import { Lease, type LeaseRenewals } from "./lease.ts";
 import { repeated, withTimeout } from "./patience.ts";
-import { channelFor, replies } from "./reply-stream.ts";
+import { channelAfterLogin, replies } from "./reply-stream.ts";
 import { isStaleToken } from "./token-keeper.ts";
 
 const TICK_MS = 500;
@@ -187,12 +187,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   }
 
   async #connect(): Promise<void> {
-    const { tokens } = this.#caller;
-    // After a login the turn is with the member that knows the token.
-    const failed = tokens?.isMissing === true ? undefined : this.#channel;
-    if (tokens?.isMissing === true) await tokens.renew();
-    const channel = await channelFor(this.#caller, undefined, failed);
-    this.#openOn(channel);
+    this.#openOn(await channelAfterLogin(this.#caller, this.#channel));
   }
 
   /** In place of the present stream, if there is one. */

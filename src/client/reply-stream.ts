@@ -45,6 +45,14 @@ export function channelFor(
   });
 }
 
+/** The same for a stream that is opened again and again: logs in first, if the token is missing. */
+export async function channelAfterLogin(caller: Caller, failed: GrpcChannel | undefined): Promise<GrpcChannel> {
+  if (caller.tokens?.isMissing !== true) return await channelFor(caller, undefined, failed);
+  await caller.tokens.renew();
+  // The turn is now with the member that knows the token, whichever that is.
+  return await channelFor(caller, undefined);
+}
+
 export interface ReplyOptions extends CallOptions {
   /** While no endpoint can be reached it tries again, as calls with one reply do. Not with a pin. */
   readonly waits?: boolean;

@@ -23,7 +23,7 @@ import { answeredCreation } from "./answered-creation.ts";
 import type { Caller } from "./caller.ts";
 import { asEtcdError, closedError, type EtcdError, errorOfStatus } from "./errors.ts";
 import { ownBytes } from "./key-value.ts";
-import { channelFor } from "./reply-stream.ts";
+import { channelAfterLogin } from "./reply-stream.ts";
 import { isStaleToken } from "./token-keeper.ts";
 import type { WatchCarrier, Watcher } from "./watcher.ts";
 
@@ -135,18 +135,14 @@ export class WatchStream implements WatchCarrier, CallListener {
   }
 
   async #connect(): Promise<void> {
-    const { tokens } = this.#caller;
-    // After a login the turn is with the member that knows the token.
-    const failed = tokens?.isMissing === true ? undefined : this.#channel;
-    if (tokens?.isMissing === true) await tokens.renew();
-    const channel = await channelFor(this.#caller, undefined, failed);
+    const channel = await channelAfterLogin(this.#caller, this.#channel);
     // Not a moment later: a watch that comes after what is decided here has to open the stream itself.
     this.#opening = false;
     // Meanwhile the last watch may have gone, or the client.
     if (this.#closed || this.#watchers.size === 0) return;
     const options = this.#metadata === undefined ? undefined : { metadata: this.#metadata };
     this.#channel = channel;
-    this.#token = tokens?.token;
+    this.#token = this.#caller.tokens?.token;
     this.#call = channel.open(WatchService.watch.path, this, options);
     for (const watcher of this.#watchers) this.#create(watcher);
   }
