@@ -24,6 +24,16 @@ test("with auto sync the proxy's health and registration go by the members' clie
 
   const health = await fetch(`http://127.0.0.1:${proxy.port}/health`);
   assert.deepEqual(await health.json(), { health: "true", reason: "" });
-  await direct.leases.revoke((await registration())!.lease);
+  // On a busy machine so short a lease may have ended by itself.
+  await until(async () => {
+    const kv = await registration();
+    return (
+      kv !== undefined &&
+      direct.leases.revoke(kv.lease).then(
+        () => true,
+        () => false,
+      )
+    );
+  }, "its lease is revoked");
   await until(async () => (await registration()) !== undefined, "it is registered again");
 });
