@@ -33,13 +33,14 @@ export function createPeers(options: {
   dialer: PeerDialer;
 }): Peers {
   const { config, clock, logger, dialer } = options;
-  const requests = new PeerRequests({ dialer, clock, logger, timeoutMs: requestTimeoutMs(config) });
   let running!: RunningMember;
-  let connections!: PeerNetwork;
+  let connections: PeerNetwork | undefined;
+  const isStreaming = (url: string): boolean => connections?.isStreaming(url) ?? false;
+  const requests = new PeerRequests({ dialer, clock, logger, timeoutMs: requestTimeoutMs(config), isStreaming });
   return {
     attach: (member) => {
       running = member;
-      return connections;
+      return connections!;
     },
     network: {
       requests,

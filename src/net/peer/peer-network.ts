@@ -216,6 +216,11 @@ export class PeerNetwork {
     return this.#peers.get(id)?.isCutOff ?? false;
   }
 
+  /** Whether the messages of a peer stream from this URL now. */
+  isStreaming(url: string): boolean {
+    return [...this.#peers.values()].some((peer) => peer.streamingUrl === url);
+  }
+
   /** Ends all connections, the dialer's too. */
   stop(): void {
     if (this.#stopped) return;

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
-import { startPeerNode } from "../../../test/support/peer-node.ts";
+import { once } from "node:events";
+import { createServer, type RequestListener } from "node:http";
+import type { AddressInfo } from "node:net";
+import { type TestContext, test } from "node:test";
+import { CLUSTER_ID, startPeerNode } from "../../../test/support/peer-node.ts";
+import { until } from "../../../test/support/until.ts";
+import { etcdError } from "../../base/etcd-error.ts";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { PeerRequests } from "./peer-requests.ts";
@@ -21,4 +26,60 @@ test("a peer that is stopping is logged with its refusal, not as one whose answe
     ["failed to reach the peer URL", "status 503: stopped"],
     ["failed to get cluster response", "status 503: stopped"],
   ]);
+});
+
+/** The URL of a server that is no member. */
+async function stranger(t: TestContext, listener: RequestListener): Promise<string> {
+  const server = createServer(listener).listen(0, "127.0.0.1");
+  t.after(() => server.close().closeAllConnections());
+  await once(server, "listening");
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+async function assertAnswered(requests: PeerRequests, urls: readonly string[]): Promise<void> {
+  assert.equal(await requests.renewLease(urls, 9n), 60);
+  assert.deepEqual(await requests.renewLeases(urls, [9n]), [9]);
+  assert.equal((await requests.leaseTimeToLive(urls, 9n, false)).ttl, 5);
+  assert.equal((await requests.promoteMember(urls, 9n)).length, 1);
+  assert.equal((await requests.hashKv(urls, CLUSTER_ID, 5)).hashRevision, 5);
+  assert.equal((await requests.versions(urls))?.cluster, "3.7.0");
+}
+
+test("a URL that answers with an error or with nonsense is left for the member's next one", async (t) => {
+  const node = await startPeerNode(1n);
+  const foreign = await startPeerNode(1n, { clusterId: 5n });
+  t.after(() => Promise.all([node.close(), foreign.close()]));
+  const options = { dialer: node.dialer, clock: new NodeClock(), logger: SILENT_LOGGER, timeoutMs: 5000 };
+  const requests = new PeerRequests(options);
+  for (const status of [200, 408, 502, 503]) {
+    const bad = await stranger(t, (_request, response) => response.writeHead(status).end("<html>no</html>"));
+    await assertAnswered(requests, [bad, node.url]);
+    node.server.refusal = etcdError("LeaseNotFound");
+    await assert.rejects(requests.renewLease([bad, node.url], 9n), { kind: "LeaseNotFound" });
+    node.server.refusal = undefined;
+  }
+  assert.equal((await requests.hashKv([foreign.url, node.url], CLUSTER_ID, 5)).hashRevision, 5);
+});
+
+test("a member is asked where its stream comes from, and what it refuses there is asked nowhere else", async (t) => {
+  const [asker, node] = [await startPeerNode(1n), await startPeerNode(2n)];
+  t.after(() => Promise.all([asker.close(), node.close()]));
+  const strays: unknown[] = [];
+  const bad = await stranger(t, ({ url }, response) => {
+    if (!url?.startsWith("/raft")) strays.push(url);
+    response.writeHead(404).end();
+  });
+  const urls = [bad, node.url];
+  node.network.addPeer(1n, [asker.url]);
+  asker.network.addPeer(2n, urls);
+  const isStreaming = (url: string): boolean => asker.network.isStreaming(url);
+  await until(() => isStreaming(node.url), "the stream is there");
+  const options = { dialer: asker.dialer, clock: new NodeClock(), logger: SILENT_LOGGER, timeoutMs: 5000 };
+  const requests = new PeerRequests({ ...options, isStreaming });
+  await assertAnswered(requests, urls);
+  node.server.refusal = etcdError("NotPrimaryLessor");
+  await assert.rejects(requests.renewLease(urls, 9n), { status: 400 });
+  assert.deepEqual(strays, []);
+  await node.close();
+  await until(() => !isStreaming(node.url), "the stream is gone");
 });

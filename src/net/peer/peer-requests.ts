@@ -23,6 +23,7 @@ import {
 } from "./member-handler.ts";
 import { PeerResponseError } from "./peer-error.ts";
 import type { HashKv } from "./peer-server.ts";
+import { UrlOrder } from "./url-order.ts";
 
 export interface PeerRequestsOptions {
   readonly dialer: PeerDialer;
@@ -30,6 +31,8 @@ export interface PeerRequestsOptions {
   readonly logger: Logger;
   /** For each request, milliseconds (etcd: 5 s and two elections). */
   readonly timeoutMs: number;
+  /** As `PeerNetwork.isStreaming`. Absent: there are no streams. */
+  readonly isStreaming?: (url: string) => boolean;
 }
 
 export interface FetchedCluster {
@@ -51,9 +54,11 @@ interface Answer {
 
 export class PeerRequests {
   readonly #options: PeerRequestsOptions;
+  readonly #urls: UrlOrder;
 
   constructor(options: PeerRequestsOptions) {
     this.#options = options;
+    this.#urls = new UrlOrder(options.isStreaming ?? (() => false));
   }
 
   /**
@@ -87,7 +92,7 @@ export class PeerRequests {
 
   /** What `/version` says; undefined when nobody answers. */
   async versions(urls: readonly string[]): Promise<MemberVersions | undefined> {
-    for (const url of urls) {
+    for (const url of this.#urls.sorted(urls)) {
       const address = `${url}/version`;
       const answer = await this.#get(address, "failed to reach the peer URL");
       const json = answer === undefined ? undefined : parseJson(answer.body);
@@ -115,7 +120,7 @@ export class PeerRequests {
 
   /** Rejects with EtcdError (Compacted, FutureRev, ClusterIDMismatch) or another error when no URL gave a hash. */
   async hashKv(urls: readonly string[], clusterId: bigint, revision: number): Promise<HashKv> {
-    return this.#firstOf(urls, async (url) => {
+    return this.#urls.firstAnswer(urls, async (url) => {
       const answer = await this.#ask({
         method: "GET",
         url: `${url}/members/hashkv`,
@@ -134,34 +139,41 @@ export class PeerRequests {
 
   /** Renews a lease on the leader; resolves to the TTL in seconds. Rejects with EtcdError LeaseNotFound, or any error when it could not be asked. */
   async renewLease(urls: readonly string[], id: bigint): Promise<number> {
-    const body = await this.#leaseAnswer(urls, "/leases", LeaseKeepAliveRequest.encode({ id }));
-    const reply = LeaseKeepAliveResponse.decode(body);
-    if (reply.id !== id) throw new PeerResponseError(200, "lease: renew id mismatch");
-    return reply.ttl;
+    return this.#leaseAnswer(urls, "/leases", LeaseKeepAliveRequest.encode({ id }), (body) => {
+      const reply = LeaseKeepAliveResponse.decode(body);
+      if (reply.id !== id) throw new PeerResponseError(200, "lease: renew id mismatch");
+      return reply.ttl;
+    });
   }
 
   /** Likewise. */
   async leaseTimeToLive(urls: readonly string[], id: bigint, keys: boolean): Promise<LeaseTime> {
     const request = LeaseInternalRequest.encode({ leaseTimeToLiveRequest: { id, keys } });
-    const body = await this.#leaseAnswer(urls, "/leases/internal", request);
-    const reply = decodeInternalLeaseTime(body);
-    if (reply?.id !== id) throw new PeerResponseError(200, "lease: TTL id mismatch");
-    return reply;
+    return this.#leaseAnswer(urls, "/leases/internal", request, (body) => {
+      const reply = decodeInternalLeaseTime(body);
+      if (reply?.id !== id) throw new PeerResponseError(200, "lease: TTL id mismatch");
+      return reply;
+    });
   }
 
   /** What `PeerServer.renewLeases` gives on the leader; undefined if that, or a proxy before it, knows no such request. Rejects when it could not be asked. */
-  renewLeases(urls: readonly string[], ids: readonly bigint[]): Promise<readonly number[] | undefined> {
-    return this.#firstOf(urls, async (url) => {
-      const { status, body } = await this.#ask({
-        method: "POST",
-        url: url + LEASE_BATCH_PATH,
-        headers: {},
-        body: encodeLeaseBatch(ids),
+  async renewLeases(urls: readonly string[], ids: readonly bigint[]): Promise<readonly number[] | undefined> {
+    try {
+      return await this.#urls.firstAnswer(urls, async (url) => {
+        const { status, body } = await this.#ask({
+          method: "POST",
+          url: url + LEASE_BATCH_PATH,
+          headers: {},
+          body: encodeLeaseBatch(ids),
+        });
+        const ttls = status === 200 ? decodeLeaseBatch(body) : undefined;
+        if (ttls?.length !== ids.length) throw new PeerResponseError(status, utf8Text(body).trimEnd());
+        return ttls.map(Number);
       });
-      if (status === 408 || status === 503) throw new PeerResponseError(status, utf8Text(body).trimEnd());
-      const ttls = status === 200 ? decodeLeaseBatch(body) : undefined;
-      return ttls?.length === ids.length ? ttls.map(Number) : undefined;
-    });
+    } catch (error) {
+      if (error instanceof PeerResponseError && error.status !== 408 && error.status !== 503) return undefined;
+      throw error;
+    }
   }
 
   /**
@@ -169,7 +181,7 @@ export class PeerRequests {
    * MemberNotLearner or LearnerNotReady, or any error when it could not be asked.
    */
   async promoteMember(urls: readonly string[], id: bigint, token?: string): Promise<readonly Member[]> {
-    return this.#firstOf(urls, async (url) => {
+    return this.#urls.firstAnswer(urls, async (url) => {
       const answer = await this.#ask({
         method: "POST",
         url: `${url}/members/promote/${id}`,
@@ -187,30 +199,16 @@ export class PeerRequests {
     });
   }
 
-  #leaseAnswer(urls: readonly string[], path: string, body: Uint8Array): Promise<Uint8Array> {
-    return this.#firstOf(urls, async (url) => {
+  #leaseAnswer<T>(urls: readonly string[], path: string, body: Uint8Array, read: (reply: Uint8Array) => T): Promise<T> {
+    return this.#urls.firstAnswer(urls, async (url) => {
       const headers = { "Content-Type": "application/protobuf" };
       const answer = await this.#ask({ method: "POST", url: `${url}${path}`, headers, body }, LEASE_ANSWER_BYTES_MAX);
       if (answer.status === 408) throw etcdError("TimeoutWaitAppliedIndex");
       if (answer.status === 404) throw etcdError("LeaseNotFound");
       if (answer.status !== 200)
         throw new PeerResponseError(answer.status, `lease: unknown error(${utf8Text(answer.body).trimEnd()})`);
-      return answer.body;
+      return read(answer.body);
     });
-  }
-
-  /** The answer of the first URL that can be asked; what it refuses is an answer too. */
-  async #firstOf<T>(urls: readonly string[], ask: (url: string) => Promise<T>): Promise<T> {
-    let lost: DialError | undefined;
-    for (const url of urls) {
-      try {
-        return await ask(url);
-      } catch (error) {
-        if (!(error instanceof DialError)) throw error;
-        lost = error;
-      }
-    }
-    throw lost ?? new DialError("the member has no peer URLs");
   }
 
   async #get(address: string, complaint: string | undefined, timeoutMs?: number): Promise<Answer | undefined> {

@@ -90,6 +90,10 @@ export class Peer {
     return !this.#messageWriter.isWorking && !this.status.isActive;
   }
 
+  get streamingUrl(): string | undefined {
+    return this.#picker.streaming;
+  }
+
   /** Queues a message on the best way there is, or drops it. `flush` follows. */
   queue(message: Message): void {
     if (message.type === MessageType.MsgSnap) this.#orDrop(this.#pipeline.send(message), message, "pipeline");

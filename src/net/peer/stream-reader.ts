@@ -14,7 +14,7 @@ import { requestHeaders, speaksStreams } from "./peer-headers.ts";
 import type { PeerLink } from "./peer-link.ts";
 import type { PeerSearch } from "./peer-search.ts";
 import { StallWatch } from "./stall-watch.ts";
-import type { StreamKind } from "./stream-kind.ts";
+import { MESSAGE_STREAM, type StreamKind } from "./stream-kind.ts";
 
 const REDIAL_MS = 100;
 const REFUSAL_BYTES_MAX = 4096;
@@ -61,10 +61,11 @@ export class StreamReader {
   }
 
   async #session(): Promise<void> {
-    const { kind, status, logger, search, onRemoved } = this.#link;
+    const { kind, picker, status, logger, search, onRemoved } = this.#link;
+    const base = picker.pick();
     let response: DialResponse;
     try {
-      response = await this.#dial();
+      response = await this.#dial(base);
     } catch (error) {
       if (this.#stopped) return;
       if (error instanceof MemberRemovedError) onRemoved();
@@ -78,7 +79,9 @@ export class StreamReader {
     search.end();
     status.activate();
     logger.info("established TCP streaming connection with remote peer", this.#fields());
+    if (kind === MESSAGE_STREAM) picker.streaming = base;
     const failure = await this.#receive(response);
+    if (kind === MESSAGE_STREAM) picker.streaming = undefined;
     logger.warn("lost TCP streaming connection with remote peer", {
       ...this.#fields(),
       error: failure ?? "EOF",
@@ -87,9 +90,8 @@ export class StreamReader {
   }
 
   /** Resolves with the response once the peer streams. */
-  async #dial(): Promise<DialResponse> {
+  async #dial(base: string): Promise<DialResponse> {
     const { kind, local, peerId, dialer, picker, clock, timeouts } = this.#link;
-    const base = picker.pick();
     const dialed = dialer.dial({
       method: "GET",
       url: `${base}${kind.path}/${idHex(local.memberId)}`,

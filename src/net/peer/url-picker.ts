@@ -4,11 +4,22 @@ import { assert } from "../../base/assert.ts";
 export class UrlPicker {
   #urls: readonly string[];
   #picked: number;
+  #streaming: string | undefined;
 
   constructor(urls: readonly string[]) {
     assert(urls.length > 0, "a peer has at least one URL");
     this.#urls = urls;
     this.#picked = 0;
+    this.#streaming = undefined;
+  }
+
+  /** The one of them from which the peer's messages stream now. It is known to lead to that member of this cluster. */
+  get streaming(): string | undefined {
+    return this.#urls.find((url) => url === this.#streaming);
+  }
+
+  set streaming(url: string | undefined) {
+    this.#streaming = url;
   }
 
   update(urls: readonly string[]): void {
