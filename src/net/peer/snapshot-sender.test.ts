@@ -5,6 +5,7 @@ import { peerLink } from "../../../test/support/peer-link.ts";
 import { Message, MessageType } from "../../core/raft/types.ts";
 import { DialError, type Dialed, type DialResponse } from "./dialer.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
+import { UrlPicker } from "./url-picker.ts";
 
 const silent = (): void => undefined;
 
@@ -29,7 +30,8 @@ function sending() {
     void take();
     return { response: answered, abort };
   };
-  const link = peerLink(clock, { dialer: { dial, close: silent } });
+  const picker = new UrlPicker(["http://one", "http://two"]);
+  const link = peerLink(clock, { picker, dialer: { dial, close: silent } });
   const { status } = link;
   const sender = new SnapshotSender(link);
   status.activate();
@@ -39,7 +41,7 @@ function sending() {
   const message = Message.create({ type: MessageType.MsgSnap, from: 1n, to: 2n, term: 1 });
   const outcome: boolean[] = [];
   void sender.send(message, { totalBytes: 10, pieces }).then((isDelivered) => outcome.push(isDelivered));
-  return { clock, status, outcome, answer: () => answer() };
+  return { clock, status, picker, outcome, answer: () => answer() };
 }
 
 test("a follower may take minutes to write a snapshot that it has received, as long as it is heard of", async () => {
@@ -57,4 +59,15 @@ test("a follower that goes away after it has received a snapshot is given up aft
   status.forget();
   await clock.run(60_000);
   assert.deepEqual(outcome, [false]);
+});
+
+test("a snapshot that a silent URL has swallowed is given up when the follower is heard of at another one", async () => {
+  const { clock, picker, outcome } = sending();
+  picker.streaming = "http://one";
+  await clock.run(600_000);
+  assert.deepEqual(outcome, []);
+  picker.streaming = "http://two";
+  await clock.run(60_000);
+  assert.deepEqual(outcome, [false]);
+  assert.equal(picker.pick(), "http://two");
 });

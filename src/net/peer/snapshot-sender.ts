@@ -53,7 +53,9 @@ export class SnapshotSender {
     let isSent = false;
     const onStall = (): void => {
       // It writes the database to its disk, however slow that is. Should its connection be lost meanwhile, the system finds out.
-      if (isSent && status.isActive) watch = new StallWatch(clock, STALL_TIMEOUT_MS, onStall);
+      // That it is heard of at another URL says nothing about whoever listens at this one.
+      const isThere = status.isActive && (picker.streaming ?? base) === base;
+      if (isSent && isThere) watch = new StallWatch(clock, STALL_TIMEOUT_MS, onStall);
       else dialed.abort("the receiver stalled");
     };
     let watch = new StallWatch(clock, STALL_TIMEOUT_MS, onStall);
