@@ -183,24 +183,30 @@ test("a member that passes on what a removed one proposed is not told that it wa
   assert.deepEqual([a.server.removals, b.server.received], [0, []]);
 });
 
-test("a message for the member that was at this URL before is refused by etcd as those of removed members are, and ends nobody", async () => {
-  const [a, b] = await pair();
-  const successor = createHttpServer((_request, response) => {
-    response.writeHead(403, { "Content-Type": "application/json" });
-    response.end('{"message":"cannot process message to mismatch member"}');
+for (const [reason, body] of Object.entries({
+  "the message was for the member that was at this URL before":
+    '{"message":"cannot process message to mismatch member"}',
+  "it is that of a proxy": "RBAC: access denied",
+})) {
+  test(`a 403 ends nobody if ${reason}`, async () => {
+    const [a, b] = await pair();
+    const successor = createHttpServer((_request, response) => {
+      response.writeHead(403, { "Content-Type": "application/json" });
+      response.end(body);
+    });
+    await new Promise<void>((resolve) => successor.listen(0, "127.0.0.1", resolve));
+    try {
+      a.network.addPeer(b.id, [`http://127.0.0.1:${(successor.address() as AddressInfo).port}`]);
+      a.network.send([heartbeat(a, b, 1)]);
+      await until(() => a.server.unreachable.length > 0, "refused");
+      assert.equal(a.server.removals, 0);
+    } finally {
+      a.network.removePeer(b.id);
+      successor.closeAllConnections();
+      successor.close();
+    }
   });
-  await new Promise<void>((resolve) => successor.listen(0, "127.0.0.1", resolve));
-  try {
-    a.network.addPeer(b.id, [`http://127.0.0.1:${(successor.address() as AddressInfo).port}`]);
-    a.network.send([heartbeat(a, b, 1)]);
-    await until(() => a.server.unreachable.length > 0, "refused");
-    assert.equal(a.server.removals, 0);
-  } finally {
-    a.network.removePeer(b.id);
-    successor.closeAllConnections();
-    successor.close();
-  }
-});
+}
 
 test("members of another cluster are not connected", async () => {
   const a = await startPeerNode(1n);

@@ -18,11 +18,12 @@ export async function postFailure(
   switch (response.status) {
     case 204:
       return undefined;
-    case 403:
-      // With this text etcd refuses what was meant for another member: the one whose place it took, at the same URL.
-      return utf8Text(body).includes("mismatch member")
-        ? new PeerResponseError(403, "the message was for another member")
-        : new MemberRemovedError();
+    case 403: {
+      // DIVERGES: etcd stops at every 403, also at that of a proxy, or of the member that took the place of the addressee at its URL.
+      const reason = utf8Text(body.subarray(0, REASON_BYTES_MAX)).trimEnd();
+      if (reason.includes("from removed member")) return new MemberRemovedError();
+      return new PeerResponseError(403, `the message was refused: ${reason}`);
+    }
     case 412: {
       const reason = utf8Text(body).trimEnd();
       const peer = { "remote-peer-id": idHex(parts.peerId) };
