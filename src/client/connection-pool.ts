@@ -129,23 +129,26 @@ export class ConnectionPool {
     if (at >= 0) this.#next = at;
   }
 
-  /** As {@link ready}, but not this one. */
-  readyBesides(channel: GrpcChannel | undefined): GrpcChannel | undefined {
-    let other = this.ready();
-    if (other === channel) other = this.ready();
-    return other === channel ? undefined : other;
+  /** The next one behind `last` that is up, so that repeated attempts come to all. Not by the turn: other calls may leave that at the same one each time. */
+  readyAfter(last: GrpcChannel | undefined): GrpcChannel | undefined {
+    const connections = this.#connections;
+    const at = last === undefined ? -1 : connections.findIndex(({ channel }) => channel === last);
+    if (at < 0) return this.ready();
+    for (let i = 1; i < connections.length; i++) {
+      const connection = connections[(at + i) % connections.length]!;
+      if (connection.isUp && connection.channel !== last) return connection.channel;
+      this.#dial(connection);
+    }
+    return undefined;
   }
 
-  /**
-   * Gives a connection when there is one, or the error when no endpoint could be reached. Returns what takes the request back. `failed` is given only
-   * when no other is up: other calls move the turn on, and one that a learner has refused leaves it at the learner again.
-   */
+  /** Gives a connection, `failed` only when no other is up, or the error when no endpoint could be reached. Returns what takes the request back. */
   whenReady(onChannel: OnChannel, failed?: GrpcChannel): () => void {
     if (this.#closed) {
       onChannel(undefined, closedError());
       return () => undefined;
     }
-    const channel = this.readyBesides(failed) ?? this.ready();
+    const channel = this.readyAfter(failed) ?? this.ready();
     if (channel !== undefined) {
       onChannel(channel, undefined);
       return () => undefined;

@@ -12,12 +12,12 @@ import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../net/transport/client/grpc-client-call.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../proto/generated/rpc.ts";
 import { checkedNumber } from "./argument-checks.ts";
-import type { CallOptions } from "./call-options.ts";
+import type { CallOptions, Pin } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
 import { asEtcdError, closedError, EtcdError, errorOfStatus } from "./errors.ts";
 import { Lease, type LeaseRenewals } from "./lease.ts";
 import { repeated, withTimeout } from "./patience.ts";
-import { channelAfterLogin, replies } from "./reply-stream.ts";
+import { channelAfterLogin, channelFor, replies } from "./reply-stream.ts";
 import { isStaleToken } from "./token-keeper.ts";
 
 const TICK_MS = 500;
@@ -36,6 +36,8 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   #channel: GrpcChannel | undefined;
   /** An overdue renewal at another endpoint. */
   #probe: GrpcClientCall | undefined;
+  /** Where the stream or a probe went last. */
+  #probed: GrpcChannel | undefined;
   /** That the last stream was opened with. */
   #token: string | undefined;
   #opening: boolean;
@@ -47,6 +49,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#call = undefined;
     this.#channel = undefined;
     this.#probe = undefined;
+    this.#probed = undefined;
     this.#token = undefined;
     this.#opening = false;
     this.#ticker = undefined;
@@ -104,14 +107,19 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
 
   /** Made again while no member can be reached, as reads are: to renew twice does no harm. */
   keepAliveOnce(id: bigint, { signal, timeoutMs = this.#caller.timeoutMs }: CallOptions): Promise<number> {
-    return withTimeout({ signal, timeoutMs }, (stop) =>
-      repeated(this.#caller, () => this.#renewOnce(id, { signal: stop }), stop),
-    );
+    return withTimeout({ signal, timeoutMs }, (stop) => {
+      let channel: GrpcChannel | undefined;
+      const next = async (): Promise<GrpcChannel> => {
+        channel = await channelFor(this.#caller, stop, channel);
+        return channel;
+      };
+      return repeated(this.#caller, () => this.#renewOnce(id, { signal: stop }, next), stop);
+    });
   }
 
-  async #renewOnce(id: bigint, options: CallOptions): Promise<number> {
+  async #renewOnce(id: bigint, options: CallOptions, pin: Pin): Promise<number> {
     const askedAtMs = this.nowMs();
-    for await (const { ttl } of replies(this.#caller, LeaseService.leaseKeepAlive, { id }, options)) {
+    for await (const { ttl } of replies(this.#caller, LeaseService.leaseKeepAlive, { id }, options, pin)) {
       if (ttl <= 0) {
         this.#ended(id);
         throw new EtcdError("LeaseNotFound", GrpcCode.NotFound, "etcdserver: requested lease not found");
@@ -146,8 +154,12 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   }
 
   #askElsewhere(lease: Lease): void {
-    const other = this.#probe === undefined ? this.#caller.pool.readyBesides(this.#channel) : undefined;
+    if (this.#probe !== undefined) return;
+    const { pool } = this.#caller;
+    let other = pool.readyAfter(this.#probed);
+    if (other === undefined || other === this.#channel) other = pool.readyAfter(this.#channel);
     if (other === undefined) return;
+    this.#probed = other;
     const [askedAtMs] = lease.askedAtMs;
     const listener: CallListener = {
       onMessage: () => {
@@ -196,6 +208,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#call?.cancel();
     this.#token = this.#caller.tokens?.token;
     this.#channel = channel;
+    this.#probed = channel;
     this.#call = channel.open(LeaseService.leaseKeepAlive.path, this, { metadata: METADATA });
     const now = this.nowMs();
     for (const lease of this.#leases.values()) {

@@ -127,7 +127,7 @@ export class Upstream {
 
   /** A connection that is up; `failed` only when no other is. */
   #channel(scope: CallScope, failed: GrpcChannel | undefined): Promise<GrpcChannel> {
-    const ready = scope.cancelled ? undefined : this.#pool.readyBesides(failed);
+    const ready = scope.cancelled ? undefined : this.#pool.readyAfter(failed);
     if (ready !== undefined) return Promise.resolve(ready);
     return new Promise((resolve, reject) => {
       let takeBack: (() => void) | undefined;
