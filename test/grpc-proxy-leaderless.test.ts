@@ -54,3 +54,16 @@ test("a watch that requires a leader is told when no endpoint has one", () =>
     const [error] = await once(client.watch("k"), "disconnected");
     assert.equal(error.kind, "NoLeader");
   }));
+
+test("of many clients that begin to watch at a time none is told that there is no leader", async (t) => {
+  const proxy = await startLocalProxy([broken, broken, healthy].map(({ members }) => members[0]!.clientUrl));
+  const clients = Array.from({ length: 30 }, () => new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` }));
+  t.after(() => Promise.all([...clients, proxy].map((each) => each.close())));
+  await until(async () => (await clients[0]!.maintenance.status()).leader !== 0n, "the good member has answered");
+  await Promise.all(clients.map((client) => client.maintenance.status()));
+  const told: string[] = [];
+  const watchers = clients.flatMap((client) => Array.from({ length: 20 }, (_, at) => client.watch(`k${at}`)));
+  for (const watcher of watchers) watcher.on("disconnected", ({ kind }) => told.push(kind));
+  await Promise.all(watchers.map(({ established }) => established));
+  assert.deepEqual([...new Set(told)], []);
+});

@@ -6,6 +6,7 @@
  */
 import { type Cancellable, whenCancelled } from "../base/cancellation.ts";
 import type { Clock } from "../io/clock.ts";
+import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import type { ServerCall } from "../net/transport/grpc/server-call.ts";
 
 export class CallScope {
@@ -16,6 +17,8 @@ export class CallScope {
   readonly apiVersion: string | undefined;
   /** On the clock; undefined: none. */
   readonly deadlineMs: number | undefined;
+  /** Where its last call with one reply went. The next goes on from there: who asks again wants another member's answer. */
+  lastChannel: GrpcChannel | undefined;
   /** None: the proxy's own work, which nobody cancels. */
   readonly #call: Cancellable | undefined;
 
@@ -30,6 +33,7 @@ export class CallScope {
     this.requireLeader = options.requireLeader;
     this.apiVersion = options.apiVersion;
     this.deadlineMs = options.deadlineMs;
+    this.lastChannel = undefined;
     this.#call = options.call;
   }
 

@@ -86,9 +86,10 @@ export class Upstream {
         GrpcCode.ResourceExhausted,
         `trying to send message larger than max (${length} vs. ${this.#sendBytesMax})`,
       );
-    let channel: GrpcChannel | undefined;
+    let channel = scope.lastChannel;
     for (let attempt = 1; ; attempt++) {
       channel = await this.#channel(scope, channel);
+      scope.lastChannel = channel;
       try {
         return await unaryOn(channel, path, request, scope, this.clock);
       } catch (error) {
