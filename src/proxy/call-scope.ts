@@ -73,3 +73,8 @@ export class CallScope {
     };
   }
 }
+
+/** For a call that the proxy makes for itself. */
+export function ownScope(): CallScope {
+  return new CallScope({ token: "", requireLeader: false });
+}

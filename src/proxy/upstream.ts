@@ -13,7 +13,7 @@ import type { CallListener, GrpcClientCall } from "../net/transport/client/grpc-
 import { GrpcError } from "../net/transport/client/grpc-error.ts";
 import { ClusterService } from "../proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../proto/message-codec.ts";
-import { CallScope } from "./call-scope.ts";
+import { type CallScope, ownScope } from "./call-scope.ts";
 import { dialErrorText } from "./dial-error-text.ts";
 
 export interface UpstreamOptions {
@@ -33,8 +33,6 @@ export interface UpstreamOptions {
 }
 
 const DIAL_TIMEOUT_MS = 5000;
-/** A scope of the proxy's own calls. */
-export const OWN_SCOPE: CallScope = new CallScope({ token: "", requireLeader: false });
 
 export class Upstream {
   readonly clock: Clock;
@@ -146,7 +144,7 @@ export class Upstream {
   }
 
   async #syncEndpoints(onEndpoints: UpstreamOptions["onEndpoints"]): Promise<void> {
-    const { members } = await this.call(ClusterService.memberList, {}, OWN_SCOPE);
+    const { members } = await this.call(ClusterService.memberList, {}, ownScope());
     const urls = members.filter(({ name, isLearner }) => name !== "" && !isLearner).flatMap((m) => m.clientURLs);
     if (urls.length === 0 || urls.join() === this.endpoints.join()) return;
     this.#logger.info("endpoints of the cluster have changed", { endpoints: urls });

@@ -28,11 +28,10 @@ import {
   TxnRequest,
   type TxnResponse,
 } from "../../proto/generated/rpc.ts";
-import type { CallScope } from "../call-scope.ts";
+import { type CallScope, ownScope } from "../call-scope.ts";
 import { KeyNamespace } from "../kv/key-namespace.ts";
 import type { KvLayer } from "../kv/kv-layer.ts";
 import { writesOf } from "../kv/txn-writes.ts";
-import { OWN_SCOPE } from "../upstream.ts";
 import { answerFrom, LeaseCache, lock, noteWrite, type OwnedKey, unlock } from "./lease-cache.ts";
 import { createdAt, createdBefore, type KeyRange, noLease } from "./leasing-requests.ts";
 import { LeasingSession, type LeasingSessionOptions, REVOKE } from "./leasing-session.ts";
@@ -281,7 +280,7 @@ export class LeasingKv implements KvLayer {
       compare: [createdBefore({ key: leasingKey, rangeEnd: new Uint8Array(0) }, revision + 1)],
       success: [RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key: leasingKey }) })],
     });
-    await this.#session.insist(() => this.#below.txn(request, OWN_SCOPE));
+    await this.#session.insist(() => this.#below.txn(request, ownScope()));
   }
 
   #spoilAttempts(key: string, revision: number): void {

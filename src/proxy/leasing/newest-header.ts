@@ -18,9 +18,8 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from "../../proto/generated/rpc.ts";
-import type { CallScope } from "../call-scope.ts";
+import { type CallScope, ownScope } from "../call-scope.ts";
 import type { KvLayer } from "../kv/kv-layer.ts";
-import { OWN_SCOPE } from "../upstream.ts";
 
 export class NewestHeader implements KvLayer {
   readonly #below: KvLayer;
@@ -38,7 +37,7 @@ export class NewestHeader implements KvLayer {
 
   /** Asks for a header, with a read of any key: others write and compact too. After a failure the one that is known stays. */
   refresh(key: Uint8Array): void {
-    this.range(RangeRequest.create({ key, serializable: true, countOnly: true }), OWN_SCOPE).catch(() => undefined);
+    this.range(RangeRequest.create({ key, serializable: true, countOnly: true }), ownScope()).catch(() => undefined);
   }
 
   /** The cluster may have been restored to an earlier revision. */
