@@ -4,12 +4,14 @@
  */
 
 import { getServers } from "node:dns/promises";
-import { readFileSync } from "node:fs";
 import { connect } from "node:tls";
-import { joinHostPort, splitHostPort } from "../base/go-address.ts";
+import { reasonOf } from "../base/failure-reason.ts";
+import { joinHostPort, splitHostPort, tlsServerName } from "../base/go-address.ts";
+import type { Clock } from "../io/clock.ts";
 import type { Logger } from "../io/logger.ts";
 import { lookupFaultText, srvRecords, withHostLookup } from "../net/transport/socket/host-lookup.ts";
-import { systemAuthorities } from "../server/tls/system-authorities.ts";
+import { askIfRefused, type DialTls } from "../net/transport/socket/second-opinion.ts";
+import { clientTls } from "../server/tls/client-tls.ts";
 import type { SrvRecord } from "./gateway/endpoint-picker.ts";
 
 /** `endpoints[i]` is the URL of `records[i]`. */
@@ -83,7 +85,7 @@ function reasonText(error: unknown): string {
 /** The members of a domain that may be used, with etcd's log lines; none for an empty domain. Rejects as {@link srvClients}. */
 export async function discoveredClients(
   options: DiscoveryOptions,
-  logger: Logger,
+  { logger, clock }: { readonly logger: Logger; readonly clock: Clock },
   resolve?: ResolveSrv,
 ): Promise<SrvClients> {
   const { domain } = options;
@@ -100,7 +102,7 @@ export async function discoveredClients(
   const problems: string[] = [];
   const valid = new Set<number>();
   for (const [at, endpoint] of found.endpoints.entries()) {
-    const problem = await insecurity(endpoint, options);
+    const problem = await insecurity(endpoint, options, clock);
     if (problem === undefined) valid.add(at);
     else problems.push(problem);
   }
@@ -110,28 +112,30 @@ export async function discoveredClients(
   return { endpoints, records: found.records.filter((_, at) => valid.has(at)) };
 }
 
-/** Why an endpoint does not prove that it belongs to the domain; undefined when it does. */
-function insecurity(endpoint: string, { domain, trustedCaFile }: DiscoveryOptions): Promise<string | undefined> {
+/**
+ * Why an endpoint does not prove that it belongs to the domain; undefined when it does.
+ * DIVERGES: etcd only opens a TCP connection, and looks at no certificate (ADR 0040).
+ */
+function insecurity(
+  endpoint: string,
+  { domain, trustedCaFile }: DiscoveryOptions,
+  clock: Clock,
+): Promise<string | undefined> {
   const quoted = JSON.stringify(endpoint);
   if (!endpoint.startsWith("https://")) return Promise.resolve(`${quoted} is insecure`);
   const parts = splitHostPort(endpoint.slice("https://".length));
   if (!parts.ok) return Promise.resolve(`${quoted} failed to dial (${parts.reason})`);
-  let ca: Buffer | string[];
+  let tls: DialTls;
   try {
-    ca = trustedCaFile === "" ? systemAuthorities() : readFileSync(trustedCaFile);
+    const serverName = tlsServerName(domain);
+    tls = clientTls({ cert: "", key: "", cacert: trustedCaFile, serverName, insecureSkipVerify: false }, clock);
   } catch (error) {
-    return Promise.resolve(`${quoted} failed to dial (${(error as Error).message})`);
+    return Promise.resolve(`${quoted} failed to dial (${reasonOf(error)})`);
   }
   return new Promise((done) => {
-    const options = {
-      host: parts.host,
-      port: Number(parts.port),
-      servername: domain,
-      timeout: VALIDATION_TIMEOUT_MS,
-      ca,
-      allowPartialTrustChain: true,
-    };
+    const options = { host: parts.host, port: Number(parts.port), timeout: VALIDATION_TIMEOUT_MS, ...tls };
     const socket = withHostLookup((byName) => connect({ ...options, ...byName }));
+    askIfRefused(socket, tls.secondOpinion);
     const finish = (problem: string | undefined): void => {
       socket.destroy();
       done(problem === undefined ? undefined : `${quoted} failed to dial (${problem})`);

@@ -78,7 +78,7 @@ async function startGateway(flags: FlagSet, surroundings: ProxySurroundings, log
     insecure: flags.bool("insecure-discovery"),
     trustedCaFile: flags.text("trusted-ca-file"),
   };
-  const discovered = await discoveredClients(discovery, logger, surroundings.resolveSrv);
+  const discovered = await discoveredClients(discovery, { logger, clock: surroundings.clock }, surroundings.resolveSrv);
   const given = discovered.endpoints.length === 0;
   const endpoints = given ? flags.list("endpoints").map(withoutScheme) : discovered.endpoints;
   const records = [...discovered.records];

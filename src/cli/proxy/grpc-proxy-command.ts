@@ -138,7 +138,7 @@ async function clusterOptions(
     insecure: flags.bool("insecure-discovery"),
     trustedCaFile: flags.text("cacert"),
   };
-  const discovered = await discoveredClients(discovery, logger, resolveSrv);
+  const discovered = await discoveredClients(discovery, outside, resolveSrv);
   const endpoints = discovered.endpoints.length > 0 ? discovered.endpoints : flags.list("endpoints");
   const tls = clusterTls(flags, endpoints, outside);
   if (flags.bool("insecure-skip-tls-verify"))
