@@ -4,7 +4,7 @@
  * Source of behaviour: etcd membership.NewClusterFromURLsMap, ValidateClusterAndAssignIDs.
  */
 import { idHex } from "../../base/bytes.ts";
-import { clusterIdOf, createMember, type Member, memberId, membersById } from "./member.ts";
+import { clusterIdOf, createMember, type Member, memberId, membersById, sortedTexts } from "./member.ts";
 import { membershipMessage } from "./membership-error.ts";
 
 export type StaticMembers =
@@ -26,6 +26,7 @@ export function staticMembers(urlsByName: ReadonlyMap<string, readonly string[]>
 /**
  * Gives the members of the local configuration the IDs of the running cluster, matching them by their peer URLs.
  * `same` decides whether two URL lists mean the same addresses (the shell resolves names for it).
+ * DIVERGES: equal texts go first. etcd takes the first whose addresses are the same, and mixes up members whose names lead to one router.
  */
 export function assignIds(
   local: readonly Member[],
@@ -34,8 +35,10 @@ export function assignIds(
 ): { readonly ok: true; readonly members: Member[] } | { readonly ok: false; readonly reason: string } {
   if (local.length !== existing.length) return { ok: false, reason: "member count is unequal" };
   const assigned = local.slice();
+  const textOf = ({ peerURLs }: Member): string => sortedTexts(peerURLs).join(" ");
   for (const member of membersById(existing)) {
-    const at = assigned.findIndex((candidate) => same(member.peerURLs, candidate.peerURLs));
+    let at = assigned.findIndex((candidate) => textOf(candidate) === textOf(member));
+    if (at < 0) at = assigned.findIndex((candidate) => same(member.peerURLs, candidate.peerURLs));
     if (at < 0) {
       const what = `${idHex(member.id)}, [${member.peerURLs.join(" ")}]`;
       return { ok: false, reason: `PeerURLs: no match found for existing member (${what})` };

@@ -10,7 +10,10 @@ const added = (id: bigint): Member => createMember({ id, peerURLs: [URLS.c] });
 const others = [started(1n, "a"), started(2n, "b")];
 
 /** The ID that member c takes when a and b tell these lists, or why it does not start. */
-async function idOf(lists: Readonly<Record<string, readonly Member[] | undefined>>): Promise<bigint | string> {
+async function idOf(
+  lists: Readonly<Record<string, readonly Member[] | undefined>>,
+  addressOf = (host: string): string => host,
+): Promise<bigint | string> {
   const requests: JoinRequests = {
     cluster: (urls) => {
       const members = lists[urls[0]!];
@@ -24,7 +27,7 @@ async function idOf(lists: Readonly<Record<string, readonly Member[] | undefined
     initialCluster: new Map(Object.entries(URLS).map(([name, url]) => [name, [url]])),
     initialClusterToken: "",
     maxLearners: 1,
-    resolve: (host) => Promise.resolve(host),
+    resolve: (host) => Promise.resolve(addressOf(host)),
   });
   return joined.ok ? joined.localId : joined.reason;
 }
@@ -42,4 +45,13 @@ test("without a better answer the first one counts", async () => {
   assert.equal(await idOf({ [URLS.a]: [...others, started(3n, "c")], [URLS.b]: others }), 3n);
   assert.equal(await idOf({ [URLS.a]: others }), "error validating peerURLs: member count is unequal");
   assert.match(String(await idOf({})), /^cannot fetch cluster info from peer urls/);
+});
+
+test("members whose names have one address, as behind a router that goes by the name, keep their own IDs", async () => {
+  assert.equal(await idOf({ [URLS.a]: [...others, added(4n)] }, () => "10.0.0.1"), 4n);
+});
+
+test("a member that the cluster knows by its address is found by its name", async () => {
+  const byAddress = createMember({ id: 4n, peerURLs: ["http://10.0.0.3:2380"] });
+  assert.equal(await idOf({ [URLS.a]: [...others, byAddress] }, (host) => (host === "c" ? "10.0.0.3" : host)), 4n);
 });

@@ -106,7 +106,7 @@ function otherUrls({ initialCluster, name }: Omit<JoinOptions, "resolve">): stri
   return sortedTexts([...initialCluster].flatMap(([each, urls]) => (each === name ? [] : urls)));
 }
 
-/** Compares lists of URLs by their texts, and else by the addresses that their host names have now. */
+/** Compares lists of URLs by the addresses that their host names have now. */
 async function urlComparison(
   members: readonly Member[],
   resolve: JoinOptions["resolve"],
@@ -119,11 +119,7 @@ async function urlComparison(
     const address = (await resolve(hostname)) ?? hostname;
     resolved.set(url, `${scheme}://${address}:${port}`);
   }
-  const equal = (a: readonly string[], b: readonly string[]): boolean => {
-    const first = sortedTexts(a);
-    const second = sortedTexts(b);
-    return first.length === second.length && first.every((url, i) => url === second[i]);
-  };
-  const addresses = (urls: readonly string[]): string[] => urls.map((url) => resolved.get(url) ?? url);
-  return (a, b) => equal(a, b) || equal(addresses(a), addresses(b));
+  const addresses = (urls: readonly string[]): string =>
+    sortedTexts(urls.map((url) => resolved.get(url) ?? url)).join(" ");
+  return (a, b) => addresses(a) === addresses(b);
 }
