@@ -9,7 +9,7 @@
 import { EMPTY_BYTES, equalBytes, prefixRangeEnd } from "../base/bytes.ts";
 import { type Bytes, kept, keptBytes, toBytes } from "./key-value.ts";
 
-/** One key, all keys that begin with `prefix`, or those from `from` up to but not including `to` (without `to`: to the last key). */
+/** One key, all keys that begin with `prefix`, or those from `from` up to but not including `to` (without `to`, or with a zero byte: to the last key). */
 export type KeySelector =
   | Bytes
   | { readonly prefix: Bytes }
@@ -93,6 +93,7 @@ export class KeyPrefix {
     const from = toBytes(selector.from);
     // The server takes no empty key: a zero byte is the first there is.
     const key = from.length === 0 && this.bytes.length === 0 ? NO_END : this.key(from);
-    return { key, rangeEnd: selector.to === undefined ? this.#end : this.key(selector.to) };
+    const to = selector.to === undefined ? NO_END : toBytes(selector.to);
+    return { key, rangeEnd: equalBytes(to, NO_END) ? this.#end : this.key(to) };
   }
 }

@@ -28,3 +28,11 @@ test("a client with a namespace names the keys of a lease as it names all others
   const { keys } = await app.leases.timeToLive(lease.id, { keys: true });
   assert.equal(keys.map((key) => Buffer.from(key)).join(), "mine");
 });
+
+test("a range to the zero byte goes to the last key, as in etcd, also in a namespace", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  for (const key of ["a/1", "a/2", "b"]) await client.put(key, "");
+  assert.equal((await client.range({ from: "a/2", to: "\0" })).count, 2);
+  assert.equal((await client.namespace("a/").range({ from: "2", to: "\0" })).count, 1);
+});
