@@ -15,6 +15,8 @@ import type { PeerServer } from "./peer-server.ts";
 
 const REQUEST_BYTES_MAX = 64 * 1024;
 
+export const LEASE_NOT_FOUND_TEXT = "lease not found";
+
 interface Endpoint {
   answer(server: PeerServer, body: Uint8Array): Promise<Uint8Array>;
   readonly contentType: string;
@@ -79,6 +81,6 @@ function answerRefusal(exchange: HttpExchange, error: unknown, otherwise: number
   const kind = error instanceof EtcdError ? error.kind : undefined;
   if (kind === "TimeoutWaitAppliedIndex")
     httpError(exchange, 408, "waiting for node to catch up its applied index has timed out");
-  else if (kind === "LeaseNotFound") httpError(exchange, 404, "lease not found");
+  else if (kind === "LeaseNotFound") httpError(exchange, 404, LEASE_NOT_FOUND_TEXT);
   else httpError(exchange, otherwise, reasonOf(error));
 }

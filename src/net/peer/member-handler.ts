@@ -21,7 +21,7 @@ const JSON_TYPE = { "content-type": "application/json" };
 /** Texts that etcd's peers look for in an answer. */
 export const HASH_COMPACTED_TEXT = "mvcc: required revision has been compacted";
 export const HASH_FUTURE_TEXT = "mvcc: required revision is a future revision";
-const PROMOTE_NOT_FOUND_TEXT = "membership: ID not found";
+export const PROMOTE_NOT_FOUND_TEXT = "membership: ID not found";
 export const PROMOTE_NOT_LEARNER_TEXT = "membership: can only promote a learner member";
 export const PROMOTE_NOT_READY_TEXT = "etcdserver: can only promote a learner member which is in sync with leader";
 

@@ -8,6 +8,7 @@ import { until } from "../../../test/support/until.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
+import { NodeDialer } from "./node-dialer.ts";
 import { PeerRequests } from "./peer-requests.ts";
 
 test("a peer that is stopping is logged with its refusal, not as one whose answer cannot be read", async (t) => {
@@ -82,4 +83,20 @@ test("a member is asked where its stream comes from, and what it refuses there i
   assert.deepEqual(strays, []);
   await node.close();
   await until(() => !isStreaming(node.url), "the stream is gone");
+});
+
+/** Requests, and a member's only URL, at which a proxy gives this answer to everything. */
+async function behindProxy(t: TestContext, status: number, body: string): Promise<[PeerRequests, string[]]> {
+  const clock = new NodeClock();
+  const dialer = new NodeDialer({ clock, dialTimeoutMs: 5000 });
+  t.after(() => dialer.close());
+  const url = await stranger(t, (_request, response) => response.writeHead(status).end(body));
+  return [new PeerRequests({ dialer, clock, logger: SILENT_LOGGER, timeoutMs: 5000 }), [url]];
+}
+
+test("the 404 of a proxy does not say that a lease or a member is gone", async (t) => {
+  const [requests, urls] = await behindProxy(t, 404, "404 page not found\n");
+  await assert.rejects(requests.renewLease(urls, 9n), { status: 404 });
+  await assert.rejects(requests.leaseTimeToLive(urls, 9n, false), { status: 404 });
+  await assert.rejects(requests.promoteMember(urls, 9n), { status: 404 });
 });

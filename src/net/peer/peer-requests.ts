@@ -15,9 +15,11 @@ import type { Logger } from "../../io/logger.ts";
 import { LeaseInternalRequest } from "../../proto/generated/lease.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../../proto/generated/rpc.ts";
 import { DialError, type DialRequest, type PeerDialer } from "./dialer.ts";
+import { LEASE_NOT_FOUND_TEXT } from "./lease-handler.ts";
 import {
   HASH_COMPACTED_TEXT,
   HASH_FUTURE_TEXT,
+  PROMOTE_NOT_FOUND_TEXT,
   PROMOTE_NOT_LEARNER_TEXT,
   PROMOTE_NOT_READY_TEXT,
 } from "./member-handler.ts";
@@ -192,7 +194,7 @@ export class PeerRequests {
       if (answer.status === 408) throw etcdError("Timeout");
       if (answer.status === 412 && text === PROMOTE_NOT_READY_TEXT) throw etcdError("LearnerNotReady");
       if (answer.status === 412 && text === PROMOTE_NOT_LEARNER_TEXT) throw etcdError("MemberNotLearner");
-      if (answer.status === 404) throw etcdError("MemberNotFound");
+      if (answer.status === 404 && text === PROMOTE_NOT_FOUND_TEXT) throw etcdError("MemberNotFound");
       const members = answer.status === 200 ? parseMembers(text) : undefined;
       if (members === undefined) throw new PeerResponseError(answer.status, `member promote: unknown error(${text})`);
       return members;
@@ -203,11 +205,12 @@ export class PeerRequests {
     return this.#urls.firstAnswer(urls, async (url) => {
       const headers = { "Content-Type": "application/protobuf" };
       const answer = await this.#ask({ method: "POST", url: `${url}${path}`, headers, body }, LEASE_ANSWER_BYTES_MAX);
+      if (answer.status === 200) return read(answer.body);
       if (answer.status === 408) throw etcdError("TimeoutWaitAppliedIndex");
-      if (answer.status === 404) throw etcdError("LeaseNotFound");
-      if (answer.status !== 200)
-        throw new PeerResponseError(answer.status, `lease: unknown error(${utf8Text(answer.body).trimEnd()})`);
-      return read(answer.body);
+      const text = utf8Text(answer.body).trimEnd();
+      // DIVERGES: etcd believes every 404, also that of a proxy that has no route for a moment.
+      if (answer.status === 404 && text === LEASE_NOT_FOUND_TEXT) throw etcdError("LeaseNotFound");
+      throw new PeerResponseError(answer.status, `lease: unknown error(${text})`);
     });
   }
 
