@@ -100,3 +100,8 @@ test("the 404 of a proxy does not say that a lease or a member is gone", async (
   await assert.rejects(requests.leaseTimeToLive(urls, 9n, false), { status: 404 });
   await assert.rejects(requests.promoteMember(urls, 9n), { status: 404 });
 });
+
+test("the JSON of a proxy is not taken for a hash", async (t) => {
+  const [requests, urls] = await behindProxy(t, 200, '{"status":"ok"}');
+  await assert.rejects(requests.hashKv(urls, CLUSTER_ID, 5), { status: 200 });
+});

@@ -253,7 +253,8 @@ function parseJson(body: Uint8Array): ParsedJson | undefined {
 function hashOf(json: ParsedJson | undefined): HashKv | undefined {
   if (json === undefined || !isJsonObject(json)) return undefined;
   const header = json.header ?? null;
-  const revision = isJsonObject(header) ? (header.revision ?? 0) : 0;
+  // Go leaves zeros out, but a store's revision is at least 1: without it this is somebody else's JSON.
+  const revision = isJsonObject(header) ? header.revision : undefined;
   const hash = json.hash ?? 0;
   const compactRevision = json.compact_revision ?? 0;
   const hashRevision = json.hash_revision ?? 0;
