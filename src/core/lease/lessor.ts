@@ -25,7 +25,7 @@ import { LeaseKeys } from "./lease-keys.ts";
 import { deleteLeaseRecord, putLeaseRecord, readLeaseRecords } from "./lease-record.ts";
 
 /** Greatest time to live, in seconds. */
-const LEASE_TTL_SECONDS_MAX = 9_000_000_000;
+export const LEASE_TTL_SECONDS_MAX = 9_000_000_000;
 /** Leases to revoke per second; half of it per {@link Lessor.tick}, which is called every 500 ms. */
 export const REVOKES_PER_SECOND = 1000;
 /** An expired lease is named again after this time while it is still there. */

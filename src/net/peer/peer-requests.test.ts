@@ -105,3 +105,8 @@ test("the JSON of a proxy is not taken for a hash", async (t) => {
   const [requests, urls] = await behindProxy(t, 200, '{"status":"ok"}');
   await assert.rejects(requests.hashKv(urls, CLUSTER_ID, 5), { status: 200 });
 });
+
+test("a proxy's text of eight bytes is not taken for the TTL of a lease", async (t) => {
+  const [requests, urls] = await behindProxy(t, 200, "healthy\n");
+  assert.equal(await requests.renewLeases(urls, [9n]), undefined);
+});

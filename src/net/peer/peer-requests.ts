@@ -8,6 +8,7 @@ import { idHex, utf8, utf8Text } from "../../base/bytes.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { decodeLeaseBatch, encodeLeaseBatch, LEASE_BATCH_PATH } from "../../codec/lease-batch.ts";
 import { decodeInternalLeaseTime, type LeaseTime } from "../../core/lease/lease-time.ts";
+import { LEASE_TTL_SECONDS_MAX } from "../../core/lease/lessor.ts";
 import { type Member, parseIdHex, parseMembers } from "../../core/membership/member.ts";
 import type { MemberVersions } from "../../core/version/version-monitor.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -169,7 +170,9 @@ export class PeerRequests {
           body: encodeLeaseBatch(ids),
         });
         const ttls = status === 200 ? decodeLeaseBatch(body) : undefined;
-        if (ttls?.length !== ids.length) throw new PeerResponseError(status, utf8Text(body).trimEnd());
+        // Any text of the right length decodes, also that of a proxy.
+        if (ttls?.length !== ids.length || ttls.some((ttl) => ttl < 0 || ttl > LEASE_TTL_SECONDS_MAX))
+          throw new PeerResponseError(status, utf8Text(body).trimEnd());
         return ttls.map(Number);
       });
     } catch (error) {
