@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { EtcdClient } from "../src/client/index.ts";
 import { createMember } from "../src/core/membership/member.ts";
 import { DialError } from "../src/net/peer/dialer.ts";
+import { PeerResponseError } from "../src/net/peer/peer-error.ts";
 import { NO_PEER_REQUESTS, type PeerRequests } from "../src/server/peer-transport.ts";
 import { MemberClusterServer } from "../src/server/services/cluster-server.ts";
 import { LocalCluster } from "./support/local-cluster.ts";
@@ -37,7 +38,7 @@ test("a voter that never started is refused for its log, one that runs for being
   }
 });
 
-test("a follower whose leader cannot be reached asks on, and gives the members as the leader tells them", {
+test("a follower whose leader cannot be reached, also by a proxy, asks on, and gives the members as the leader tells them", {
   timeout: 60_000,
 }, async () => {
   const cluster = await LocalCluster.start(2, {});
@@ -45,7 +46,11 @@ test("a follower whose leader cannot be reached asks on, and gives the members a
     const follower = cluster.members.map(({ server }) => server!.running.member).find(({ isLeader }) => !isLeader)!;
     const told = [createMember({ id: 7n, peerURLs: ["http://127.0.0.1:1"] })];
     const unreachable = new DialError("connect ECONNREFUSED 127.0.0.1:1");
-    const answers: PeerRequests["promoteMember"][] = [() => Promise.reject(unreachable), () => Promise.resolve(told)];
+    const answers: PeerRequests["promoteMember"][] = [
+      () => Promise.reject(unreachable),
+      () => Promise.reject(new PeerResponseError(502, "Bad Gateway")),
+      () => Promise.resolve(told),
+    ];
     const requests = { ...NO_PEER_REQUESTS, promoteMember: (...asked) => answers.shift()!(...asked) } as PeerRequests;
     assert.deepEqual(await new MemberClusterServer(follower, requests).promoteMember(7n, undefined), told);
   } finally {

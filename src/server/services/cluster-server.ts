@@ -161,7 +161,8 @@ export class MemberClusterServer implements ClusterServer {
             call?.metadata("token") ?? call?.metadata("authorization"),
           );
         } catch (error) {
-          if (error instanceof EtcdError || error instanceof PeerResponseError) throw error;
+          // The leader's other refusals have status 500; the rest is what a proxy says in its place.
+          if (error instanceof EtcdError || (error instanceof PeerResponseError && error.status === 500)) throw error;
           // It could not be asked: it may have gone, and the next leader can be.
         }
       }
