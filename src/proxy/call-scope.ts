@@ -17,7 +17,7 @@ export class CallScope {
   readonly apiVersion: string | undefined;
   /** On the clock; undefined: none. */
   readonly deadlineMs: number | undefined;
-  /** Where its last call with one reply went. The next goes on from there: who asks again wants another member's answer. */
+  /** Where its last call or stream went. The next goes on from there: who asks again wants another member's answer. */
   lastChannel: GrpcChannel | undefined;
   /** None: the proxy's own work, which nobody cancels. */
   readonly #call: Cancellable | undefined;

@@ -47,8 +47,6 @@ export class SharedStream {
   readonly #options: StreamOptions;
   readonly #owner: StreamOwner;
   #call: GrpcClientCall | undefined;
-  /** The last one that was opened: the next goes to another endpoint. */
-  #last: GrpcClientCall | undefined;
   #opening: boolean;
   #closed: boolean;
   #retry: Timer | undefined;
@@ -61,7 +59,6 @@ export class SharedStream {
     this.#options = options;
     this.#owner = owner;
     this.#call = undefined;
-    this.#last = undefined;
     this.#opening = false;
     this.#closed = false;
     this.#retry = undefined;
@@ -115,7 +112,7 @@ export class SharedStream {
         if (isCurrent()) this.#onEnd(status);
       },
     };
-    this.#upstream.open(this.#options.path, listener, this.#options.scope, this.#last).then(
+    this.#upstream.open(this.#options.path, listener, this.#options.scope).then(
       (call) => {
         this.#opening = false;
         if (this.#closed) {
@@ -125,7 +122,6 @@ export class SharedStream {
         call.messageBytesMax = MESSAGE_BYTES_MAX;
         own = call;
         this.#call = call;
-        this.#last = call;
         if (call.finished) this.#onEnd(BROKEN);
         else this.#owner.onOpen();
       },

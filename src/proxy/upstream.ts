@@ -41,8 +41,6 @@ export class Upstream {
   readonly #sendBytesMax: number;
   readonly #tlsGiven: boolean;
   readonly #sync: Timer | undefined;
-  /** Where streams were opened. */
-  readonly #channels: WeakMap<GrpcClientCall, GrpcChannel>;
 
   /** Throws TypeError for text that is no endpoint. */
   constructor(options: UpstreamOptions) {
@@ -61,7 +59,6 @@ export class Upstream {
       },
       options.endpoints.map((text) => parseEndpoint(text, this.#tlsGiven)),
     );
-    this.#channels = new WeakMap();
     this.#sync =
       options.syncIntervalMs <= 0
         ? undefined
@@ -84,9 +81,8 @@ export class Upstream {
         GrpcCode.ResourceExhausted,
         `trying to send message larger than max (${length} vs. ${this.#sendBytesMax})`,
       );
-    let channel = scope.lastChannel;
     for (let attempt = 1; ; attempt++) {
-      channel = await this.#channel(scope, channel);
+      const channel = await this.#channel(scope);
       scope.lastChannel = channel;
       try {
         return await unaryOn(channel, path, request, scope, this.clock);
@@ -116,17 +112,16 @@ export class Upstream {
     return this.#pool.hasOtherFor(error);
   }
 
-  /** Opens a stream, elsewhere than `failed` if it can. Rejects with GrpcError when no endpoint can be reached or the client has gone. */
-  async open(path: string, listener: CallListener, scope: CallScope, failed?: GrpcClientCall): Promise<GrpcClientCall> {
-    const channel = await this.#channel(scope, failed === undefined ? undefined : this.#channels.get(failed));
-    const call = channel.open(path, listener, { metadata: scope.metadata, timeoutMs: scope.timeLeftMs(this.clock) });
-    this.#channels.set(call, channel);
-    return call;
+  /** Opens a stream. Rejects with GrpcError when no endpoint can be reached or the client has gone. */
+  async open(path: string, listener: CallListener, scope: CallScope): Promise<GrpcClientCall> {
+    const channel = await this.#channel(scope);
+    scope.lastChannel = channel;
+    return channel.open(path, listener, { metadata: scope.metadata, timeoutMs: scope.timeLeftMs(this.clock) });
   }
 
-  /** A connection that is up; `failed` only when no other is. */
-  #channel(scope: CallScope, failed: GrpcChannel | undefined): Promise<GrpcChannel> {
-    const ready = scope.cancelled ? undefined : this.#pool.readyAfter(failed);
+  /** A connection that is up; the scope's last one only when no other is. */
+  #channel(scope: CallScope): Promise<GrpcChannel> {
+    const ready = scope.cancelled ? undefined : this.#pool.readyAfter(scope.lastChannel);
     if (ready !== undefined) return Promise.resolve(ready);
     return new Promise((resolve, reject) => {
       let takeBack: (() => void) | undefined;

@@ -62,7 +62,6 @@ async function pass(
   call: ServerCall,
   scope: CallScope,
   attempt = 1,
-  failed?: GrpcClientCall,
 ): Promise<void> {
   let hasBegun = false;
   let opened: GrpcClientCall | undefined;
@@ -75,12 +74,12 @@ async function pass(
       call.onDrain = undefined;
       if (status.code === 0) call.end();
       else if (hasBegun || !upstream.goesToNext(new GrpcError(status), attempt, scope)) call.fail(status);
-      else void pass(upstream, path, request, call, scope, attempt + 1, opened);
+      else void pass(upstream, path, request, call, scope, attempt + 1);
     },
   };
   setCallbacks(call, { onDrain: () => opened?.resumeReceiving() });
   try {
-    opened = await upstream.open(path, listener, scope, failed);
+    opened = await upstream.open(path, listener, scope);
     scope.onCancel(() => opened?.cancel());
     opened.sendLast(request);
   } catch (error) {
