@@ -128,6 +128,7 @@ export interface ServerConfig {
 
 /** The empty text lets the platform choose. */
 export type TlsVersion = "" | "TLS1.2" | "TLS1.3";
+export const TLS_VERSIONS: readonly string[] = ["", "TLS1.2", "TLS1.3"] satisfies TlsVersion[];
 
 /** TLS of one kind of listener, and of the connections that the member dials itself. Paths are empty when not given. */
 export interface TlsConfig {

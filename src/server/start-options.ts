@@ -1,7 +1,7 @@
 /** The options of `startEtcd()`, and their check: programs without types pass them too, and a misspelt one must not go unnoticed. */
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../io/logger.ts";
-import type { ServerConfig, TlsVersion } from "./config.ts";
+import { type ServerConfig, TLS_VERSIONS } from "./config.ts";
 import { DEFAULT_SERVER_CONFIG } from "./default-config.ts";
 
 /** Some of a member's settings. Of a group, such as `clientTls`, also a part may be given. */
@@ -32,7 +32,6 @@ const OPTION_NAMES: readonly string[] = [
 ] satisfies (keyof StartEtcdOptions)[];
 /** Each setting with a value of its type. */
 const SETTINGS: Required<ServerConfig> = { ...DEFAULT_SERVER_CONFIG, walSegmentBytes: 0 };
-const TLS_VERSIONS: readonly TlsVersion[] = ["", "TLS1.2", "TLS1.3"];
 /** Of the settings that take one of a few words. */
 const WORDS: Readonly<Record<string, readonly string[]>> = {
   "config.backendFreelistType": ["array", "map"],

@@ -8,6 +8,7 @@ import {
   type AutoCompactionConfig,
   type LoggingConfig,
   type ServerConfig,
+  TLS_VERSIONS,
   type TlsVersion,
   timingRefusal,
 } from "../../server/config.ts";
@@ -107,8 +108,6 @@ function featureRefusal(draft: ConfigDraft, warnings: Warning[]): string | undef
   }
   return undefined;
 }
-
-const TLS_VERSIONS: readonly string[] = ["", "TLS1.2", "TLS1.3"];
 
 function tlsRefusal(draft: ConfigDraft): string | undefined {
   for (const version of [draft.tlsMinVersion, draft.tlsMaxVersion]) {

@@ -1,6 +1,6 @@
 /** What `etcd grpc-proxy start` refuses before anything is opened (etcd server/etcdmain/grpc_proxy.go, checkArgs). */
 import { goQuote } from "../../base/go-quote.ts";
-import type { TlsVersion } from "../../server/config.ts";
+import { TLS_VERSIONS, type TlsVersion } from "../../server/config.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 
 /** The reason, or undefined when the flags can be used. */
@@ -27,5 +27,5 @@ export function grpcProxyRefusal(flags: FlagSet): string | undefined {
 }
 
 function isTlsVersion(text: string): text is TlsVersion {
-  return text === "" || text === "TLS1.2" || text === "TLS1.3";
+  return TLS_VERSIONS.includes(text);
 }
