@@ -93,7 +93,11 @@ export class KeyPrefix {
     const from = toBytes(selector.from);
     // The server takes no empty key: a zero byte is the first there is.
     const key = from.length === 0 && this.bytes.length === 0 ? NO_END : this.key(from);
-    const to = selector.to === undefined ? NO_END : toBytes(selector.to);
-    return { key, rangeEnd: equalBytes(to, NO_END) ? this.#end : this.key(to) };
+    return { key, rangeEnd: selector.to === undefined ? this.#end : this.upperBound(toBytes(selector.to)) };
+  }
+
+  /** The end of a range as the server knows it. A zero byte, for no end, becomes the end of the prefix. */
+  protected upperBound(end: Uint8Array): Uint8Array {
+    return equalBytes(end, NO_END) ? this.#end : this.key(end);
   }
 }
