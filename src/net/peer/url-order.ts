@@ -1,6 +1,6 @@
 /**
- * At which of a member's URLs a question is asked. DIVERGES: etcd always begins with the first, waits there if it is silent, and believes a stranger
- * that knows no such lease. Here the one from which the member's messages stream comes first.
+ * At which of a member's URLs a question is asked. DIVERGES: etcd always begins with the first, and waits there if it is silent. Here the one from
+ * which the member's messages stream comes first.
  */
 import { EtcdError, type EtcdErrorName } from "../../base/etcd-error.ts";
 import { DialError } from "./dialer.ts";
