@@ -106,7 +106,27 @@ test("the JSON of a proxy is not taken for a hash", async (t) => {
   await assert.rejects(requests.hashKv(urls, CLUSTER_ID, 5), { status: 200 });
 });
 
+test("the JSON of a proxy is not taken for versions: the member's next URL is asked", async (t) => {
+  const [requests, urls] = await behindProxy(t, 200, '{"status":"ok"}');
+  const member = await stranger(t, (_request, response) =>
+    response.end('{"etcdserver":"3.7.1","etcdcluster":"3.7.0"}'),
+  );
+  assert.deepEqual(await requests.versions([...urls, member]), { server: "3.7.1", cluster: "3.7.0" });
+});
+
 test("a proxy's text of eight bytes is not taken for the TTL of a lease", async (t) => {
   const [requests, urls] = await behindProxy(t, 200, "healthy\n");
   assert.equal(await requests.renewLeases(urls, [9n]), undefined);
+});
+
+test("a hash at another revision, as a cache between members gives it, is no answer", async (t) => {
+  const cached = '{"header":{"revision":4},"hash":7,"compact_revision":-1,"hash_revision":4}';
+  const [requests, urls] = await behindProxy(t, 200, cached);
+  await assert.rejects(requests.hashKv(urls, CLUSTER_ID, 5), { status: 200 });
+  for (const revision of [4, 0]) assert.equal((await requests.hashKv(urls, CLUSTER_ID, revision)).hash, 7);
+});
+
+test("the hash of an older etcd, which does not name its revision, is taken", async (t) => {
+  const [requests, urls] = await behindProxy(t, 200, '{"header":{"revision":9},"hash":7,"compact_revision":-1}');
+  assert.equal((await requests.hashKv(urls, CLUSTER_ID, 5)).hash, 7);
 });

@@ -100,7 +100,8 @@ export class PeerRequests {
       const answer = await this.#get(address, "failed to reach the peer URL");
       const json = answer === undefined ? undefined : parseJson(answer.body);
       if (json !== undefined && isJsonObject(json)) {
-        const { etcdserver: server = "", etcdcluster: cluster = "" } = json;
+        // Without the first it is somebody else's JSON.
+        const { etcdserver: server, etcdcluster: cluster = "" } = json;
         if (typeof server === "string" && typeof cluster === "string") return { server, cluster };
       }
       if (answer !== undefined) this.#options.logger.warn("failed to unmarshal response", { address });
@@ -136,6 +137,9 @@ export class PeerRequests {
       if (answer.status === 412 && text === "cluster ID mismatch") throw etcdError("ClusterIDMismatch");
       const found = answer.status === 200 ? hashOf(parseJson(answer.body)) : undefined;
       if (found === undefined) throw new PeerResponseError(answer.status, `unknown error: ${text}`);
+      // DIVERGES: the revision is in the body, so a cache on the way may answer an earlier question. Older versions of etcd name none.
+      if (revision !== 0 && found.hashRevision !== 0 && found.hashRevision !== revision)
+        throw new PeerResponseError(200, `the hash is of revision ${found.hashRevision}, not of ${revision}`);
       return found;
     });
   }
