@@ -6,7 +6,7 @@ import { crashImage, MemoryDisk } from "../../../test/support/memory-disk.ts";
 import { Prng } from "../../../test/support/prng.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
-import { FileError } from "../../io/file-system.ts";
+import { FileError, type OpenMode } from "../../io/file-system.ts";
 import { BoltBackend } from "./backend.ts";
 import { BackendClosedError, BackendFatalError, BackendOutOfSpaceError, BoltLockedError } from "./errors.ts";
 
@@ -34,6 +34,23 @@ test("a defragmentation says why it failed, though its copy cannot be removed ei
   disk.failAt("write", 1, "EIO");
   t.mock.method(disk, "remove", (path: string) => Promise.reject(new FileError("remove", path, "EROFS")));
   await assert.rejects(backend.defragment(), { code: "EIO" });
+  await backend.close();
+});
+
+test("a copy is removed though it cannot be closed, as when NFS tells of a full disk only then", async (t) => {
+  const disk = new MemoryDisk();
+  const backend = await BoltBackend.open(options(disk));
+  put(backend, 0, 5000, "a");
+  await backend.commit();
+  const open = disk.open.bind(disk);
+  t.mock.method(disk, "open", async (path: string, mode: OpenMode) => {
+    const file = await open(path, mode);
+    t.mock.method(file, "close", () => Promise.reject(new FileError("close", path, "ENOSPC")));
+    return file;
+  });
+  disk.failAt("datasync", 1, "ENOSPC");
+  await assert.rejects(backend.defragment(), { operation: "datasync" });
+  assert.deepEqual(await disk.list("data"), ["db"]);
   await backend.close();
 });
 

@@ -182,8 +182,12 @@ export class Defragmentation {
   async abandon(): Promise<void> {
     const target = this.#target;
     this.#target = undefined;
-    if (target !== undefined) await target.close();
-    if (this.#temporaryPath !== "") await this.#options.fileSystem.remove(this.#temporaryPath);
+    try {
+      await target?.close();
+    } finally {
+      // NFS may tell of a full disk at the close too, and then the room is needed most.
+      if (this.#temporaryPath !== "") await this.#options.fileSystem.remove(this.#temporaryPath);
+    }
   }
 
   async #createTarget(pageSize: number): Promise<BoltFile> {
