@@ -2,29 +2,55 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
 import { startEtcd } from "../src/server/index.ts";
 import { repository } from "./support/repository.ts";
 import { SKIP_WITHOUT_PROGRAM } from "./support/server-program.ts";
 
-const STAT_FAILS = `data:text/javascript,${encodeURIComponent(`
-  import fs from "node:fs/promises";
-  import { syncBuiltinESMExports } from "node:module";
-  fs.stat = () => Promise.reject(Object.assign(new Error("stale"), { code: "ESTALE" }));
-  syncBuiltinESMExports();
-`)}`;
+const OPTIONS = { skip: SKIP_WITHOUT_PROGRAM };
 
-test("a backup ends with the error when the name of its file cannot be looked up", {
-  skip: SKIP_WITHOUT_PROGRAM,
-}, async (t) => {
+/** Saves a snapshot with a program in which `fault` has changed `fs`; `stale` rejects as NFS does. Asserts that it fails with this text. */
+async function assertRefused(t: TestContext, fault: string, reason: (path: string) => string): Promise<void> {
   const etcd = await startEtcd();
   t.after(() => etcd.close());
   const path = join(etcd.dataDir, "saved.db");
-  const program = ["--import", STAT_FAILS, join(repository, "dist/cli/etcdctl.js")];
+  const source = `
+    import fs from "node:fs/promises";
+    import { syncBuiltinESMExports } from "node:module";
+    const stale = () => Promise.reject(Object.assign(new Error("stale"), { code: "ESTALE" }));
+    ${fault}
+    syncBuiltinESMExports();
+  `;
+  const program = [
+    "--import",
+    `data:text/javascript,${encodeURIComponent(source)}`,
+    join(repository, "dist/cli/etcdctl.js"),
+  ];
   const args = [...program, `--endpoints=127.0.0.1:${etcd.port}`, "snapshot", "save", path];
   await assert.rejects(promisify(execFile)(process.execPath, args, { timeout: 15_000 }), {
     code: 5,
-    stderr: `Error: could not open ${path}.part (open ${path}.part: stale file handle)\n`,
+    stderr: `Error: ${reason(path)}\n`,
   });
-});
+}
+
+/** The fault of files whose `methods` fail. */
+function failing(methods: string): string {
+  return `const { open } = fs; fs.open = async (...args) => Object.assign(await open(...args), { ${methods} });`;
+}
+
+test("a backup ends with the error when the name of its file cannot be looked up", OPTIONS, (t) =>
+  assertRefused(t, "fs.stat = stale;", (path) => `could not open ${path}.part (open ${path}.part: stale file handle)`),
+);
+
+test("a backup names the file that cannot be closed", OPTIONS, (t) =>
+  assertRefused(
+    t,
+    failing("close: stale"),
+    (path) => `could not close file descriptor: close ${path}: stale file handle`,
+  ),
+);
+
+test("a backup says why it failed, though its file cannot be closed either", OPTIONS, (t) =>
+  assertRefused(t, failing("sync: stale, close: stale"), () => "could not fsync snapshot: stale file handle"),
+);

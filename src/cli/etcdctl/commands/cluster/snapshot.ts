@@ -68,8 +68,8 @@ async function refuseDevice(path: string): Promise<void> {
 async function save(connection: Connection, path: string, deadline: Deadline): Promise<string> {
   const partPath = `${path}.part`;
   const file = await openPart(partPath);
+  const download = new SnapshotDownload(file, partPath);
   try {
-    const download = new SnapshotDownload(file, partPath);
     await download.run(connection, deadline);
     if (download.bytes % SECTOR_BYTES !== SHA256_BYTES)
       throw refusal(`sha256 checksum not found [bytes: ${download.bytes}]`);
@@ -82,15 +82,17 @@ async function save(connection: Connection, path: string, deadline: Deadline): P
       throw refusal(`could not rename ${partPath} to ${path} (rename ${partPath} ${path}: ${renameErrorText(error)})`);
     });
     await new NodeFileSystem().syncDirectory(dirname(path)).catch(unsynced);
-    return download.version;
   } catch (error) {
     // The reason why it failed matters more, and the next one writes over what stays.
     await rm(systemPath(partPath), { force: true, recursive: true }).catch(() => undefined);
+    await file.close().catch(() => undefined);
     throw error;
-  } finally {
-    // Last of all: with it the lock ends, and the name may be somebody else's.
-    await file.close();
   }
+  // Last of all: with it the lock ends, and the name may be somebody else's.
+  await file.close().catch((error: unknown) => {
+    throw refusal(`could not close file descriptor: close ${path}: ${fileErrorText(error)}`);
+  });
+  return download.version;
 }
 
 /**
