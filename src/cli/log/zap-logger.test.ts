@@ -121,6 +121,30 @@ test("an output that cannot be opened is refused with Go's text", () => {
   });
 });
 
+test("an output that is a URL is read as Go reads it", async () => {
+  await inFolder(async (folder) => {
+    const open = (...outputs: string[]) => openLogger({ level: "info", format: "json", outputs, rotation: undefined });
+    const opened = open(
+      `file://${folder}/a b`,
+      `file://localhost${folder}/c%20d`,
+      `file:${folder}/é`,
+      `${folder}/f%20`,
+    );
+    assert.ok(opened.ok);
+    await opened.logger.close();
+    assert.deepEqual(readdirSync(folder).sort(), ["a b", "c d", "f%20", "é"]);
+    const remote = `file://logs${folder}/x`;
+    assert.deepEqual(open(remote), {
+      ok: false,
+      reason: `open sink "${remote}": file URLs must leave host empty or use localhost: got ${remote}`,
+    });
+    assert.deepEqual(open("file:///nonexistent/x"), {
+      ok: false,
+      reason: 'open sink "file:///nonexistent/x": open /nonexistent/x: no such file or directory',
+    });
+  });
+});
+
 const MEGABYTE = 1 << 20;
 const ROTATION = { maxSizeMegabytes: 1, maxAgeDays: 0, maxBackups: 0, localTime: false, compress: false };
 

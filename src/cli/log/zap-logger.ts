@@ -5,6 +5,7 @@
  *
  *   const log = logger.with({ caller: "etcdserver/server.ts" });
  */
+import { parseGoUrl } from "../../base/go-url.ts";
 import type { LogFields, Logger } from "../../io/logger.ts";
 import { fileErrorText } from "../../io/node/file-error.ts";
 import type { LoggingConfig, LogLevel } from "../../server/config.ts";
@@ -46,11 +47,9 @@ export function openLogger(config: LoggingConfig): LoggerResult {
     else if (output === "stdout") sinks.push(new DescriptorSink(standardStream(1), false));
     else if (config.rotation !== undefined) sinks.push(new RotatingSink(output, config.rotation, () => clock.now()));
     else {
-      try {
-        sinks.push(fileSink(output.startsWith("file://") ? new URL(output).pathname : output));
-      } catch (error) {
-        return { ok: false, reason: `open sink ${JSON.stringify(output)}: ${openText(output, error)}` };
-      }
+      const sink = openOutput(output);
+      if (typeof sink === "string") return { ok: false, reason: `open sink ${JSON.stringify(output)}: ${sink}` };
+      sinks.push(sink);
     }
   }
   return {
@@ -211,7 +210,19 @@ class WallClock {
   }
 }
 
-/** The error of Go's os.Open. */
-function openText(path: string, error: unknown): string {
-  return `open ${path}: ${fileErrorText(error)}`;
+/** The file that a path or a `file:` URL names, or why it cannot be opened, in Go's words. */
+function openOutput(output: string): LogSink | string {
+  let path = output;
+  if (/^file:\//i.test(output)) {
+    const parsed = parseGoUrl(output);
+    if (!parsed.ok) return parsed.reason;
+    const { host, text } = parsed.url;
+    if (host !== "" && host !== "localhost") return `file URLs must leave host empty or use localhost: got ${text}`;
+    path = parsed.url.path;
+  }
+  try {
+    return fileSink(path);
+  } catch (error) {
+    return `open ${path}: ${fileErrorText(error)}`;
+  }
 }
