@@ -20,6 +20,11 @@ test("toJson writes 64-bit numbers as decimal text, also beyond 2^53", () => {
   });
 });
 
+test("toJson writes the greatest int64 as the wire has it, not as the double beyond it", () => {
+  const response = WatchResponse.create({ watchId: Number(2n ** 63n - 1n) });
+  assert.deepEqual(WatchResponse.toJson(response), { watch_id: "9223372036854775807" });
+});
+
 test("toJson writes an enum value that has no name as a number", () => {
   assert.deepEqual(HealthCheckResponse.toJson({ status: 9 as ServingStatus }), { status: 9 });
   assert.deepEqual(HealthCheckResponse.toJson({ status: ServingStatus.SERVING }), { status: "SERVING" });

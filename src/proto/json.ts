@@ -6,6 +6,7 @@
 import { unreachable } from "../base/assert.ts";
 import { base64 } from "./base64.ts";
 import type { FieldInfo, JsonObject } from "./message-codec.ts";
+import { exactInt64 } from "./writer.ts";
 
 type Properties = Record<string, unknown>;
 
@@ -49,7 +50,7 @@ function valueJsonText(field: FieldInfo, value: unknown): string {
       return JSON.stringify(value);
     case "int64":
     case "uint64":
-      return `"${integerText(value as number | bigint)}"`;
+      return `"${exactInt64(value as number | bigint)}"`;
     case "enum":
       return JSON.stringify(field.enum!.nameByValue.get(value as number) ?? value);
     case "message":
@@ -57,9 +58,4 @@ function valueJsonText(field: FieldInfo, value: unknown): string {
     default:
       return unreachable(field.kind);
   }
-}
-
-/** Decimal digits; String(1e21) would give an exponent. */
-function integerText(value: number | bigint): string {
-  return typeof value === "number" && !Number.isSafeInteger(value) ? String(BigInt(value)) : String(value);
 }

@@ -87,6 +87,12 @@ export function putInt64(into: Uint8Array, at: number, value: number): number {
   return putWord(into, at, sizeOfInt64(value), value >>> 0, Math.floor(value / 4294967296) >>> 0);
 }
 
+/** The integer that {@link putInt64} writes, for printing: `String` rounds the digits of a number beyond 2^53. */
+export function exactInt64(value: number | bigint): number | bigint {
+  if (typeof value === "bigint" || Number.isSafeInteger(value)) return value;
+  return value >= 2 ** 63 ? 2n ** 63n - 1n : BigInt(value);
+}
+
 /** A varint of a bigint modulo 2^64 before `at`. */
 export function putBig(into: Uint8Array, at: number, value: bigint): number {
   const size = sizeOfBig(value);

@@ -6,7 +6,7 @@
 import { unreachable } from "../../base/assert.ts";
 import { goDurationText, nsToMs, parseGoDuration } from "../../base/go-duration.ts";
 import { goQuote, goQuoteRune } from "../../base/go-quote.ts";
-import { int64Number, parseGoBool, parseGoInteger } from "../flags/go-number.ts";
+import { parseGoBool, parseGoInteger } from "../flags/go-number.ts";
 
 export type FlagKind =
   | "bool"
@@ -166,7 +166,7 @@ export class FlagSet {
 
   /** An integer; beyond 2^53 it loses digits, see {@link bigint}. */
   number(name: string): number {
-    return int64Number(this.#flag(name).value as bigint);
+    return Number(this.#flag(name).value as bigint);
   }
 
   bigint(name: string): bigint {

@@ -30,11 +30,3 @@ export function parseGoInteger(
   const max = type.signed ? (1n << (bits - 1n)) - 1n : (1n << bits) - 1n;
   return value < min || value > max ? { ok: false, reason: "value out of range" } : { ok: true, value };
 }
-
-/** The largest double that an int64 holds: 2^63 itself would turn into the smallest. */
-const INT64_DOUBLE_MAX = 2 ** 63 - 1024;
-
-/** An int64 as the nearest number that is one too. */
-export function int64Number(value: bigint): number {
-  return Math.min(Number(value), INT64_DOUBLE_MAX);
-}

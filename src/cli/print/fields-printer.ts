@@ -5,6 +5,7 @@ import { PermissionTypeInfo } from "../../proto/generated/auth.ts";
 import { EventType, type KeyValue } from "../../proto/generated/kv.ts";
 import type * as rpc from "../../proto/generated/rpc.ts";
 import { AlarmTypeInfo } from "../../proto/generated/rpc.ts";
+import { exactInt64 } from "../../proto/writer.ts";
 import { hex, leaseHex } from "./go-text.ts";
 import { MessagePrinter } from "./message-printer.ts";
 import { writeOut, writeOutPieces } from "./output.ts";
@@ -100,7 +101,7 @@ export class FieldsPrinter extends MessagePrinter {
           `"StorageVersion" : ${goQuote(status.storageVersion)}`,
           `"DBSize" : ${status.dbSize}`,
           `"DBSizeInUse" : ${status.dbSizeInUse}`,
-          `"DBSizeQuota" : ${status.dbSizeQuota}`,
+          `"DBSizeQuota" : ${exactInt64(status.dbSizeQuota)}`,
           `"Leader" : ${status.leader}`,
           `"IsLearner" : ${status.isLearner}`,
           `"RaftIndex" : ${status.raftIndex}`,

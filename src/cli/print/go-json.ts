@@ -4,6 +4,7 @@
  */
 import type { JsonValue } from "../../base/big-json.ts";
 import type { FieldInfo, MessageCodec } from "../../proto/message-codec.ts";
+import { exactInt64 } from "../../proto/writer.ts";
 
 /** The struct of a message; a Map keeps the order of the fields whatever their names. */
 export function goStruct<M extends object>(codec: MessageCodec<M>, message: M): Map<string, JsonValue> {
@@ -32,7 +33,7 @@ function single(field: FieldInfo, value: unknown): JsonValue | undefined {
     case "bool":
       return value === true ? true : undefined;
     default:
-      return value === 0 || value === 0n || value === undefined ? undefined : (value as number | bigint);
+      return value === 0 || value === 0n || value === undefined ? undefined : exactInt64(value as number | bigint);
   }
 }
 

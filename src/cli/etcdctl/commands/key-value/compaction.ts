@@ -2,7 +2,6 @@
 import { KVService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
-import { int64Number } from "../../../flags/go-number.ts";
 import { writeOut } from "../../../print/output.ts";
 import { parseInt64 } from "../../arguments/integers.ts";
 import { badArgs, withSession } from "../../connection/session.ts";
@@ -15,7 +14,7 @@ export async function runCompaction(invocation: Invocation): Promise<void> {
   await withSession(invocation, async ({ connection, deadline }) => {
     await connection.call(
       KVService.compact,
-      { revision: int64Number(revision.value), physical: flags.bool("physical") },
+      { revision: Number(revision.value), physical: flags.bool("physical") },
       deadline,
     );
   });

@@ -6,7 +6,6 @@ import { GrpcError } from "../../../../net/transport/client/grpc-error.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
-import { int64Number } from "../../../flags/go-number.ts";
 import { leaseHex } from "../../../print/go-text.ts";
 import { writeOut } from "../../../print/output.ts";
 import { parseInt64 } from "../../arguments/integers.ts";
@@ -24,7 +23,7 @@ export async function runLeaseGrant(invocation: Invocation): Promise<void> {
   await withSession(
     invocation,
     async ({ connection, deadline, printer }) => {
-      printer.leaseGrant(await connection.call(LeaseService.leaseGrant, { ttl: int64Number(ttl.value) }, deadline));
+      printer.leaseGrant(await connection.call(LeaseService.leaseGrant, { ttl: Number(ttl.value) }, deadline));
     },
     (error) => failed(error, ExitCode.Error, (text) => `failed to grant lease (${text})`),
   );

@@ -16,7 +16,6 @@ import type { Init } from "../../../../proto/message-codec.ts";
 import { Command, type CommandSpec, type Invocation, type ProgramSpec } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { usageText } from "../../../cobra/usage-text.ts";
-import { int64Number } from "../../../flags/go-number.ts";
 import { writeError, writeOut } from "../../../print/output.ts";
 import { argumentText, splitArguments, unquote } from "../../arguments/argument-text.ts";
 import { parseInt64 } from "../../arguments/integers.ts";
@@ -139,13 +138,13 @@ export function parseCompare(line: string): Init<Compare> {
     switch (target) {
       case "ver":
       case "version":
-        return { ...base, target: CompareTarget.VERSION, version: int64Number(number(10)) };
+        return { ...base, target: CompareTarget.VERSION, version: Number(number(10)) };
       case "c":
       case "create":
-        return { ...base, target: CompareTarget.CREATE, createRevision: int64Number(number(10)) };
+        return { ...base, target: CompareTarget.CREATE, createRevision: Number(number(10)) };
       case "m":
       case "mod":
-        return { ...base, target: CompareTarget.MOD, modRevision: int64Number(number(10)) };
+        return { ...base, target: CompareTarget.MOD, modRevision: Number(number(10)) };
       case "val":
       case "value":
         return { ...base, target: CompareTarget.VALUE, value: rawBytes(value) };

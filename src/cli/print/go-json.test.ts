@@ -1,0 +1,12 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { stringifyBigJson } from "../../base/big-json.ts";
+import { StatusResponse } from "../../proto/generated/rpc.ts";
+import { goStruct } from "./go-json.ts";
+
+test("a huge quota is printed with all its digits, and as an int64", () => {
+  for (const quota of [2n ** 62n, 2n ** 63n - 1n]) {
+    const status = StatusResponse.create({ dbSizeQuota: Number(quota) });
+    assert.equal(stringifyBigJson(goStruct(StatusResponse, status)), `{"dbSizeQuota":${quota}}`);
+  }
+});
