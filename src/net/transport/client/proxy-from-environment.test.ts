@@ -32,3 +32,10 @@ test("NO_PROXY and this machine are reached directly", () => {
   assert.ok(!isDirect(list, "port.example", 2380));
   assert.ok(isDirect("a,*", "anything"));
 });
+
+test("a mistyped network in NO_PROXY is passed over", () => {
+  for (const network of ["10.0.0.0/", "10.0.0.0/-1", "10.0.0.0/8.5", "10.0.0.0/33"]) {
+    const proxyFor = proxyFromEnvironment({ HTTPS_PROXY: "proxy:1", NO_PROXY: network })!;
+    assert.notEqual(proxyFor("10.0.0.1", 2379), undefined, network);
+  }
+});

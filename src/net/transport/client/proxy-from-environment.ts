@@ -43,7 +43,7 @@ function exclusions(list: string): (host: string, port: number) => boolean {
   const others: { readonly name: string; readonly port: number | undefined }[] = [];
   for (const entry of list.toLowerCase().split(",")) {
     const text = entry.trim();
-    const [address = "", bits] = text.split("/");
+    const [, address = "", bits] = /^([^/]*)(?:\/(\d+))?$/.exec(text) ?? [];
     const family = isIP(address);
     const bitsMax = family === 4 ? 32 : 128;
     if (family !== 0 && Number(bits ?? bitsMax) <= bitsMax) {
