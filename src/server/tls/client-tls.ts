@@ -2,8 +2,9 @@
  * TLS from the flags --cert, --key, --cacert of etcdctl, and their like of discovery. Source of behaviour: client/v3/config.go (newTLSConfig), client/pkg/transport (TLSInfo).
  */
 import { readFileSync } from "node:fs";
-import type { PeerCertificate } from "node:tls";
+import { createSecureContext, type PeerCertificate, type SecureContext } from "node:tls";
 import type { Clock } from "../../io/clock.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
 import { readErrorText } from "../../io/node/file-error.ts";
 import { alternativeNames, hostMismatch, matchesHost } from "../../net/transport/socket/certificate-names.ts";
 import type { DialTls } from "../../net/transport/socket/second-opinion.ts";
@@ -11,6 +12,7 @@ import { goTrust } from "./go-trust.ts";
 import { keyPairRefusal } from "./key-pair-check.ts";
 import { hasPemBlock, missingBlock, pemCertificates, plainPem } from "./pem-blocks.ts";
 import { systemAuthorities } from "./system-authorities.ts";
+import { FollowedValue } from "./tls-material.ts";
 import { TlsSettingsError } from "./tls-settings.ts";
 
 export interface ClientTlsFlags {
@@ -26,17 +28,33 @@ export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">):
   const { cert, key, cacert, serverName } = flags;
   if ((cert === "") !== (key === ""))
     throw new TlsSettingsError(`KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`);
-  const options: DialTls = {
-    minVersion: "TLSv1.2",
+  const { ca, secondOpinion } =
+    cacert === "" ? { ca: systemAuthorities(), secondOpinion: undefined } : authorities(cacert, clock);
+  // Go reads these two at each handshake: a watch or a mirror outlives the certificate that it began with.
+  const pair = new FollowedValue(
+    [cert, key],
+    () => (cert === "" ? {} : keyPair(cert, key)),
+    "the key pair",
+    SILENT_LOGGER,
+  );
+  let parsed: { readonly own: object; readonly context: SecureContext } | undefined;
+  return {
     rejectUnauthorized: !flags.insecureSkipVerify,
     checkServerIdentity: refuseName,
-    ...(cacert === "" ? { ca: systemAuthorities() } : authorities(cacert, clock)),
-    // Go trusts whatever is in the file, roots or not.
-    allowPartialTrustChain: true,
-    ...(cert === "" ? {} : keyPair(cert, key)),
+    secondOpinion,
     ...(serverName === "" ? {} : { servername: serverName }),
+    // One for all connections: the machine's authorities take tens of milliseconds to parse, and a check has up to a thousand clients.
+    get secureContext() {
+      const own = pair.current();
+      // Go trusts whatever is in the file, roots or not.
+      if (parsed?.own !== own)
+        parsed = {
+          own,
+          context: createSecureContext({ minVersion: "TLSv1.2", ca, allowPartialTrustChain: true, ...own }),
+        };
+      return parsed.context;
+    },
   };
-  return options;
 }
 
 function authorities(path: string, clock: Pick<Clock, "wallNow">): DialTls {

@@ -9,9 +9,10 @@ import { after, test } from "node:test";
 import { connect, createServer } from "node:tls";
 import { CertificateAuthority, type TestCertificate } from "../../../../test/support/certificate-authority.ts";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
+import { commonName } from "../../../codec/subject-name.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
-import { tlsFromFlags } from "./tls-files.ts";
+import { tlsFromFlags, tlsWithoutFlags } from "./tls-files.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "tls-files-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -71,4 +72,44 @@ test("a server on a Unix socket proves the name of the file, without a port, as 
   };
   for (const name of ["etcd.sock", "member:2379", "127.0.0.1:2379"]) await dial(name);
   await assert.rejects(dial("other.sock"), /not other\.sock/);
+});
+
+test("the machine's authorities are read and parsed once for all connections", () => {
+  const { secureContext } = tlsWithoutFlags();
+  assert.notEqual(secureContext, undefined);
+  assert.equal(tlsWithoutFlags().secureContext, secureContext);
+});
+
+test("a renewed certificate is shown at the next connection, as by Go, once its key is there too", async (t) => {
+  const root = new CertificateAuthority("root");
+  const write = (name: string, content: string): string => {
+    writeFileSync(join(folder, name), content);
+    return join(folder, name);
+  };
+  const [old, renewed] = [root.issue({ commonName: "old" }), root.issue({ commonName: "renewed" })];
+  const files = {
+    cert: write("cert.pem", old.cert),
+    key: write("key.pem", old.key),
+    cacert: write("ca.pem", root.cert),
+  };
+  const tls = tlsFromFlags({ ...files, serverName: "", insecureTransport: true, insecureSkipVerify: false });
+  const { cert, key } = root.issue();
+  const shown: (string | undefined)[] = [];
+  const { transport, port } = await echoTransport(
+    {},
+    {
+      material: () => ({ cert, key, ca: root.cert }),
+      requestCert: true,
+      verifyPeer: (chain) => void shown.push(chain && commonName(chain.raw)),
+    },
+  );
+  t.after(() => transport.destroy());
+  const dial = async (): Promise<void> =>
+    (await GrpcChannel.dial({ clock: new NodeClock(), address: { host: "localhost", port }, tls })).close();
+  await dial();
+  write("cert.pem", renewed.cert);
+  await dial();
+  write("key.pem", renewed.key);
+  await dial();
+  assert.deepEqual(shown, ["old", "old", "renewed"]);
 });

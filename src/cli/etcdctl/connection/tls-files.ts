@@ -17,9 +17,12 @@ export function tlsFromFlags(flags: SecureFlags): DialTls {
   }
 }
 
+/** Reading the machine's authorities takes 15 ms. As in Go, a process does it once. */
+let withoutFlags: DialTls | undefined;
+
 /** For an endpoint whose scheme asks for TLS, when no flag does. */
 export function tlsWithoutFlags(): DialTls {
-  return tlsFromFlags({
+  withoutFlags ??= tlsFromFlags({
     cert: "",
     key: "",
     cacert: "",
@@ -27,4 +30,5 @@ export function tlsWithoutFlags(): DialTls {
     insecureTransport: false,
     insecureSkipVerify: false,
   });
+  return withoutFlags;
 }
