@@ -40,7 +40,7 @@ function listener(t: TestContext) {
   const verdict = (issuer: CertificateAuthority): string => {
     const chain = new PeerChain(new X509Certificate(client.cert).raw, () => undefined);
     const { mock } = t.mock.method(chain, "issuers", () => [new X509Certificate(issuer.cert)]);
-    if (tls.verifyPeer!(chain, "127.0.0.1") !== undefined) return "refused";
+    if (tls.verifyPeer!(chain, "127.0.0.1") !== undefined) return mock.callCount() === 0 ? "refused unread" : "refused";
     return mock.callCount() === 0 ? "known" : "read";
   };
   return { verdict, write, clock: outside.clock };
@@ -60,4 +60,15 @@ test("they are read again when the list or the authorities change, or one of the
   assert.deepEqual([middle, middle].map(verdict), ["read", "known"]);
   write("crl", root.revocationList([revoked, middle]));
   assert.equal(verdict(middle), "refused");
+});
+
+test("a client that keeps coming with a revoked issuer is heard again only after a pause, or when the list changes", (t) => {
+  const { verdict, write, clock } = listener(t);
+  const now = t.mock.method(clock, "now", () => 0);
+  const verdicts = [revoked, revoked, revoked, revoked, middle].map(verdict);
+  assert.deepEqual(verdicts, ["refused", "refused", "refused", "refused unread", "refused unread"]);
+  now.mock.mockImplementation(() => 300_000);
+  assert.deepEqual([revoked, revoked].map(verdict), ["refused", "refused unread"]);
+  write("crl", root.revocationList([]));
+  assert.deepEqual([revoked, revoked].map(verdict), ["read", "known"]);
 });
