@@ -93,4 +93,10 @@ for (const [env, expected] of [
     const start = ["grpc-proxy", "start", "--listen-addr=127.0.0.1:0", "--resolver-prefix=p", "--resolver-ttl=60"];
     assert.equal(await believes((url) => [SERVER_PROGRAM, ...start, `--endpoints=${url}`], env), expected);
   });
+
+  test(`the gRPC proxy whose first endpoint is plain ${what} at a later one`, { skip }, async () => {
+    const start = ["grpc-proxy", "start", "--listen-addr=127.0.0.1:0", "--resolver-prefix=p", "--resolver-ttl=60"];
+    const program = (url: string) => [SERVER_PROGRAM, ...start, `--endpoints=http://127.0.0.1:1,${url}`];
+    assert.equal(await believes(program, env), expected);
+  });
 }

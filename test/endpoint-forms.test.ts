@@ -92,14 +92,35 @@ for (const [who, ask] of [
   });
 }
 
-test("discovery goes through HTTPS_PROXY", async (t) => {
+/** What a proxy that HTTPS_PROXY names hears first while `ask` runs. */
+function heardByHttpProxy(t: TestContext, ask: () => Promise<unknown>): Promise<string> {
   const { env } = process;
-  t.after(() => Object.assign(process, { env }));
-  const dial = (port: number) => {
+  return heard(t, LOOPBACK, (port) => {
     process.env = { HTTPS_PROXY: `127.0.0.1:${port}` };
-    return askAsDiscovery("discovery.test:2379", false);
-  };
-  assert.equal(await heard(t, LOOPBACK, dial), "CONNECT");
+    return ask().finally(() => Object.assign(process, { env }));
+  });
+}
+
+/** Rejects unless the page says that all is well. */
+async function askHealth(page: string, endpoints: readonly string[], advertiseClientUrl = ""): Promise<void> {
+  const proxy = await startLocalProxy(endpoints, { advertiseClientUrl });
+  const { ok } = await fetch(`http://127.0.0.1:${proxy.port}${page}`).finally(() => proxy.close());
+  assert.ok(ok);
+}
+
+for (const [who, ask] of [
+  ["discovery", () => askAsDiscovery("discovery.test:2379", false)],
+  ["a call of the gRPC proxy", () => askAsProxy("member.test:2379", false)],
+  ["the gRPC proxy's check of the cluster", () => askHealth("/health", ["member.test:2379"])],
+  ["the gRPC proxy's check of itself", () => askHealth("/proxy/health", ["127.0.0.1:1"], "proxy.test:23790")],
+] as const) {
+  test(`${who} goes through HTTPS_PROXY`, async (t) => {
+    assert.equal(await heardByHttpProxy(t, ask), "CONNECT");
+  });
+}
+
+test("a gRPC proxy whose first endpoint needs no HTTP proxy uses none, as etcd's", async (t) => {
+  assert.equal(await heardByHttpProxy(t, () => askHealth("/health", ["127.0.0.1:1", "0.0.0.0:1"])), "nothing");
 });
 
 test("the gRPC proxy asks a member on unixs:// for its metrics by the name of the socket, as for calls", async (t) => {

@@ -7,12 +7,22 @@ import { reasonOf } from "../base/failure-reason.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { Clock, Timer } from "../io/clock.ts";
 import { type ChannelOptions, GrpcChannel } from "../net/transport/client/grpc-channel.ts";
+import type { ProxyChoice } from "../net/transport/client/proxy-from-environment.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { closedError, EtcdError } from "./errors.ts";
+
+/** What a program takes from the machine that it runs on, and a library does not. */
+export interface MachineSettings {
+  /** For endpoints whose scheme asks for TLS when none is configured. Absent: what Node trusts. */
+  readonly schemeTls?: (() => ConnectionOptions) | undefined;
+  /** Absent: no endpoint is behind an HTTP proxy. */
+  readonly proxyFor?: ProxyChoice | undefined;
+}
 
 export interface PoolOptions {
   readonly clock: Clock;
   readonly tls: ConnectionOptions | undefined;
+  readonly machine?: MachineSettings | undefined;
   readonly dialTimeoutMs: number;
   readonly keepalive: ChannelOptions["keepalive"];
   readonly userAgent: string;
@@ -204,14 +214,16 @@ export class ConnectionPool {
   }
 
   async #open(connection: Connection): Promise<GrpcChannel> {
-    const { clock, tls, dialTimeoutMs, keepalive, userAgent, messageBytesMax } = this.#options;
+    const { clock, tls, machine, dialTimeoutMs, keepalive, userAgent, messageBytesMax } = this.#options;
     const { endpoint } = connection;
+    const { address } = endpoint;
     let channel: GrpcChannel;
     try {
       const dialling = GrpcChannel.startDialling({
         clock,
-        address: endpoint.address,
-        tls: endpoint.tls ? (tls ?? {}) : undefined,
+        address,
+        proxy: "host" in address ? machine?.proxyFor?.(address.host, address.port) : undefined,
+        tls: endpoint.tls ? (tls ?? machine?.schemeTls?.() ?? {}) : undefined,
         userAgent,
         metadata: this.#metadata,
         dialTimeoutMs,

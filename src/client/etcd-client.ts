@@ -17,7 +17,7 @@ import { AuthClient } from "./auth-client.ts";
 import type { CallOptions } from "./call-options.ts";
 import { Caller } from "./caller.ts";
 import { ClusterClient } from "./cluster-client.ts";
-import { ConnectionPool } from "./connection-pool.ts";
+import { ConnectionPool, type MachineSettings } from "./connection-pool.ts";
 import { type Endpoint, parseEndpoint } from "./endpoint.ts";
 import { asEtcdError, type EtcdError } from "./errors.ts";
 import { KeyPrefix } from "./key-range.ts";
@@ -59,6 +59,8 @@ export interface EtcdClientOptions {
   readonly namespace?: string | Uint8Array | undefined;
   /** For tests. */
   readonly clock?: Clock | undefined;
+  /** @internal For the gRPC proxy's own clients. */
+  readonly machine?: MachineSettings | undefined;
   /** Hears of failures of the periodic sync. */
   readonly onSyncError?: ((error: EtcdError) => void) | undefined;
 }
@@ -86,6 +88,7 @@ const OTHER_OPTIONS: Readonly<Record<Exclude<keyof EtcdClientOptions, keyof type
   requireLeader: true,
   namespace: true,
   clock: true,
+  machine: true,
   onSyncError: true,
 };
 
@@ -127,6 +130,7 @@ export class EtcdClient extends KeySpace {
       {
         clock,
         tls: options.tls,
+        machine: options.machine,
         dialTimeoutMs: options.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
         keepalive: { intervalMs, timeoutMs: options.keepaliveTimeoutMs ?? KEEPALIVE_TIMEOUT_MS },
         userAgent: "etcd-ts-client",

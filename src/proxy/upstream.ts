@@ -22,6 +22,7 @@ export interface UpstreamOptions {
   /** As clients write them. */
   readonly endpoints: readonly string[];
   readonly tls: PoolOptions["tls"];
+  readonly machine?: PoolOptions["machine"];
   readonly keepalive: PoolOptions["keepalive"];
   /** Largest request and reply in bytes. */
   readonly sendBytesMax: number;
@@ -52,6 +53,7 @@ export class Upstream {
       {
         clock: options.clock,
         tls: options.tls,
+        machine: options.machine,
         dialTimeoutMs: DIAL_TIMEOUT_MS,
         keepalive: options.keepalive,
         userAgent: "etcd-ts-proxy",

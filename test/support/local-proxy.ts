@@ -18,6 +18,7 @@ export function startLocalProxy(
       concurrentStreamsMax: Number.POSITIVE_INFINITY,
       endpoints,
       clusterTls: undefined,
+      schemeTls: undefined,
       clusterKeepalive: undefined,
       sendBytesMax: 1.5 * 1024 * 1024,
       receiveBytesMax: 2 ** 31 - 1,

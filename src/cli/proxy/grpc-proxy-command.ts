@@ -22,7 +22,7 @@ import { CommandExit } from "../cobra/program.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 import { grpcProxyRefusal } from "./grpc-proxy-checks.ts";
 import { GRPC_PROXY_FLAGS } from "./grpc-proxy-flags.ts";
-import { clusterTls, type OwnTls, ownDialTls, ownListenerTls, ownTlsSettings } from "./grpc-proxy-tls.ts";
+import { clusterTls, type OwnTls, ownDialTls, ownListenerTls, ownTlsSettings, schemeTls } from "./grpc-proxy-tls.ts";
 import { announceReady, type ProxySurroundings } from "./proxy-surroundings.ts";
 import { StartRefusal, startOrExit } from "./start-refusal.ts";
 
@@ -100,6 +100,7 @@ async function serve(flags: FlagSet, surroundings: ProxySurroundings, root: Serv
         concurrentStreamsMax: flags.number("max-concurrent-streams") || Number.POSITIVE_INFINITY,
         advertiseClientUrl,
         ownTls,
+        schemeTls: schemeTls(outside),
         resolverPrefix: flags.text("resolver-prefix"),
         resolverTtlSeconds: flags.number("resolver-ttl"),
         hostName: hostname(),

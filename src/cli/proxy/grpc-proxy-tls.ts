@@ -95,7 +95,17 @@ export function clusterTls(flags: FlagSet, endpoints: readonly string[], outside
     throw new TlsSettingsError(`KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`);
   requireReadable([certFile, keyFile, files.trustedCaFile]);
   if (certFile !== "") requireNoCommonName(certFile);
-  const settings: TlsSettings = {
+  const options = followed(dialTls(clusterSettings(files, skipsVerification), outside));
+  return { options, text: isAsked ? tlsText(files) : undefined };
+}
+
+/** For an address whose scheme asks for TLS when nothing else does: the machine's authorities, which are read when they are first needed. */
+export function schemeTls(outside: TlsOutside): () => ConnectionOptions {
+  return dialTls(clusterSettings(NO_TLS, false), outside);
+}
+
+function clusterSettings(files: TlsConfig, skipsVerification: boolean): TlsSettings {
+  return {
     kind: "client",
     files,
     isSelfSigned: skipsVerification,
@@ -104,7 +114,6 @@ export function clusterTls(flags: FlagSet, endpoints: readonly string[], outside
     maxVersion: undefined,
     serverName: "",
   };
-  return { options: followed(dialTls(settings, outside)), text: isAsked ? tlsText(files) : undefined };
 }
 
 /** The cluster would take the name for a user, and every client of the proxy for that one. */

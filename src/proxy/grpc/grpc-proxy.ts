@@ -8,11 +8,13 @@
  */
 
 import { utf8 } from "../../base/bytes.ts";
-import type { PoolOptions } from "../../client/connection-pool.ts";
+import type { MachineSettings, PoolOptions } from "../../client/connection-pool.ts";
+import { parseEndpoint } from "../../client/endpoint.ts";
 import { EtcdClient, type EtcdClientOptions } from "../../client/etcd-client.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { memoryLimits } from "../../io/node/memory-usage.ts";
+import { proxyFromEnvironment } from "../../net/transport/client/proxy-from-environment.ts";
 import type { GrpcMethod } from "../../net/transport/grpc/server-call.ts";
 import { DEFAULT_KEEPALIVE, type KeepaliveOptions } from "../../net/transport/http2/keepalive.ts";
 import type { ListenAddress } from "../../net/transport/server/incoming-sockets.ts";
@@ -51,6 +53,8 @@ export interface GrpcProxyOptions {
   readonly endpoints: readonly string[];
   /** To the cluster; undefined: no TLS unless a scheme says so. */
   readonly clusterTls: PoolOptions["tls"];
+  /** For the endpoints whose scheme says so then, and likewise for the advertised address. */
+  readonly schemeTls: MachineSettings["schemeTls"];
   readonly clusterKeepalive: PoolOptions["keepalive"];
   readonly sendBytesMax: number;
   readonly receiveBytesMax: number;
@@ -106,6 +110,7 @@ export class GrpcProxy {
       clock,
       logger,
       tls: options.clusterTls,
+      machine: machineSettings(options, options.endpoints[0] ?? ""),
       keepalive: clusterKeepalive(options),
       onEndpoints: (endpoints) => own.cluster.setEndpoints(endpoints),
     });
@@ -118,7 +123,7 @@ export class GrpcProxy {
       counters,
       transport: metrics,
       metricsEndpoint: options.endpoints[Math.floor(clock.now()) % options.endpoints.length] ?? "",
-      tls: options.clusterTls,
+      tls: () => options.clusterTls ?? options.schemeTls?.(),
       enablePprof: options.enablePprof,
       ...own,
     });
@@ -252,6 +257,7 @@ function ownClients(
   const cluster = new EtcdClient({
     endpoints: options.endpoints,
     tls: options.clusterTls,
+    machine: machineSettings(options, options.endpoints[0] ?? ""),
     clock,
     ...ownKeepalive(options),
     ...(options.namespace === "" ? {} : { namespace: options.namespace }),
@@ -262,6 +268,19 @@ function ownClients(
     self:
       advertiseClientUrl === ""
         ? undefined
-        : new EtcdClient({ endpoints: advertiseClientUrl, tls: options.ownTls, clock }),
+        : new EtcdClient({
+            endpoints: advertiseClientUrl,
+            tls: options.ownTls,
+            machine: machineSettings(options, advertiseClientUrl),
+            clock,
+          }),
   };
+}
+
+/** As in etcd, no endpoint is reached through HTTPS_PROXY unless the first is: NO_PROXY need not name the members that a sync finds. */
+function machineSettings({ schemeTls }: GrpcProxyOptions, firstEndpoint: string): MachineSettings {
+  const { address } = parseEndpoint(firstEndpoint.trim(), false);
+  const proxyFor = proxyFromEnvironment(process.env);
+  const isBehindProxy = "host" in address && proxyFor?.(address.host, address.port) !== undefined;
+  return { schemeTls, proxyFor: isBehindProxy ? proxyFor : undefined };
 }

@@ -37,7 +37,7 @@ export interface ProxyHttpOptions {
   /** The member whose metrics are shown: `host:port` or a URL. */
   readonly metricsEndpoint: string;
   /** For https. */
-  readonly tls: DialTls | undefined;
+  readonly tls: () => DialTls | undefined;
   /** A client of the cluster. */
   readonly cluster: EtcdClient;
   /** A client of the address that this proxy advertises; undefined: none. */
@@ -97,12 +97,13 @@ async function ownHealth(client: EtcdClient | undefined, clock: Clock): Promise<
   }
 }
 
-function passMetrics(exchange: HttpExchange, { metricsEndpoint, tls }: ProxyHttpOptions): void {
+function passMetrics(exchange: HttpExchange, { metricsEndpoint, tls: currentTls }: ProxyHttpOptions): void {
   const fail = (): void => httpError(exchange, 500, "Internal server error");
   try {
     // As in etcd, without a scheme the member is asked in the way that the proxy was.
     const { address, tls: isTls } = parseEndpoint(metricsEndpoint, exchange.connection.tls !== undefined);
     const get = isTls ? getHttps : getHttp;
+    const tls = isTls ? currentTls() : undefined;
     const host = serverNameOf(address);
     const options = { ...address, host, path: "/metrics", servername: tlsServerName(host), ...tls, agent: false };
     const request = withHostLookup((byName) => get({ ...options, ...byName }));
