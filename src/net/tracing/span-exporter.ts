@@ -13,6 +13,7 @@ import { Pauses } from "../../io/pauses.ts";
 import type { Random } from "../../io/random.ts";
 import { GrpcChannel } from "../transport/client/grpc-channel.ts";
 import { GrpcError } from "../transport/client/grpc-error.ts";
+import type { ProxyChoice } from "../transport/client/proxy-from-environment.ts";
 import { encodeExport, spanBytesMax } from "./otlp.ts";
 import type { Attributes, Span } from "./span.ts";
 
@@ -55,6 +56,10 @@ export interface SpanExporterOptions {
   readonly logger: Logger;
   /** `host:port`; gRPC's forms `dns:///host:port`, `passthrough:///host:port`, `unix:path` and `unix:///path` too. */
   readonly address: string;
+  /** Absent: the collector is not behind an HTTP proxy. */
+  readonly proxyFor?: ProxyChoice | undefined;
+  /** Sent with each call, names in lowercase: who may send, for example. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
   /** Who sends: the attributes of all spans. */
   readonly resource: Attributes;
   readonly limits?: BatchLimits | undefined;
@@ -65,6 +70,8 @@ export class SpanExporter {
   readonly #random: Random;
   readonly #logger: Logger;
   readonly #address: string;
+  readonly #proxyFor: ProxyChoice | undefined;
+  readonly #headers: SpanExporterOptions["headers"];
   readonly #resource: Attributes;
   readonly #limits: BatchLimits;
   #queue: Span[];
@@ -85,6 +92,8 @@ export class SpanExporter {
     this.#random = options.random;
     this.#logger = options.logger;
     this.#address = options.address;
+    this.#proxyFor = options.proxyFor;
+    this.#headers = options.headers;
     this.#resource = options.resource;
     this.#limits = options.limits ?? DEFAULT_BATCH_LIMITS;
     this.#queue = [];
@@ -188,7 +197,9 @@ export class SpanExporter {
     return GrpcChannel.dial({
       clock: this.#clock,
       address,
+      proxy: "host" in address ? this.#proxyFor?.(address.host, address.port) : undefined,
       authority,
+      metadata: this.#headers,
       userAgent: "OTel-OTLP-Exporter-etcd-ts",
       dialTimeoutMs: Math.max(1, timeoutMs),
     });

@@ -1,11 +1,13 @@
 /**
  * Distributed tracing (flags --enable-distributed-tracing, --distributed-tracing-*): a tracer and the exporter behind it (etcd
- * server/embed/config_tracing.go). As the Go SDK does, the environment adds attributes of the resource and sets the batching.
+ * server/embed/config_tracing.go). As the Go SDK does, the environment adds attributes of the resource, sets the batching, and
+ * names headers and an HTTP proxy.
  */
 
 import type { AttributeValue } from "../../net/tracing/span.ts";
 import { SpanExporter } from "../../net/tracing/span-exporter.ts";
 import { Tracer } from "../../net/tracing/tracer.ts";
+import { proxyFromEnvironment } from "../../net/transport/client/proxy-from-environment.ts";
 import type { TracingConfig } from "../config.ts";
 import type { Outside } from "../member-environment.ts";
 
@@ -18,7 +20,7 @@ export interface Tracing {
 /** Undefined while tracing is off. */
 export function startTracing(
   config: TracingConfig,
-  { clock, random, logger }: Outside,
+  { clock, random, logger }: Pick<Outside, "clock" | "random" | "logger">,
   environment: Readonly<Record<string, string | undefined>>,
 ): Tracing | undefined {
   if (!config.enabled) return undefined;
@@ -29,6 +31,8 @@ export function startTracing(
     random,
     logger,
     address: config.address,
+    proxyFor: proxyFromEnvironment(environment),
+    headers: headersOf(environment["OTEL_EXPORTER_OTLP_TRACES_HEADERS"] || environment["OTEL_EXPORTER_OTLP_HEADERS"]),
     resource: tracingResource(config, environment),
     limits: {
       queueMax,
@@ -57,15 +61,24 @@ function tracingResource(
   { serviceName, instanceId }: Pick<TracingConfig, "serviceName" | "instanceId">,
   environment: Readonly<Record<string, string | undefined>>,
 ): readonly (string | AttributeValue)[] {
-  const attributes = new Map<string, string>();
-  for (const pair of (environment["OTEL_RESOURCE_ATTRIBUTES"] ?? "").split(",")) {
-    const equals = pair.indexOf("=");
-    if (equals < 0) continue;
-    attributes.set(pair.slice(0, equals).trim(), unescaped(pair.slice(equals + 1).trim()));
-  }
+  const attributes = new Map(pairsOf(environment["OTEL_RESOURCE_ATTRIBUTES"]));
   attributes.set("service.name", serviceName);
   if (instanceId !== "") attributes.set("service.instance.id", instanceId);
   return [...attributes].sort(([a], [b]) => (a < b ? -1 : 1)).flat();
+}
+
+/** Without those that HTTP/2 could not carry. */
+function headersOf(list: string | undefined): Record<string, string> {
+  const fit = pairsOf(list).filter(([name, value]) => /^[\w.-]+$/.test(name) && /^[ -~]*$/.test(value));
+  return Object.fromEntries(fit.map(([name, value]) => [name.toLowerCase(), value.trim()]));
+}
+
+/** `name=value,name=value`, the values percent-encoded. */
+function pairsOf(list = ""): [string, string][] {
+  return list.split(",").flatMap((pair) => {
+    const equals = pair.indexOf("=");
+    return equals < 0 ? [] : [[pair.slice(0, equals).trim(), unescaped(pair.slice(equals + 1).trim())]];
+  });
 }
 
 function unescaped(text: string): string {
