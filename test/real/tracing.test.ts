@@ -71,7 +71,7 @@ function unary(path: string, request: Uint8Array, options: CallOptions = {}): St
 
 /**
  * Sends the messages one after the other, each once an answer to the one before is there. Then: cancels; half-closes and waits; half-closes and
- * cancels at the answer.
+ * cancels soon after the answer.
  */
 function stream(path: string, messages: readonly Uint8Array[], ending: "cancel" | "half-close" | "both"): Step["run"] {
   return ({ channel, metadata }) =>
@@ -79,7 +79,9 @@ function stream(path: string, messages: readonly Uint8Array[], ending: "cancel" 
       let sent = 0;
       const next = (): void => {
         if (sent < messages.length) call.send(messages[sent++]!);
-        else if (ending !== "half-close") call.cancel();
+        else if (ending === "cancel") call.cancel();
+        // etcd's Observe begins its watch after the first answer, and has no span for it if the call is over by then.
+        else if (ending === "both") setTimeout(() => call.cancel(), 300);
       };
       const call = channel.open(path, { onMessage: next, onEnd: () => resolve() }, { metadata });
       next();
