@@ -9,6 +9,7 @@ import { handOverLeadership } from "../../src/server/raft/leadership-transfer.ts
 import { probeRead } from "../../src/server/services/health-source.ts";
 import { Wal } from "../../src/storage/wal/wal.ts";
 import { readWal } from "../../src/storage/wal/wal-reader.ts";
+import { FakeCall } from "../support/fake-call.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { runScenario } from "./scenario.ts";
@@ -167,6 +168,34 @@ test("members whose disks are full lose nothing: a leader hands over, a follower
     const request = PutRequest.encode(PutRequest.create({ key: utf8("k"), value: new Uint8Array(1000) }));
     assert.ok(await cluster.runUntil(() => victim.running!.kv.hasRoomForPut(request), 5000), "it takes writes again");
   }
+});
+
+/** A stream at that member whose client insists on a leader, or the text of its refusal. */
+function insisting({ running }: SimulatedNode): FakeCall | string {
+  const call = Object.assign(new FakeCall(), {
+    metadata: (name: string) => (name === "hasleader" ? "true" : undefined),
+  });
+  return running!.gate.admitStream(call)?.message ?? call;
+}
+
+test("a follower that a full disk keeps behind sends away who insists on a leader: its watches would be silent", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  const follower = cluster.nodes.find((node) => node !== leader)!;
+  const { member } = follower.running!;
+  cluster.blameDisk(follower);
+  const stream = insisting(follower) as FakeCall;
+  follower.disk.inject({ operations: ["write"], path: "snap/db", times: 1000, code: "ENOSPC" });
+  await put(cluster, leader, "key", "1");
+  await cluster.run(10_000);
+  assert.deepEqual([member.outOfSpace, stream.error], [true, undefined], "it keeps up so far");
+  follower.disk.inject({ operations: ["write"], path: ".wal", times: 1000, code: "ENOSPC" });
+  await put(cluster, leader, "key", "2");
+  await cluster.run(10_000);
+  assert.ok(member.state.store.revision < leader.running!.member.state.store.revision);
+  assert.deepEqual([stream.error?.message, insisting(follower)], ["etcdserver: no leader", "etcdserver: no leader"]);
+  follower.disk.clearFaults();
+  await cluster.run(10_000);
+  assert.ok(insisting(follower) instanceof FakeCall);
 });
 
 test("members whose database lost a meta page while they were down come back with everything", async () => {

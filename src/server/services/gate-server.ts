@@ -18,12 +18,16 @@ export class GateServer implements CallGate {
   readonly #authenticator: Authenticator;
   readonly #timer: Timer;
   #withoutLeader: number;
+  /** Election timeouts for which a full disk has kept this follower at one committed entry. */
+  #stuckTimeouts: number;
+  /** At the last look. */
+  #appliedIndex: number;
 
   constructor(member: Member, authenticator: Authenticator) {
     this.#member = member;
     this.#authenticator = authenticator;
     this.admission = new CallAdmission({
-      hasLeader: () => member.leader !== NONE,
+      hasLeader: () => member.leader !== NONE && this.#stuckTimeouts < NO_LEADER_TIMEOUTS,
       isLearner: () => member.state.cluster.isLocalMemberLearner,
     });
     this.timing = {
@@ -33,11 +37,25 @@ export class GateServer implements CallGate {
         member.slowRequests.unary(method, request, { response, tookMs, remoteAddress: connection.remoteAddress }),
     };
     this.#withoutLeader = 0;
+    this.#stuckTimeouts = 0;
+    this.#appliedIndex = 0;
     this.#timer = member.clock.setRepeating(member.config.electionTicks * member.config.heartbeatIntervalMs, () => {
       this.#withoutLeader = member.leader === NONE ? this.#withoutLeader + 1 : 0;
+      this.#stuckTimeouts = this.#isStuck() ? this.#stuckTimeouts + 1 : 0;
+      this.#appliedIndex = member.appliedIndex;
       this.admission.sweep();
-      if (this.#withoutLeader >= NO_LEADER_TIMEOUTS) this.admission.failLeaderStreams();
+      if (Math.max(this.#withoutLeader, this.#stuckTimeouts) >= NO_LEADER_TIMEOUTS) this.admission.failLeaderStreams();
     });
+  }
+
+  /**
+   * The others go on without it, and its watches hear as little as without a leader.
+   * DIVERGES: etcd's member has exited by now, and its clients have moved (ADR 0032).
+   */
+  #isStuck(): boolean {
+    const { outOfSpace, isLeader, appliedIndex, node } = this.#member;
+    if (!outOfSpace || isLeader || appliedIndex !== this.#appliedIndex) return false;
+    return appliedIndex < node.basicStatus().hardState.commit;
   }
 
   stop(): void {
