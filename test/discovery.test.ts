@@ -6,9 +6,12 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { type GoUrl, hostUrl } from "../src/base/go-url.ts";
 import { EtcdClient } from "../src/client/index.ts";
+import type { Timer } from "../src/io/clock.ts";
 import { SILENT_LOGGER } from "../src/io/logger.ts";
+import { NodeClock } from "../src/io/node/clock.ts";
 import { DEFAULT_SERVER_CONFIG } from "../src/server/default-config.ts";
 import { planInitialCluster } from "../src/server/discovery/initial-cluster.ts";
+import { joinByDiscovery } from "../src/server/discovery/join-cluster.ts";
 import { NameError, type NameResolver, type SrvTarget } from "../src/server/discovery/name-resolver.ts";
 import {
   memberKey,
@@ -21,6 +24,7 @@ import { startEtcd } from "../src/server/index.ts";
 import { freePort } from "./support/free-port.ts";
 import { LocalCluster } from "./support/local-cluster.ts";
 import { CA_CERTIFICATE, SERVER_CERTIFICATE, SERVER_KEY } from "./support/test-certificates.ts";
+import { until } from "./support/until.ts";
 
 async function discoveryService(t: TestContext, size: string | undefined) {
   const etcd = await startEtcd();
@@ -135,6 +139,37 @@ test("a discovery service with TLS and users is asked as it wants, after an endp
     { message: "failed to join discovery cluster (etcdserver: authentication failed, invalid user ID or password)" },
     "another try would not help",
   );
+});
+
+test("a member does not wait for its peers at an endpoint that has lost its leader", { timeout: 60_000 }, async (t) => {
+  /** Without the first pause before the service is asked again. */
+  class HastyClock extends NodeClock {
+    override setTimer(delayMs: number, callback: () => void): Timer {
+      return super.setTimer(delayMs === 2000 ? 0 : delayMs, callback);
+    }
+  }
+  // Two clusters play the parts of one that is about to be split.
+  const [good, cutOff] = await Promise.all([discoveryService(t, "2"), LocalCluster.start(2, {})]);
+  t.after(() => cutOff.close());
+  const endpoints = [cutOff.members[0]!.clientUrl, good.clientUrl];
+  await using first = new EtcdClient({ endpoints: endpoints[0]! });
+  await using second = new EtcdClient({ endpoints: good.clientUrl });
+  await first.put(sizeKey("token"), "2");
+  for (const id of [1n, 2n]) await second.put(memberKey("token", id), `m${id}=http://127.0.0.1:${id}`);
+  let isWaiting = false;
+  const info = (message: string): void => {
+    isWaiting ||= message.startsWith("waiting for peers");
+  };
+  const logger = { ...SILENT_LOGGER, with: () => ({ ...SILENT_LOGGER, info }) };
+  const config = { ...good.config.discovery, endpoints, dialTimeoutMs: 20_000 };
+  const joined = joinByDiscovery(
+    config,
+    { id: 1n, urls: "m1=http://127.0.0.1:1" },
+    { clock: new HastyClock(), logger },
+  );
+  await until(() => isWaiting);
+  await cutOff.stopMember(1);
+  assert.equal(await joined, "m1=http://127.0.0.1:1,m2=http://127.0.0.1:2");
 });
 
 test("a user's name is no hindrance where a discovery service asks for none", async (t) => {

@@ -7,6 +7,7 @@ import { GrpcCode } from "../../base/grpc-code.ts";
 import type { Clock } from "../../io/clock.ts";
 import { endpointAddress } from "../../net/transport/client/endpoint-address.ts";
 import { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
+import type { CallListener } from "../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
 import { proxyFromEnvironment } from "../../net/transport/client/proxy-from-environment.ts";
 import { clientIntervalMs } from "../../net/transport/http2/keepalive.ts";
@@ -73,7 +74,7 @@ export class DiscoveryService {
     const key = utf8(prefix);
     const ended = new Promise<void>((resolve, reject) => {
       let isDone = false;
-      const call = channel.open(WatchService.watch.path, {
+      const listener: CallListener = {
         onMessage: (bytes) => {
           if (isDone) return;
           const response = WatchResponse.decode(bytes);
@@ -95,7 +96,9 @@ export class DiscoveryService {
           if (!isDone) reject(status.code === GrpcCode.OK ? unavailable("the watch ended") : new GrpcError(status));
           isDone = true;
         },
-      });
+      };
+      // DIVERGES from etcd, which waits at a member that is cut off for as long as that lasts.
+      const call = channel.open(WatchService.watch.path, listener, { metadata: { hasleader: "true" } });
       const createRequest = { key, rangeEnd: prefixRangeEnd(key), startRevision };
       call.send(WatchRequest.encode({ createRequest }));
     });
