@@ -286,9 +286,9 @@ export class ConnectionPool {
     for (const onChannel of waiting) onChannel(channel, undefined);
   }
 
-  /** When all that are being dialled have failed once, all who wait hear of it. */
+  /** When all have failed once, also those that were between two dials, all who wait hear of it. */
   #dialFailed(failure: () => EtcdError): void {
-    if (this.#connections.some(({ dialing, hasFailedInWait }) => dialing !== undefined && !hasFailedInWait)) {
+    if (this.#connections.some(({ hasFailedInWait }) => !hasFailedInWait)) {
       if (this.#waiting.size > 0) this.#dialAll();
       return;
     }

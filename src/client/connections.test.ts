@@ -12,6 +12,7 @@ import { CertificateAuthority } from "../../test/support/certificate-authority.t
 import { CutProxy } from "../../test/support/cut-proxy.ts";
 import { echoTransport } from "../../test/support/echo-transport.ts";
 import { startLocalProxy } from "../../test/support/local-proxy.ts";
+import { until } from "../../test/support/until.ts";
 import { ETCD_ERRORS, etcdError } from "../base/etcd-error.ts";
 import { hostUrl } from "../base/go-url.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
@@ -398,6 +399,37 @@ test("an endpoint that comes back is dialled again while the dial to another one
   await assert.rejects(hasty.get("k"), { kind: "NotConnected" });
   proxy.refuses = false;
   assert.equal((await writing).header.revision, 2);
+});
+
+test("an endpoint that fails at once ends no wait before the others have been tried", async (t) => {
+  /** The pauses between dials end when the test says so. */
+  class SlowClock extends NodeClock {
+    nowMs = 0;
+    override now(): number {
+      return this.nowMs;
+    }
+  }
+  await using etcd = await startEtcd();
+  const proxy = await CutProxy.start(etcd.port);
+  t.after(() => proxy.close());
+  const clock = new SlowClock();
+  const good = `127.0.0.1:${proxy.port}`;
+  await using client = new EtcdClient({ endpoints: good, attemptsMax: 1, clock });
+  proxy.refuses = true;
+  await assert.rejects(client.put("k", "1"), { kind: "NotConnected" });
+  proxy.refuses = false;
+  let hellos = 0;
+  const plain = createServer((socket) => {
+    socket.on("error", () => undefined).on("close", () => hellos++);
+    socket.resume().end("HTTP/1.1 400 Bad Request\r\n\r\n");
+  }).listen(0, "127.0.0.1");
+  await once(plain, "listening");
+  t.after(() => plain.close());
+  client.setEndpoints([good, `127.0.0.1:${(plain.address() as AddressInfo).port}`]);
+  const outcome = client.put("k", "1").then(({ header }) => header.revision, String);
+  await until(() => hellos > 0);
+  clock.nowMs += 1000;
+  assert.equal(await outcome, 2);
 });
 
 test("a closed client waits for no answer, also from an endpoint that is none of its own any more", async () => {
