@@ -155,19 +155,24 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
 
   #askElsewhere(lease: Lease): void {
     if (this.#probe !== undefined) return;
-    const { pool } = this.#caller;
+    const { pool, tokens } = this.#caller;
     let other = pool.readyAfter(this.#probed);
     if (other === undefined || other === this.#channel) other = pool.readyAfter(this.#channel);
     if (other === undefined) return;
     this.#probed = other;
     const [askedAtMs] = lease.askedAtMs;
+    const token = tokens?.token;
     const listener: CallListener = {
       onMessage: () => {
         this.#probe?.cancel();
         if (lease.askedAtMs[0] === askedAtMs) this.#openOn(other);
       },
-      onEnd: () => {
+      onEnd: (status) => {
         this.#probe = undefined;
+        if (tokens === undefined || !isStaleToken(errorOfStatus(status))) return;
+        // A simple token ends at each member that does not see it used. After a failed login the next probe is refused again.
+        tokens.forget(token);
+        tokens.renew(other).catch(() => undefined);
       },
     };
     this.#probe = other.open(LeaseService.leaseKeepAlive.path, listener, {

@@ -17,6 +17,7 @@ import { KeyValue } from "./key-value.ts";
 import { type RangeOptions, rangeRequest } from "./operation.ts";
 import { isWorthAnotherTry } from "./patience.ts";
 import { channelFor, replies, withinTime } from "./reply-stream.ts";
+import { isStaleToken } from "./token-keeper.ts";
 
 export interface EntriesOptions extends Omit<RangeOptions, "sort">, CallOptions {
   /** Keys of a page; default 1000. */
@@ -81,7 +82,9 @@ export async function* rangeEntries(
       }
       // With `serializable` the rest may be asked of a member that has not come as far as the one that began.
       const isBehind = error.kind === "FutureRev" && revision !== (options.revision ?? 0);
-      const isPassing = isBehind || isWorthAnotherTry(error, caller.pool);
+      // A stream stays with its member for new tokens too, and one that is cut off knows none of them.
+      const isUnknownThere = streams && caller.tokens !== undefined && isStaleToken(error);
+      const isPassing = isBehind || isUnknownThere || isWorthAnotherTry(error, caller.pool);
       const again = isPassing && !caller.isClosed && ++attempts < ATTEMPTS_MAX;
       if (!again) throw error;
       if (isOneKey && given > 0) return;

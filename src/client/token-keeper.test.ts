@@ -13,6 +13,7 @@ import { utf8 } from "../base/bytes.ts";
 import { etcdError, textError } from "../base/etcd-error.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import { setCallbacks } from "../base/set-callbacks.ts";
+import { settlement } from "../base/settlement.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../net/transport/client/grpc-error.ts";
@@ -21,6 +22,8 @@ import {
   AuthenticateResponse,
   AuthService,
   KVService,
+  LeaseKeepAliveResponse,
+  LeaseService,
   PutResponse,
   WatchResponse,
   WatchService,
@@ -207,6 +210,65 @@ test("a new token is first shown to the member that gave it, not always to the o
 });
 
 const TOKEN = AuthenticateResponse.encode({ token: "given" });
+
+/** A client of a member that gives tokens and takes them, and of one that hears of no login. */
+async function oneIgnorant(t: TestContext): Promise<EtcdClient> {
+  let refusals = 0;
+  const refuse = (call: ServerCall): void => {
+    refusals++;
+    call.fail(etcdError("InvalidAuthToken"));
+  };
+  let logins = 0;
+  const login = (call: ServerCall): void => call.reply(AuthenticateResponse.encode({ token: `token.${logins++}` }));
+  const endpoints = await Promise.all([
+    played(t, {
+      [AuthService.authenticate.path]: { kind: "unary", handle: login },
+      [KVService.range.path]: { kind: "unary", handle: (call) => call.reply(new Uint8Array(0)) },
+      [KVService.rangeStream.path]: { kind: "stream", open: (call) => call.end() },
+    }),
+    played(t, {
+      [AuthService.authenticate.path]: { kind: "unary", handle: (call) => call.fail(etcdError("Timeout")) },
+      [KVService.range.path]: { kind: "unary", handle: refuse },
+    }),
+  ]);
+  const client = new EtcdClient({ endpoints, auth, retryDelayMs: 1 });
+  t.after(() => client.close());
+  while (refusals === 0) await client.get("a");
+  return client;
+}
+
+test("of many calls at a time none fails because one member knows no token", async (t) => {
+  const client = await oneIgnorant(t);
+  await Promise.all(Array.from({ length: 64 }, () => client.get("a")));
+});
+
+test("entries() leaves a member that knows no token", async (t) => {
+  const client = await oneIgnorant(t);
+  await Promise.all([1, 2].map(() => client.entries({ prefix: "a" }).next()));
+});
+
+test("renewals move from a silent member to one where their token has ended for want of use", async (t) => {
+  let logins = 0;
+  const login = (call: ServerCall): void => call.reply(AuthenticateResponse.encode({ token: `token.${logins++}` }));
+  const asked = settlement<void>();
+  const silent = await played(t, {
+    [AuthService.authenticate.path]: { kind: "unary", handle: (call) => void (logins === 0 && login(call)) },
+    [LeaseService.leaseKeepAlive.path]: { kind: "stream", clientStreams: true, open: () => asked.resolve() },
+  });
+  const renew = (call: ServerCall): void => {
+    if (call.metadata("token") === "token.0") call.fail(etcdError("InvalidAuthToken"));
+    else call.send(LeaseKeepAliveResponse.encode({ id: 1n, ttl: 1 }));
+  };
+  const good = await played(t, {
+    [AuthService.authenticate.path]: { kind: "unary", handle: login },
+    [LeaseService.leaseKeepAlive.path]: { kind: "stream", clientStreams: true, open: renew },
+  });
+  await using client = new EtcdClient({ endpoints: silent, auth });
+  const renewed = once(client.leases.keepAlive(1n, 1), "renewed", { signal: AbortSignal.timeout(20_000) });
+  await asked.promise;
+  client.setEndpoints([silent, good]);
+  await renewed;
+});
 
 test("when authentication was switched off the old token is shown no more: etcd 3.4.23 refuses it", async (t) => {
   let logins = 0;

@@ -21,6 +21,7 @@ export class TokenKeeper {
   readonly #pool: ConnectionPool;
   readonly #credentials: Credentials;
   #token: string | undefined;
+  #issuer: GrpcChannel | undefined;
   #renewing: Promise<void> | undefined;
 
   constructor(pool: ConnectionPool, credentials: Credentials) {
@@ -29,6 +30,7 @@ export class TokenKeeper {
     this.#pool = pool;
     this.#credentials = credentials;
     this.#token = undefined;
+    this.#issuer = undefined;
     this.#renewing = undefined;
   }
 
@@ -41,30 +43,40 @@ export class TokenKeeper {
     return this.#token;
   }
 
+  /** The connection to the member that gave the token, while it is up. Another one may be cut off, and not have heard of the login. */
+  get issuer(): GrpcChannel | undefined {
+    return this.#issuer?.usable === true ? this.#issuer : undefined;
+  }
+
   /** The server does not take it any more. Others may have fetched a new one before the refusal came: that stays. */
   forget(refused: string | undefined): void {
     if (this.#token === refused) this.#token = undefined;
   }
 
-  /** One exchange at a time, however many ask. Rejects with EtcdError. */
-  renew(): Promise<void> {
+  /** One exchange at a time, however many ask. Without `at`, with the next endpoint in turn. Rejects with EtcdError. */
+  renew(at?: GrpcChannel): Promise<void> {
     if (this.#token !== undefined) return Promise.resolve();
-    this.#renewing ??= this.#renew().finally(() => {
+    this.#renewing ??= this.#renew(at).finally(() => {
       this.#renewing = undefined;
     });
     return this.#renewing;
   }
 
-  async #renew(): Promise<void> {
-    const channel = await new Promise<GrpcChannel>((resolve, reject) => {
+  #nextChannel(): Promise<GrpcChannel> {
+    return new Promise((resolve, reject) => {
       this.#pool.whenReady((found, error) => (found === undefined ? reject(error!) : resolve(found)));
     });
+  }
+
+  async #renew(at: GrpcChannel | undefined): Promise<void> {
+    const channel = at ?? (await this.#nextChannel());
     const { username, password } = this.#credentials;
     try {
       const request = AuthenticateRequest.encode({ name: username, password });
       const reply = await channel.unary(AuthService.authenticate.path, request, { timeoutMs: TIMEOUT_MS });
       const { token } = AuthenticateResponse.decode(reply);
       this.#token = token;
+      this.#issuer = channel;
       this.#pool.setMetadata({ token });
       // This member knows the token. Of two endpoints, logins would always go to one, and their calls to the other that has just refused.
       this.#pool.turnTo(channel);

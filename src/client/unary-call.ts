@@ -5,7 +5,7 @@
  * - a write is made again only when the server has certainly not seen it: no connection could be made, the stream was refused, the server
  *   said goodbye before it;
  * - what a learner refuses goes to another endpoint, if there is one;
- * - a token that the server no longer takes is fetched anew, and the call made again;
+ * - a token that the server no longer takes is fetched anew, and the call made again at the member that gave it;
  * - at most 100 attempts, 25 ms apart (a tenth more or less), never beyond the call's timeout.
  */
 import { GrpcCode } from "../base/grpc-code.ts";
@@ -56,6 +56,8 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
   #renewals: number;
   /** That the last attempt was made with. */
   #token: string | undefined;
+  /** Since it was last sent. */
+  #isTokenRefused: boolean;
   #call: GrpcClientCall | undefined;
   #takeBack: (() => void) | undefined;
   #timer: Timer | undefined;
@@ -82,6 +84,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
     this.#attempts = 0;
     this.#renewals = 0;
     this.#token = undefined;
+    this.#isTokenRefused = false;
     this.#call = undefined;
     this.#takeBack = undefined;
     this.#timer = undefined;
@@ -137,7 +140,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
       return;
     }
     this.#attempts++;
-    const channel = this.#pinned ?? this.#caller.pool.ready();
+    const channel = this.#pinned ?? (this.#isTokenRefused ? tokens?.issuer : undefined) ?? this.#caller.pool.ready();
     if (channel !== undefined) {
       this.#send(channel);
       return;
@@ -165,6 +168,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
     this.#reply = undefined;
     this.#replies = 0;
     this.#token = this.#caller.tokens?.token;
+    this.#isTokenRefused = false;
     const call = channel.open(this.#method.path, this, options);
     this.#call = call;
     call.sendLast(this.#request);
@@ -207,6 +211,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
     const { tokens } = caller;
     if (tokens !== undefined && isStaleToken(error) && this.#renewals < RENEWALS_MAX) {
       this.#renewals++;
+      this.#isTokenRefused = true;
       tokens.forget(this.#token);
       this.#attempt();
       return;
