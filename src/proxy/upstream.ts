@@ -1,6 +1,6 @@
 /**
- * The cluster behind the proxy: calls go round its endpoints. A call that certainly did not reach a server, or reached a learner, is made again on another one; any
- * other failure is the client's to judge, with the status that the server gave.
+ * The cluster behind the proxy: calls go round its endpoints. A call that certainly did not reach a server, or reached a learner, is made again on another one, and so is a
+ * range that a member cannot serve now; any other failure is the client's to judge, with the status that the server gave.
  */
 import { GrpcCode } from "../base/grpc-code.ts";
 import { ConnectionPool, type PoolOptions } from "../client/connection-pool.ts";
@@ -11,7 +11,7 @@ import type { Logger } from "../io/logger.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import type { CallListener, GrpcClientCall } from "../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../net/transport/client/grpc-error.ts";
-import { ClusterService } from "../proto/generated/rpc.ts";
+import { ClusterService, KVService } from "../proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../proto/message-codec.ts";
 import { type CallScope, ownScope } from "./call-scope.ts";
 import { dialErrorText } from "./dial-error-text.ts";
@@ -89,14 +89,17 @@ export class Upstream {
       try {
         return await unaryOn(channel, path, request, scope, this.clock);
       } catch (error) {
-        if (!(error instanceof GrpcError) || !this.goesToNext(error, attempt, scope)) throw error;
+        if (!(error instanceof GrpcError) || !this.goesToNext(path, error, attempt, scope)) throw error;
       }
     }
   }
 
   /** Whether a call that failed so is made again. Attempts count from 1. */
-  goesToNext(error: GrpcError, attempt: number, scope: CallScope): boolean {
-    if (attempt > this.#pool.endpoints.length || scope.cancelled) return false;
+  goesToNext(path: string, error: GrpcError, attempt: number, scope: CallScope): boolean {
+    const { length } = this.#pool.endpoints;
+    if (attempt > length || scope.cancelled) return false;
+    // DIVERGES from etcd, where a member that stops or is cut off fails its share of the reads (ADR 0040).
+    if (path === KVService.range.path && error.code === GrpcCode.Unavailable && attempt < length) return true;
     return error.unprocessed || this.hasOtherFor(errorOfText(error.details));
   }
 

@@ -73,7 +73,7 @@ async function pass(
     onEnd(status) {
       call.onDrain = undefined;
       if (status.code === 0) call.end();
-      else if (hasBegun || !upstream.goesToNext(new GrpcError(status), attempt, scope)) call.fail(status);
+      else if (hasBegun || !upstream.goesToNext(path, new GrpcError(status), attempt, scope)) call.fail(status);
       else void pass(upstream, path, request, call, scope, attempt + 1);
     },
   };

@@ -55,8 +55,6 @@ const KEY_BYTES_MAX = 256 * 1024;
 const WAITING_REQUEST_BYTES = 768;
 /** Between two attempts to ask a cluster that is away. */
 const RETRY_MS = 100;
-/** Before the client is told that there is no leader. Calls go round the endpoints: one member that is cut off refuses some of every client's. */
-const NO_LEADER_REFUSALS_MAX = 20;
 const NO_HEADER: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
 
 export function watchProxy(options: WatchProxyOptions): Map<string, GrpcMethod> {
@@ -212,7 +210,6 @@ class WatchProxyStream implements ClientStream {
       countOnly: true,
       limit: 1,
     });
-    let noLeaderRefusals = 0;
     while (!this.#closed) {
       try {
         await this.#kv.range(request, this.#scope);
@@ -223,8 +220,8 @@ class WatchProxyStream implements ClientStream {
         if (code !== GrpcCode.Unavailable)
           return isKnown ? message : `rpc error: code = ${GRPC_CODE_NAMES[code]} desc = ${message}`;
         if (!this.#scope.requireLeader || message !== ETCD_ERRORS.NoLeader.message) await sleep(this.#clock, RETRY_MS);
-        // The client wants to hear of this one: it looks for another way to the cluster.
-        else if (++noLeaderRefusals === NO_LEADER_REFUSALS_MAX) this.fail({ code, message });
+        // The read has been at every endpoint. The client wants to hear of this one: it looks for another way to the cluster.
+        else this.fail({ code, message });
       }
     }
     return undefined;
