@@ -18,8 +18,12 @@ function asVoter(call: ServerCall): void {
   call.end();
 }
 
-/** What the clients of four streams hear, one after the other, through a proxy in front of such members. */
-async function heardFrom(t: TestContext, members: readonly ((call: ServerCall) => void)[]): Promise<Set<string>> {
+/** What the clients of four rounds of streams hear, through a proxy in front of such members. */
+async function heardFrom(
+  t: TestContext,
+  members: readonly ((call: ServerCall) => void)[],
+  streamsAtOnce = 1,
+): Promise<Set<string>> {
   const endpoints: string[] = [];
   for (const open of members) {
     const member = await echoTransport({ router: new Map<string, GrpcMethod>([[path, { kind: "stream", open }]]) });
@@ -29,14 +33,15 @@ async function heardFrom(t: TestContext, members: readonly ((call: ServerCall) =
   const proxy = await startLocalProxy(endpoints);
   const channel = await GrpcChannel.dial({ clock: new NodeClock(), address: { host: "127.0.0.1", port: proxy.port } });
   const heard = new Set<string>();
-  for (let i = 0; i < 4; i++) {
+  const hear = async (): Promise<void> => {
     let messages = 0;
     const end = await new Promise<string>((resolve) => {
       const call = channel.open(path, { onMessage: () => messages++, onEnd: ({ message }) => resolve(message) });
       call.sendLast(new Uint8Array(0));
     });
     heard.add(`${messages} ${end || "OK"}`);
-  }
+  };
+  for (let i = 0; i < 4; i++) await Promise.all(Array.from({ length: streamsAtOnce }, hear));
   channel.close();
   await proxy.close();
   return heard;
@@ -44,6 +49,10 @@ async function heardFrom(t: TestContext, members: readonly ((call: ServerCall) =
 
 test("a stream that a learner refuses goes to another endpoint", async (t) => {
   assert.deepEqual(await heardFrom(t, [asLearner, asVoter]), new Set(["1 OK"]));
+});
+
+test("each of many streams at a time comes to the one endpoint that is no learner", async (t) => {
+  assert.deepEqual(await heardFrom(t, [asVoter, asLearner, asLearner], 64), new Set(["1 OK"]));
 });
 
 test("the refusal is passed on where there are only learners", async (t) => {
