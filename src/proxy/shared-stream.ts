@@ -27,6 +27,8 @@ export interface StreamOptions {
   /** The pause before it is opened again begins with the first and doubles up to the second, until a message comes. */
   readonly retryMinMs: number;
   readonly retryMaxMs: number;
+  /** Also if its clients require no leader, it stays at a member without one only when each endpoint has said that it has none. */
+  readonly prefersLeader?: boolean;
 }
 
 type StreamUpstream = Pick<Upstream, "clock" | "endpoints" | "open" | "hasOtherFor">;
@@ -112,7 +114,7 @@ export class SharedStream {
         if (isCurrent()) this.#onEnd(status);
       },
     };
-    this.#upstream.open(this.#options.path, listener, this.#options.scope).then(
+    this.#upstream.open(this.#options.path, listener, this.#options.scope, this.#metadata).then(
       (call) => {
         this.#opening = false;
         if (this.#closed) {
@@ -132,14 +134,21 @@ export class SharedStream {
     );
   }
 
+  get #metadata(): CallScope["metadata"] {
+    const { scope, prefersLeader } = this.#options;
+    if (prefersLeader !== true) return scope.metadata;
+    const { length } = this.#upstream.endpoints;
+    return length > 1 && this.#noLeaderRefusals < length ? { ...scope.metadata, hasleader: "true" } : scope.metadata;
+  }
+
   #onEnd(status: CallStatus): void {
     this.#call = undefined;
     const { scope, retryMaxMs } = this.#options;
     const error = errorOfStatus(status);
     const isPassing = status.code === GrpcCode.Unavailable || status.code === GrpcCode.Internal || status.unprocessed;
     const comesBack = isPassing || this.#upstream.hasOtherFor(error);
-    const isLeaderless = scope.requireLeader && error.kind === "NoLeader";
-    if (!comesBack || (isLeaderless && ++this.#noLeaderRefusals >= this.#upstream.endpoints.length)) {
+    const isLeaderless = error.kind === "NoLeader" && ++this.#noLeaderRefusals >= this.#upstream.endpoints.length;
+    if (!comesBack || (isLeaderless && scope.requireLeader)) {
       this.#closed = true;
       this.#owner.onRefused(status);
       return;

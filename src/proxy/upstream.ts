@@ -118,10 +118,15 @@ export class Upstream {
   }
 
   /** Opens a stream. Rejects with GrpcError when no endpoint can be reached or the client has gone. */
-  async open(path: string, listener: CallListener, scope: CallScope): Promise<GrpcClientCall> {
+  async open(
+    path: string,
+    listener: CallListener,
+    scope: CallScope,
+    metadata: CallScope["metadata"] = scope.metadata,
+  ): Promise<GrpcClientCall> {
     const channel = await this.#channel(scope);
     scope.lastChannel = channel;
-    return channel.open(path, listener, { metadata: scope.metadata, timeoutMs: scope.timeLeftMs(this.clock) });
+    return channel.open(path, listener, { metadata, timeoutMs: scope.timeLeftMs(this.clock) });
   }
 
   /** A connection that is up; the scope's last one only when no other is. */

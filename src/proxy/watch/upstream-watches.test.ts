@@ -39,7 +39,7 @@ class Server {
       this.#listener = listener;
       return Promise.resolve({ finished: false, send, cancel: () => undefined } as unknown as GrpcClientCall);
     };
-    this.watches = new UpstreamWatches({ clock: this.#clock, open } as unknown as Upstream);
+    this.watches = new UpstreamWatches({ clock: this.#clock, endpoints: ["a"], open } as unknown as Upstream);
   }
 
   /** Confirms what has been asked for; refuses the keys named. */

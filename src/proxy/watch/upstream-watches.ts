@@ -78,7 +78,8 @@ class WatchLink implements StreamOwner {
     const { path } = WatchService.watch;
     this.#stream = new SharedStream(
       upstream,
-      { path, scope, retryMinMs: RETRY_MIN_MS, retryMaxMs: RETRY_MAX_MS },
+      // DIVERGES from etcd: a member that is cut off would silence all watches here, and all that join them later (ADR 0040).
+      { path, scope, retryMinMs: RETRY_MIN_MS, retryMaxMs: RETRY_MAX_MS, prefersLeader: true },
       this,
     );
     this.#onUnused = onUnused;
