@@ -14,8 +14,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { type ChannelCredentials, Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
+import { SignJWT } from "jose";
 import { utf8 } from "../src/base/bytes.ts";
 import { hostUrl } from "../src/base/go-url.ts";
+import { EtcdClient } from "../src/client/index.ts";
+import { FrameType, Http2ErrorCode } from "../src/codec/http2/frame.ts";
 import type { LogFields, Logger } from "../src/io/logger.ts";
 import { PermissionType } from "../src/proto/generated/auth.ts";
 import { LockRequest, LockResponse, UnlockRequest } from "../src/proto/generated/lock.ts";
@@ -24,6 +27,8 @@ import type { ServerConfig } from "../src/server/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../src/server/default-config.ts";
 import { type Etcd, startEtcd } from "../src/server/index.ts";
 import { CertificateAuthority, type TestCertificate } from "./support/certificate-authority.ts";
+import { frame, RawHttp2 } from "./support/raw-http2.ts";
+import { until } from "./support/until.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "security-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -156,6 +161,12 @@ test("a watch needs read on all of its range, and ends when that is taken away",
   const put = (key: string) => root.call(`${KV}Put`, rpc.PutRequest.encode(rpc.PutRequest.create({ key: utf8(key) })));
   await put("a1");
   assert.equal((await next()).events.length, 1);
+  // The first key of the range stays permitted: that is not enough.
+  const first = rpc.AuthRoleGrantPermissionRequest.create({
+    name: "alice",
+    perm: { permType: PermissionType.READ, key: utf8("a"), rangeEnd: utf8("") },
+  });
+  await root.call(`${AUTH}RoleGrantPermission`, rpc.AuthRoleGrantPermissionRequest.encode(first));
   const revoke = rpc.AuthRoleRevokePermissionRequest.create({ role: "alice", key: utf8("a"), rangeEnd: utf8("b") });
   await root.call(`${AUTH}RoleRevokePermission`, rpc.AuthRoleRevokePermissionRequest.encode(revoke));
   await put("a2");
@@ -164,6 +175,37 @@ test("a watch needs read on all of its range, and ends when that is taken away",
   assert.ok(last.canceled);
   stream.cancel();
   for (const caller of [anonymous, alice, root]) caller.client.close();
+});
+
+test("a watch without an end is cancelled as soon as its last keys are taken away, though nothing is written", async () => {
+  await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
+  await addUsers(etcd);
+  const as = (username: string) =>
+    new EtcdClient({ endpoints: etcd.clientUrl, auth: { username, password: `${username} secret` } });
+  await using root = as("root");
+  await using alice = as("alice");
+  await root.auth.grantPermission("alice", "read", { from: "x" });
+  await root.auth.grantPermission("alice", "read", { from: "w", to: Uint8Array.of(0xff, 0xff) });
+  const watcher = alice.watch({ from: "x" });
+  await watcher.established;
+  await root.auth.revokePermission("alice", { from: "x" });
+  await assert.rejects(watcher.next(), /permission denied/);
+});
+
+test("nothing is read for a signed token of a revision that the member has not reached: its rights are not known", async () => {
+  const key = "a shared key of enough bytes for HS256";
+  await using etcd = await startEtcd({
+    config: { bcryptCost: 4, authToken: `jwt,sign-method=HS256,priv-key=${write(key)}` },
+  });
+  await addUsers(etcd);
+  const token = await new SignJWT({ username: "alice", revision: 1000 })
+    .setProtectedHeader({ alg: "HS256" })
+    .sign(utf8(key));
+  const alice = new Caller(etcd, undefined, { token });
+  const txn = rpc.TxnRequest.encode({ success: [{ requestRange: { key: utf8("a1") } }] });
+  const outcomes = [await alice.get("a1"), await alice.outcome(`${KV}Txn`, txn)];
+  alice.client.close();
+  for (const outcome of outcomes) assert.match(outcome, /revision of auth store is old/);
 });
 
 test("a watch and a place in the line for a lock outlast changes of users that do not concern them", async () => {
@@ -293,4 +335,22 @@ test("passwords, their hashes and tokens are in no log line and no refusal, at a
     [],
     "no bcrypt hash",
   );
+});
+
+test("the limits that an operator sets for streams, requests and silence reach the clients' port", async () => {
+  const config = {
+    maxConcurrentStreams: 1,
+    maxRequestBytes: 1000,
+    grpcKeepaliveIntervalMs: 1000,
+    grpcKeepaliveTimeoutMs: 1,
+  };
+  await using etcd = await startEtcd({ config });
+  const raw = await RawHttp2.connect(etcd.port);
+  raw.acknowledges = false;
+  const announcesOneMebibyte = frame(FrameType.Data, 0, 1, Uint8Array.of(0, 0, 0x10, 0, 0));
+  raw.send(raw.callHeaders(1, `${KV}Put`), raw.callHeaders(3, `${KV}Put`), announcesOneMebibyte);
+  assert.equal(await raw.resetCode(3), Http2ErrorCode.RefusedStream);
+  const refusal = await raw.next(({ type }) => type === FrameType.Headers);
+  assert.match(raw.fields(refusal).join(), /larger than max \(1048576 vs\. 525288\)/);
+  await until(() => raw.isClosed, "the silent client is dropped");
 });

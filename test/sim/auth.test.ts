@@ -154,6 +154,8 @@ test("who waits in line for a lock reads on while users and roles change", async
     cluster.await(local.range(RangeRequest.create({ key: utf8("key") }), identity), 5000, "a read");
   await range(local.lasting(caller));
   await assert.rejects(range(caller), /revision of auth store is old/);
+  const watched = { key: utf8("key"), rangeEnd: utf8(""), startRevision: 0 };
+  assert.throws(() => local.watch(watched, undefined), /user name is empty/);
 });
 
 test("a watch gets nothing that was written after its permission was revoked, though both are applied in one turn", async () => {

@@ -213,3 +213,10 @@ test("of a lease whose keys a user may write only those are looked at that came 
   store.revokePermission("r", utf8("k"), utf8("l"));
   looksOf(foo(), "PermissionDenied");
 });
+
+test("that one user may write the keys of a lease says nothing about the next", () => {
+  store.addUser(AuthUserAddRequest.create({ name: "bar", options: { noPassword: true } }));
+  const keys = leaseKeys("rw");
+  const refusal = (username: string) => refuseLeaseWrite(store, { username, revision: store.revision }, () => keys, 1n);
+  assert.deepEqual(["foo", "bar", "foo"].map(refusal), [undefined, "PermissionDenied", undefined]);
+});

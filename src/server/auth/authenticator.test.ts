@@ -74,6 +74,7 @@ let logged: string[];
 let index: number;
 let proposed: string[];
 let beforeApply: () => void;
+let catchUp: () => void;
 
 function newAuthenticator(clientCertAuth: boolean): Authenticator {
   const note = (message: string, fields?: LogFields) => {
@@ -83,7 +84,7 @@ function newAuthenticator(clientCertAuth: boolean): Authenticator {
   const passwords = new PasswordHasher({ bcrypt, random, logger, cost: 4, active: 1, waiting: 3 });
   store = new AuthStore(new MemoryBackend(), tokenKeeper(tokens, passwords));
   const server: LoginServer = {
-    linearizableRead: async () => undefined,
+    linearizableRead: async () => catchUp(),
     async propose(field, body) {
       proposed.push(utf8Text(body));
       beforeApply();
@@ -100,6 +101,7 @@ beforeEach(() => {
   proposed = [];
   index = 10;
   beforeApply = () => undefined;
+  catchUp = () => undefined;
   authenticator = newAuthenticator(false);
   for (const name of ["root", "alice"]) {
     store.addUser(AuthUserAddRequest.create({ name, hashedPassword: base64(utf8("hashed right")) }));
@@ -191,6 +193,13 @@ test("a login is repeated when users or roles changed while it went through the 
   assert.equal(proposed.length, 3);
 });
 
+test("a member that lags catches up before it judges a password", async () => {
+  catchUp = () => {
+    store.addUser(AuthUserAddRequest.create({ name: "new", hashedPassword: base64(utf8("hashed right")) }));
+  };
+  assert.equal(tokens.users.get(await authenticator.login("new", "right")), "new");
+});
+
 test("a login whose user is deleted on the way is refused", async () => {
   beforeApply = () => {
     store.deleteUser("alice");
@@ -273,6 +282,7 @@ test("new passwords beyond 72 bytes are refused as Go's bcrypt does, a wrong cos
   assert.equal(passwords.cost, 10);
   assert.equal(logged.length, 1);
   await assert.rejects(passwords.hash("\u00e9".repeat(37)), /^EtcdError: bcrypt: password length exceeds 72 bytes$/);
+  assert.equal(new PasswordHasher({ bcrypt, random, logger: silent(), cost: 32 }).cost, 10);
 });
 
 function silent(): Logger {

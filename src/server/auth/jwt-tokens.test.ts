@@ -154,6 +154,12 @@ test("tokens of another key, another method or without claims are refused", asyn
   }
 });
 
+test("a token of the right key is refused if it chose a method of its own", async () => {
+  const tokens = await provider("jwt,sign-method=PS512,priv-key=rsa.key");
+  const other = await provider("jwt,sign-method=RS256,priv-key=rsa.key");
+  assert.equal(await identify(tokens, await other.issue("", "root", 1)), undefined);
+});
+
 test("wrong options stop the server with etcd's texts", async () => {
   const cases: [string, string][] = [
     ["jwt", "auth: invalid auth options"],

@@ -3,16 +3,18 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { settlement } from "../../base/settlement.ts";
 import { crc32c } from "../../codec/crc32c.ts";
+import { AuthStore } from "../../core/auth/auth-store.ts";
 import { decodeLeaseKeys } from "../../core/lease/lease-time.ts";
 import { Lessor } from "../../core/lease/lessor.ts";
 import { liveInRange } from "../../core/mvcc/live-entries.ts";
 import { StagedWrite } from "../../core/mvcc/staged-write.ts";
 import { Store } from "../../core/mvcc/store.ts";
 import { NodeClock } from "../../io/node/clock.ts";
-import { LeaseLeasesResponse } from "../../proto/generated/rpc.ts";
+import { AuthUserAddRequest, LeaseLeasesResponse } from "../../proto/generated/rpc.ts";
 import type { Member } from "../member.ts";
 import { NO_PEER_REQUESTS } from "../peer-transport.ts";
 import { MemberLeaseServer } from "./lease-server.ts";
@@ -159,4 +161,58 @@ test("it does not ask for callers that have left while they waited", async () =>
   answering.resolve();
   await Promise.all([assert.rejects(answers, { kind: "Canceled" }), pass(50)]);
   assert.equal(asked.length, 16);
+});
+
+/** A follower with authentication on. Lease 7 has a key that "guest" may not touch. */
+function guardedFollower(requests: Partial<typeof NO_PEER_REQUESTS>) {
+  const auth = new AuthStore(new MemoryBackend(), new MapTokenKeeper());
+  for (const name of ["root", "guest"])
+    auth.addUser(AuthUserAddRequest.create({ name, options: { noPassword: true } }));
+  auth.grantRole("root", "root");
+  auth.enable();
+  const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 1 });
+  lessor.grant(7n, 60, 0);
+  lessor.attach(7n, "secret");
+  const member = {
+    clock: new NodeClock(),
+    config: { electionTicks: 10, heartbeatIntervalMs: 100, keysPerStep: 500 },
+    leader: 2n,
+    onLeaderChange: new Set(),
+    state: { auth, lessor, cluster: { member: (id: bigint) => ({ id, peerURLs: ["http://leader:2380"] }) } },
+  };
+  const server = new MemberLeaseServer(member as unknown as Member, { ...NO_PEER_REQUESTS, ...requests });
+  return { auth, lessor, server, user: (username: string) => ({ username, revision: auth.revision }) };
+}
+
+test("a follower checks who renews a lease: its leader does not hear who that is", async () => {
+  const { server, user } = guardedFollower({
+    renewLease: async () => 60,
+    renewLeases: async (_urls, ids) => ids.map(() => 60),
+  });
+  await assert.rejects(server.renew(7n, undefined), { kind: "UserEmpty" });
+  await assert.rejects(server.renew(7n, user("guest")), { kind: "PermissionDenied" });
+  assert.equal(await server.renew(7n, user("root")), 60);
+});
+
+test("the leader is not asked for the keys of a lease by who may not read them", async (t) => {
+  const leaseTimeToLive = t.mock.fn(async () => ({ id: 7n, ttl: 1, grantedTTL: 2, keys: EMPTY_BYTES }));
+  const { server, user } = guardedFollower({ leaseTimeToLive });
+  await assert.rejects(server.leaseTimeToLive({ id: 7n, keys: true }, user("guest")), { kind: "PermissionDenied" });
+  assert.equal(leaseTimeToLive.mock.callCount(), 0);
+});
+
+test("leases and their keys are not told if users or roles changed while they were gathered", async (t) => {
+  const { auth, lessor, server, user } = guardedFollower({
+    async leaseTimeToLive() {
+      auth.addRole("one");
+      return { id: 7n, ttl: 1, grantedTTL: 2, keys: EMPTY_BYTES };
+    },
+  });
+  await assert.rejects(server.leaseTimeToLive({ id: 7n, keys: true }, user("root")), { kind: "AuthOldRevision" });
+  const list = lessor.list.bind(lessor);
+  t.mock.method(lessor, "list", (perSlice: number) => {
+    auth.addRole("another");
+    return list(perSlice);
+  });
+  await assert.rejects(server.leaseLeases(user("root")), { kind: "AuthOldRevision" });
 });
