@@ -33,6 +33,7 @@ import { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import { Transport } from "../../net/transport/server/transport.ts";
 import { DEFAULT_SERVER_CONFIG } from "../default-config.ts";
 import { listenAll } from "../listeners.ts";
+import { newEcKey } from "./ec-key.ts";
 import { goTrust } from "./go-trust.ts";
 import { refuseNames } from "./peer-names.ts";
 import { prepareTls, type ServerTls } from "./server-tls.ts";
@@ -245,6 +246,7 @@ const REFUSED: Readonly<Record<string, readonly OddCertificate[]>> = {
   "not yet valid": [leaf(root, { days: [1, 9] })],
   "SHA-1": [leaf(root, { digest: "sha1" })],
   "a weak key": [leaf(root, { privateKey: weakKey })],
+  "a curve that Go does not know": [leaf(root, { privateKey: newEcKey("secp256k1") })],
   "another purpose": [leaf(root, { extensions: [extendedKeyUsage("server", "mail")] })],
   "no purpose at all": [leaf(root, { extensions: [extendedKeyUsage()] })],
   "an unknown critical extension": [leaf(root, { extensions: [UNKNOWN_CRITICAL] })],
@@ -267,6 +269,21 @@ test("no second opinion is in favour of what Go refuses, or of what is not under
     Object.keys(REFUSED).filter((what) => isTrusted(REFUSED[what]!)),
     [],
   );
+});
+
+test("what is in the CA file vouches only if it is an authority with a strong key, and as far down as it may", () => {
+  const trusts = (top: OddCertificate, links: number): boolean => {
+    const chain: OddCertificate[] = [];
+    for (let i = 0; i < links; i++) chain.unshift(authority(`link ${i}`, { issuer: chain[0] ?? top }));
+    return goTrust([top.cert], "client", clock)(offered([leaf(chain[0] ?? top), ...chain]));
+  };
+  const short = new OddCertificate("top", { extensions: [basicConstraints(true, 1)] });
+  assert.deepEqual(
+    [0, 1, 2].map((links) => trusts(short, links)),
+    [true, true, false],
+  );
+  assert.equal(trusts(new OddCertificate("top", { extensions: [basicConstraints(false)] }), 0), false);
+  assert.equal(trusts(authority("top", { privateKey: newEcKey("secp256k1") }), 0), false);
 });
 
 test("a certificate with any bit changed is refused, and nothing is thrown", () => {

@@ -37,9 +37,11 @@ function listener(t: TestContext) {
   const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
   const tls = listenerTls(tlsSettings({ ...DEFAULT_SERVER_CONFIG, clientTls }, "client", outside), outside, false)!;
   /** What becomes of the client when it comes with this issuer. */
-  const verdict = (issuer: CertificateAuthority): string => {
+  const verdict = (issuer: CertificateAuthority | undefined): string => {
     const chain = new PeerChain(new X509Certificate(client.cert).raw, () => undefined);
-    const { mock } = t.mock.method(chain, "issuers", () => [new X509Certificate(issuer.cert)]);
+    const { mock } = t.mock.method(chain, "issuers", () =>
+      issuer === undefined ? [] : [new X509Certificate(issuer.cert)],
+    );
     if (tls.verifyPeer!(chain, "127.0.0.1") !== undefined) return mock.callCount() === 0 ? "refused unread" : "refused";
     return mock.callCount() === 0 ? "known" : "read";
   };
@@ -49,6 +51,10 @@ function listener(t: TestContext) {
 test("the issuers of a certificate are read until none of them is revoked, and then no more", (t) => {
   const { verdict } = listener(t);
   assert.deepEqual([revoked, revoked, middle, middle].map(verdict), ["refused", "refused", "read", "known"]);
+});
+
+test("a certificate that came alone is not spared the look at issuers that it brings later", (t) => {
+  assert.deepEqual([undefined, revoked].map(listener(t).verdict), ["read", "refused"]);
 });
 
 test("they are read again when the list or the authorities change, or one of them expires", (t) => {

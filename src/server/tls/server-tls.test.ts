@@ -18,10 +18,12 @@ import { commonName } from "../../codec/subject-name.ts";
 import type { LogFields, Logger } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeRandom } from "../../io/node/random.ts";
+import { NodeDialer } from "../../net/peer/node-dialer.ts";
 import { Transport } from "../../net/transport/server/transport.ts";
 import type { ServerConfig, TlsConfig } from "../config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../default-config.ts";
 import { listenAll } from "../listeners.ts";
+import { type ClientTlsFlags, clientTls } from "./client-tls.ts";
 import { newEcKey } from "./ec-key.ts";
 import { refuseAddress, refuseNames } from "./peer-names.ts";
 import { prepareTls, type ServerTls } from "./server-tls.ts";
@@ -292,6 +294,8 @@ test("an address is looked up among the names of a certificate, backwards and fo
   assert.equal(await refuseAddress(of("10.0.0.9", "b.example"), "10.0.0.2", dns), undefined);
   assert.equal(await refuseAddress(of("10.0.0.9"), "10.0.0.9", dns), undefined);
   assert.equal(await refuseAddress(of(), "10.0.0.3", dns), undefined, "a certificate without names passes");
+  for (const near of ["*.od.example", "*.pod", "pod.example"])
+    assert.match((await refuseAddress(of(near), "10.0.0.1", dns)) ?? "passed", /does not match/, near);
   assert.equal(
     await refuseAddress(of("b.example", "*.pod.example"), "10.0.0.3", dns),
     'tls: "10.0.0.3" does not match any of DNSNames ["b.example" "*.pod.example"] (no such host)',
@@ -369,12 +373,43 @@ test("dialed peers must prove the dialed name, with a certificate of the CA that
     await dial({ ...tls.dialPeers(), servername: "else.where" }),
     /^x509: certificate is valid for localhost/,
   );
+  const allowing = (name: string) => prepareTls(configOf({ ...SERVER_FILES, allowedCNs: [name] }), outside).dialPeers();
+  assert.equal(await dial(allowing("server")), "connected");
+  assert.equal(await dial(allowing("another")), "client certificate authentication failed");
   writeFileSync(crlFile, authority.revocationList([server]));
   assert.match(await dial(tls.dialPeers()), /revoked/);
   const other = prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: write(stranger.cert) }), outside);
   assert.match(await dial(other.dialPeers()), /unable to|self-signed/);
   const auto = configOf({ autoTls: true }, { dataDir: join(folder, "auto") });
   assert.equal(prepareTls(auto, outside).dialPeers().rejectUnauthorized, false);
+});
+
+test("a dialed peer's certificate must be meant for servers", async () => {
+  const forClients = authority.issue({ serverAuth: false });
+  const port = await serve(
+    prepareTls(configOf({ certFile: write(forClients.cert), keyFile: write(forClients.key) }), outside),
+  );
+  const dialer = new NodeDialer({
+    clock: outside.clock,
+    dialTimeoutMs: 60_000,
+    tls: prepareTls(configOf(SERVER_FILES), outside).dialPeers,
+  });
+  const { response } = dialer.dial({ method: "GET", url: `https://127.0.0.1:${port}/`, headers: {}, body: undefined });
+  await assert.rejects(
+    response.finally(() => dialer.close()),
+    /key usage|purpose/,
+  );
+});
+
+test("the programs' own clients want the server's name and authority, unless they are told to take anybody", async () => {
+  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "" }), outside));
+  const flags = { cert: "", key: "", cacert: SERVER_FILES.trustedCaFile, serverName: "", insecureSkipVerify: false };
+  const asking = (more: Partial<ClientTlsFlags>) => ask(port, clientTls({ ...flags, ...more }, outside.clock));
+  const cacert = write(stranger.cert);
+  assert.equal(await asking({}), "nobody");
+  assert.equal(await asking({ serverName: "else.where" }), undefined);
+  assert.equal(await asking({ cacert }), undefined);
+  assert.equal(await asking({ cacert, insecureSkipVerify: true }), "nobody");
 });
 
 function encrypted(type: "pkcs8" | "sec1"): string {
@@ -437,6 +472,8 @@ test("files and settings that cannot be used are refused at the start, by name",
     () => prepareTls(configOf({}, plainPeers), outside),
     /TLS key\/cert \(--cert-file, --key-file\) must be provided for client url https:\/\/127\.0\.0\.1:1 with HTTPS scheme/,
   );
+  const metrics = { listenPeerUrls: [], listenClientUrls: [], listenMetricsUrls: [hostUrl("https", "127.0.0.1:1")] };
+  assert.throws(() => prepareTls(configOf({}, metrics), outside), /must be provided for metrics secure url/);
 });
 
 test("ciphers by Go's names and versions are kept to", async () => {
@@ -457,6 +494,8 @@ test("ciphers by Go's names and versions are kept to", async () => {
   assert.equal(await agreed({}), "TLSv1.2 ECDHE-ECDSA-AES256-GCM-SHA384");
   assert.equal(await agreed({ ciphers: "ECDHE-ECDSA-AES128-GCM-SHA256" }), "refused");
   assert.equal(await agreed({ minVersion: "TLSv1.3" }), "refused");
+  const demanding = prepareTls(configOf(SERVER_FILES, { tlsMinVersion: "TLS1.3" }), outside);
+  assert.equal(await agreed(demanding.dialPeers()), "refused", "also where peers are dialed");
 });
 
 test("without a choice only suites are offered that keep what was said secret after the key is stolen", async () => {

@@ -174,6 +174,12 @@ test("a further check can refuse a certificate that the CA vouches for", async (
   await server.transport.close(100);
 });
 
+test("a further check that fails lets nobody in", async () => {
+  const server = await listen({ requestCert: true, verifyPeer: () => Promise.reject(new Error("a bug")) });
+  await assert.rejects(dial(server.port, CLIENT), /closed by the peer after the TLS handshake/);
+  await server.transport.close(100);
+});
+
 test("a connection may be reset while its certificate is being checked", async () => {
   let isChecking = false;
   const verifyPeer = (): Promise<undefined> => {
