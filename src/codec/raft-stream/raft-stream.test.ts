@@ -198,6 +198,10 @@ test("lengths beyond the limit are refused at once, and promised bytes cost noth
   assert.equal(app(1, 1n << 40n), "too many entries in one message");
   assert.equal(app(1, 0xffffffffffffffffn), "too many entries in one message");
   assert.equal(app(1, 1n, BigInt(MESSAGE_BYTES_MAX) + 1n), "error limit exceeded");
+  // The limit is for all entries together. The first one is eight bytes: its term and index, twice.
+  const entry = 0x1001_1801_1001_1801n;
+  assert.equal(app(1, 2n, 8n, entry, BigInt(MESSAGE_BYTES_MAX) - 100n), undefined);
+  assert.equal(app(1, 2n, 8n, entry, BigInt(MESSAGE_BYTES_MAX) - 7n), "error limit exceeded");
   assert.equal(app(1, 0n, 1n << 60n), "a commit index exceeds 2^53");
   assert.equal(app(9), "failed to parse type 9 in msgappv2 stream");
 });

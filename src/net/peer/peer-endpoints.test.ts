@@ -9,7 +9,7 @@ import { etcdError } from "../../base/etcd-error.ts";
 import { MessageStreamEncoder } from "../../codec/raft-stream/message-stream.ts";
 import { staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { createMember } from "../../core/membership/member.ts";
-import { Message, MessageType } from "../../core/raft/types.ts";
+import { Message, MessageType, Snapshot } from "../../core/raft/types.ts";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { findBootstrappedId, joinExistingCluster } from "./join-cluster.ts";
@@ -72,6 +72,7 @@ test("requests that carry raft are refused with etcd's status and words", async 
   const cases: [string, string, Record<string, string>, Uint8Array | string, number, string][] = [
     ["GET", "/raft", PEER, "", 405, "Method Not Allowed\n"],
     ["GET", "/raft/snapshot", PEER, "", 405, "Method Not Allowed\n"],
+    ["GET", "/members/promote/5", PEER, "", 405, "Method Not Allowed\n"],
     ["POST", "/raft/stream/message/5", PEER, "", 405, "Method Not Allowed\n"],
     ["POST", "/raft", { ...PEER, "X-Etcd-Cluster-ID": "abd" }, raft, 412, "cluster ID mismatch\n"],
     ["POST", "/raft", {}, raft, 412, "incompatible version\n"],
@@ -137,9 +138,44 @@ test("requests that carry raft are refused with etcd's status and words", async 
     assert.deepEqual([reply.status, reply.body], [status, text], `${method} ${path} ${JSON.stringify(headers)}`);
   }
   assert.deepEqual(node.server.received, []);
+  assert.equal(node.server.promoted, undefined);
   const accepted = await ask("POST", "/raft", PEER, raft);
   assert.deepEqual([accepted.status, accepted.body, accepted.headers["x-etcd-cluster-id"]], [204, "", "abc"]);
   assert.equal(node.server.received.length, 1);
+});
+
+test("only a snapshot of this cluster, with its index, is stored", async () => {
+  const send = async (headers: Record<string, string>, fields: Partial<Message> = {}): Promise<number> => {
+    const snapshot = Snapshot.create({ metadata: { confState: undefined, index: 9, term: 1 } });
+    const message = Message.create({ type: MessageType.MsgSnap, from: 5n, to: 1n, snapshot, ...fields });
+    const body = Buffer.concat([new MessageStreamEncoder().encode([message]), Buffer.from("a database")]);
+    return (await ask("POST", "/raft/snapshot", headers, body)).status;
+  };
+  const { "X-Etcd-Cluster-ID": _, ...ofNoCluster } = PEER;
+  assert.equal(await send({ ...PEER, "X-Etcd-Cluster-ID": "abd" }), 412);
+  assert.equal(await send(ofNoCluster), 412);
+  assert.equal(await send(PEER, { type: MessageType.MsgApp }), 400);
+  assert.equal(await send(PEER, { snapshot: undefined }), 400);
+  assert.deepEqual([node.server.databases.size, node.server.received.length], [0, 0]);
+  assert.equal(await send(PEER), 204);
+  assert.deepEqual([...node.server.databases.keys()], [9]);
+});
+
+test("strangers that name their URLs are remembered up to a limit, removed members never", async (t) => {
+  const own = await startPeerNode(1n);
+  t.after(() => own.close());
+  own.server.removed.add(2n);
+  const ids = Array.from({ length: 100 }, (_, i) => BigInt(i + 2));
+  for (const id of ids) own.network.addRemote(id, ["http://127.0.0.1:9"]);
+  assert.deepEqual([...own.network.metrics.peers.keys()], ids.slice(1, 65));
+});
+
+test("an answer is not gathered beyond its limit", async () => {
+  const asked = () =>
+    node.dialer.dial({ method: "GET", url: `${node.url}/version`, headers: {}, body: undefined }).response;
+  const { length } = await (await asked()).body(1000);
+  assert.equal((await (await asked()).body(length)).length, length);
+  await assert.rejects((await asked()).body(length - 1), /response body exceeds/);
 });
 
 test("a member that knows nobody yet logs that it is asked under another ID", async (t) => {
@@ -203,6 +239,10 @@ test("hashes are asked for and told in Go's JSON", async () => {
   assert.deepEqual(await statusAndBody("GET", "/members/hashkv", {}, '{"revision":"7"}'), [
     400,
     "error unmarshalling request\n",
+  ]);
+  assert.deepEqual(await statusAndBody("GET", "/members/hashkv", {}, "{}".padEnd(70_000)), [
+    400,
+    "error reading body\n",
   ]);
   node.server.refusal = etcdError("Compacted");
   assert.deepEqual(await statusAndBody("GET", "/members/hashkv", {}, "{}"), [

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { PassThrough } from "node:stream";
 import { test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { peerLink } from "../../../test/support/peer-link.ts";
@@ -10,11 +11,14 @@ import { type LogFields, type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import type { HttpExchange } from "../transport/http/http-exchange.ts";
 import { DialError, type Dialed, type DialRequest, type DialResponse, type PeerDialer } from "./dialer.ts";
 import { Peer } from "./peer.ts";
+import { requestHeaders } from "./peer-headers.ts";
 import { PeerCounters } from "./peer-metrics.ts";
 import { PeerSearch } from "./peer-search.ts";
 import { Pipeline } from "./pipeline.ts";
 import { postFailure } from "./post-response.ts";
 import { Prober, probedTimeMs } from "./prober.ts";
+import { RaftHandler, type RaftHandlerParts } from "./raft-handler.ts";
+import { DEFAULT_TIMEOUTS } from "./stall-watch.ts";
 import { MESSAGE_STREAM, MSGAPP_STREAM } from "./stream-kind.ts";
 import { StreamReader } from "./stream-reader.ts";
 import { UrlPicker } from "./url-picker.ts";
@@ -292,3 +296,28 @@ test("the failure of a post has the peer's own reason, cut to a bounded length",
   assert.equal(await reason("no space left\n"), "unexpected http status 500 while posting: no space left");
   assert.ok((await reason("x".repeat(10_000)))!.length < 300);
 });
+
+for (const [path, limitMs] of [
+  ["/raft", 5000],
+  ["/raft/snapshot", 60_000],
+] as const) {
+  test(`a request to ${path} whose body stands still is ended after ${limitMs} ms`, async () => {
+    const clock = new SimulatedClock();
+    const local = { memberId: 1n, clusterId: 2n, peerUrls: [] };
+    const parts = { clock, local, logger: SILENT_LOGGER, timeouts: DEFAULT_TIMEOUTS };
+    const headers = new Headers(requestHeaders(local));
+    let abortedMs: number | undefined;
+    const exchange = {
+      method: "POST",
+      path,
+      header: (name: string) => headers.get(name) ?? undefined,
+      bodyStream: () => new PassThrough(),
+      abort() {
+        abortedMs = clock.now();
+      },
+    };
+    void new RaftHandler(parts as unknown as RaftHandlerParts).serve(exchange as unknown as HttpExchange);
+    await clock.run(100_000);
+    assert.equal(abortedMs, limitMs);
+  });
+}
