@@ -125,6 +125,17 @@ test("a flood of empty frames is read over several turns", async () => {
   assert.ok(turns >= 10 && turns < 100, `${turns} turns`);
 });
 
+test("a client whose messages are not taken is read no further", async () => {
+  const { socket } = opened();
+  const maskedText = Uint8Array.of(0x81, 0x81, 0, 0, 0, 0, 0x31);
+  for (let i = 0; i < 100; i++) {
+    socket.push(maskedText);
+    await nextTurn();
+  }
+  assert.notEqual(socket.readableLength, 0);
+  socket.destroy();
+});
+
 test("the connection of a refused handshake closes with its client, also behind bytes that nobody wants", async () => {
   const clock = new HandClock();
   const { socket } = opened("12", clock);

@@ -224,6 +224,26 @@ test("HpackDecoder.generation changes exactly when the dynamic table does", () =
   assert.equal(decoder.generation, before);
   decode(decoder, adding);
   assert.notEqual(decoder.generation, before);
+  const filled = decoder.generation;
+  const emptying = bytes("20");
+  decode(decoder, emptying);
+  assert.notEqual(decoder.generation, filled);
+});
+
+test("a table is not made larger than was allowed, and a string does not reach beyond its block", () => {
+  const result = (hex: string, end?: number): HpackResult => {
+    const block = bytes(hex);
+    return new HpackDecoder(4096).decode(block, 0, end ?? block.length, 1000, []);
+  };
+  assert.deepEqual([result("3fe11f"), result("3fe21f")], [HpackResult.Ok, HpackResult.Malformed]);
+  assert.deepEqual([result("0001 61 02 6262"), result("0001 61 02 6262", 5)], [HpackResult.Ok, HpackResult.Malformed]);
+});
+
+test("an entry that is larger than the table empties it (RFC 7541 section 4.4)", () => {
+  const decoder = new HpackDecoder(40);
+  decode(decoder, bytes("4001 61 01 62"));
+  assert.deepEqual(decode(decoder, bytes("4001 61 08 6262626262626262")), ["a", "bbbbbbbb"]);
+  assert.equal(decoder.tableBytes, 0);
 });
 
 test("a list beyond the limit is cut, counted as a whole and leaves the table in step", () => {

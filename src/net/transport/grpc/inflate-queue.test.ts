@@ -7,7 +7,7 @@ import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { collectGarbage } from "../../../../test/support/garbage.ts";
 import { type RawFrame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
 import { ENVELOPE_BYTES } from "../../../codec/grpc/envelope.ts";
-import { FRAME_HEADER_BYTES, FrameType } from "../../../codec/http2/frame.ts";
+import { FRAME_HEADER_BYTES, FrameType, Http2ErrorCode, rstStreamFrame } from "../../../codec/http2/frame.ts";
 import { type InflateOwner, InflateQueue } from "./inflate-queue.ts";
 import { Inflater } from "./inflater.ts";
 import type { GrpcMethod, ServerCall } from "./server-call.ts";
@@ -145,4 +145,24 @@ test("a call that pauses again and again opens its window only when no compresse
   }
   await raw.next(opensWindow);
   raw.destroy();
+});
+
+test("a message that waits to be inflated is dropped when its call is reset", async (t) => {
+  const inflate = t.mock.method(Inflater.prototype, "inflate", () => undefined).mock;
+  const cancel = t.mock.method(Inflater.prototype, "cancel").mock;
+  const server = await echoTransport();
+  t.after(() => server.transport.destroy());
+  const raw = await RawHttp2.connect(server.port);
+  const data = raw.message(1, gzipSync("hello"));
+  data[FRAME_HEADER_BYTES] = 1;
+  raw.send(
+    raw.callHeaders(1, "/test.Echo/Unary", ["grpc-encoding", "gzip"]),
+    data,
+    rstStreamFrame(1, Http2ErrorCode.Cancel),
+  );
+  await raw.settle();
+  assert.deepEqual(
+    cancel.calls.map((call) => call.arguments[0]),
+    [inflate.calls[0]!.arguments[1]],
+  );
 });

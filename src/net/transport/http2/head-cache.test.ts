@@ -43,3 +43,20 @@ test("headCache: a list that is too long to be shared is kept by its connection"
   const head = cache.keep(1, block, ["long", "x".repeat(4000)]);
   assert.equal(cache.find(1, block, 0, 1), head);
 });
+
+test("headCache: a block is not taken for a longer one that begins with it: it would get that one's token", () => {
+  const cache = new HeadCache<Head>(new Interned(), (fields) => ({ fields }));
+  const block = Uint8Array.of(0x83, 0xbe);
+  cache.keep(1, block, [":method", "POST", "token", "a"]);
+  assert.equal(cache.find(1, block, 0, 1), undefined);
+});
+
+test("headCache: only a few short blocks are kept", () => {
+  const cache = new HeadCache<Head>(new Interned(), (fields) => ({ fields }));
+  const blocks = [...Array.from({ length: 100 }, (_, i) => Uint8Array.of(i)), new Uint8Array(513)];
+  for (const block of blocks) cache.keep(1, block, []);
+  assert.deepEqual(
+    blocks.filter((block) => cache.find(1, block, 0, block.length) !== undefined),
+    blocks.slice(92, 100),
+  );
+});

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { after, afterEach, before, test } from "node:test";
+import { gzipSync } from "node:zlib";
 import { closedSocket } from "../../../../test/support/closed-socket.ts";
 import { type EchoTransport, echoTransport } from "../../../../test/support/echo-transport.ts";
 import { fuzzRounds } from "../../../../test/support/fuzz-rounds.ts";
@@ -22,15 +23,17 @@ import {
   rstStreamFrame,
   windowUpdateFrame,
 } from "../../../codec/http2/frame.ts";
-import { SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
+import { SETTINGS_ACK, SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
 import { SILENT_LOGGER } from "../../../io/logger.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { GrpcChannel } from "../client/grpc-channel.ts";
+import type { ServerCall } from "../grpc/server-call.ts";
 import { ClientMemory } from "../socket/client-memory.ts";
 
 let server: EchoTransport;
 let bystander: GrpcChannel;
 const clock = new NodeClock();
+const stoppedClock = Object.assign(new NodeClock(), { now: () => 0 });
 before(async () => {
   server = await echoTransport({ limits: { gatheredBytesMax: 8_000_000 } });
   bystander = await GrpcChannel.dial({ clock, address: { host: "127.0.0.1", port: server.port } });
@@ -191,6 +194,166 @@ for (const [name, make] of [
   });
 }
 
+const PLAIN = [":method", "POST", ":scheme", "http", ":path", "/hang", ":authority", "test"];
+
+function headers(raw: RawHttp2, id: number, fields: readonly string[], flags = 0): Uint8Array {
+  return frame(FrameType.Headers, FrameFlag.EndHeaders | flags, id, raw.encoder.encode(fields));
+}
+
+/** Each makes the frames for one stream number. */
+const IN_VAIN: Readonly<Record<string, (raw: RawHttp2, id: number) => Uint8Array[]>> = {
+  "malformed requests": (raw, id) => [headers(raw, id, [":method", "POST"])],
+  "requests beyond the limit of streams": (raw, id) => [headers(raw, id, PLAIN), headers(raw, id + 2, PLAIN)],
+  "header lists that are too large": (raw, id) => [headers(raw, id, [...PLAIN, "x-big", "v".repeat(400)])],
+  "trailers that do not end their request": (raw, id) => [headers(raw, id, PLAIN), headers(raw, id, [])],
+  "headers behind the end of a request": (raw, id) => [
+    headers(raw, id, PLAIN, FrameFlag.EndStream),
+    headers(raw, id, []),
+  ],
+  "headers for a stream that was reset": (raw) => [headers(raw, 1, [])],
+  "acknowledgements of settings": () => Array.from({ length: 10 }, () => SETTINGS_ACK),
+  "acknowledgements of pings": () => [pingFrame(new Uint8Array(8), true)],
+  GOAWAY: () => Array.from({ length: 10 }, () => frame(FrameType.GoAway, 0, 0, new Uint8Array(8))),
+  "DATA for a stream that was reset, if empty,": () =>
+    Array.from({ length: 10 }, () => frame(FrameType.Data, 0, 1, new Uint8Array(0))),
+};
+
+for (const [name, make] of Object.entries(IN_VAIN)) {
+  test(`a flood of ${name} is ended with ENHANCE_YOUR_CALM`, async () => {
+    // Its time stands still: nothing is forgiven meanwhile, however slow the machine.
+    const own = await startOwn({ clock: stoppedClock, limits: { concurrentStreamsMax: 1, headerListBytesMax: 500 } });
+    const raw = await RawHttp2.connect(own.port);
+    raw.send(headers(raw, 1, []));
+    raw.send(...Array.from({ length: 3000 }, (_, i) => make(raw, 3 + 4 * i)).flat(), windowUpdateFrame(0, 0));
+    // Without the bound, the last frame ends the connection with another code.
+    assert.equal(await raw.goAwayCode(), Http2ErrorCode.EnhanceYourCalm);
+  });
+}
+
+test("frames that are too short for their fields, or out of place, end the connection", async () => {
+  const { ProtocolError, FrameSizeError, CompressionError, FlowControlError } = Http2ErrorCode;
+  const { EndHeaders, EndStream, Padded, Priority } = FrameFlag;
+  const broken = Uint8Array.of(0x80);
+  // Stream 1 was reset, stream 3 is open.
+  const cases: [what: string, code: number, ...frames: Uint8Array[]][] = [
+    ["GOAWAY", FrameSizeError, frame(FrameType.GoAway, 0, 0, new Uint8Array(7))],
+    ["PING", FrameSizeError, frame(FrameType.Ping, 0, 0, new Uint8Array(7))],
+    ["priority", FrameSizeError, frame(FrameType.Headers, EndHeaders | Priority, 5, new Uint8Array(4))],
+    ["padding", ProtocolError, frame(FrameType.Headers, EndHeaders | Padded, 5, Uint8Array.of(1))],
+    ["broken trailers", CompressionError, frame(FrameType.Headers, EndHeaders | EndStream, 3, broken)],
+    ["a broken block that is not needed", CompressionError, frame(FrameType.Headers, EndHeaders, 1, broken)],
+    [
+      "another stream's block",
+      ProtocolError,
+      frame(FrameType.Headers, 0, 5, broken),
+      frame(FrameType.Continuation, EndHeaders, 7, broken),
+    ],
+    [
+      "a window beyond 2^31",
+      FlowControlError,
+      windowUpdateFrame(3, 2 ** 30),
+      settingsFrame([[SettingId.InitialWindowSize, 2 ** 30]]),
+    ],
+  ];
+  for (const [what, code, ...frames] of cases) {
+    const raw = await RawHttp2.connect(server.port);
+    raw.send(headers(raw, 1, []), headers(raw, 3, PLAIN), ...frames);
+    await assert.rejects(raw.settle(), /closed the connection/, what);
+    assert.equal(await raw.goAwayCode(), code, what);
+  }
+});
+
+test("a request that ends before the length that it announced, or with trailers that are none, is reset", async () => {
+  const raw = await RawHttp2.connect(server.port);
+  raw.send(headers(raw, 1, [...PLAIN, "content-length", "1"]), headers(raw, 1, [], FrameFlag.EndStream));
+  raw.send(headers(raw, 3, PLAIN), headers(raw, 3, [":path", "/other"], FrameFlag.EndStream));
+  await raw.settle();
+  assert.deepEqual(
+    resetsOf(raw),
+    [1, 3].map((id) => [id, Http2ErrorCode.ProtocolError]),
+  );
+  raw.destroy();
+});
+
+test("a header with a line break or a zero, or two lengths that differ, costs its request", async () => {
+  const raw = await RawHttp2.connect(server.port);
+  const faults = [
+    ...["\r", "\n", "\0"].map((character) => ["origin", `a${character}b`]),
+    ["content-length", "1", "content-length", "2"],
+    ["content-length", "-1"],
+  ];
+  raw.send(...faults.map((fault, i) => headers(raw, 2 * i + 1, [...PLAIN, ...fault])));
+  await raw.settle();
+  assert.deepEqual(
+    resetsOf(raw),
+    faults.map((_, i) => [2 * i + 1, Http2ErrorCode.ProtocolError]),
+  );
+  raw.destroy();
+});
+
+function resetsOf(raw: RawHttp2): [streamId: number, code: number][] {
+  return raw.frames.filter(({ type }) => type === FrameType.RstStream).map((f) => [f.streamId, readU32(f.payload, 0)]);
+}
+
+test("large headers of plain requests are held up to the connection's limit too, and trailers to that of a list", async () => {
+  const own = await startOwn({ limits: { gatheredBytesMax: 100_000, headerListBytesMax: 100_000 } });
+  const raw = await RawHttp2.connect(own.port);
+  const many = (count: number): string[] => Array.from({ length: count }, () => ["x-big", "v".repeat(900)]).flat();
+  raw.send(headers(raw, 1, [...PLAIN, ...many(80)]), headers(raw, 3, [...PLAIN, ...many(80)]));
+  raw.send(rstStreamFrame(1, Http2ErrorCode.Cancel), headers(raw, 5, [...PLAIN, ...many(80)]));
+  raw.send(headers(raw, 5, many(120), FrameFlag.EndStream));
+  await raw.settle();
+  assert.deepEqual(resetsOf(raw), [
+    [3, Http2ErrorCode.EnhanceYourCalm],
+    [5, Http2ErrorCode.ProtocolError],
+  ]);
+  raw.destroy();
+});
+
+test("a small limit for messages also holds for one that comes whole in a frame, compressed or not", async () => {
+  const own = await startOwn({ limits: { messageBytesMax: 1000 } });
+  const raw = await RawHttp2.connect(own.port);
+  let id = 1;
+  const statusOf = async (bytes: number, isCompressed: boolean): Promise<string | undefined> => {
+    id += 2;
+    const data = raw.message(id, isCompressed ? gzipSync(new Uint8Array(bytes)) : new Uint8Array(bytes));
+    data[FRAME_HEADER_BYTES] = Number(isCompressed);
+    raw.send(raw.callHeaders(id, "/test.Echo/Unary", ["grpc-encoding", "gzip"]), data);
+    await raw.next((f) => f.streamId === id && (f.flags & FrameFlag.EndStream) !== 0);
+    const fields = raw.frames
+      .filter((f) => f.streamId === id && f.type === FrameType.Headers)
+      .flatMap((f) => raw.fields(f));
+    return fields[fields.indexOf("grpc-status") + 1];
+  };
+  for (const isCompressed of [false, true])
+    assert.deepEqual([await statusOf(1000, isCompressed), await statusOf(1001, isCompressed)], ["0", "8"]);
+  raw.destroy();
+});
+
+test("a method that takes one request and streams its answer hears no second one, and its request counts", async () => {
+  let requests = 0;
+  const open = (call: ServerCall): void => {
+    call.onMessage = () => void requests++;
+  };
+  const own = await startOwn({
+    router: new Map([["/test.One/Only", { kind: "stream", open }]]),
+    limits: { gatheredBytesMax: 15_000 },
+  });
+  const raw = await RawHttp2.connect(own.port);
+  raw.send(raw.callHeaders(1, "/test.One/Only"), raw.message(1, HELLO, false), raw.message(1, HELLO));
+  for (const id of [3, 5]) raw.send(raw.callHeaders(id, "/test.One/Only"), raw.message(id, new Uint8Array(10_000)));
+  await raw.settle();
+  const refusals = raw.frames
+    .filter(({ type }) => type === FrameType.Headers)
+    .map((f) => `${f.streamId} ${raw.fields(f).at(-1)}`);
+  assert.deepEqual(refusals, [
+    "1 cardinality violation: received multiple request messages for non-client-streaming RPC",
+    "5 grpc: too many bytes of unfinished requests",
+  ]);
+  assert.equal(requests, 2);
+  raw.destroy();
+});
+
 test("a change of window for thousands of open calls counts as the work that it is", async () => {
   const raw = await RawHttp2.connect(server.port);
   for (let id = 1; id < 10_000; id += 2) raw.send(raw.callHeaders(id, "/test.Echo/Hang"));
@@ -217,6 +380,30 @@ test("zero window: a client that never takes its replies is held within bounds a
   assert.ok(call!.bufferedBytes > 0 && call!.bufferedBytes < 100_000, `${call!.bufferedBytes} bytes buffered`);
   assert.equal(await raw.resetCode(1), Http2ErrorCode.EnhanceYourCalm);
   await until(() => own.cancelled.length === 1);
+  raw.destroy();
+});
+
+test("a client that takes its replies slowly is not taken for a stalled one", async (t) => {
+  const ownClock = new NodeClock();
+  let nowMs = 0;
+  t.mock.method(ownClock, "now", () => nowMs);
+  const repeated = t.mock.method(ownClock, "setRepeating", () => ({ cancel: () => undefined })).mock;
+  const own = await startOwn({ clock: ownClock, limits: { stallTimeoutMs: 1000, stalledBytesMax: 1000 } });
+  const sweepLater = (): void => {
+    nowMs += 600;
+    for (const call of repeated.calls) call.arguments[1]!();
+  };
+  const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 0]]);
+  raw.send(raw.callHeaders(1, "/test.Echo/ServerStream"), raw.message(1, Buffer.from("1000000 10000")));
+  for (let i = 1; i <= 5; i++) {
+    raw.openWindow(1, i);
+    await raw.next(({ type, payload }) => type === FrameType.Data && payload.length === i);
+    sweepLater();
+  }
+  assert.equal(own.open.size, 1);
+  sweepLater();
+  sweepLater();
+  assert.equal(own.open.size, 0);
   raw.destroy();
 });
 
