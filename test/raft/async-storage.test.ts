@@ -4,13 +4,14 @@ import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
 import {
   type Entry,
+  entrySize,
   LOCAL_APPEND_THREAD,
   LOCAL_APPLY_THREAD,
   type Message,
   MessageType,
   StateType,
 } from "../../src/core/raft/index.ts";
-import { Member, message, type Overrides } from "./group.ts";
+import { entry, Member, message, type Overrides } from "./group.ts";
 
 /** Splits a Ready: storage work, and what leaves at once. */
 function split(member: Member): { append: Message | undefined; apply: Message | undefined; sent: Message[] } {
@@ -153,6 +154,54 @@ test("an append answer of an earlier term does not make replaced entries stable 
     split(follower).apply?.entries.map((e) => e.term),
     [1],
   );
+});
+
+/** Hands the follower a snapshot of term 1, and returns the work of storing it. */
+function receiveSnapshot(follower: Member, index: number): Message {
+  const { confState } = follower.storage.initialState();
+  const snapshot = { data: new Uint8Array(0), metadata: { confState, index, term: 1 } };
+  follower.raw.step(message(MessageType.MsgSnap, { from: 1n, to: follower.id, term: 1, snapshot }));
+  return split(follower).append!;
+}
+
+function storeSnapshot(follower: Member, append: Message): void {
+  follower.storage.applySnapshot(append.snapshot!);
+  store(follower, append);
+}
+
+test("a member does not campaign until the last snapshot that it took is stored (Raft paper, 7)", () => {
+  const follower = asyncMember(2n, [1n, 2n, 3n]);
+  for (const append of [receiveSnapshot(follower, 5), receiveSnapshot(follower, 9)]) {
+    follower.raw.campaign();
+    assert.deepEqual([follower.state, follower.raw.pendingSnapshotIndex], [StateType.StateFollower, 9]);
+    storeSnapshot(follower, append);
+  }
+  follower.raw.campaign();
+  assert.equal(follower.state, StateType.StateCandidate);
+});
+
+test("a snapshot counts as stored although the term has changed meanwhile: it is committed state (Raft paper, 7)", () => {
+  const follower = asyncMember(2n, [1n, 2n, 3n]);
+  const append = receiveSnapshot(follower, 5);
+  follower.raw.step(message(MessageType.MsgHeartbeat, { from: 3n, to: 2n, term: 2 }));
+  storeSnapshot(follower, append);
+  assert.deepEqual([follower.raw.pendingSnapshotIndex, follower.raw.basicStatus().applied], [0, 5]);
+});
+
+test("committed entries wait while those that are being applied fill maxCommittedSizePerReady (etcd-io/raft, pagination)", () => {
+  const entryBytes = entrySize(entry(1, 1));
+  for (const maxCommittedSizePerReady of [2 * entryBytes, 2 * entryBytes + 1]) {
+    const follower = asyncMember(2n, [1n, 2n], { logTerms: [1, 1, 1, 1, 1], maxCommittedSizePerReady });
+    const commit = (index: number): Message | undefined => {
+      follower.raw.step(message(MessageType.MsgHeartbeat, { from: 1n, to: 2n, term: 1, commit: index }));
+      return split(follower).apply;
+    };
+    // Either the limit is reached exactly, or the third entry would go beyond it.
+    const first = commit(maxCommittedSizePerReady === 2 * entryBytes ? 2 : 3)!;
+    assert.deepEqual([first.entries.length, commit(5)], [2, undefined]);
+    deliver(follower, first.responses);
+    assert.equal(commit(5)?.entries.length, 2);
+  }
 });
 
 /** Candidate 1 wins term 1 and replicates to 2 before its term is on disk, crashes, and stands again with 3's vote. */

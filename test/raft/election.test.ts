@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
 import { MessageType, NONE, StateType } from "../../src/core/raft/index.ts";
-import { Group, Member } from "./group.ts";
+import { Group, Member, message } from "./group.ts";
 
 const { StateFollower, StateCandidate, StateLeader, StatePreCandidate } = StateType;
 
@@ -228,6 +228,55 @@ test("a candidate that lacks entries does not keep a more patient member from it
   assert.equal(group.get(2).state, StateLeader);
 });
 
+test("a follower waits a whole timeout anew after a word from its leader, a vote it gave, and a new term (Raft paper, 5.2)", () => {
+  for (const [type, term, lead] of [
+    [MessageType.MsgApp, 1, 1n],
+    [MessageType.MsgHeartbeat, 1, 1n],
+    [MessageType.MsgSnap, 1, 1n],
+    [MessageType.MsgVote, 1, NONE],
+    [MessageType.MsgAppResp, 2, NONE],
+  ] as const) {
+    const member = new Member(2n, [1n, 2n, 3n], { hardState: { term: 1 }, randomInt: () => 0 });
+    member.tick(9);
+    member.answers(type, { from: 1n, term });
+    member.tick(9);
+    assert.deepEqual([member.state, member.lead], [StateFollower, lead], `message type ${type}`);
+    member.tick(1);
+    assert.equal(member.state, StateCandidate);
+  }
+});
+
+test("a vote in a term that is saved already is saved as well before it is sent (Raft thesis, 3.8)", () => {
+  const voter = new Member(2n, [1n, 2n, 3n], { hardState: { term: 1 } });
+  voter.raw.step(message(MessageType.MsgVote, { from: 1n, to: 2n, term: 1 }));
+  const { hardState, mustSync } = voter.raw.ready();
+  assert.deepEqual([hardState, mustSync], [{ term: 1, vote: 1n, commit: 0 }, true]);
+});
+
+test("a member that knows the leader of its term gives neither vote nor pre-vote for that term (Raft thesis, 9.6)", () => {
+  for (const type of [MessageType.MsgVote, MessageType.MsgPreVote])
+    assert.equal(inRole(StateFollower).answers(type, { from: 3n, term: 1 })[0]?.reject, true);
+});
+
+test("a voter that has refused cannot grant in the same election (Raft paper, 5.2)", () => {
+  const candidate = inRole(StateCandidate);
+  for (const reject of [true, false]) candidate.answers(MessageType.MsgVoteResp, { from: 2n, term: 1, reject });
+  assert.equal(candidate.state, StateCandidate);
+});
+
+test("a leader that is told to campaign leads on in its term (Raft paper, 5.2)", () => {
+  const leader = inRole(StateLeader);
+  leader.raw.campaign();
+  assert.deepEqual([leader.state, leader.term], [StateLeader, 1]);
+});
+
+test("a leader's heartbeats are heartbeatTick apart, and without check-quorum go on though nobody answers", () => {
+  const group = new Group(2, { heartbeatTick: 3 });
+  group.campaign(1);
+  group.get(1).tick(30);
+  assert.equal(group.get(1).take().length, 10);
+});
+
 test("a learner does not stand for election but votes when asked (Raft thesis, 4.2.1)", () => {
   const learner = new Member(2n, [1n], { learners: [2n] });
   learner.tick(100);
@@ -271,6 +320,21 @@ test("pre-votes are refused by members with a more complete log (Raft thesis, 9.
   assert.deepEqual([answer?.reject, answer?.term], [true, 2]);
 });
 
+test("a pre-candidate that is terms behind learns the term from the refusal (Raft thesis, 9.6)", () => {
+  const group = new Group(3, (id) => ({ preVote: true, hardState: { term: id === 1n ? 1 : 5 } }));
+  group.isolate(3);
+  group.campaign(1);
+  assert.deepEqual([group.get(1).state, group.get(1).term], [StateFollower, 5]);
+});
+
+test("with pre-vote a leader of an earlier term is told the current one, whether it appends or beats (Raft thesis, 9.6)", () => {
+  const member = new Member(2n, [1n, 2n, 3n], { preVote: true, hardState: { term: 5 } });
+  for (const type of [MessageType.MsgApp, MessageType.MsgHeartbeat]) {
+    const [answer] = member.answers(type, { from: 1n, term: 4 });
+    assert.deepEqual([answer?.type, answer?.term], [MessageType.MsgAppResp, 5]);
+  }
+});
+
 test("a candidate ignores answers to its pre-vote (Raft thesis, 9.6)", () => {
   const member = new Member(1n, [1n, 2n, 3n], { preVote: true });
   member.raw.campaign();
@@ -294,6 +358,15 @@ test("with check-quorum a leader that hears from a majority stays, one that does
   group.isolate(1);
   group.get(1).tick(20);
   assert.deepEqual([group.get(1).state, group.get(1).lead], [StateFollower, NONE]);
+});
+
+test("with check-quorum a leader has a whole timeout to hear from a majority, however long its election took (Raft thesis, 6.2)", () => {
+  const member = new Member(1n, [1n, 2n, 3n], { checkQuorum: true });
+  member.raw.campaign();
+  member.tick(9);
+  member.answers(MessageType.MsgVoteResp, { from: 2n, term: 1 });
+  member.tick(9);
+  assert.equal(member.state, StateLeader);
 });
 
 test("with check-quorum a member that hears a leader ignores candidates, unless the leader sent them (Raft thesis, 4.2.3)", () => {

@@ -12,7 +12,7 @@ import {
   parseConfChanges,
   StateType,
 } from "../../src/core/raft/index.ts";
-import { Group, Member } from "./group.ts";
+import { Group, Member, message } from "./group.ts";
 
 const { ConfChangeAddNode, ConfChangeAddLearnerNode, ConfChangeRemoveNode } = ConfChangeType;
 
@@ -77,6 +77,30 @@ test("a new leader takes no change until what it found in its log is applied (Ra
   leader.take();
   leader.answers(MessageType.MsgAppResp, { from: 2n, term: 2, index: 5 });
   assert.equal(configOf(leader), "voters=(1 2 3)");
+});
+
+test("a leader tells what stands in the way of a change: entries that it found, or a change to commit or to apply", () => {
+  const leader = new Member(1n, [1n, 2n], { logTerms: [1, 1] });
+  leader.raw.campaign();
+  leader.answers(MessageType.MsgVoteResp, { from: 2n, term: 2 });
+  assert.equal(leader.raw.confChangeObstacle, "earlier entries");
+  leader.answers(MessageType.MsgAppResp, { from: 2n, term: 2, index: 3 });
+  assert.equal(leader.raw.confChangeObstacle, undefined);
+  leader.raw.proposeConfChange(newConfChange(ConfChangeAddLearnerNode, 3n));
+  leader.take();
+  assert.equal(leader.raw.confChangeObstacle, "uncommitted change");
+  leader.raw.step(message(MessageType.MsgAppResp, { from: 2n, to: 1n, term: 2, index: 4 }));
+  assert.equal(leader.raw.confChangeObstacle, "unapplied change");
+  leader.take();
+  assert.equal(leader.raw.confChangeObstacle, undefined);
+});
+
+test("the configuration of a snapshot takes the place of the one before: who is not in it is gone (Raft paper, 7)", () => {
+  const follower = new Member(2n, [1n, 2n, 3n], { learners: [4n] });
+  const confState = { voters: [1n, 2n, 5n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+  const snapshot = { data: new Uint8Array(0), metadata: { confState, index: 9, term: 1 } };
+  follower.answers(MessageType.MsgSnap, { from: 1n, term: 1, snapshot });
+  assert.equal(configOf(follower), "voters=(1 2 5)");
 });
 
 test("with validation off every change enters the log (etcd-io/raft, DisableConfChangeValidation)", () => {
@@ -229,6 +253,14 @@ test("a removed leader leads on without taking proposals, or steps down when con
     leader.tick(50);
     assert.notEqual(leader.state, StateType.StateCandidate);
   }
+});
+
+test("a leader that is made a learner steps down like a removed one (Raft thesis, 4.2.2)", () => {
+  const group = new Group(3, { stepDownOnRemoval: true });
+  group.campaign(1);
+  group.get(1).raw.proposeConfChange(newConfChange(ConfChangeAddLearnerNode, 1n));
+  group.settle();
+  assert.equal(group.get(1).state, StateType.StateFollower);
 });
 
 test("a new member counts as active, so that check-quorum does not depose its leader at once (Raft thesis, 4.2.1)", () => {

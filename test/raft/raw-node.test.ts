@@ -46,6 +46,10 @@ test("bootstrap() commits one configuration change per peer and saves everything
   assert.equal(used.raw.bootstrap([{ id: 1n, context: utf8("") }]), NONEMPTY_STORAGE);
 });
 
+test("a node knows its peers right after bootstrap(), before any Ready", () => {
+  assert.equal(fresh().raw.voterCount, 1);
+});
+
 test("a restarted node has nothing to save and hands out what is committed and not applied", () => {
   const member = new Member(1n, [1n, 2n], { logTerms: [1, 1, 1], hardState: { term: 1, commit: 2 } });
   const ready = member.raw.ready();
@@ -83,6 +87,22 @@ test("a saved commit index beyond the log stops the node", () => {
     () => new Member(1n, [1n], { logTerms: [1], hardState: { term: 1, commit: 2 } }),
     /state.commit 2 is out of range \[0, 1\]/,
   );
+});
+
+test("a saved commit index before the snapshot stops the node", () => {
+  const member = new Member(1n, [1n], { logTerms: [1, 1], hardState: { term: 1, commit: 1 } });
+  member.storage.compact(2);
+  assert.throws(() => member.restart(), /state.commit 1 is out of range \[2, 2\]/);
+});
+
+test("entriesAfter() gives what the log still has behind an index, stable or not", () => {
+  const member = new Member(2n, [1n, 2n], { logTerms: [1, 1, 1, 1], hardState: { term: 1, commit: 2 } });
+  member.storage.compact(2);
+  member.raw.step(
+    message(MessageType.MsgApp, { from: 1n, to: 2n, term: 1, index: 4, logTerm: 1, entries: [entry(1, 5)] }),
+  );
+  const after = (index: number): number[] => member.raw.entriesAfter(index).map((e) => e.index);
+  assert.deepEqual([after(0), after(3), after(5)], [[3, 4, 5], [4, 5], []]);
 });
 
 test("a Ready whose only news is the commit index need not reach the disk", () => {

@@ -2,7 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
-import { ConfChangeType, MessageType, newConfChange, ReadOnlyOption, StateType } from "../../src/core/raft/index.ts";
+import {
+  ConfChangeTransition,
+  ConfChangeType,
+  MessageType,
+  newConfChange,
+  newConfChangeV2,
+  ReadOnlyOption,
+  StateType,
+} from "../../src/core/raft/index.ts";
 import { JointConfig } from "../../src/core/raft/quorum/joint.ts";
 import { MajorityConfig } from "../../src/core/raft/quorum/majority.ts";
 import { ReadOnly } from "../../src/core/raft/read-only.ts";
@@ -20,6 +28,14 @@ test("a read is answered with the commit index, wherever it is asked (Raft thesi
     group.settle();
     assert.deepEqual(readsOf(group.get(id)), [[`r${id}`, 1 + 5 * id]]);
   }
+});
+
+test("a follower passes a read on without a term, so that a leader of any term takes it (etcd-io/raft, send)", () => {
+  const group = new Group(3);
+  group.campaign(1);
+  group.get(2).raw.readIndex(utf8("r"));
+  const [passed] = group.get(2).take();
+  assert.deepEqual([passed?.type, passed?.to, passed?.term], [MessageType.MsgReadIndex, 1n, 0]);
 });
 
 test("a learner's read is answered, too (Raft thesis, 6.4)", () => {
@@ -44,6 +60,23 @@ test("a leader that a quorum does not confirm answers no read (Raft thesis, 6.4)
   group.get(2).tick(1);
   group.settle();
   assert.deepEqual(readsOf(group.get(1)), []);
+});
+
+test("a read that a deposed leader took is not confirmed when it leads again: its index is stale (Raft thesis, 6.4)", () => {
+  const group = new Group(3);
+  group.campaign(1);
+  group.isolate(1);
+  group.campaign(2);
+  group.propose(2, "newer");
+  group.get(1).raw.readIndex(utf8("stale"));
+  group.settle();
+  group.recover();
+  group.get(2).tick(1);
+  group.settle();
+  group.campaign(1);
+  group.get(1).raw.readIndex(utf8("fresh"));
+  group.settle();
+  assert.deepEqual(readsOf(group.get(1)), [["fresh", 4]]);
 });
 
 test("a read that lost its heartbeats is confirmed by the next ones (Raft thesis, 6.4)", () => {
@@ -108,11 +141,15 @@ test("a new leader answers reads only after it committed an entry of its term (R
   assert.ok(heartbeat !== undefined && heartbeat.context.length === 8);
   leader.answers(MessageType.MsgHeartbeatResp, { from: 2n, term: 2, context: heartbeat.context });
   assert.deepEqual(readsOf(leader), [["early", 3]]);
+  leader.propose("x");
+  const later = leader.answers(MessageType.MsgAppResp, { from: 2n, term: 2, index: 4 });
+  assert.ok(!later.some((m) => m.type === MessageType.MsgHeartbeat), "the read is not taken up again");
 });
 
 test("a follower without a leader drops reads; a group of one answers at once (Raft thesis, 6.4)", () => {
   const group = new Group(3);
   group.get(1).raw.readIndex(utf8("lost"));
+  assert.deepEqual(group.get(1).take(), []);
   group.settle();
   assert.deepEqual(readsOf(group.get(1)), []);
   const lone = new Group(1);
@@ -131,6 +168,9 @@ test("the only voter knows its read index itself, once it has committed an entry
   lone.raw.campaign();
   // Entries 2 and 3 may have been acknowledged before the restart: the commit index of the disk is no index to read at.
   assert.equal(lone.raw.ownReadIndex(), -1);
+  lone.handle(lone.raw.ready());
+  lone.raw.advance();
+  assert.deepEqual([lone.state, lone.raw.ownReadIndex()], [StateType.StateLeader, -1]);
   lone.take();
   assert.equal(lone.raw.ownReadIndex(), 4);
 });
@@ -148,6 +188,19 @@ test("a leader that was removed is not the only voter, though one is left: it an
   removed.raw.readIndex(utf8("stale?"));
   group.settle();
   assert.deepEqual(readsOf(removed), []);
+});
+
+test("the only voter of the incoming half of a joint configuration answers no read without the outgoing half", () => {
+  const group = new Group(2);
+  group.campaign(1);
+  const leader = group.get(1);
+  const removal = { type: ConfChangeType.ConfChangeRemoveNode, nodeId: 2n };
+  leader.raw.proposeConfChange(newConfChangeV2([removal], ConfChangeTransition.ConfChangeTransitionJointExplicit));
+  group.settle();
+  group.isolate(1);
+  leader.raw.readIndex(utf8("r"));
+  group.settle();
+  assert.deepEqual([leader.raw.voterCount, leader.raw.ownReadIndex(), readsOf(leader)], [1, -1, []]);
 });
 
 test("who is left as the only voter answers reads after it committed an entry of its term (Raft thesis, 6.4)", () => {
@@ -195,4 +248,19 @@ test("confirmed reads leave in order, each once, and malformed contexts confirm 
     [12],
   );
   assert.equal(reads.heartbeatContext().length, 0);
+});
+
+test("voters that have confirmed nothing yet do not let waiting reads go (etcd-io/raft, readOnly)", () => {
+  const reads = new ReadOnly(ReadOnlyOption.ReadOnlySafe);
+  const ask = (): void => {
+    reads.addRequest(10, newMessage(MessageType.MsgReadIndex, 0n));
+    reads.receiveAck(1n, reads.heartbeatContext());
+  };
+  ask();
+  reads.receiveAck(2n, reads.heartbeatContext());
+  assert.equal(reads.advance(new JointConfig(new MajorityConfig([1n, 2n, 3n]))).length, 1);
+  ask();
+  ask();
+  // With a fourth voter the majority has confirmed less than the one before had.
+  assert.deepEqual(reads.advance(new JointConfig(new MajorityConfig([1n, 2n, 3n, 4n]))), []);
 });

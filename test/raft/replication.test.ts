@@ -1,7 +1,14 @@
 /** Log replication, commitment and flow control (Raft paper, 5.3, 5.4.2 and 7). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MessageType, PROPOSAL_DROPPED, ProgressState, StateType } from "../../src/core/raft/index.ts";
+import {
+  MessageType,
+  PROPOSAL_DROPPED,
+  ProgressState,
+  SNAPSHOT_TEMPORARILY_UNAVAILABLE,
+  StateType,
+  type Storage,
+} from "../../src/core/raft/index.ts";
 import { entry, Group, Member, type Overrides } from "./group.ts";
 
 /** Member 1 of (1 2 3) leading term 1 with its empty entry committed. */
@@ -233,6 +240,39 @@ test("proposed payloads are shared, and a proposal that arrives twice makes two 
   assert.ok(entries.every((e) => e.data === data));
 });
 
+test("a member that leads again has forgotten what the others had, and what it had not committed (Raft paper, figure 2)", () => {
+  const leader = leaderOf([1n, 2n, 3n, 4n, 5n], { maxUncommittedEntriesSize: 10 });
+  for (const text of ["lost", "too"]) leader.propose(text);
+  leader.answers(MessageType.MsgAppResp, { from: 2n, term: 1, index: 3 });
+  leader.answers(MessageType.MsgApp, { from: 5n, term: 2, index: 1, logTerm: 1, entries: [entry(2, 2)] });
+  leader.raw.campaign();
+  for (const from of [3n, 4n]) leader.answers(MessageType.MsgVoteResp, { from, term: 3 });
+  leader.answers(MessageType.MsgAppResp, { from: 3n, term: 3, index: 3 });
+  assert.deepEqual([leader.logTerms, leader.commit], [[1, 2, 3], 1], "the entry 3 that member 2 has is another one");
+  leader.propose("ten bytes.");
+});
+
+test("an append from before the commit index is answered with that index (etcd-io/raft, handleAppendEntries)", () => {
+  const follower = new Member(2n, [1n, 2n], { logTerms: [1, 1, 1], hardState: { term: 1, commit: 3 } });
+  follower.take();
+  follower.storage.compact(3);
+  const [answer] = follower.answers(MessageType.MsgApp, { from: 1n, term: 1, index: 1, logTerm: 1 });
+  assert.deepEqual([answer?.index, answer?.reject], [3, false]);
+});
+
+test("late rejections, acknowledgements and reports on snapshots do not disturb replication (etcd-io/raft, progress)", () => {
+  const leader = leaderOf([1n, 2n, 3n]);
+  leader.propose("x");
+  leader.answers(MessageType.MsgAppResp, { from: 2n, term: 1, index: 2 });
+  const progress = (): string => leader.raw.status().progress.get(2n)!.toString();
+  assert.deepEqual(leader.answers(MessageType.MsgAppResp, { from: 2n, term: 1, index: 2, reject: true }), []);
+  leader.raw.reportSnapshot(2n, "failure");
+  assert.equal(progress(), "StateReplicate match=2 next=3");
+  leader.raw.reportUnreachable(2n);
+  leader.answers(MessageType.MsgAppResp, { from: 2n, term: 1, index: 1 });
+  assert.equal(progress(), "StateProbe match=2 next=3");
+});
+
 test("a probed member gets one append at a time, a replicating one gets them ahead (etcd-io/raft, progress)", () => {
   const leader = new Member(1n, [1n, 2n]);
   leader.raw.campaign();
@@ -295,6 +335,16 @@ test("uncommitted payloads beyond maxUncommittedEntriesSize are refused, empty o
   assert.ok(!propose(1));
 });
 
+test("the payloads of an earlier leader make no room for more uncommitted ones when they are applied (etcd-io/raft, uncommitted limit)", () => {
+  const leader = new Member(1n, [1n, 2n], { maxUncommittedEntriesSize: 10 });
+  leader.answers(MessageType.MsgApp, { from: 2n, term: 1, entries: [entry(1, 1, "x".repeat(100))] });
+  leader.raw.campaign();
+  leader.answers(MessageType.MsgVoteResp, { from: 2n, term: 2 });
+  leader.answers(MessageType.MsgAppResp, { from: 2n, term: 2, index: 2 });
+  leader.propose("ten bytes.");
+  assert.equal(leader.raw.propose(new Uint8Array(1)), PROPOSAL_DROPPED);
+});
+
 test("a member whose next entry is compacted gets a snapshot, once it is active (Raft paper, 7)", () => {
   const group = new Group(3);
   group.campaign(1);
@@ -316,6 +366,27 @@ test("a member whose next entry is compacted gets a snapshot, once it is active 
   assert.equal(leader.raw.status().progress.get(3n)?.state, ProgressState.StateReplicate);
 });
 
+test("no snapshot goes to a member that was not heard from, nor while the storage has none ready (Raft paper, 7)", () => {
+  const leader = new Member(1n, [1n, 2n, 3n], { checkQuorum: true });
+  leader.raw.campaign();
+  leader.answers(MessageType.MsgVoteResp, { from: 2n, term: 1 });
+  leader.answers(MessageType.MsgAppResp, { from: 2n, term: 1, index: 1 });
+  leader.storage.createSnapshot(1, undefined, new Uint8Array(0));
+  leader.storage.compact(1);
+  const storage: Storage = leader.storage;
+  const snapshot = storage.snapshot();
+  const sentOnAnswer = () => leader.answers(MessageType.MsgHeartbeatResp, { from: 3n, term: 1 }).map((m) => m.type);
+  storage.snapshot = () => SNAPSHOT_TEMPORARILY_UNAVAILABLE;
+  assert.deepEqual(sentOnAnswer(), []);
+  storage.snapshot = () => snapshot;
+  // The check of the quorum, which member 2 passes, forgets who was active.
+  leader.tick(10);
+  leader.take();
+  leader.propose("x");
+  assert.ok(leader.take().every((m) => m.to === 2n));
+  assert.deepEqual(sentOnAnswer(), [MessageType.MsgSnap]);
+});
+
 test("replication waits for a snapshot under way and resumes with the report on it (Raft paper, 7)", () => {
   for (const outcome of ["finish", "failure"] as const) {
     const leader = leaderOf([1n, 2n, 3n]);
@@ -331,6 +402,7 @@ test("replication waits for a snapshot under way and resumes with the report on 
     leader.answers(MessageType.MsgHeartbeatResp, { from: 2n, term: 1 });
     const progress = () => leader.raw.status().progress.get(2n)!;
     assert.deepEqual([progress().state, progress().pendingSnapshot], [ProgressState.StateSnapshot, 6]);
+    leader.raw.reportUnreachable(2n);
     leader.propose("while the snapshot travels");
     assert.equal(leader.take().filter((m) => m.to === 2n).length, 0);
     leader.raw.reportSnapshot(2n, outcome);
@@ -368,4 +440,7 @@ test("a snapshot that is older than the log or not for this member is ignored (R
   assert.equal(follower.commit, 3);
   const taken = follower.answers(MessageType.MsgSnap, { from: 1n, term: 1, snapshot: snapshot(9, [1n, 2n]) });
   assert.deepEqual([taken[0]?.index, follower.commit, follower.storage.firstIndex()], [9, 9, 10]);
+  // The log no longer has the last entry of this one to compare it with.
+  const late = follower.answers(MessageType.MsgSnap, { from: 1n, term: 1, snapshot: snapshot(5, [1n, 2n]) });
+  assert.deepEqual([late[0]?.index, follower.commit], [9, 9]);
 });

@@ -61,6 +61,7 @@ test("a split vote is followed by another election within half a timeout, not af
 test("only one campaign comes sooner: a member that then stays alone asks once in a timeout", () => {
   const member = new Member(1n, [1n, 2n, 3n], { electionTick: ELECTION_TICKS, preVote: true });
   member.raw.campaign();
+  assert.ok(!member.raw.standAgainSoon(), "a pre-candidate has split no vote");
   member.answers(MessageType.MsgPreVoteResp, { from: 2n, term: 1 });
   assert.ok(member.raw.standAgainSoon());
   member.tick(10 * ELECTION_TICKS);

@@ -1,7 +1,15 @@
 /** Leadership transfer (Raft thesis, 3.10). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MessageType, NONE, newConfChange, PROPOSAL_DROPPED, StateType } from "../../src/core/raft/index.ts";
+import {
+  ConfChangeType,
+  type Message,
+  MessageType,
+  NONE,
+  newConfChange,
+  PROPOSAL_DROPPED,
+  StateType,
+} from "../../src/core/raft/index.ts";
 import { Group } from "./group.ts";
 
 function ledBy1(size = 3, overrides: ConstructorParameters<typeof Group>[1] = {}): Group {
@@ -36,6 +44,16 @@ test("a follower passes the request on to the leader (Raft thesis, 3.10)", () =>
   const group = ledBy1();
   transfer(group, 2, 2);
   assert.deepEqual(leaderOf(group), [2n]);
+  const leaderless = new Group(3).get(2);
+  leaderless.raw.transferLeader(2n);
+  assert.deepEqual(leaderless.take(), []);
+});
+
+test("a request that reaches a former leader is passed on once more (Raft thesis, 3.10)", () => {
+  const group = ledBy1();
+  transfer(group, 2);
+  const [passed] = group.get(1).answers(MessageType.MsgTransferLeader, { from: 3n, term: 2 });
+  assert.deepEqual([passed?.type, passed?.from, passed?.to], [MessageType.MsgTransferLeader, 3n, 2n]);
 });
 
 test("a member that lags is brought up to date first (Raft thesis, 3.10)", () => {
@@ -47,6 +65,32 @@ test("a member that lags is brought up to date first (Raft thesis, 3.10)", () =>
   group.get(1).tick(1);
   group.settle();
   assert.deepEqual(leaderOf(group), [3n]);
+});
+
+test("a member that lags is sent entries at once, and told to campaign only when it has the last (Raft thesis, 3.10)", () => {
+  const group = ledBy1();
+  group.isolate(3);
+  for (const text of ["x", "y"]) group.propose(1, text);
+  const leader = group.get(1);
+  const types = (sent: readonly Message[]): number[] => sent.map((m) => m.type);
+  leader.raw.transferLeader(3n);
+  assert.deepEqual(types(leader.take()), [MessageType.MsgApp]);
+  assert.deepEqual(types(leader.answers(MessageType.MsgAppResp, { from: 3n, term: 1, index: 2 })), []);
+  assert.deepEqual(types(leader.answers(MessageType.MsgAppResp, { from: 3n, term: 1, index: 3 })), [
+    MessageType.MsgTimeoutNow,
+  ]);
+});
+
+test("a transfer has a whole timeout, outlasts the addition of a member, and ends with one to the leader itself (Raft thesis, 3.10)", () => {
+  const group = ledBy1();
+  group.isolate(3);
+  group.get(1).tick(9);
+  transfer(group, 3);
+  group.get(1).tick(9);
+  group.get(1).raw.applyConfChange(newConfChange(ConfChangeType.ConfChangeAddNode, 4n));
+  assert.equal(transferee(group), 3n);
+  transfer(group, 1);
+  assert.equal(transferee(group), NONE);
 });
 
 test("while leadership moves no proposals are taken (Raft thesis, 3.10)", () => {

@@ -170,12 +170,21 @@ test("RaftLog.slice() joins storage and the unstable part and cuts at the size l
   assert.throws(() => log.slice(3, 2, NO_LIMIT), /invalid slice/);
 });
 
+test("RaftLog.slice() leaves no gap where a stored entry is too large and an unstable one would fit", () => {
+  const storage = new MemoryStorage();
+  storage.append([at(1, 1), at(2, 1, 1000)]);
+  const log = new RaftLog(storage, SILENT_RAFT_LOGGER);
+  log.append([at(3, 1)]);
+  assert.deepEqual(log.slice(1, 4, 100), [at(1, 1)]);
+});
+
 test("RaftLog reads past a compaction are refused, the rest goes on", () => {
   const log = logOf([1, 2, 3, 4], 4);
   (log.storage as MemoryStorage).compact(2);
   assert.equal(log.slice(2, 4, NO_LIMIT), COMPACTED);
   assert.equal(log.term(1), TERM_COMPACTED);
   assert.equal(log.term(2), 2);
+  assert.deepEqual(log.findConflictByTerm(4, 1), { index: 1, term: 0 }, "an unknown term may match");
   assert.deepEqual(termsOf(log), [3, 4]);
 });
 
