@@ -61,6 +61,17 @@ test("more watchers than a batch takes catch up one batch after the other", () =
   );
 });
 
+test("more watchers of one stream than a batch takes all catch up, though none of them has anything to read", () => {
+  const history = new EventHistory();
+  history.write([{ key: "other", value: "v" }]);
+  const hub = new WatchHub(history);
+  const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
+  for (let i = 0; i < 600; i++) hub.create(stream, watchSpec({ key: "k", startRevision: 1 }));
+  hub.cancel(stream, 0);
+  while (hub.catchUp());
+  assert.equal(hub.slowWatcherCount, 0);
+});
+
 test("a scan passes over what only a watcher that has left needed", () => {
   const w = new World();
   const [leaving, staying] = [w.watchFrom(2), w.watchFrom(4500)];
@@ -99,4 +110,56 @@ test("a watcher whose queue was full goes on at once, though the scan that it ha
   while (w.hub.take(reader.stream) !== undefined);
   w.hub.catchUp(SLICE);
   assert.deepEqual([reader.state, other.state], [WatcherState.CatchingUp, WatcherState.CatchingUp]);
+});
+
+test("each scan owes two looks for a change that comes while it runs, and is outpaced until it has made up for them", () => {
+  const w = new World();
+  assert.equal(w.hub.isOutpaced, false, "nobody was behind when these changes came");
+  const slicesOwed = (changes: number): number => {
+    w.write(changes);
+    let slices = 0;
+    for (; w.hub.isOutpaced && slices < 10; slices++) w.hub.catchUp(SLICE);
+    return slices;
+  };
+  w.watchFrom(2);
+  assert.equal(slicesOwed(SLICE + 1), 3);
+  assert.equal(slicesOwed(1), 1, "looks beyond those owed are not saved up");
+  w.watchFrom(7000);
+  w.hub.catchUp(SLICE);
+  assert.equal(slicesOwed(SLICE), 4, "two scans");
+});
+
+test("no looks are owed once all have caught up", () => {
+  const w = new World();
+  const watcher = w.watchFrom(8990);
+  w.write(3 * SLICE);
+  w.assertSynced([watcher], 4);
+  assert.equal(w.hub.isOutpaced, false);
+});
+
+test("the more watchers share the changes, the fewer of these a slice looks at", () => {
+  const history = new EventHistory();
+  for (let i = 0; i < 900; i++) history.write([{ key: i < 400 ? "other" : "k", value: "v" }]);
+  const hub = new WatchHub(history);
+  const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
+  const watchers = Array.from({ length: 200 }, () => hub.create(stream, watchSpec({ key: "k", startRevision: 2 }))!);
+  hub.catchUp();
+  const { position } = watchers[0]!.batch!;
+  const looked = [position.revision - 1];
+  for (let i = 0; i < 4; i++) {
+    const before = position.revision;
+    hub.catchUp();
+    looked.push(position.revision - before);
+  }
+  // 80 changes for 200 watchers are 16,000 events. Twice as many after a slice with few, half as many after one with more.
+  assert.deepEqual(looked, [80, 160, 320, 160, 80]);
+});
+
+test("a compaction does not end a watcher whose scan had passed it when a snapshot made it begin again", () => {
+  const w = new World();
+  const watcher = w.watchFrom(8000);
+  for (let i = 0; i < 3; i++) w.hub.catchUp(SLICE);
+  w.history.compact(8200);
+  w.hub.restore();
+  w.assertSynced([watcher], 8);
 });

@@ -294,6 +294,58 @@ test("a watcher that comes while changes are prepared gets its own, in whatever 
   }
 });
 
+test("a watcher that comes while changes are prepared has to catch up only if its keys lie among theirs", () => {
+  for (const [key, end, slow] of [
+    ["c", undefined, 1],
+    ["x", undefined, 1],
+    ["a", "ca", 1],
+    ["a", "c", 0],
+    ["b", undefined, 0],
+    ["y", undefined, 0],
+  ] as const) {
+    const history = new EventHistory();
+    const hub = new WatchHub(history);
+    const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
+    const events = history.write(["m", "x", "c"].map((each) => ({ key: each, value: "v" })));
+    for (const event of events) hub.prepare([event]);
+    hub.create(stream, { ...ANY, key, end });
+    hub.notify(events, history.revision);
+    assert.equal(hub.slowWatcherCount, slow, `${key} to ${end}`);
+  }
+});
+
+test("an event that several watches of a stream get counts once towards its bound", () => {
+  const history = new EventHistory();
+  const hub = new WatchHub(history);
+  const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
+  for (const end of ["l", "m", "n"]) hub.create(stream, { ...ANY, key: "k", end });
+  hub.notify(history.write([{ key: "k", value: "v".repeat(10_000) }]), history.revision);
+  assert.ok(stream.queuedBytes > 10_000 && stream.queuedBytes < 20_000, `${stream.queuedBytes} bytes`);
+});
+
+test("a watch counts for the memory of its stream until it is canceled", () => {
+  const hub = new WatchHub(new EventHistory());
+  const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
+  const { id } = hub.create(stream, { ...ANY, key: "k".repeat(5000) })!;
+  assert.ok(stream.watcherBytes > 5000);
+  hub.cancel(stream, id);
+  assert.equal(stream.watcherBytes, 0);
+});
+
+test("prepared changes carry their previous values to those who asked for them, and to nobody else", () => {
+  const history = new EventHistory();
+  history.write([{ key: "k", value: "old" }]);
+  const hub = new WatchHub(history);
+  const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
+  for (const prevKv of [true, false]) hub.create(stream, { ...ANY, key: "k", prevKv });
+  while (hub.take(stream) !== undefined);
+  const events = history.write([{ key: "k", value: undefined }]);
+  hub.prepare(events);
+  hub.notify(events, history.revision);
+  const next = (): string[] => print(hub.take(stream)!, 1 << 20);
+  assert.deepEqual([next(), next()], [["id=0 header=3, DELETE k@3 (was old@2)"], ["id=1 header=3, DELETE k@3"]]);
+});
+
 test("very many events are not copied into their message: that would be one turn", () => {
   const history = new EventHistory();
   const hub = new WatchHub(history);
