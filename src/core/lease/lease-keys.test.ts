@@ -19,6 +19,8 @@ test("only keys that came since a user's last check, and are still there, are to
   keys.add("d");
   keys.delete("c");
   assert.deepEqual([...keys.toCheck(alice, 5)], ["d"]);
+  keys.markWritable(alice, 5);
+  assert.deepEqual([...keys.toCheck(alice, 5)], []);
 });
 
 test("all are checked for another user, for older credentials, and after a change of users or roles", () => {

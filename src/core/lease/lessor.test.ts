@@ -266,6 +266,87 @@ test("a lease that was renewed while a promotion put the leases in order gets ch
   );
 });
 
+/** Leases 1 to `count` of one time to live, with checkpoints every ten seconds; not promoted yet. */
+function lessorWith(count: number, ttlSeconds: number): Lessor {
+  const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 2, checkpointIntervalMs: 10_000 });
+  for (let i = 1; i <= count; i++) lessor.grant(BigInt(i), ttlSeconds, 0);
+  return lessor;
+}
+
+test("a promotion moves no lease of fewer than a thousand, and from there on those beyond 750 in a second", () => {
+  for (const [count, moved] of [
+    [999, 0],
+    [1000, 250],
+  ] as const) {
+    const lessor = lessorWith(count, 10);
+    promote(lessor, 1000, 0);
+    assert.equal(listed(lessor).filter((lease) => lease.expiryMs !== 11_000).length, moved);
+  }
+});
+
+test("a lease that is renewed while a promotion spreads the others keeps the time of its renewal", () => {
+  const lessor = lessorWith(1000, 10);
+  lessor.promote(0, 0, 1000);
+  for (const { id } of listed(lessor)) lessor.renew(id, 5000);
+  while (!lessor.orderSome());
+  assert.ok(listed(lessor).every((lease) => lease.expiryMs === 15_000));
+});
+
+test("a member that leads for the second time makes checkpoints again", () => {
+  const lessor = lessorWith(2, 100);
+  promote(lessor, 0, 0);
+  lessor.demote();
+  lessor.revoke(1n);
+  promote(lessor, 0, 50_000);
+  assert.deepEqual(lessor.checkpoints.due(60_000), [{ id: 2n, remainingTTL: 90 }]);
+});
+
+test("the next checkpoint is due an interval after the last one was applied", () => {
+  const lessor = lessorWith(1, 100);
+  promote(lessor, 0, 0);
+  assert.equal(lessor.checkpoints.due(10_000).length, 1);
+  lessor.checkpoint(1n, 90, 13_000);
+  assert.deepEqual([lessor.checkpoints.due(22_999), lessor.checkpoints.due(23_000).length], [[], 1]);
+});
+
+test("an expired lease gets no checkpoint: one of no seconds would give it its whole time again at the next leader", () => {
+  for (const nowMs of [15_000, 15_500, 20_000]) {
+    const lessor = lessorWith(1, 15);
+    promote(lessor, 0, 0);
+    assert.deepEqual(lessor.checkpoints.due(nowMs), []);
+  }
+});
+
+test("checkpoints are due a thousand at a time", () => {
+  const lessor = lessorWith(1001, 100);
+  promote(lessor, 0, 0);
+  assert.deepEqual([lessor.checkpoints.due(10_000).length, lessor.checkpoints.due(10_000).length], [1000, 1]);
+});
+
+test("stored leases are loaded in slices, and get the least time to live of this start", () => {
+  const backend = new MemoryBackend();
+  const before = new Lessor({ backend, minTtlSeconds: 2 });
+  for (let i = 2; i <= 6; i++) before.grant(BigInt(i), i, 0);
+  const lessor = new Lessor({ backend, minTtlSeconds: 5 });
+  assert.deepEqual(
+    Array.from(lessor.load(2), () => lessor.size),
+    [2, 4, 5],
+  );
+  assert.deepEqual([lessor.lookup(2n)?.ttlSeconds, lessor.lookup(6n)?.ttlSeconds], [5, 6]);
+});
+
+test("keys that a write in steps has detached are still listed with their lease until that write ends", () => {
+  const lessor = lessorWith(1, 100);
+  const lease = lessor.lookup(1n)!;
+  for (const key of "abc") lessor.attach(1n, key);
+  for (const key of "ab") lessor.detachAhead(1n, key);
+  assert.deepEqual([[...lessor.visibleKeys(lease)], lessor.leaseOf("a")], [["a", "b", "c"], 0n]);
+  lessor.showDetached();
+  assert.deepEqual([...lessor.visibleKeys(lease)], ["c"]);
+  lessor.forget("c");
+  assert.equal(lessor.leaseOf("c"), 0n);
+});
+
 test("tick() gives at most its limit, the rest in the next", () => {
   const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 2 });
   promote(lessor, 0, 0);
