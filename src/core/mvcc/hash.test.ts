@@ -210,6 +210,18 @@ test("the hash after a transaction that deletes all keys and puts one of them ag
   assert.equal((await hashAt(store, 4)).hash, 1931734449);
 });
 
+test("a hash finds the only live key behind any number of deleted ones, and is not called ambiguous", async () => {
+  const store = freshStore();
+  for (const key of "abcdefghz") put(store, key, "1");
+  compact(store, store.revision);
+  store.deleteKeys("abcdefgh");
+  store.backend.endBatch();
+  const hash = await hashAt(store, 0);
+  const job = store.startHash(0);
+  assert.ok(job.prepare(100));
+  assert.deepEqual([hash, hash.isAmbiguous], [await finish(store, job), false]);
+});
+
 test("a revision without keys has two hashes, as in etcd, and only such hashes are called ambiguous", async () => {
   const store = freshStore();
   const both = async (): Promise<KeyValueHash[]> => {

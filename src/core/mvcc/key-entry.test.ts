@@ -182,6 +182,19 @@ test("of several changes in one transaction the last counts", () => {
   assert.ok(entry.retains(5, 3));
 });
 
+test("of a deletion and a put in one transaction only the put is kept, whatever becomes of the key later", () => {
+  const entry = new KeyEntry("foo", 2, 0, 2, 1, 10);
+  entry.tombstone(5, 0);
+  entry.put(5, 1, 10);
+  entry.compact(6);
+  for (const later of [() => {}, () => entry.put(7, 0, 10), () => entry.tombstone(8, 0)]) {
+    later();
+    assert.equal(find(entry, 6), "5.1 created 5 version 1");
+    assert.deepEqual([entry.retains(5, 0), entry.retains(5, 1), entry.retains(6, 1)], [false, true, false]);
+    assert.deepEqual([entry.keepsAt(6, 5, 0), entry.keepsAt(6, 5, 1)], [false, true]);
+  }
+});
+
 test("a key that was put and deleted a hundred thousand times is found and compacted as quickly as another one", () => {
   const entry = new KeyEntry("lock", 2, 0, 2, 1, 10);
   for (let revision = 3; revision < 200_000; revision += 2) {

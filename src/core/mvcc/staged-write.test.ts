@@ -5,6 +5,7 @@ import { compactionStep } from "../../../test/support/compaction-steps.ts";
 import { CountedLeases, MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { Prng } from "../../../test/support/prng.ts";
+import { wholeJob } from "../../../test/support/whole-job.ts";
 import { EMPTY_BYTES, latin1, utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { Bucket } from "./backend.ts";
@@ -186,4 +187,17 @@ test("no turn of a revocation works on more keys than it may, and the last one o
   work = 0;
   assert.equal(write.finish().length, 3000);
   assert.equal(work, 0);
+});
+
+test("a staged write gives its keys their leases at its end, but none to a key that it has deleted again", () => {
+  const { store, leases } = newSide();
+  store.beginWrite();
+  store.put("old", utf8("old"), EMPTY_BYTES, 7n);
+  store.endWrite();
+  const write = new StagedWrite(store);
+  for (const key of ["kept", "passing"]) write.put(key, utf8(key), EMPTY_BYTES, 7n);
+  wholeJob(write.delete(liveInRange(store.index, "o", FROM_KEY, 10), 0n));
+  assert.deepEqual([...leases.keys.get(7n)!], ["old"]);
+  write.finish();
+  assert.deepEqual([...leases.keys.get(7n)!], ["kept"]);
 });

@@ -141,6 +141,25 @@ test("events carry the stored bytes, deletions {key, mod_revision}", () => {
   assert.equal(f.store.valueAt("k", 1), undefined);
 });
 
+test("a scan of events stops after its number of changes, and after one when it is late, also within a revision", () => {
+  const f = new Fixture();
+  f.write(put("a", "1"), put("b", "1"), put("c", "1"), put("d", "1"));
+  const position = { revision: 2, subRevision: 0 };
+  const scan = (changesMax: number, isLate: boolean): string => {
+    let keys = "";
+    f.store.scanEvents(
+      position,
+      2,
+      changesMax,
+      { wants: () => true, visit: ({ key }) => void (keys += key) },
+      () => isLate,
+    );
+    return keys;
+  };
+  assert.deepEqual([scan(2, false), scan(9, true), scan(9, false)], ["ab", "c", "d"]);
+  assert.deepEqual(position, { revision: 3, subRevision: 0 });
+});
+
 test("a key follows the lease of its last put, and leaves it when it is deleted", () => {
   const f = new Fixture();
   for (const lease of [1n, 2n]) f.leases.keys.set(lease, new Set());
@@ -248,6 +267,21 @@ test("compactions run one after another; a held revision lets none above it begi
   );
 });
 
+test("a compaction waits for the one before it, though no revision is held", () => {
+  const f = new Fixture();
+  for (let i = 0; i < 3; i++) f.write(put("k", `${i}`));
+  const jobs = [f.store.scheduleCompaction(2), f.store.scheduleCompaction(3)];
+  assert.equal(jobs[1]!.step(), CompactionStep.Waiting);
+});
+
+test("valueAt() reads from the revision of a compaction on, also while older values are still stored", () => {
+  const f = new Fixture();
+  for (let i = 0; i < 3; i++) f.write(put("k", `${i}`));
+  f.store.scheduleCompaction(3);
+  assert.deepEqual([f.value("k", 2), f.store.valueAt("k", 2)], ["0", undefined]);
+  assert.deepEqual(f.store.valueAt("k", 3), f.store.get("k", 3));
+});
+
 test("compactions that wait are done as one, and leave what each after the other would", () => {
   const [queued, each] = [new Fixture(), new Fixture()];
   for (const f of [queued, each])
@@ -347,6 +381,16 @@ test("a restart reports keys whose lease is gone and keeps them", async () => {
   f.leases = new MapLeases();
   assert.deepEqual(f.restart().orphans, [{ key: "a", lease: 7n }]);
   assert.equal(f.value("a"), "1");
+});
+
+test("a restart does not attach a deleted key to the lease that it had: that would end the key's next life", async () => {
+  const f = new Fixture();
+  f.leases.keys.set(7n, new Set());
+  f.write(put("a", "1", 7n));
+  f.write(del("a"));
+  await f.backend.commit();
+  f.restart();
+  assert.deepEqual([f.leases.leaseOf("a"), f.leases.keys.get(7n)?.size], [0n, 0]);
 });
 
 test("restore refuses damaged entries and takes odd ones that etcd takes", () => {
