@@ -13,8 +13,14 @@ import { planReadonlyTxn } from "./txn.ts";
 const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n });
 const all = { key: utf8("k"), rangeEnd: utf8("l") };
 
-/** Lists ten keys if none was written twice, and else asks for a revision of the future. The condition takes several slices. */
-function answer({ isLastRewritten }: { isLastRewritten: boolean }): TxnResponse {
+interface Case {
+  readonly isLastRewritten: boolean;
+  /** Of the future, unless given. */
+  readonly otherRevision?: number;
+}
+
+/** Lists ten keys if none was written twice, and else asks for another revision. The condition takes several slices. */
+function planned({ isLastRewritten, otherRevision = 99 }: Case): { store: Store; large: ConditionalTxn } {
   const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c });
   store.beginWrite();
   for (let i = 0; i < 10; i++) store.put(`k${i}`, utf8(`k${i}`), utf8("v"), 0n);
@@ -25,10 +31,15 @@ function answer({ isLastRewritten }: { isLastRewritten: boolean }): TxnResponse 
   const request = TxnRequest.create({
     compare: [Compare.create({ ...all, target: CompareTarget.VERSION, version: 1 })],
     success: [RequestOp.create({ requestRange: RangeRequest.create(all) })],
-    failure: [RequestOp.create({ requestRange: RangeRequest.create({ ...all, revision: 99 }) })],
+    failure: [RequestOp.create({ requestRange: RangeRequest.create({ ...all, revision: otherRevision }) })],
   });
   const { large } = planReadonlyTxn(store, request, header, { keys: 2, bytes: 1000, entries: 1000 });
   assert.ok(large instanceof ConditionalTxn);
+  return { store, large };
+}
+
+function answer(given: Case): TxnResponse {
+  const { store, large } = planned(given);
   try {
     while (!large.prepare(store.backend));
     const pieces: Uint8Array[] = [];
@@ -46,4 +57,12 @@ test("a revision that does not exist is no error in the branch that is not taken
 
 test("it is the answer when the last key of the condition leads to its branch", () => {
   assert.throws(() => answer({ isLastRewritten: true }), { kind: "FutureRev" });
+  assert.throws(() => answer({ isLastRewritten: true, otherRevision: -2 }), { kind: "Compacted" });
+});
+
+test("a transaction that is given up before its branch is known holds back no compaction", () => {
+  const { store, large } = planned({ isLastRewritten: true, otherRevision: 2 });
+  assert.deepEqual([large.prepare(store.backend), store.isHeldBelow(Number.POSITIVE_INFINITY)], [false, true]);
+  large.close();
+  assert.equal(store.isHeldBelow(Number.POSITIVE_INFINITY), false);
 });

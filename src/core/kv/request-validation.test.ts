@@ -96,6 +96,9 @@ test("the check on the bytes of a put equals the check of the decoded put", () =
       );
     }),
   );
+  const faultOf = (...bytes: number[]) => putRequestFault(new Uint8Array(bytes), 0, bytes.length);
+  assert.equal(faultOf(0x0a, 0x01, 0x6b, 0x28, 0x01), undefined, "ignore_value without a value");
+  assert.equal(faultOf(0x7a, 0x03, 0x0a, 0x01, 0x6b), "EmptyKey", "an unknown field that has the bytes of a key");
   assert.throws(() => putRequestFault(new Uint8Array([0x0a, 0x05, 0x01]), 0, 3), ProtoError);
 });
 
