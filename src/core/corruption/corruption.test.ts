@@ -110,6 +110,22 @@ test("compaction hashes without a majority name the whole cluster", () => {
   assert.deepEqual(corruptBy(hash(2, 1), ...seven), [0n]);
 });
 
+test("half of the members are no majority, in either check", () => {
+  const own = hash(1, 1, 5);
+  const twoAgainstTwo = [peer(2n, 1, 1, 5), peer(3n, 7, 1, 5), peer(4n, 7, 1, 5)];
+  assert.deepEqual(corruptBy(own, ...twoAgainstTwo), [WHOLE_CLUSTER]);
+  assert.deepEqual(corruptBy(own, peer(2n, 7, 1, 5)), [WHOLE_CLUSTER]);
+  assert.equal(periodically(own, own, 5, peer(2n, 7, 1, 5), peer(3n, 7, 1, 5), silent(4n)).corrupt, WHOLE_CLUSTER);
+});
+
+test("a hash that is one of several right ones accuses nobody, but still confirms who has the same", () => {
+  const own = { ...hash(1, 1, 5), isAmbiguous: true };
+  const [same, other] = [peer(2n, 1, 1, 5), peer(3n, 7, 1, 5)];
+  assert.equal(judgeInitially(own, other), "ambiguous hash");
+  assert.equal(periodically(own, own, 5, same, other).corrupt, undefined);
+  assert.deepEqual(judgeCompactHash(1n, own, [same, other]).verdict, { kind: "incomplete", checkedCount: 1 });
+});
+
 test("a member that does not answer, or stands behind another compaction, leaves a comparison incomplete", () => {
   const { skipped, verdict } = judgeCompactHash(1n, hash(2, 1), [peer(42n, 2, 1), silent(43n), peer(44n, 9, 3)]);
   assert.deepEqual(verdict, { kind: "incomplete", checkedCount: 1 });

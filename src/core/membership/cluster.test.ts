@@ -46,6 +46,13 @@ test("changes are validated against the members and the removed IDs", () => {
   assert.equal(membershipError("IDRemoved").message, "etcdserver: member not found");
 });
 
+test("learners are taken up to their limit, and do not stand in for the last voter", () => {
+  const { cluster } = newCluster([voter(1n), learner(2n)], 2);
+  assert.equal(cluster.refuse(addChange(learner(3n))), undefined);
+  assert.equal(cluster.refuse(removeChange(2n)), undefined);
+  assert.equal(cluster.refuse(removeChange(1n)), "LastVoter");
+});
+
 test("validation looks at the backend, not at members that are only seeded", () => {
   const { cluster } = newCluster([]);
   cluster.seed([voter(1n)]);
@@ -92,6 +99,7 @@ test("recover restores everything from the backend", () => {
   cluster.apply(removeChange(2n));
   cluster.setVersion(parseVersion("3.7.0")!);
   cluster.setDowngradeInfo({ targetVersion: "3.6.0", enabled: true });
+  assert.equal(cluster.downgradeInfo.enabled, true);
   const other = new RaftCluster({ localId: 1n, clusterId: 9n, backend });
   other.seed([voter(5n)]);
   other.recover();

@@ -1,7 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { assignIds, staticMembers } from "./bootstrap-members.ts";
-import { clusterIdOf, createMember, memberId, membersText, memberText, parseMember, parseMembers } from "./member.ts";
+import { assignIds, learnersRefusal, staticMembers } from "./bootstrap-members.ts";
+import {
+  clusterIdOf,
+  createMember,
+  type Member,
+  memberId,
+  membersText,
+  memberText,
+  parseMember,
+  parseMembers,
+} from "./member.ts";
 import { parseUrls, parseUrlsMap, urlsMapText } from "./member-urls.ts";
 
 const december1984 = Date.parse("1984-12-23T15:04:05Z") / 1000;
@@ -109,4 +118,21 @@ test("assignIds gives local members the IDs of the running cluster by their URLs
   assert.deepEqual(assigned.members, [member(3n, "http://127.0.0.2:2379"), member(4n, "http://127.0.0.1:2379")]);
   assert.deepEqual(assignIds([], existing, same), { ok: false, reason: "member count is unequal" });
   assert.equal(assignIds([local[0]!, member(2n, "http://x:1")], existing, same).ok, false);
+});
+
+test("a member whose URL is another name for an address gets that ID, but an equal text goes first", () => {
+  const member = (id: bigint, name: string, host: string) => createMember({ id, name, peerURLs: [`http://${host}:1`] });
+  const idsOf = (local: readonly Member[], existing: readonly Member[]): string[] => {
+    const assigned = assignIds(local, existing, () => true);
+    return assigned.ok ? assigned.members.map(({ id, name }) => `${name}=${id}`) : [];
+  };
+  assert.deepEqual(idsOf([member(1n, "a", "localhost")], [member(7n, "", "127.0.0.1")]), ["a=7"]);
+  const local = [member(1n, "a", "a"), member(2n, "b", "b")];
+  assert.deepEqual(idsOf(local, [member(7n, "", "b"), member(8n, "", "a")]), ["b=7", "a=8"]);
+});
+
+test("a cluster may have as many learners as the limit says, and no more", () => {
+  const learners = [1n, 2n].map((id) => createMember({ id, isLearner: true }));
+  assert.equal(learnersRefusal(learners, 2), undefined);
+  assert.match(learnersRefusal(learners, 1)!, /it has 2, and --max-learners is 1/);
 });

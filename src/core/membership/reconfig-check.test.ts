@@ -23,6 +23,7 @@ test("a voter may be added when the started voters stay a quorum", () => {
     ["10", false],
     ["100", false],
     ["1", true],
+    ["0", false],
     ["110", false],
     ["111", true],
     ["1110", true],
@@ -87,6 +88,8 @@ test("removing protects the active quorum, but members that are down may go", ()
   assert.equal(refuseRemove(2n, three[1], three, links({ 2: 0 }), now), "Unhealthy", "3 is down, 2 is needed");
   assert.equal(refuseRemove(1n, three[0], three, links({ 2: 0 }), now), "Unhealthy", "itself");
   assert.equal(refuseRemove(2n, voters("110")[1], voters("110"), links({ 2: 0 }), now), "MemberNotEnoughStarted");
+  const four = voters("1111");
+  assert.equal(refuseRemove(2n, four[1], four, links({ 2: 0, 3: 0 }), now), undefined, "2 of the 3 that are left");
   const learner = createMember({ id: 9n, isLearner: true });
   assert.equal(refuseRemove(9n, learner, voters("100"), links({}), now), undefined, "learners may always go");
 });

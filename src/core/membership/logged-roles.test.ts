@@ -1,0 +1,51 @@
+/** Roles by the log. What becomes of a database by them: server/bootstrap/correct-members.test.ts. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ConfChange } from "../../proto/generated/raft.ts";
+import { type Entry, EntryType } from "../raft/types.ts";
+import { addChange, type MemberChange, promoteChange, removeChange, updateChange } from "./conf-change-context.ts";
+import { coversDatabase, loggedRoles, type MembersLog } from "./logged-roles.ts";
+import { createMember, type Member } from "./member.ts";
+
+const voter = createMember({ id: 2n });
+const learner = createMember({ id: 2n, isLearner: true });
+
+/** The changes in term 1, and an ordinary entry of term 2 behind them. */
+function logOf(changes: readonly MemberChange[]): MembersLog {
+  const entries = changes.map((change, i): Entry => {
+    return { type: EntryType.EntryConfChange, term: 1, index: i + 1, data: ConfChange.encode({ id: 0n, ...change }) };
+  });
+  entries.push({ type: EntryType.EntryNormal, term: 2, index: entries.length + 1, data: Uint8Array.of(0xff) });
+  return { snapshot: { index: 0, confState: undefined }, entries, commit: 0 };
+}
+
+/** Of member 2, which the database has as `stored`. */
+function roleAfter(changes: readonly MemberChange[], stored: Member, removed: readonly bigint[] = []): string {
+  const log = logOf(changes);
+  const roles = loggedRoles(log, log.entries.length, { members: new Map([[2n, stored]]), removed: new Set(removed) });
+  return roles.has(2n) ? (roles.get(2n) ? "learner" : "voter") : "none";
+}
+
+test("an addition and a promotion give a member its role, whatever the database says", () => {
+  assert.equal(roleAfter([addChange(learner)], voter), "learner");
+  assert.equal(roleAfter([addChange(learner), promoteChange(2n)], learner), "voter");
+});
+
+test("of two additions of one ID the database knows which was taken", () => {
+  assert.equal(roleAfter([addChange(learner), addChange(voter)], learner), "learner");
+  assert.equal(roleAfter([addChange(voter), addChange(learner)], voter), "voter");
+});
+
+test("only a removal that the database confirms ends a membership: others were refused", () => {
+  assert.equal(roleAfter([addChange(voter), removeChange(2n)], voter, [2n]), "none");
+  assert.equal(roleAfter([addChange(voter), removeChange(2n)], voter), "voter");
+  assert.equal(roleAfter([addChange(voter), updateChange(2n, [])], voter, [2n]), "voter");
+});
+
+test("a log covers a database whose last entry it has with the same term, whatever terms the others have", () => {
+  const log = logOf([addChange(voter)]);
+  assert.deepEqual(
+    [coversDatabase(log, { index: 2, term: 2 }), coversDatabase(log, { index: 2, term: 1 })],
+    [true, false],
+  );
+});
