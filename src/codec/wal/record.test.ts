@@ -202,6 +202,21 @@ describe("RecordDecoder", () => {
     }
   });
 
+  it("does the same wherever that sector begins in the head of the record", () => {
+    for (const first of [504, 496]) {
+      const encoder = new RecordEncoder(crc32c, 0);
+      encoder.entry({ type: 0, term: 1, index: 1, data: new Uint8Array(2000).fill(2) });
+      const file = Buffer.concat([new Uint8Array(first), taken(encoder)]).fill(0, 512, 1024);
+      const ends = [true, false].map((isLast) => {
+        const decoder = new RecordDecoder(crc32c);
+        decoder.beginFile(file.length, isLast);
+        decoder.offset = first;
+        return decoder.step(file, first, file.length);
+      });
+      assert.deepEqual(ends, [Decoded.Torn, Decoded.Damaged], `frame at ${first}`);
+    }
+  });
+
   it("names a length that contradicts the record, wrong padding, and bytes after a zero length", () => {
     const encoder = new RecordEncoder(crc32c, 0);
     encoder.entry({ type: 0, term: 1, index: 1, data: new Uint8Array(101).fill(1) });

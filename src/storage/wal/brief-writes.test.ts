@@ -92,6 +92,16 @@ describe("a log that may hold the loop", () => {
     await clock.runUntil(next);
   });
 
+  it("writes nothing while it is held", async () => {
+    const { clock, disk, wal, last } = await quickLog(8);
+    const before = disk.operations;
+    wal.hold(true);
+    const save = wal.append(undefined, [entry(last + 1)], true);
+    assert.equal(disk.operations, before);
+    wal.hold(false);
+    await clock.runUntil(save!);
+  });
+
   it("leaves a large entry to another thread", async () => {
     const { clock, wal, last } = await quickLog(6);
     assert.equal(wal.append(undefined, [entry(last + 1, 1, 4096)], true), undefined);

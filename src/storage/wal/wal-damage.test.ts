@@ -150,6 +150,17 @@ describe("a small log of two segments", () => {
     assert.equal((await readFiles([files[1]!])).kind, "entryGap");
   });
 
+  it("continued by a file that does not say whose it is, is damaged", async () => {
+    const { files } = await smallLog();
+    const first = files[0]!;
+    const { crc } = await readSegments([{ file: memoryFile(first), path: "0" }], crc32c, new ContentsCollector(ALL));
+    const encoder = new RecordEncoder(crc32c, crc);
+    encoder.crcRecord();
+    encoder.hardState({ term: 1, vote: VOTE, commit: 1 });
+    const read = await readFiles([first, encoder.take(undefined).parts[0]!]);
+    assert.deepEqual([read.kind, read.path], ["damaged", "1"]);
+  });
+
   it("continued by a file of another member is a metadata conflict", async () => {
     const { files } = await smallLog();
     const decoder = new RecordDecoder(crc32c);

@@ -35,6 +35,13 @@ describe("Wal", () => {
     assert.deepEqual(await s.disk.list(`${DIRECTORY}/member`), ["snap"]);
   });
 
+  simulated("is made where a killed process had begun to make one", async (s) => {
+    await s.disk.makeDirectory(DIRECTORY);
+    await (await s.disk.open(`${DIRECTORY}/${segmentFileName(0, 0)}.tmp`, "create")).close();
+    await (await Wal.create(optionsOf(s), METADATA)).close();
+    assert.deepEqual(await s.disk.list(DIRECTORY), [segmentFileName(0, 0)]);
+  });
+
   simulated("begins no further segment while a slow disk has yet to take the last one", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     s.disk.inject({ operations: ["write"], path: ".wal", times: 1, stallMs: 5000 });
@@ -100,6 +107,23 @@ describe("Wal", () => {
       assert.equal(s.disk.operations, before);
       await wal.close();
     });
+
+  simulated("does not try again to sync the name of a segment, though it was for want of room", async (s) => {
+    const wal = await Wal.create(optionsOf(s), METADATA);
+    await wal.save(undefined, [entry(1, 1, 3000)]);
+    await sleep(s.clock, 100);
+    s.disk.inject({ operations: ["syncDirectory"], code: "ENOSPC" });
+    await assert.rejects(wal.save(undefined, [entry(2, 1, 3000)]), WalWriteError);
+    await wal.close();
+  });
+
+  simulated("is synced only when the write that is under way has ended", async (s) => {
+    const wal = await Wal.create(optionsOf(s), METADATA);
+    s.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 100 });
+    const saved = wal.save(undefined, [entry(1)]).then(() => "saved");
+    assert.equal(await Promise.race([saved, wal.sync().then(() => "synced")]), "saved");
+    await wal.close();
+  });
 
   for (const failing of ["preallocate", "syncDirectory"] as const)
     simulated(`that fails to ${failing} while it is opened closes no file under a sync`, async (s) => {

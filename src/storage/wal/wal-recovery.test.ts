@@ -1,0 +1,185 @@
+/** A log that is opened again: what is refused, what is repaired, and what it goes on from. */
+import assert from "node:assert/strict";
+import { describe } from "node:test";
+import type { SimulatedDisk } from "../../../test/sim/disk.ts";
+import {
+  ALL,
+  CONF_STATE,
+  contentsOf,
+  DIRECTORY,
+  entries,
+  entry,
+  METADATA,
+  opened,
+  optionsOf,
+  type Simulation,
+  simulated,
+  VOTE,
+} from "../../../test/support/simulated-wal.ts";
+import { segmentFileName } from "../../codec/wal/file-name.ts";
+import { sleep } from "../../io/clock.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { newestSnapshotEntry } from "./newest-snapshot.ts";
+import { repairWal } from "./repair.ts";
+import { Wal, type WalOpenResult } from "./wal.ts";
+
+const FIRST = `${DIRECTORY}/${segmentFileName(0, 0)}`;
+const STATE = { term: 1, vote: VOTE, commit: 3 };
+
+/** Three entries of 1000 bytes: there is no room for a fourth in their segment. */
+async function closedLog(s: Simulation): Promise<void> {
+  const wal = await Wal.create(optionsOf(s), METADATA);
+  await wal.save(STATE, entries(1, 3, 1, 1000));
+  await wal.close();
+}
+
+/** Entry 4 begins the second segment. */
+async function rotate(s: Simulation, wal: Wal): Promise<void> {
+  await sleep(s.clock, 100);
+  await wal.save(undefined, [entry(4, 1, 1000)]);
+  assert.ok((await s.disk.list(DIRECTORY)).includes(segmentFileName(1, 4)));
+}
+
+async function overwrite(s: Simulation, path: string, bytes: Uint8Array, position: number): Promise<void> {
+  const file = await s.disk.open(path, "write");
+  await file.writevDurable([bytes], position);
+  await file.close();
+  await s.disk.syncDirectory(DIRECTORY);
+}
+
+/** Some of what a power failure at this moment may leave. */
+function afterPowerFailures(s: Simulation): SimulatedDisk[] {
+  return Array.from({ length: 10 }, () => s.disk.crash());
+}
+
+const problemOf = (result: WalOpenResult): string | undefined => (result.ok ? undefined : result.problem.kind);
+
+describe("a log that is opened again", () => {
+  simulated("is short when it lacks no more than the last entry that was applied", async (s) => {
+    await closedLog(s);
+    const open = (index: number): Promise<WalOpenResult> =>
+      Wal.open(optionsOf(s), ALL, { index, isRequired: () => true });
+    assert.equal(problemOf(await open(4)), "short");
+    assert.equal(problemOf(await open(3)), undefined);
+  });
+
+  simulated("is refused at a snapshot that it has no record of", async (s) => {
+    await closedLog(s);
+    assert.equal(problemOf(await Wal.open(optionsOf(s), { index: 2, term: 1 })), "snapshotNotFound");
+  });
+
+  simulated("is refused when a single entry is missing", async (s) => {
+    const wal = await Wal.create(optionsOf(s), METADATA);
+    await wal.save(STATE, [entry(1), entry(3)]);
+    await wal.close();
+    assert.equal(problemOf(await Wal.open(optionsOf(s), ALL)), "entryGap");
+  });
+
+  simulated("is refused when the disk fails to take its end again", async (s) => {
+    await closedLog(s);
+    s.disk.inject({ operations: ["write"], path: FIRST, code: "EIO" });
+    await assert.rejects(Wal.open(optionsOf(s), ALL), { operation: "write", code: "EIO" });
+  });
+
+  simulated("has made durable what a killed process left unsynced, before anything more is saved", async (s) => {
+    const wal = await Wal.create(optionsOf(s), METADATA);
+    s.disk.inject({ operations: ["datasync"], path: FIRST, stallMs: 1e6 });
+    void wal.save(STATE, entries(1, 3, 1, 1000));
+    await sleep(s.clock, 100);
+    const disk = s.disk.crash({ powerLoss: false });
+    await opened(optionsOf(s, 4096, disk));
+    assert.equal((await contentsOf(disk.crash())).entries.length, 3);
+  });
+
+  simulated("begins its next segment with the term and the vote that it has read", async (s) => {
+    await closedLog(s);
+    const { wal } = await opened(optionsOf(s));
+    await rotate(s, wal);
+    const start = { index: 4, term: 1 };
+    await wal.saveSnapshot({ ...start, confState: CONF_STATE });
+    await wal.close();
+    assert.deepEqual((await contentsOf(s.disk, start)).hardState, STATE);
+  });
+
+  simulated("has a segment that was begun after the look for its snapshot", async (s) => {
+    await closedLog(s);
+    const newest = await newestSnapshotEntry(s.disk, DIRECTORY, ALL);
+    assert.ok(newest.ok && newest.tail !== undefined);
+    const { wal } = await opened(optionsOf(s));
+    await rotate(s, wal);
+    await wal.close();
+    const again = await Wal.open(optionsOf(s), ALL, undefined, newest.tail);
+    assert.equal(again.ok && again.contents.entries.length, 4);
+  });
+
+  simulated("takes nothing of an old temporary file into its next segment, whenever the power fails", async (s) => {
+    await closedLog(s);
+    await overwrite(s, `${DIRECTORY}/0.tmp`, new Uint8Array(4096).fill(17), 0);
+    await opened(optionsOf(s));
+    await sleep(s.clock, 100);
+    for (const disk of afterPowerFailures(s)) assert.ok(!disk.contents(`${DIRECTORY}/0.tmp`).includes(17));
+  });
+});
+
+describe("the newest snapshot of a log", () => {
+  simulated("is the highest one, though a lower one was saved later", async (s) => {
+    await closedLog(s);
+    const { wal } = await opened(optionsOf(s));
+    for (const index of [3, 2]) await wal.saveSnapshot({ index, term: 1, confState: CONF_STATE });
+    await wal.close();
+    const newest = await newestSnapshotEntry(s.disk, DIRECTORY, ALL);
+    assert.equal(newest.ok && newest.snapshot?.index, 3);
+  });
+
+  simulated("counts by the last commit index, which may stand in a later segment", async (s) => {
+    const wal = await Wal.create(optionsOf(s), METADATA);
+    await wal.save({ ...STATE, commit: 1 }, entries(1, 3, 1, 1000));
+    await wal.saveSnapshot({ index: 3, term: 1, confState: CONF_STATE });
+    await rotate(s, wal);
+    await wal.save(STATE, []);
+    await wal.close();
+    // The file of a snapshot whose record never came misleads the look.
+    const newest = await newestSnapshotEntry(s.disk, DIRECTORY, { index: 4, term: 1 });
+    assert.equal(newest.ok && newest.snapshot?.index, 3);
+  });
+
+  simulated("is not looked for around damage", async (s) => {
+    await closedLog(s);
+    await overwrite(s, FIRST, new Uint8Array(8).fill(17), 1536);
+    const newest = await newestSnapshotEntry(s.disk, DIRECTORY, ALL);
+    assert.equal(newest.ok ? undefined : newest.problem.kind, "damaged");
+  });
+
+  simulated("is not looked for around a sector of zeros in a segment that another one follows", async (s) => {
+    await closedLog(s);
+    const { wal } = await opened(optionsOf(s));
+    await rotate(s, wal);
+    await wal.close();
+    await overwrite(s, FIRST, new Uint8Array(512), 2560);
+    const newest = await newestSnapshotEntry(s.disk, DIRECTORY, ALL);
+    assert.equal(newest.ok ? undefined : newest.problem.kind, "damaged");
+  });
+});
+
+describe("a repair", () => {
+  simulated("outlasts a power failure, and so does its copy of the torn file", async (s) => {
+    await closedLog(s);
+    await overwrite(s, FIRST, new Uint8Array(512), 2560);
+    const torn = s.disk.contents(FIRST);
+    const repaired = await repairWal(s.disk, DIRECTORY, SILENT_LOGGER);
+    assert.ok(repaired.ok);
+    for (const disk of afterPowerFailures(s)) {
+      assert.equal(disk.contents(FIRST).length, repaired.truncatedAt);
+      assert.deepEqual(disk.contents(`${FIRST}.broken`), torn);
+    }
+  });
+
+  simulated("leaves damage as it is: what follows may have been acknowledged", async (s) => {
+    await closedLog(s);
+    await overwrite(s, FIRST, new Uint8Array(8).fill(17), 1536);
+    const damaged = s.disk.contents(FIRST);
+    const repaired = await repairWal(s.disk, DIRECTORY, SILENT_LOGGER);
+    assert.equal(repaired.ok ? undefined : repaired.problem.kind, "damaged");
+    assert.deepEqual(s.disk.contents(FIRST), damaged);
+  });
+});
