@@ -139,6 +139,71 @@ test("entries that waited for a received snapshot come to memory before later on
   assert.deepEqual(seen.inMemory, [6, 7]);
 });
 
+test("received snapshots are saved one after the other, and entries wait for the last of them", async () => {
+  const snapshots = [4, 5].map((index) => ({
+    data: new Uint8Array(0),
+    metadata: { confState: emptyConfState(), index, term: 2 },
+  }));
+  const { node, waiting } = nodeWith(snapshots.map((snapshot) => append({ snapshot })));
+  const begun: string[] = [];
+  let saved = settlement();
+  const log: RaftLogWriter = {
+    append: () => void begun.push("entries"),
+    saveSnapshot: ({ metadata }) => {
+      begun.push(`snapshot ${metadata?.index}`);
+      saved = settlement();
+      return saved.promise;
+    },
+  };
+  const { driver, turn } = driverOf(node, log, []);
+  driver.schedule();
+  turn();
+  assert.deepEqual(begun, ["snapshot 4"]);
+  saved.resolve();
+  await new Promise((resolve) => setImmediate(resolve));
+  waiting.push(append({ entries: [ENTRY] }));
+  driver.schedule();
+  turn();
+  assert.deepEqual(begun, ["snapshot 4", "snapshot 5"]);
+  saved.resolve();
+  await new Promise((resolve) => setImmediate(resolve));
+  assert.equal(begun.at(-1), "entries");
+});
+
+test("an answer waits for an earlier term or vote that is not durable yet, though that had no answer of its own", async () => {
+  for (const state of [
+    { term: 2, vote: NONE },
+    { term: 1, vote: 9n },
+  ]) {
+    const answer = newMessage(MessageType.MsgStorageAppendResp, 1n);
+    const { node, stepped } = nodeWith([append(state), append({ ...state, responses: [answer] })]);
+    const synced = settlement();
+    const writes = [synced.promise];
+    const log: RaftLogWriter = { append: () => writes.shift(), saveSnapshot: () => assert.fail("no snapshot") };
+    const { driver, turn } = driverOf(node, log, []);
+    driver.schedule();
+    turn();
+    assert.deepEqual(stepped, []);
+    synced.resolve();
+    await new Promise((resolve) => setImmediate(resolve));
+    assert.deepEqual(stepped, [answer]);
+  }
+});
+
+test("a log that has failed ends the member, though it is given no more than a commit index", async () => {
+  const { node } = nodeWith([append({ term: 1, vote: NONE })]);
+  const done: string[] = [];
+  const log: RaftLogWriter = {
+    append: () => Promise.reject(new Error("EIO")),
+    saveSnapshot: () => assert.fail("no snapshot"),
+  };
+  const { driver, turn } = driverOf(node, log, done);
+  driver.schedule();
+  turn();
+  await new Promise((resolve) => setImmediate(resolve));
+  assert.deepEqual(done, ["fatal Error: EIO"]);
+});
+
 test("what is durable when the log returns is vouched for in the same turn, but never before what was saved earlier", async () => {
   const answers = [6, 7, 8].map((index) => ({ ...newMessage(MessageType.MsgStorageAppendResp, 1n), index }));
   const { node, stepped } = nodeWith(answers.map((answer) => append({ entries: [ENTRY], responses: [answer] })));

@@ -36,14 +36,17 @@ async function* chunks(): AsyncGenerator<Uint8Array> {
 }
 
 /** Runs with the files of a member that has just begun. */
-async function withFiles(use: (files: SnapshotFiles, wal: Wal, disk: SimulatedDisk) => Promise<void>): Promise<void> {
+async function withFiles(
+  use: (files: SnapshotFiles, wal: Wal, disk: SimulatedDisk) => Promise<void>,
+  config = { maxSnapshots: 1, maxWals: 1 },
+): Promise<void> {
   const clock = new SimulatedClock();
   const disk = new SimulatedDisk({ clock, random: new SeededRandom(1) });
   const run = async (): Promise<void> => {
     await disk.makeDirectory(DIRS.root);
     await disk.makeDirectory(DIRS.snap);
     const wal = await Wal.create(
-      { fileSystem: disk, clock, log: SILENT_LOGGER, directory: DIRS.wal },
+      { fileSystem: disk, clock, log: SILENT_LOGGER, directory: DIRS.wal, segmentBytes: 4096 },
       new Uint8Array(1),
     );
     const files = new SnapshotFiles({
@@ -53,13 +56,64 @@ async function withFiles(use: (files: SnapshotFiles, wal: Wal, disk: SimulatedDi
       dirs: DIRS,
       wal,
       metrics: new MemberMetrics(),
-      config: { maxSnapshots: 1, maxWals: 1 },
+      config,
       commitIndex: () => COMMIT_INDEX,
     });
     await use(files, wal, disk);
   };
   await clock.runUntil(run());
 }
+
+/** Entries up to 10, each in a segment of its own. */
+async function fillSegments(wal: Wal, disk: SimulatedDisk): Promise<void> {
+  for (let index = 1; index <= 10; index++) {
+    // Time for the next segment to be prepared.
+    for (let i = 0; i < 20; i++) await disk.stat(DIRS.wal);
+    await wal.save({ term: 1, vote: 1n, commit: index }, [{ ...entryAt(index), data: new Uint8Array(3000) }]);
+  }
+}
+
+/** How many snapshots there are, and how many segments. */
+async function fileCounts(disk: SimulatedDisk): Promise<number[]> {
+  const names = [...(await disk.list(DIRS.snap)), ...(await disk.list(DIRS.wal))];
+  return [".snap", ".wal"].map((end) => names.filter((name) => name.endsWith(end)).length);
+}
+
+for (const [limit, left] of [
+  [0, [4, 10]],
+  [3, [3, 3]],
+] as const)
+  test(`with --max-snapshots and --max-wals of ${limit}, ${limit || "all"} files of each kind stay`, () =>
+    withFiles(
+      async (files, wal, disk) => {
+        await fillSegments(wal, disk);
+        for (const index of [7, 8, 9, 10]) await files.save(snapshotAt(index));
+        await files.purge(10);
+        assert.deepEqual(await fileCounts(disk), left);
+        await wal.close();
+      },
+      { maxSnapshots: limit, maxWals: limit },
+    ));
+
+test("no segment goes for an own snapshot whose record has not reached the log", () =>
+  withFiles(async (files, wal, disk) => {
+    await fillSegments(wal, disk);
+    disk.inject({ operations: ["write"], path: DIRS.wal, code: "EIO" });
+    await assert.rejects(files.save(snapshotAt(10)));
+    assert.equal(await files.makeRoom(), false);
+    await wal.close();
+  }));
+
+test("a snapshot of the leader that is saved counts on the disk, and the segments before it may go", () =>
+  withFiles(async (files, wal, disk) => {
+    await fillSegments(wal, disk);
+    await files.saveReceived(snapshotAt(20), { term: 1, vote: 1n, commit: 20 }, []);
+    await files.purge(10);
+    assert.deepEqual(await fileCounts(disk), [1, 1]);
+    const known = await validSnapshotEntries(disk, DIRS.wal);
+    assert.equal(known.ok && known.snapshots.at(-1)?.index, 20);
+    await wal.close();
+  }));
 
 test("an own snapshot that is saved late does not come behind a newer one of the leader in the log", () =>
   withFiles(async (files, wal, disk) => {
@@ -142,5 +196,13 @@ test("a database that raft did not take goes when the next one comes, but not on
     assert.deepEqual(await disk.list(DIRS.snap), [11, 12].map(databaseFileName));
     await files.databases.receive(13, chunks());
     assert.deepEqual(await disk.list(DIRS.snap), [databaseFileName(13)]);
+    await wal.close();
+  }));
+
+test("the database of the snapshot that raft took last stays when the next one comes", () =>
+  withFiles(async (files, wal, disk) => {
+    const indexes = [COMMIT_INDEX, COMMIT_INDEX + 1];
+    for (const index of indexes) await files.databases.receive(index, chunks());
+    assert.deepEqual(await disk.list(DIRS.snap), indexes.map(databaseFileName));
     await wal.close();
   }));

@@ -88,6 +88,26 @@ describe("Snapshotter", () => {
     assert.ok(most <= 64 << 20, `${most} bytes at once`);
   });
 
+  it("keeps no database of which an early sync has failed: the system tells that only once", async () => {
+    const chunk = new Uint8Array(20 << 20);
+    for (const count of [2, 3]) {
+      const errors = [new FileError("datasync", "tmp0", "EIO")];
+      const nothing = async (): Promise<void> => undefined;
+      const datasync = (): Promise<void> => (errors.length > 0 ? Promise.reject(errors.pop()) : nothing());
+      const file = { writev: nothing, datasync, close: nothing };
+      const fileSystem = { open: async () => file, remove: nothing, rename: () => assert.fail("it is kept") };
+      const snapshotter = new Snapshotter({
+        fileSystem: fileSystem as unknown as FileSystem,
+        log: SILENT_LOGGER,
+        directory: DIRECTORY,
+      });
+      async function* chunks(): AsyncGenerator<Uint8Array> {
+        for (let i = 0; i < count; i++) yield chunk;
+      }
+      await assert.rejects(snapshotter.saveDatabase(7, chunks()), { code: "EIO" }, `${count} chunks`);
+    }
+  });
+
   it("saves snapshots under names that sort by age, and nothing for an empty one", async () => {
     await onDisk(async (disk, snapshotter) => {
       await snapshotter.save({ data: new Uint8Array(0), metadata: undefined });
@@ -171,6 +191,12 @@ describe("a .snap file", () => {
     assert.deepEqual(metadata?.confState?.voters, [BigInt(memberId)]);
     assert.ok(Buffer.from(data).toString().startsWith('{"Root":'));
     assert.ok(bytes.equals(encodeSnapshotFile(read, crc32c)));
+  });
+
+  it("with a changed byte is not read", () => {
+    const bytes = Buffer.from(encodeSnapshotFile(snapshot(7), crc32c));
+    bytes.write("8", bytes.indexOf("7}"));
+    assert.equal(decodeSnapshotFile(bytes, crc32c), undefined);
   });
 
   it("has a name of 16 digits each; a database has one number", () => {
