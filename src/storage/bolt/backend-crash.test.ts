@@ -132,6 +132,12 @@ test("a creation that a power loss cut short is begun anew, or is whole", async 
     for (let i = 0; i < 20; i++) assert.equal(await recovered(crashImage(events.slice(0, cut), random)), "");
 });
 
+test("a new database is durable when it is open", async () => {
+  const disk = new MemoryDisk({ recording: true });
+  await BoltBackend.open(options(disk));
+  assert.equal(disk.events(PATH).at(-1)?.kind, "sync");
+});
+
 test("a kill during the creation leaves an empty file or a whole database: etcd opens nothing else", async () => {
   const disk = new MemoryDisk({ recording: true });
   await (await BoltBackend.open(options(disk))).close();

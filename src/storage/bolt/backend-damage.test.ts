@@ -38,11 +38,12 @@ async function soundDatabase(): Promise<{ readonly backend: BoltBackend; readonl
 }
 
 test("files that are no database are refused by name and reason", async () => {
-  const { image: sound } = await soundDatabase();
+  const { backend, image: sound } = await soundDatabase();
   const cases: [string, Uint8Array, RegExp][] = [
     ["text", utf8("this is not a database".repeat(100)), /data\/db: not a bbolt database: meta page 0: magic/],
     ["cut in the first page", sound.slice(0, 100), /cut: it has 100 bytes/],
     ["cut in the middle", sound.slice(0, 30_000), /cut: it has 30000 bytes, its meta page counts/],
+    ["cut by a byte", sound.slice(0, backend.sizeBytes - 1), /the file is cut/],
     ["both checksums wrong", flipped(flipped(sound, 20 + 44), 1024 + 20 + 44), /checksum does not match/],
     ["other version", flipped(flipped(sound, 20), 1024 + 20), /version is/],
   ];
@@ -52,6 +53,16 @@ test("files that are no database are refused by name and reason", async () => {
     assert.match(error.message, reason, name);
     assert.equal(error.path, PATH);
   }
+});
+
+test("a database that has lost both meta pages is not taken for one that was never made, however small", async () => {
+  const disk = new MemoryDisk();
+  const backend = await BoltBackend.open(options(disk));
+  put(backend, 0, 2000, "value ");
+  await backend.close();
+  const small = disk.contents(PATH).slice(0, backend.sizeBytes).fill(0, 0, 2048);
+  const large = Buffer.concat([new Uint8Array(1 << 20), small]);
+  for (const image of [small, large]) assert.ok((await opened(image)) instanceof BoltDamagedError, `${image.length}`);
 });
 
 function flipped(bytes: Uint8Array, at: number): Uint8Array {

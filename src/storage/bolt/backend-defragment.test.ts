@@ -79,6 +79,13 @@ test("a database that is closed while a defragmentation is about to begin does n
   await refused;
 });
 
+test("a database whose name another file is about to take is not defragmented any more", async () => {
+  const backend = await BoltBackend.open(options(new MemoryDisk()));
+  await backend.retire();
+  await assert.rejects(backend.defragment(), BackendClosedError);
+  await backend.close();
+});
+
 test("a defragmentation makes its copy durable before it takes the name, and loses nothing that was committed meanwhile", async () => {
   const disk = new MemoryDisk({ recording: true });
   const backend = await BoltBackend.open(options(disk, { batchIntervalMs: 1e6 }));
@@ -139,6 +146,17 @@ test("a copy that finds no room for its name is given up, and the database goes 
   put(backend, 0, 10, "b");
   await backend.commit();
   await checked(backend);
+  await backend.close();
+});
+
+test("nothing is committed to a copy whose name could not be made durable, be it for want of room", async (t) => {
+  const disk = new MemoryDisk();
+  const backend = await BoltBackend.open(options(disk));
+  t.mock.method(disk, "syncDirectory", async (path: string) => {
+    assert.deepEqual(await disk.list(path), ["db"]);
+    throw new FileError("syncDirectory", path, "ENOSPC");
+  });
+  await assert.rejects(backend.defragment(), { name: "BackendFatalError", message: /no space left/ });
   await backend.close();
 });
 

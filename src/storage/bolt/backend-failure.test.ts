@@ -104,6 +104,16 @@ test("writes during a snapshot do not change it, and it opens as a database of i
   await backend.close();
 });
 
+test("a snapshot of a file that was cut meanwhile fails, and does not fill the rest with zeros", async () => {
+  const backend = await BoltBackend.open(options(new MemoryDisk()));
+  const snapshot = await backend.snapshot();
+  await snapshot.read();
+  await backend.file.file.truncate(snapshot.sizeBytes - 1);
+  await assert.rejects(snapshot.read(), { name: "FileError", code: "EOF" });
+  snapshot.close();
+  await backend.close();
+});
+
 test("after a defragmentation, errors name the database and not the copy that took its place", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));

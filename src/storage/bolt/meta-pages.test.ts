@@ -154,3 +154,11 @@ test("a damaged meta page is told with its place, and mended by the next commit"
   const image = disk.contents(PATH);
   for (const each of [0, 1]) assert.ok(decodeMeta(image.subarray(each * PAGE_BYTES)).ok);
 });
+
+test("a damaged meta page is mended also where nothing is written: the other one may be damaged next", async () => {
+  const disk = new MemoryDisk();
+  await (await BoltBackend.open(options(disk))).close();
+  disk.setContents(PATH, damaged(disk.contents(PATH), 0, new Prng(SEED)));
+  await (await BoltBackend.open(options(disk))).close();
+  assert.ok(decodeMeta(disk.contents(PATH)).ok);
+});
