@@ -1,9 +1,16 @@
-/** `etcdctl snapshot save` on a file system that fails as those of a network do. */
+/** `etcdctl snapshot save` on a file system that fails as those of a network do, and from a server whose bytes do not arrive as they were. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http2";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
+import { SnapshotResponse } from "../src/proto/generated/rpc.ts";
 import { startEtcd } from "../src/server/index.ts";
 import { repository } from "./support/repository.ts";
 import { SKIP_WITHOUT_PROGRAM } from "./support/server-program.ts";
@@ -54,3 +61,32 @@ test("a backup names the file that cannot be closed", OPTIONS, (t) =>
 test("a backup says why it failed, though its file cannot be closed either", OPTIONS, (t) =>
   assertRefused(t, failing("sync: stale, close: stale"), () => "could not fsync snapshot: stale file handle"),
 );
+
+test("a backup that does not match its checksum fails, and the one before it stays", OPTIONS, async (t) => {
+  const database = Buffer.alloc(4096);
+  const blob = Buffer.concat([database, createHash("sha256").update(database).digest()]);
+  blob[1000] = 1;
+  const message = SnapshotResponse.encode(SnapshotResponse.create({ blob }));
+  const envelope = Buffer.alloc(5);
+  envelope.writeUInt32BE(message.length, 1);
+  const server = createServer((_request, response) => {
+    response.setHeader("content-type", "application/grpc");
+    response.addTrailers({ "grpc-status": "0" });
+    response.end(Buffer.concat([envelope, message]));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-backup-"));
+  t.after(() => {
+    server.close();
+    rmSync(folder, { recursive: true });
+  });
+  const path = join(folder, "saved.db");
+  writeFileSync(path, "yesterday");
+  const endpoints = `--endpoints=127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const args = [join(repository, "dist/cli/etcdctl.js"), endpoints, "snapshot", "save", path];
+  await assert.rejects(promisify(execFile)(process.execPath, args, { timeout: 15_000 }), {
+    code: 5,
+    stderr: "Error: sha256 checksum does not match the received data\n",
+  });
+  assert.deepEqual([readdirSync(folder), readFileSync(path, "utf8")], [["saved.db"], "yesterday"]);
+});

@@ -16,5 +16,6 @@ test("a data directory that was restored outlasts a power failure, and so does i
       cluster.crash(node, true);
       for (const path of [walDir, "data/member/snap/db"])
         assert.ok((await cluster.await(node.disk.stat(path), 1000, "a look")) !== undefined, `${path}, seed ${seed}`);
+      assert.deepEqual(await cluster.await(node.disk.list("data"), 1000, "a look"), ["member"], `seed ${seed}`);
     }
 });

@@ -11,6 +11,7 @@ import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { dataDir, prepareDataDir } from "../../server/bootstrap/data-dir.ts";
 import { startEtcd } from "../../server/index.ts";
+import { RestoreStaging } from "./restore-staging.ts";
 import { runEtcdutl } from "./run-etcdutl.ts";
 
 const RESTORE = ["snapshot", "restore", "snapshot.db", "--data-dir"];
@@ -129,6 +130,15 @@ test("a restore that is killed, or loses power, leaves no empty cluster behind, 
     }
   }
   assert.ok(repeats > 20, `${repeats} repeats`);
+});
+
+test("a restore has marked its directory durably before it copies anything, also one that was made just before", async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const disk = new SimulatedDisk({ clock: { setTimer: atOnce }, random: new SeededRandom(seed) });
+    await disk.makeDirectory("data");
+    await RestoreStaging.claim(disk, "data");
+    await assert.rejects(prepareDataDir(disk.crash(), dataDir("data", ""), SILENT_LOGGER), /a restore has failed here/);
+  }
 });
 
 test("of two restores into one directory, one is refused, whenever the second begins", async () => {
