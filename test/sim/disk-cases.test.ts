@@ -311,6 +311,24 @@ test("a member whose log fails while it stops closes its database all the same",
   assert.deepEqual(leader.disk.openPaths("named"), []);
 });
 
+test("a member whose database fails in its last commit does not say that it has stopped well", async () => {
+  const { cluster, leader } = await clusterOf(1, 1, { backendBatchIntervalMs: 60_000 });
+  await put(cluster, leader, "key", "value");
+  leader.disk.inject({ operations: ["write"], path: "snap/db", code: "EIO" });
+  await assert.rejects(cluster.await(leader.stop(), 5000, "the stop"), { name: "BackendFatalError" });
+});
+
+test("a physical compaction is answered when its end is in the file", async () => {
+  const { cluster, leader } = await clusterOf(1, 1, { backendBatchIntervalMs: 60_000 });
+  for (let i = 0; i < 3; i++) await put(cluster, leader, "key", "value");
+  const { member, kv } = leader.running!;
+  const { backend, auth } = member.state;
+  await cluster.await(kv.compact({ revision: 3, physical: true }, auth.rootInfo(), undefined), 5000, "the compaction");
+  const file = backend.pinCommitted();
+  assert.equal(readCompactionMarks(file).finished, 3);
+  file.release();
+});
+
 test("a member whose log's folder cannot be written to says so at the start, not when the segment is full", async () => {
   const { cluster } = await clusterOf(1, 1);
   const node = cluster.nodes[0]!;

@@ -1,10 +1,12 @@
 /** What goes on in a cluster while members come and go, step by step. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { utf8, utf8Text } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { removeChange } from "../../src/core/membership/conf-change-context.ts";
 import { createMember } from "../../src/core/membership/member.ts";
 import { saveMember } from "../../src/core/membership/membership-store.ts";
+import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { EntryType, NONE } from "../../src/core/raft/types.ts";
 import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
 import { PutRequest } from "../../src/proto/generated/rpc.ts";
@@ -343,4 +345,13 @@ test("an addition that was refused, because a member has that ID, does not chang
     assert.ok(await cluster.runUntil(() => leader.alive, 10_000));
     assert.deepEqual(leader.running!.member.confState.learners, isLearner ? [added.id] : []);
   }
+});
+
+test("the database has the configuration after each change of the members, for etcd's tools", async () => {
+  const { cluster, leader } = await clusterOf(1, 1);
+  const { member, cluster: service } = leader.running!;
+  const learner = createMember({ id: 7n, peerURLs: cluster.prepareJoin().peerUrls, isLearner: true });
+  await cluster.await(service.addMember(learner), 1000, "the addition");
+  const stored = utf8Text(member.state.backend.get(Bucket.Meta, utf8("confState"))!);
+  assert.equal(stored, `{"voters":[${member.memberId}],"learners":[7],"auto_leave":false}`);
 });

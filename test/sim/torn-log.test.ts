@@ -1,10 +1,11 @@
-/** A member whose last write has left entries in the log, and not the hard state behind them. */
+/** A member whose last write has left entries in the log, and not the hard state behind them; or whose log is behind its database. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 // Loaded by the server when it is wanted: that would take time that is not simulated.
 import "../../src/server/bootstrap/force-new-cluster.ts";
 import { createMember } from "../../src/core/membership/member.ts";
 import { type Entry, EntryType, MessageType } from "../../src/core/raft/types.ts";
+import type { MemberLog } from "../../src/server/raft/member-log.ts";
 import type { RunningMember } from "../../src/server/running-member.ts";
 import { CONFIG, type SimulatedCluster } from "./cluster.ts";
 import { checkSame } from "./lagging-follower.ts";
@@ -127,4 +128,29 @@ test("--force-new-cluster makes a leader of a member whose log ends before the r
     member.state.cluster.members().map(({ id, peerURLs }) => [id, peerURLs]),
     [[8n, joiner.peerUrls]],
   );
+});
+
+/** A follower whose database has a change of the members and a put, which its log was given by way of `write`. */
+async function aheadOfItsLog(write: (append: MemberLog["append"]) => MemberLog["append"]) {
+  const { cluster, leader } = await clusterOf(3, 1, { ...WHOLE_LOG, snapshotCount: 10_000 });
+  await cluster.run(1000);
+  const node = cluster.nodes.find((each) => each !== leader)!;
+  const { raft, memberId } = node.running!.member;
+  raft.log.append = write(raft.log.append.bind(raft.log));
+  await cluster.await(leader.running!.cluster.updateMember(memberId, node.peerUrls), 3000, "an update");
+  await put(cluster, leader, "key", "value");
+  await cluster.run(1000);
+  return { cluster, node };
+}
+
+test("--force-new-cluster goes on behind a change of the members that only the database knows to be committed", async () => {
+  const { cluster, node } = await aheadOfItsLog((append) => (_state, entries) => append(undefined, entries, false));
+  const { member } = await startForced(cluster, node);
+  assert.ok(await cluster.runUntil(() => member.isLeader, 5000));
+  assert.equal(member.state.store.revision, 2);
+});
+
+test("--force-new-cluster refuses a log that ends before the database: nobody is left to send the rest", async () => {
+  const { cluster, node } = await aheadOfItsLog(() => () => undefined);
+  await assert.rejects(startForced(cluster, node), /the log ends here/);
 });

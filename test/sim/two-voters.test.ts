@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { removeChange } from "../../src/core/membership/conf-change-context.ts";
 import { MessageType, NONE, newMessage } from "../../src/core/raft/types.ts";
+import { WalWriteError } from "../../src/storage/wal/wal-problem.ts";
+import type { DiskFault } from "./disk-operations.ts";
 import { clusterOf, put, requestPut } from "./serving-cluster.ts";
 
 test("who is left of two leads again after a power failure, though the database did not hold yet that the other one was removed", async () => {
@@ -40,8 +42,8 @@ test("who is left of two leads again after a power failure at the moment when an
   }
 });
 
-/** The leader is removing a member without any handover. It has just committed that, and its log stands still. */
-async function stalledRemoval(whom: "leader" | "follower") {
+/** The leader is removing a member without any handover. It has just committed that, and its log stands still, or has another fault. */
+async function stalledRemoval(whom: "leader" | "follower", fault: Partial<DiskFault> = { stallMs: 3000 }) {
   const { cluster, leader } = await clusterOf(2, 1, {}, { busy: false });
   await cluster.run(1000);
   const follower = cluster.nodes.find((node) => node !== leader)!;
@@ -52,8 +54,8 @@ async function stalledRemoval(whom: "leader" | "follower") {
   const { member } = leader.running!;
   const removal = member.proposer.changeMembership(removeChange(leaving.running!.member.memberId));
   await cluster.world.runWhile(() => commit() === before);
-  leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 3000 });
-  return { cluster, member, removal, follower: follower.running!.member };
+  leader.disk.inject({ operations: ["datasync"], path: ".wal", ...fault });
+  return { cluster, leader, member, removal, follower: follower.running!.member };
 }
 
 test("the leader of two syncs the removal of the other one first, also if it steps down in the turn of the commit", async () => {
@@ -71,6 +73,14 @@ test("the leader of two keeps its leadership while it syncs the removal of the o
   assert.ok(!(await cluster.runUntil(() => !member.isLeader, 2900)));
   assert.equal(member.state.cluster.members().length, 2);
   await cluster.await(removal, 1000, "the removal");
+});
+
+test("the leader of two tells nobody of the removal of the other one when it fails to sync that", async () => {
+  const { cluster, leader, member, removal, follower } = await stalledRemoval("follower", { code: "EIO" });
+  removal.catch(() => undefined);
+  await cluster.run(1000);
+  assert.ok(leader.end instanceof WalWriteError);
+  for (const { state } of [member, follower]) assert.equal(state.cluster.members().length, 2);
 });
 
 test("the leader of two tells of its own removal at once: after a crash it would know of it alone", async () => {

@@ -1,12 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
+import { clock, options } from "../../../test/support/disk-backend.ts";
 import { MemoryDisk } from "../../../test/support/memory-disk.ts";
 import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
+import { BoltBackend } from "../../storage/bolt/backend.ts";
 import { BoltLockedError } from "../../storage/bolt/errors.ts";
+import { saveConsistentIndex } from "../apply/consistent-index.ts";
+import type { OpenDatabase } from "../member-state.ts";
 import { dataDir } from "./data-dir.ts";
-import { adoptReceivedDatabase } from "./database-file.ts";
+import { adoptReceivedDatabase, checkDatabase } from "./database-file.ts";
 
 test("a received database is left to the member that runs on the data directory, and adopted when none does", async () => {
   const disk = new MemoryDisk();
@@ -23,5 +27,20 @@ test("a received database is left to the member that runs on the data directory,
   assert.ok((await disk.stat(received)) !== undefined);
   await inUse.close();
   await adopt();
+  assert.equal(disk.contents(dirs.db).length, 7);
+});
+
+test("a database that lacks one entry of the snapshot is refused, unless a received one takes its place", async () => {
+  const disk = new MemoryDisk();
+  const dirs = dataDir("data", "");
+  const backend = await BoltBackend.open(options(disk, { path: dirs.db }));
+  saveConsistentIndex(backend, 6, 1);
+  backend.endBatch();
+  const database = { backend, consistent: { index: 6, term: 1 } } as OpenDatabase;
+  checkDatabase(database, true, { index: 6 }, dirs);
+  assert.throws(() => checkDatabase(database, true, { index: 7 }, dirs), /does not match with snapshot/);
+  await backend.close();
+  disk.setContents(`${dirs.snap}/${databaseFileName(7)}`, new Uint8Array(7));
+  await adoptReceivedDatabase({ fileSystem: disk, clock, dirs, logger: SILENT_LOGGER }, 7, () => Promise.resolve());
   assert.equal(disk.contents(dirs.db).length, 7);
 });
