@@ -1,12 +1,16 @@
 import assert from "node:assert/strict";
-import { PassThrough } from "node:stream";
+import { PassThrough, Readable } from "node:stream";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
+import { until } from "../../../test/support/until.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
 import { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
 import { Charge } from "../../net/transport/socket/charge.ts";
-import { KVService } from "../../proto/generated/rpc.ts";
+import { KVService, LeaseService, MaintenanceService } from "../../proto/generated/rpc.ts";
 import { gatewayHandler } from "./gateway.ts";
 
 test("a request that is never finished is cut off after five minutes: the clients' listeners set no limit", async () => {
@@ -34,4 +38,62 @@ test("a request that is never finished is cut off after five minutes: the client
   gateway(exchange as unknown as HttpExchange);
   await clock.run(1_000_000);
   assert.equal(abortedMs, 300_000);
+});
+
+/** Posts the body to a gateway with this one method; gives the statuses that it is answered with. */
+function posted(path: string, method: [string, GrpcMethod], body: string, cancelled = false): number[] {
+  const statuses: number[] = [];
+  const exchange = {
+    method: "POST",
+    path,
+    cancelled,
+    charge: new Charge(),
+    header: () => undefined,
+    bodyStream: () => Readable.from([Buffer.from(body)]),
+    respond: (status: number) => statuses.push(status),
+  };
+  gatewayHandler({
+    methods: new Map([method]),
+    metrics: new TransportMetrics(false),
+    clock: new NodeClock(),
+    logger: SILENT_LOGGER,
+    messageBytesMax: 1000,
+  })(exchange as unknown as HttpExchange);
+  return statuses;
+}
+
+test("a WebSocket that is closed before its first message has not asked for a defragmentation", async (t) => {
+  const handle = t.mock.fn();
+  const method: [string, GrpcMethod] = [MaintenanceService.defragment.path, { kind: "unary", handle }];
+  const statuses = posted("/v3/maintenance/defragment", method, "", true);
+  await until(() => statuses.length > 0, "the request is over");
+  assert.equal(handle.mock.callCount(), 0);
+});
+
+test("a method that throws is answered for, and told to let go of what it holds", async (t) => {
+  const onCancel = t.mock.fn();
+  const handle = (call: ServerCall): void => {
+    call.onCancel = onCancel;
+    throw new Error("a bug");
+  };
+  const statuses = posted("/v3/kv/put", [KVService.put.path, { kind: "unary", handle }], "{}");
+  await until(() => statuses.length > 0, "it is answered");
+  assert.deepEqual([statuses, onCancel.mock.callCount()], [[500], 1]);
+});
+
+test("a stream that pauses gets no more messages of the body until it resumes", async () => {
+  const calls: ServerCall[] = [];
+  const open = (call: ServerCall): void => {
+    call.onMessage = () => {
+      calls.push(call);
+      call.pauseReceiving();
+    };
+  };
+  posted("/v3/lease/keepalive", [LeaseService.leaseKeepAlive.path, { kind: "stream", open }], "{} {} {}");
+  for (const count of [1, 2, 3]) {
+    await until(() => calls.length >= count, "the next message comes");
+    await nextTurn();
+    assert.equal(calls.length, count);
+    calls[0]!.resumeReceiving();
+  }
 });

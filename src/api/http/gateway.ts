@@ -141,7 +141,7 @@ class GatewayRequest {
     }
   }
 
-  /** Undefined for a request whose time is over: it was refused. */
+  /** Undefined for a request whose time is over, or whose client has gone: it was refused. */
   #begin(): GatewayCall | undefined {
     const { metrics, clock, tracer } = this.#options;
     const exchange = this.#exchange;
@@ -168,8 +168,10 @@ class GatewayRequest {
       refuse(exchange, CANCELED);
     };
     setCallbacks(exchange, { onCancel });
-    if (exchange.cancelled) onCancel();
-    return call;
+    if (!exchange.cancelled) return call;
+    // The body of a WebSocket that is closed ends as an empty one does, and that would be a request.
+    onCancel();
+    return undefined;
   }
 
   /** Passes on the values of the body until it ends or cannot be read. */
