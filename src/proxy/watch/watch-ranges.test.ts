@@ -396,3 +396,15 @@ test("a client hears of no progress from before what it has had or asked for: it
   assert.deepEqual(future.heard, ["@20 created", "@21"]);
   assert.deepEqual(ahead.heard, ["@8 created", "@8 put 8", "@8", "@21"]);
 });
+
+test("progress of a member that lags does not let a client join a watch that has passed its start", () => {
+  const cluster = new Cluster();
+  cluster.client();
+  const { listener } = cluster.watches[0]!;
+  listener.onResponse(created(5));
+  listener.onResponse(events(put(9)));
+  // Older members tell their own revision, also to a watch that goes on behind it.
+  listener.onResponse(progress(6));
+  cluster.client({ startRevision: 8 });
+  assert.equal(cluster.watches[1]?.options.startRevision, 8);
+});
