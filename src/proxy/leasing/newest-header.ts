@@ -8,10 +8,6 @@
 import {
   type CompactionRequest,
   type CompactionResponse,
-  type DeleteRangeRequest,
-  type DeleteRangeResponse,
-  type PutRequest,
-  type PutResponse,
   RangeRequest,
   type RangeResponse,
   type ResponseHeader,
@@ -21,7 +17,8 @@ import {
 import { type CallScope, ownScope } from "../call-scope.ts";
 import type { KvLayer } from "../kv/kv-layer.ts";
 
-export class NewestHeader implements KvLayer {
+/** Writes come here as transactions. */
+export class NewestHeader implements Omit<KvLayer, "put" | "deleteRange"> {
   readonly #below: KvLayer;
   #header: ResponseHeader | undefined;
 
@@ -47,14 +44,6 @@ export class NewestHeader implements KvLayer {
 
   async range(request: RangeRequest, scope: CallScope): Promise<RangeResponse> {
     return this.#noted(await this.#below.range(request, scope));
-  }
-
-  async put(request: PutRequest, scope: CallScope): Promise<PutResponse> {
-    return this.#noted(await this.#below.put(request, scope));
-  }
-
-  async deleteRange(request: DeleteRangeRequest, scope: CallScope): Promise<DeleteRangeResponse> {
-    return this.#noted(await this.#below.deleteRange(request, scope));
   }
 
   async txn(request: TxnRequest, scope: CallScope): Promise<TxnResponse> {
