@@ -248,6 +248,29 @@ test("registered proxies know each other; who goes away is forgotten with its le
   });
 });
 
+test("a proxy whose registration has lost its lease registers again", async () => {
+  await withProxy({ resolverPrefix: "again", resolverTtlSeconds: 1, advertiseClientUrl: "127.0.0.1:13" }, async () => {
+    const leaseOf = async (): Promise<bigint> => (await direct.get("again/127.0.0.1:13"))?.lease ?? 0n;
+    await until(async () => (await leaseOf()) !== 0n, "it is registered");
+    await direct.leases.revoke(await leaseOf());
+    await until(async () => (await leaseOf()) !== 0n, "it is registered again");
+  });
+});
+
+test("a namespace is also taken off previous values, of events and of deletions in transactions", async () => {
+  await withProxy({ namespace: "previous/" }, async (client) => {
+    await client.put("k", "v");
+    const watcher = client.watch("k", { prevKv: true });
+    await watcher.established;
+    const { results } = await client
+      .txn()
+      .then(op.delete("k", { prevKv: true }))
+      .commit();
+    assert.equal(results[0]?.prevKvs[0]?.key, "k");
+    assert.equal((await watcher.next()).value?.prevKv?.key, "k");
+  });
+});
+
 test("what the proxy does not offer is refused with etcd's words", async () => {
   await withProxy({}, async (client) => {
     await assert.rejects(client.cluster.promote(1n), { message: "not implemented" });
@@ -338,6 +361,7 @@ test("with logging of messages each request and reply is in the log as JSON", as
   const run = async (client: EtcdClient): Promise<void> => {
     await client.range({ prefix: "logged" });
     await assert.rejects(client.put("", ""));
+    await client.watch("logged").established;
   };
   await withProxy({ logsMessages: true }, run, logger);
   const of = (method: string, type: string): unknown =>
@@ -351,6 +375,8 @@ test("with logging of messages each request and reply is in the log as JSON", as
     "grpc.method": "Range",
   });
   assert.match((of("Put", "response") as LogFields)["grpc.response.error"] as string, /key is not provided$/);
+  assert.match((of("Watch", "request") as LogFields)["grpc.request.content"] as string, /"createRequest"/);
+  assert.match((of("Watch", "response") as LogFields)["grpc.response.content"] as string, /"created":true/);
 });
 
 test("with auto sync the proxy takes the members' client URLs as endpoints, and goes on by them", async () => {

@@ -64,3 +64,11 @@ test("a transaction that writes is done once, also by a cluster that was restore
   assert.equal(asked(), 2);
   assert.equal((await kv.txn(TxnRequest.create(), scope)).header!.revision, 10);
 });
+
+test("a write within a nested transaction is done once too", async () => {
+  const { kv, asked } = answering([10, 7, 10]);
+  await revisionOf(kv);
+  const requestTxn = TxnRequest.create({ failure: [RequestOp.create({ requestPut: PutRequest.create() })] });
+  await kv.txn(TxnRequest.create({ success: [RequestOp.create({ requestTxn })] }), scope);
+  assert.equal(asked(), 2);
+});

@@ -199,3 +199,15 @@ test("the revision of reads from memory follows the cluster also when nothing el
   const { header, kvs } = await proxy.kv.range(rpc.RangeRequest.create({ key: KEY }), scope());
   assert.deepEqual([header?.revision, kvs], [50, [stored("owned")]]);
 });
+
+test("after a write that got no answer the key is not given from memory: it may have been done", async (t) => {
+  const proxy = await leasing(t);
+  await proxy.own();
+  const put = proxy.kv.put(PUT, scope());
+  proxy.txns[1]!.reject(NO_LEADER);
+  await assert.rejects(put, NO_LEADER);
+  const read = proxy.read();
+  // Nor does the failure to own it again fail the read.
+  proxy.txns[2]?.reject(NO_USER);
+  assert.equal(await read, "of the cluster");
+});

@@ -39,7 +39,8 @@ class Server {
       this.#listener = listener;
       return Promise.resolve({ finished: false, send, cancel: () => undefined } as unknown as GrpcClientCall);
     };
-    this.watches = new UpstreamWatches({ clock: this.#clock, endpoints: ["a"], open } as unknown as Upstream);
+    const upstream = { clock: this.#clock, endpoints: ["a"], open, hasOtherFor: () => false };
+    this.watches = new UpstreamWatches(upstream as unknown as Upstream);
   }
 
   /** Confirms what has been asked for; refuses the keys named. */
@@ -52,9 +53,9 @@ class Server {
     }
   }
 
-  /** The stream breaks, and is opened again. */
-  async restart(): Promise<void> {
-    this.#listener!.onEnd({ code: GrpcCode.Unavailable, message: "gone", trailers: [], unprocessed: false });
+  /** The stream breaks, and is opened again unless the code is a refusal. */
+  async restart(code: GrpcCode = GrpcCode.Unavailable): Promise<void> {
+    this.#listener!.onEnd({ code, message: "gone", trailers: [], unprocessed: false });
     this.#clock.advance(1000);
     await settled();
   }
@@ -134,4 +135,33 @@ test("a watch that a compaction has ended is cancelled: a member keeps it until 
   }
   server.compact();
   assert.deepEqual(server.requests, ["create a", "create b", "cancel a", "cancel b"]);
+});
+
+function watchOf(server: Server, key: string, refused: string[] = []): UpstreamWatch {
+  return server.watches.watch(
+    { key: utf8(key), rangeEnd: new Uint8Array(0), startRevision: 0, token: "", requireLeader: false },
+    { onResponse: () => undefined, onRefused: () => refused.push(key) },
+  );
+}
+
+test("a watch that is given up while its creation is under way is cancelled once it has a number", async () => {
+  const server = new Server(true);
+  const first = watchOf(server, "a");
+  watchOf(server, "b");
+  await settled();
+  first.cancel();
+  server.answer();
+  assert.deepEqual(server.requests, ["create a", "cancel a", "create b"]);
+});
+
+test("a stream that is refused ends all its watches, and the next watch gets a new one", async () => {
+  const server = new Server(false);
+  const refused: string[] = [];
+  for (const key of ["a", "b"]) watchOf(server, key, refused);
+  await settled();
+  await server.restart(GrpcCode.PermissionDenied);
+  watchOf(server, "c", refused);
+  await settled();
+  assert.deepEqual(refused, ["a", "b"]);
+  assert.deepEqual(server.requests, ["create a", "create c"]);
 });

@@ -59,3 +59,41 @@ test("a watch whose confirmation is too much for its stream leaves the watch tha
   await turn();
   assert.deepEqual([call.error?.code, upstream.length], [GrpcCode.Unavailable, 0]);
 });
+
+/** Of what the client has been sent, one line for each response. */
+async function answersTo(call: FakeCall, ...requests: Parameters<typeof WatchRequest.encode>[0][]): Promise<string[]> {
+  call.sent.length = 0;
+  for (const request of requests) call.onMessage!(WatchRequest.encode(request));
+  await turn();
+  return call.sent
+    .map((message) => WatchResponse.decode(message))
+    .map(({ watchId, canceled, cancelReason }) =>
+      `${watchId} ${canceled ? `canceled ${cancelReason}` : "created"}`.trim(),
+    );
+}
+
+const KEY = Uint8Array.of(5);
+const CREATED = WatchResponse.create({ header: ResponseHeader.create({ revision: 1 }), created: true });
+
+test("a cancellation is answered once, and the last one ends the watch at the cluster", async () => {
+  const createRequest = { key: KEY, startRevision: 5 };
+  const [call, upstream] = await watching({ ...createRequest, watchId: 1 });
+  upstream[0]!.onResponse(CREATED);
+  assert.deepEqual(await answersTo(call, { createRequest }, { createRequest }), ["0 created", "2 created"]);
+  const cancel = (...ids: number[]): Promise<string[]> =>
+    answersTo(call, ...ids.map((watchId) => ({ cancelRequest: { watchId } })));
+  assert.deepEqual([await cancel(1, 1, 0), upstream.length], [["1 canceled", "0 canceled"], 1]);
+  assert.deepEqual([await cancel(2), upstream.length], [["2 canceled"], 0]);
+});
+
+test("a number that is taken, an empty range and a negative revision are refused, and the stream goes on", async () => {
+  const [call, upstream] = await watching({ key: KEY, watchId: 1 });
+  upstream[0]!.onResponse(CREATED);
+  const odd = [{ watchId: 1 }, { rangeEnd: KEY }, { startRevision: -1 }];
+  assert.deepEqual(await answersTo(call, ...odd.map((fields) => ({ createRequest: { key: KEY, ...fields } }))), [
+    "-1 canceled mvcc: duplicate watch ID provided on the WatchStream",
+    "-1 canceled",
+    "-1 canceled etcdserver: mvcc: required revision has been compacted",
+  ]);
+  assert.deepEqual([call.finished, upstream.length], [false, 1]);
+});
