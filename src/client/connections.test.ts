@@ -508,3 +508,20 @@ test("setEndpoints() and close() give up connections that are being made", { tim
   assert.equal(await reading, "ClientClosed");
   silent.close();
 });
+
+test("the periodic sync tells of its failures, and takes the members' URLs once it gets through", async (t) => {
+  const etcd = await startEtcd();
+  const proxy = await CutProxy.start(etcd.port);
+  const other = await echoTransport();
+  const codes: number[] = [];
+  const client = new EtcdClient({
+    endpoints: `127.0.0.1:${other.port}`,
+    syncIntervalMs: 10,
+    onSyncError: ({ code }) => codes.push(code),
+  });
+  t.after(() => Promise.all([client.close(), proxy.close(), etcd.close(), other.transport.close(0)]));
+  await until(() => codes.length > 0, "a sync has failed");
+  assert.equal(codes[0], GrpcCode.Unimplemented);
+  client.setEndpoints(`127.0.0.1:${proxy.port}`);
+  await until(() => client.endpoints.join() === etcd.clientUrl, "the member's URL is the endpoint");
+});

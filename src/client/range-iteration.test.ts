@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { CutProxy } from "../../test/support/cut-proxy.ts";
 import { echoTransport } from "../../test/support/echo-transport.ts";
+import { startLocalProxy } from "../../test/support/local-proxy.ts";
 import { type EtcdErrorName, etcdError } from "../base/etcd-error.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { GrpcMethod, ServerCall } from "../net/transport/grpc/server-call.ts";
@@ -102,4 +103,15 @@ test("serializable entries pass over a member that has not come as far as the fi
   const options = { by: "page", pageSize: 1, serializable: true } as const;
   assert.equal(await keysOf(client.entries({ prefix: "" }, options)), "abc");
   await assert.rejects(keysOf(client.entries({ prefix: "" }, { ...options, revision: 99 })), { kind: "FutureRev" });
+});
+
+test("entries come in pages where there is no RangeStream, as before etcd 3.7 and behind a proxy", async (t) => {
+  const etcd = await startEtcd();
+  const proxy = await startLocalProxy([etcd.clientUrl]);
+  const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` });
+  t.after(() => Promise.all([client.close(), proxy.close(), etcd.close()]));
+  for (const key of ["a", "b", "c"]) await client.put(key, "");
+  await assert.rejects(keysOf(client.entries({ prefix: "" }, { by: "stream" })), { code: GrpcCode.Unimplemented });
+  assert.equal(await keysOf(client.entries({ prefix: "" }, { pageSize: 2 })), "abc");
+  assert.equal(await keysOf(client.entries({ prefix: "" }, { pageSize: 1, limit: 2 })), "ab");
 });

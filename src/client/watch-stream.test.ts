@@ -100,3 +100,15 @@ test("watches are begun all at once where the server takes their numbers, and an
   );
   await Promise.all([refused, a.watcher.cancel(), c.watcher.cancel()]);
 });
+
+test("progress of one watch moves the revision that it would go on from, and never back", async () => {
+  const { watch, answer } = world();
+  const { watcher } = watch("a");
+  const told: number[] = [];
+  watcher.on("progress", (revision) => told.push(revision));
+  await new Promise(setImmediate);
+  answer(created(1));
+  for (const revision of [9, 7]) answer({ header: { revision }, watchId: 1 });
+  assert.deepEqual([told, watcher.nextRevision], [[9], 10]);
+  await watcher.cancel();
+});

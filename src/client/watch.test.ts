@@ -87,7 +87,7 @@ test("two hundred watches share a stream, and none misses or repeats an event wh
 });
 
 test("revisions larger than a message come in fragments and are told as one, whatever breaks in between", async () => {
-  const value = "v".repeat(300_000);
+  const value = "v".repeat(600_000);
   const { header } = await direct.put("big/start", "0");
   const revisions: number[] = [];
   for (let i = 0; i < 4; i++) {
@@ -95,12 +95,12 @@ test("revisions larger than a message come in fragments and are told as one, wha
     const result = await direct.delete({ prefix: `big/${i}/` });
     revisions.push(result.header.revision);
   }
-  // Four deletions of one revision carry 1.2 MB of what was before, a batch several times that.
+  // Four deletions of one revision carry 2.4 MB of what was before: more than the 2 MiB of a fragment.
   const batches: string[] = [];
   const watcher = client.watch({ prefix: "big/" }, { prevKv: true, ignore: "put", startRevision: header.revision + 1 });
   watcher.on("batch", ({ events }) => {
     for (const event of events) {
-      assert.equal(event.prevKv?.valueBytes.length, 300_000);
+      assert.equal(event.prevKv?.valueBytes.length, 600_000);
       batches.push(`${event.kv.modRevision} ${event.kv.key}`);
     }
   });
