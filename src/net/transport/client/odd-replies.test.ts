@@ -2,10 +2,15 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type OutgoingHttpHeaders, type ServerHttp2Stream } from "node:http2";
-import type { AddressInfo } from "node:net";
-import { test } from "node:test";
+import { type AddressInfo, createServer as createTcpServer, type Socket } from "node:net";
+import { type TestContext, test } from "node:test";
+import { echoTransport } from "../../../../test/support/echo-transport.ts";
+import { frame } from "../../../../test/support/raw-http2.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
+import { FrameFlag, FrameType, goAwayFrame, Http2ErrorCode } from "../../../codec/http2/frame.ts";
+import { settingsFrame } from "../../../codec/http2/settings.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
+import type { GrpcMethod, ServerCall } from "../grpc/server-call.ts";
 import { GrpcChannel } from "./grpc-channel.ts";
 
 type Reply = (stream: ServerHttp2Stream) => void;
@@ -57,4 +62,63 @@ test("a reply that is not gRPC's ends its call with the reason, and the connecti
     channel.close();
     server.close();
   }
+});
+
+/** A channel to a server that has sent its settings; the test sends the rest. */
+async function played(t: TestContext): Promise<{ ask: () => Promise<Uint8Array>; socket: Socket }> {
+  const server = createTcpServer((socket) =>
+    socket
+      .on("error", () => undefined)
+      .resume()
+      .write(settingsFrame([])),
+  );
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const address = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
+  const [[socket], channel] = await Promise.all([
+    once(server, "connection"),
+    GrpcChannel.dial({ clock: new NodeClock(), address }),
+  ]);
+  t.after(() => {
+    channel.close();
+    server.close();
+  });
+  return { ask: () => channel.unary("/test.Echo/Unary", new Uint8Array(0)), socket };
+}
+
+test("of the calls under way only those behind the last stream of a GOAWAY may be repeated (RFC 9113 section 6.8)", async (t) => {
+  const { ask, socket } = await played(t);
+  const [taken, passedOver] = [ask(), ask()];
+  socket.write(goAwayFrame(1, Http2ErrorCode.NoError, new Uint8Array(0)));
+  await assert.rejects(passedOver, { code: GrpcCode.Unavailable, unprocessed: true });
+  socket.end();
+  await assert.rejects(taken, { code: GrpcCode.Unavailable, unprocessed: false });
+});
+
+test("frames that break the protocol end the call with the reason, as one that may have been done", async (t) => {
+  for (const [odd, message] of [
+    [frame(FrameType.Data, 0, 1, Uint8Array.from(MESSAGE)), /DATA before headers/],
+    [frame(FrameType.Headers, FrameFlag.EndHeaders, 1, Uint8Array.of(0x80)), /connection error: header block/],
+    [frame(FrameType.Headers, FrameFlag.EndHeaders, 3, Uint8Array.of(0x88)), /HEADERS on idle stream/],
+  ] as const) {
+    const { ask, socket } = await played(t);
+    const asked = ask();
+    socket.write(odd);
+    await assert.rejects(asked, { message, unprocessed: false });
+  }
+});
+
+test("a call that fails in the middle of its message is reset, and the connection goes on", async (t) => {
+  const handle = (call: ServerCall, message: Uint8Array): void => {
+    call.beginMessage(2);
+    call.continueMessage(message.slice());
+    if (message.length === 2) call.end();
+    else setImmediate(() => call.fail({ code: GrpcCode.OutOfRange, message: "compacted" }));
+  };
+  const router = new Map<string, GrpcMethod>([["/test.Echo/Unary", { kind: "unary", handle }]]);
+  const { transport, port } = await echoTransport({ router });
+  const channel = await GrpcChannel.dial({ clock: new NodeClock(), address: { host: "127.0.0.1", port } });
+  t.after(() => transport.close(0));
+  await assert.rejects(channel.unary("/test.Echo/Unary", Uint8Array.of(1)), { message: /RST_STREAM/ });
+  assert.deepEqual([...(await channel.unary("/test.Echo/Unary", Uint8Array.of(1, 2)))], [1, 2]);
+  channel.close();
 });
