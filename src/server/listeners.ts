@@ -3,9 +3,7 @@
  * scheme, as in etcd (server/embed/serve.go, etcd.go).
  */
 import { once } from "node:events";
-import { existsSync } from "node:fs";
 import { createServer, type Server } from "node:net";
-import { dirname } from "node:path";
 import { joinHostPort } from "../base/go-address.ts";
 import { type GoUrl, isSecure } from "../base/go-url.ts";
 import type { Logger } from "../io/logger.ts";
@@ -15,7 +13,7 @@ import {
   bindHost,
   LISTENING,
   listenErrorText,
-  listenFaultText,
+  socketErrorText,
   withoutMapping,
 } from "../net/transport/socket/bind-host.ts";
 import type { ListenerTls } from "../net/transport/socket/tls-context.ts";
@@ -169,9 +167,5 @@ function requireSocketPath(url: GoUrl): void {
 function urlErrorText(url: GoUrl, error: unknown): string {
   const code = (error as NodeJS.ErrnoException).code ?? "";
   if (code === "ERR_SOCKET_BAD_PORT") return `listen tcp: address ${url.port}: invalid port`;
-  if (!url.scheme.startsWith("unix")) return listenErrorText(url.host, error);
-  const path = addressText(url);
-  // For Node a missing folder is one without permission.
-  const isLost = code === "EACCES" && !existsSync(dirname(path));
-  return `listen unix ${path}: ${isLost ? "bind: no such file or directory" : listenFaultText(error)}`;
+  return url.scheme.startsWith("unix") ? socketErrorText(addressText(url), error) : listenErrorText(url.host, error);
 }

@@ -34,27 +34,35 @@ const noSuchHost = (): Promise<never> =>
 
 const golden = JSON.parse(readFileSync(join(repository, "test", "golden", "proxy.golden.json"), "utf8")) as Recorded[];
 
-for (const { args, ...expected } of golden) {
-  test(`as etcd: ${args.join(" ")}`, async () => {
-    const sink = new Collected();
-    let stdout = "";
-    let stderr = "";
-    const status = await runProxy(args, {
-      commandLine: ["etcd", ...args],
-      clock: new NodeClock(),
-      random: new NodeRandom(),
-      openLogger: (level) => createLogger({ level, format: "json", sinks: [sink], wallNow: () => 0 }),
-      stdout: (text) => {
-        stdout += text;
-      },
-      stderr: (text) => {
-        stderr += text;
-      },
-      lookupHost: (host) => (host.endsWith(".invalid") ? noSuchHost() : MACHINE_NAMES.lookupHost(host)),
-      resolveSrv: noSuchHost,
-    });
-    // Which resolver was asked is the machine's affair; the recorded texts leave it out.
-    const said = stderr.replaceAll(/ on [\da-f.:[\]]+:53/g, "");
-    assert.deepEqual({ status, stdout, stderr: said, lines: sink.lines }, expected);
+async function run(args: readonly string[]): Promise<Omit<Recorded, "args">> {
+  const sink = new Collected();
+  let stdout = "";
+  let stderr = "";
+  const status = await runProxy(args, {
+    commandLine: ["etcd", ...args],
+    clock: new NodeClock(),
+    random: new NodeRandom(),
+    openLogger: (level) => createLogger({ level, format: "json", sinks: [sink], wallNow: () => 0 }),
+    stdout: (text) => {
+      stdout += text;
+    },
+    stderr: (text) => {
+      stderr += text;
+    },
+    lookupHost: (host) => (host.endsWith(".invalid") ? noSuchHost() : MACHINE_NAMES.lookupHost(host)),
+    resolveSrv: noSuchHost,
   });
+  // Which resolver was asked is the machine's affair; the recorded texts leave it out.
+  const said = stderr.replaceAll(/ on [\da-f.:[\]]+:53/g, "");
+  return { status, stdout, stderr: said, lines: sink.lines };
 }
+
+for (const { args, ...expected } of golden)
+  test(`as etcd: ${args.join(" ")}`, async () => assert.deepEqual(await run(args), expected));
+
+test("a socket for metrics that cannot be made is named, not the address for clients", async () => {
+  const path = join(repository, "no-such-folder", "metrics");
+  const addresses = ["--listen-addr=127.0.0.1:0", `--metrics-addr=unix://${path}`];
+  const { status, stderr } = await run(["grpc-proxy", "start", ...addresses]);
+  assert.deepEqual([status, stderr], [1, `listen unix ${path}: bind: no such file or directory\n`]);
+});

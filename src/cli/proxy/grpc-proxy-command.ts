@@ -11,7 +11,7 @@ import { goQuote } from "../../base/go-quote.ts";
 import { isSecure, parseGoUrl } from "../../base/go-url.ts";
 import { clientIntervalMs, serverIntervalMs } from "../../net/transport/http2/keepalive.ts";
 import type { ListenAddress } from "../../net/transport/server/incoming-sockets.ts";
-import { bindHost, LISTENING, listenErrorText } from "../../net/transport/socket/bind-host.ts";
+import { bindHost, LISTENING, listenErrorText, socketErrorText } from "../../net/transport/socket/bind-host.ts";
 import { listenTarget } from "../../proxy/gateway/tcp-gateway.ts";
 import { GrpcProxy, type GrpcProxyOptions } from "../../proxy/grpc/grpc-proxy.ts";
 import { discoveredClients } from "../../proxy/srv-clients.ts";
@@ -114,8 +114,10 @@ async function serve(flags: FlagSet, surroundings: ProxySurroundings, root: Serv
       { clock: surroundings.clock, logger },
     );
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === undefined) throw error;
-    throw new Error(listenErrorText(address, error), { cause: error });
+    const { code, address: failed = "" } = error as NodeJS.ErrnoException & { address?: string };
+    if (code === undefined) throw error;
+    const isSocket = metrics !== undefined && "socketPath" in metrics.listen && metrics.listen.socketPath === failed;
+    throw new Error(isSocket ? socketErrorText(failed, error) : listenErrorText(address, error), { cause: error });
   }
   logger.info("started gRPC proxy", { address });
   announceReady(root);

@@ -1,5 +1,7 @@
 /** Addresses of sockets where Go and Node differ. */
+import { existsSync } from "node:fs";
 import { isIPv6, type ListenOptions, SocketAddress } from "node:net";
+import { dirname } from "node:path";
 import { reasonOf } from "../../../base/failure-reason.ts";
 import { ipv4Localhost } from "../../../base/go-address.ts";
 
@@ -34,7 +36,7 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 /** Why an address cannot be listened on. */
-export function listenFaultText(error: unknown): string {
+function listenFaultText(error: unknown): string {
   const { code = "" } = error as NodeJS.ErrnoException;
   return REASONS[code] ?? reasonOf(error);
 }
@@ -42,4 +44,11 @@ export function listenFaultText(error: unknown): string {
 /** As Go's net package says it: `listen tcp 127.0.0.1:2379: bind: address already in use`. */
 export function listenErrorText(address: string, error: unknown): string {
   return `listen tcp ${address.replace(/^localhost:/, "127.0.0.1:")}: ${listenFaultText(error)}`;
+}
+
+/** The same for a Unix socket. */
+export function socketErrorText(path: string, error: unknown): string {
+  // For Node a missing folder is one without permission.
+  const isLost = (error as NodeJS.ErrnoException).code === "EACCES" && !existsSync(dirname(path));
+  return `listen unix ${path}: ${isLost ? "bind: no such file or directory" : listenFaultText(error)}`;
 }
