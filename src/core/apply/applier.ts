@@ -27,7 +27,6 @@ import {
   LeaseGrantResponse,
   LeaseRevokeRequest,
   PutRequest,
-  RangeRequest,
 } from "../../proto/generated/rpc.ts";
 import type { AlarmStore } from "../alarm/alarm-store.ts";
 import type { AuthInfo } from "../auth/auth-info.ts";
@@ -37,7 +36,6 @@ import {
   refuseDeleteRange,
   refuseLeaseWrite,
   refusePut,
-  refuseRange,
   refuseTxn,
 } from "../auth/request-permission.ts";
 import type { Applied, WriteInSteps } from "../kv/applied.ts";
@@ -45,7 +43,6 @@ import { pathOfDeepTxn, shallowTxn, wholeOfDeepTxn } from "../kv/deep-txn.ts";
 import { applyDeleteRange, deletesMany, LongDeleteRange } from "../kv/delete-range.ts";
 import type { EncodedResponse } from "../kv/encoded-pieces.ts";
 import { applyPut } from "../kv/put.ts";
-import { encodeRangeResponse, executeRange } from "../kv/range.ts";
 import type { ResponseHeaderEncoder } from "../kv/response-header.ts";
 import { TxnInSteps } from "../kv/txn.ts";
 import { LeaseRevocation } from "../lease/lease-revocation.ts";
@@ -155,7 +152,7 @@ export class Applier {
         this.#deleteRange(request, DeleteRangeRequest.decode(payload, start, end), wanted);
         return;
       case RequestField.Range:
-        if (wanted) this.#range(request, RangeRequest.decode(payload, start, end));
+        // Only early releases of etcd proposed reads, so nobody here waits for one.
         return;
       case RequestField.Compaction:
         this.#compact(CompactionRequest.decode(payload, start, end));
@@ -216,13 +213,6 @@ export class Applier {
     if (deletesMany(store, deletion, keysPerStep))
       this.#goOn(new LongDeleteRange(store, deletion, wanted, keysPerStep), wanted);
     else this.#applied(applyDeleteRange(store, deletion, wanted ? header : undefined));
-  }
-
-  #range(request: RaftRequestReader, range: RangeRequest): void {
-    const { store, auth, header } = this.#parts;
-    this.#refuseCorrupt();
-    if (auth.enabled) throwRefusal(refuseRange(auth, whoOf(request), range));
-    this.#result.response = encodeRangeResponse(executeRange(store, range), header);
   }
 
   /** The permission is checked before the proposal, not here: an etcd that leads proposes its automatic compactions without a user. */
