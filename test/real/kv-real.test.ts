@@ -15,7 +15,7 @@ import { encodeRangeResponse, executeRange } from "../../src/core/kv/range.ts";
 import { RangeStream } from "../../src/core/kv/range-stream.ts";
 import { checkPutRequest, checkTxnRequest } from "../../src/core/kv/request-validation.ts";
 import { ResponseHeaderEncoder } from "../../src/core/kv/response-header.ts";
-import { applyTxn, executeReadonlyTxn, isTxnReadonly } from "../../src/core/kv/txn.ts";
+import { applyTxn, isTxnReadonly } from "../../src/core/kv/txn.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { CompactionStep } from "../../src/core/mvcc/compaction.ts";
 import { Store } from "../../src/core/mvcc/store.ts";
@@ -37,6 +37,7 @@ import { KvModel } from "../support/kv-model.ts";
 import { Dice, mayCrashEtcd, RANDOM_LEASES, RandomRequests } from "../support/kv-requests.ts";
 import { MapLeases } from "../support/map-leases.ts";
 import { MemoryBackend } from "../support/memory-backend.ts";
+import { answerReadonlyTxn } from "../support/readonly-txn.ts";
 import { missing, reference, startMember, temporaryFolder } from "./reference.ts";
 
 const OPERATIONS = 4000;
@@ -152,7 +153,7 @@ test("random requests get the same bytes from a real etcd and from our store", {
         const execute = (): Uint8Array => {
           checkTxnRequest(txn, 128);
           return isTxnReadonly(txn)
-            ? executeReadonlyTxn(store, txn, header)
+            ? answerReadonlyTxn(store, txn, header)
             : inOnePiece(applyTxn(store, txn, header).response!);
         };
         await compare("KV/Txn", TxnRequest.encode(txn), execute, TxnRequest.toJson(txn));

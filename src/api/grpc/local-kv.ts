@@ -24,6 +24,7 @@ import type {
 export interface LocalKv {
   /** Linearizable. */
   range(request: RangeRequest, identity: AuthInfo | undefined, call?: ServerCall): Promise<RangeResponse>;
+  /** Through the log, whatever it holds. */
   txn(request: TxnRequest, identity: AuthInfo | undefined, span?: Span, call?: ServerCall): Promise<TxnResponse>;
   deleteRange(
     request: DeleteRangeRequest,

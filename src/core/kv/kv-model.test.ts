@@ -10,6 +10,7 @@ import { KvModel, type ModelChange } from "../../../test/support/kv-model.ts";
 import { Dice, RANDOM_LEASES, RandomRequests } from "../../../test/support/kv-requests.ts";
 import { MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { answerReadonlyTxn } from "../../../test/support/readonly-txn.ts";
 import { EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/etcd-error.ts";
 import { crc32c } from "../../codec/crc32c.ts";
@@ -38,7 +39,7 @@ import { encodeRangeResponse, executeRange } from "./range.ts";
 import { planRange } from "./range-plan.ts";
 import { checkTxnRequest } from "./request-validation.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
-import { executeReadonlyTxn, isTxnReadonly, TxnInSteps } from "./txn.ts";
+import { isTxnReadonly, TxnInSteps } from "./txn.ts";
 
 const OPERATIONS = fuzzRounds(100_000);
 /** The twin replays all of history for each read: it starts afresh before that gets slow. */
@@ -202,7 +203,7 @@ class Run {
       () => model.txn(request),
       () =>
         isReadonly
-          ? { response: executeReadonlyTxn(store, request, header), events: [] }
+          ? { response: answerReadonlyTxn(store, request, header), events: [] }
           : this.inSteps(new TxnInSteps(store, request, !silent, this.keysPerStep()), silent ? undefined : header),
       ([response, changes], applied) => {
         if (!silent) assert.deepEqual(bytesOf(inOnePiece(applied.response!)), bytesOf(TxnResponse.encode(response)));

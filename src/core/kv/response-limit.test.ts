@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { answerReadonlyTxn } from "../../../test/support/readonly-txn.ts";
 import { latin1, totalLength, utf8 } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { crc32c } from "../../codec/crc32c.ts";
@@ -15,7 +16,7 @@ import { LargeRange } from "./large-range.ts";
 import { LargeRangeHits } from "./large-range-hits.ts";
 import { planRange } from "./range-plan.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
-import { applyTxn, executeReadonlyTxn, TxnInSteps } from "./txn.ts";
+import { applyTxn, TxnInSteps } from "./txn.ts";
 
 const KEYS = 2500;
 const ALL = { key: utf8("k"), rangeEnd: utf8("l") };
@@ -61,10 +62,13 @@ test("writes whose answers are too long for a message are made, and their caller
 
 test("reads whose answers are too long for a message are refused", () => {
   const store = heavyStore();
-  const request = TxnRequest.decode(TxnRequest.encode({ success: [{ requestRange: ALL }] }));
-  assert.throws(() => executeReadonlyTxn(store, request, header), TOO_LONG);
   // The index knows how long the newest versions are; older ones are looked up.
-  const { large } = planRange(store, RangeRequest.create({ ...ALL, revision: store.revision - 1 }));
+  const requestRange = RangeRequest.create({ ...ALL, revision: store.revision - 1 });
+  // Each of them alone fits.
+  const half = { requestRange: { ...requestRange, limit: KEYS / 2 } };
+  for (const success of [[{ requestRange }], [half, half]])
+    assert.throws(() => answerReadonlyTxn(store, TxnRequest.decode(TxnRequest.encode({ success })), header), TOO_LONG);
+  const { large } = planRange(store, requestRange);
   while (!large!.prepare(store.backend));
   assert.throws(() => large!.messageBytes(header), TOO_LONG);
 });

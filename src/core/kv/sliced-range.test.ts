@@ -26,12 +26,13 @@ import {
 } from "../../proto/generated/rpc.ts";
 import { Store } from "../mvcc/store.ts";
 import { ConditionalTxn } from "./conditional-txn.ts";
+import { inOnePiece } from "./encoded-pieces.ts";
 import type { LargeAnswer } from "./large-answer.ts";
 import { encodeRangeResponse, executeRange, type RangeSlice } from "./range.ts";
 import { planRange } from "./range-plan.ts";
 import { RangeStream } from "./range-stream.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
-import { executeReadonlyTxn, planReadonlyTxn } from "./txn.ts";
+import { applyTxn, planReadonlyTxn } from "./txn.ts";
 
 const header = new ResponseHeaderEncoder({ clusterId: 5n, memberId: 6n }, 7);
 const TO_END = new Uint8Array(1);
@@ -186,7 +187,7 @@ class Run {
     });
     const init = { compare, success: opsOf(random.integer(6)), failure: opsOf(random.integer(6)) };
     const request = TxnRequest.decode(TxnRequest.encode(init));
-    const expected = latin1(executeReadonlyTxn(store, request, header));
+    const expected = latin1(inOnePiece(applyTxn(store, request, header).response!));
     const { response, large } = planReadonlyTxn(store, request, header, this.slice());
     assert.equal(response === undefined ? await this.written(large!) : latin1(response), expected);
     if (large instanceof ConditionalTxn) this.conditional++;

@@ -20,9 +20,9 @@ import { checkPutOp, executePutOp } from "./put.ts";
 import { checkRangeOp, executeRange, type RangeResult, type RangeSlice } from "./range.ts";
 import { planRange, SMALL } from "./range-plan.ts";
 import type { ResponseHeaderEncoder } from "./response-header.ts";
-import { refuseResponse, refuseWriteResponse } from "./response-limit.ts";
+import { refuseWriteResponse } from "./response-limit.ts";
 import { StagedTxn } from "./staged-txn.ts";
-import { flatOps, opsOf, pathOf, type TxnPath, TxnPathFinder } from "./txn-path.ts";
+import { flatOps, opsOf, type TxnPath, TxnPathFinder } from "./txn-path.ts";
 import { encodeTxnResponse, type OpResult, TxnResult, txnResponsePieces } from "./txn-response.ts";
 import { isHeavy } from "./txn-weight.ts";
 
@@ -114,18 +114,6 @@ export class TxnInSteps implements WriteInSteps {
   }
 }
 
-/** Executes a transaction for which {@link isTxnReadonly} holds; returns the encoded response. Throws FutureRev, Compacted or what {@link refuseResponse} says. */
-export function executeReadonlyTxn(store: Store, request: TxnRequest, header: ResponseHeaderEncoder): Uint8Array {
-  store.counts.begin();
-  const path = pathOf(store, request);
-  checkOps(store, opsOf(request, path));
-  const result = executeTxn(store, request, path, true);
-  store.counts.end();
-  const refusal = refuseResponse(header.size(store.revision) + result.bodySize);
-  if (refusal !== undefined) throw refusal;
-  return encodeTxnResponse(result, header, store.revision);
-}
-
 export interface ReadonlyTxnPlan {
   /** The encoded response of a small transaction. */
   readonly response: Uint8Array | undefined;
@@ -133,7 +121,10 @@ export interface ReadonlyTxnPlan {
   readonly large: LargeAnswer | undefined;
 }
 
-/** {@link executeReadonlyTxn} for transactions of any size. `slice` takes the place of what all ranges of a small one may cost together. */
+/**
+ * For a transaction for which {@link isTxnReadonly} holds. `slice` takes the place of what all ranges of a small one may cost together. Throws FutureRev or
+ * Compacted.
+ */
 export function planReadonlyTxn(
   store: Store,
   request: TxnRequest,

@@ -95,11 +95,11 @@ export class MemberKvServer implements KvServer {
   }
 
   /** For reads that the member makes itself: of a thousand clients that wait for one lock, each makes it look at the whole queue. */
-  readInTurn<T>(request: RangeRequest | TxnRequest, read: () => T): Promise<T> {
+  readInTurn<T>(request: RangeRequest, read: () => T): Promise<T> {
     return this.#jobsFor(request).run(read);
   }
 
-  #jobsFor(request: RangeRequest | TxnRequest): LongJobs {
+  #jobsFor(request: RangeRequest): LongJobs {
     return readsFewKeys(this.store, request) ? this.#shortReads : this.#longReads;
   }
 

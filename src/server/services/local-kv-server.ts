@@ -7,7 +7,6 @@ import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { encodeRangeResponse, executeRange } from "../../core/kv/range.ts";
 import { checkRangeRequest, checkTxnRequest } from "../../core/kv/request-validation.ts";
-import { executeReadonlyTxn, isTxnReadonly } from "../../core/kv/txn.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import {
@@ -38,7 +37,9 @@ export class MemberLocalKv implements LocalKv {
 
   async range(request: RangeRequest, identity: AuthInfo | undefined, call?: ServerCall): Promise<RangeResponse> {
     checkRangeRequest(request);
-    return await this.#read(request, call, () => {
+    await this.#member.linearizableRead(call);
+    return await this.#kv.readInTurn(request, () => {
+      if (call?.cancelled) throw etcdError("Canceled");
       this.#kv.checkRange(identity, request);
       const response = encodeRangeResponse(executeRange(this.#kv.store, request), this.#kv.header);
       this.#kv.checkIdentityFresh(identity);
@@ -48,14 +49,6 @@ export class MemberLocalKv implements LocalKv {
 
   async txn(request: TxnRequest, identity: AuthInfo | undefined, span?: Span, call?: ServerCall): Promise<TxnResponse> {
     checkTxnRequest(request, this.#kv.txnOpsMax);
-    if (isTxnReadonly(request)) {
-      return await this.#read(request, call, () => {
-        this.#kv.checkTxn(identity, request);
-        const response = executeReadonlyTxn(this.#kv.store, request, this.#kv.header);
-        this.#kv.checkIdentityFresh(identity);
-        return TxnResponse.decode(response);
-      });
-    }
     if (!this.#kv.hasRoomForTxn(request)) throw etcdError("NoSpace");
     const { response } = await this.#member.proposer.request(RequestField.Txn, TxnRequest.encode(request), {
       identity,
@@ -63,14 +56,6 @@ export class MemberLocalKv implements LocalKv {
       call,
     });
     return TxnResponse.decode(response);
-  }
-
-  async #read<T>(request: RangeRequest | TxnRequest, call: ServerCall | undefined, read: () => T): Promise<T> {
-    await this.#member.linearizableRead(call);
-    return await this.#kv.readInTurn(request, () => {
-      if (call?.cancelled) throw etcdError("Canceled");
-      return read();
-    });
   }
 
   async deleteRange(

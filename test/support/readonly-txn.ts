@@ -1,0 +1,21 @@
+/** A transaction of ranges alone as a member answers it, all of it at once. */
+
+import type { ResponseHeaderEncoder } from "../../src/core/kv/response-header.ts";
+import { planReadonlyTxn } from "../../src/core/kv/txn.ts";
+import type { Store } from "../../src/core/mvcc/store.ts";
+import type { TxnRequest } from "../../src/proto/generated/rpc.ts";
+
+/** The encoded response. */
+export function answerReadonlyTxn(store: Store, request: TxnRequest, header: ResponseHeaderEncoder): Uint8Array {
+  const { response, large } = planReadonlyTxn(store, request, header);
+  if (large === undefined) return response!;
+  try {
+    while (!large.prepare(store.backend));
+    const bytes = large.messageBytes(header);
+    const pieces: Uint8Array[] = [];
+    while (!large.isWritten) pieces.push(large.nextPiece(store.backend, header)!);
+    return Buffer.concat(pieces, bytes);
+  } finally {
+    large.close();
+  }
+}
