@@ -63,6 +63,22 @@ func killer(n int) []int {
 	return a.values
 }
 
+// heapKeys are keys of which the greater ones, full of ties, are left to the heap. Two keys are out of order from the start: else the list passes for sorted.
+func heapKeys(n int, r *rand.Rand) []int {
+	a := &adversary{values: make([]int, n), order: make([]int, n), solid: 2}
+	for i := range a.order {
+		a.order[i], a.values[i] = i, n
+	}
+	a.values[n/4-1], a.values[n/4] = 1, 0
+	sort.Sort(a)
+	for i, value := range a.values {
+		if value >= n/2 {
+			a.values[i] = n/2 + r.Intn(8)
+		}
+	}
+	return a.values
+}
+
 func main() {
 	r := rand.New(rand.NewSource(7))
 	var out []record
@@ -94,6 +110,8 @@ func main() {
 	}
 	add("killer 100", killer(100))
 	add("killer 400", killer(400))
+	add("heap 300", heapKeys(300, r))
+	add("heap 401", heapKeys(401, r))
 	for i, c := range out {
 		line, err := json.Marshal(c)
 		if err != nil {
