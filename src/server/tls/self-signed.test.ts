@@ -19,10 +19,14 @@ import { selfSignedCertificate } from "./self-signed.ts";
 const folder = mkdtempSync(join(tmpdir(), "self-signed-"));
 after(() => rmSync(folder, { recursive: true }));
 
-const make = (directory: string, validityYears = 1) =>
+const URLS = ["127.0.0.1:2379", "[::1]:2379", "etcd.example:2379", "127.0.0.1:2380"].map((host) =>
+  hostUrl("https", host),
+);
+
+const make = (directory: string, validityYears = 1, urls = URLS) =>
   selfSignedCertificate({
     directory: join(folder, directory),
-    urls: ["127.0.0.1:2379", "[::1]:2379", "etcd.example:2379", "127.0.0.1:2380"].map((host) => hostUrl("https", host)),
+    urls,
     validityYears,
     clock: new NodeClock(),
     random: new NodeRandom(),
@@ -44,6 +48,19 @@ test("a self-signed certificate is made for the hosts, on P-521, and its key is 
   assert.match(readFileSync(paths.keyFile, "utf8"), /^-----BEGIN EC PRIVATE KEY-----/);
   assert.ok(certificate.checkPrivateKey(createPrivateKey(readFileSync(paths.keyFile))));
   assert.equal(statSync(paths.keyFile).mode & 0o777, 0o600);
+});
+
+test("a socket of the form host:port is named by its host, as clients expect, and a path by nothing", () => {
+  const hosts = ["localhost:2379", "etcd.sock", "", "[::ffff:1.2.3.4]:2379"];
+  const { certFile } = make(
+    "sockets",
+    1,
+    hosts.map((host) => hostUrl("unixs", host)),
+  );
+  assert.equal(
+    new X509Certificate(readFileSync(certFile)).subjectAltName,
+    "DNS:localhost, IP Address:0:0:0:0:0:FFFF:102:304",
+  );
 });
 
 test("a pair is synced before anybody uses it: a power failure would leave two empty files, which count as a pair", (t) => {

@@ -78,9 +78,9 @@ export function selfSignedCertificate(options: SelfSignedOptions): CertificatePa
   return paths;
 }
 
-function hostOf(url: GoUrl): string {
-  if (url.scheme === "unix" || url.scheme === "unixs") return "";
-  return url.hostname;
+/** Clients of a socket that is called `host:port` expect the host in its certificate. Any other socket has none. */
+function hostOf({ scheme, hostname, port }: GoUrl): string {
+  return (scheme === "unix" || scheme === "unixs") && port === "" ? "" : hostname;
 }
 
 function isThere(path: string): boolean {
