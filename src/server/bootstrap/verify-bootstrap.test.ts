@@ -76,6 +76,7 @@ test("a member that joins must be named and must not use discovery", () => {
     "discovery URL should not be set when joining existing initial cluster",
   );
   assert.match(joinRefusal(config("http://192.0.2.1:1"), members("m=http://x:1"))!, /^couldn't find local name "n"/);
+  assert.match(joinRefusal(config("http://x:1"), members("n=http://x:1,m=http://x:1"))!, /has duplicate url$/);
 });
 
 test("retention is hours, revisions or a duration", () => {

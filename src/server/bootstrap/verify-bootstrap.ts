@@ -27,8 +27,6 @@ export async function bootstrapRefusal(
   const mismatch = await advertiseRefusal(config, own, resolve);
   if (mismatch !== undefined) return mismatch;
   if (hasDuplicateUrl(members)) return `initial cluster ${urlsMapText(members)} has duplicate url`;
-  if (members.size === 0 && config.discovery.endpoints.length === 0)
-    return "initial cluster unset and no discovery endpoints found";
   return undefined;
 }
 
