@@ -85,6 +85,12 @@ class Image {
 
 const lastKey = (page: NodePage): Uint8Array => page.key(page.count - 1);
 
+/** The words of a sound freelist, from its header on. */
+function freelistHead(image: Image): Uint32Array {
+  image.setFreelist(image.unused.slice(1));
+  return wordsOf(image.bytes).subarray((image.unused[0]! * PAGE_BYTES) / 4);
+}
+
 const DAMAGES: [problem: RegExp, plant: (image: Image) => unknown][] = [
   [/^meta page 0: checksum does not match$/, ({ bytes }) => bytes[64]!++],
   [/no valid meta page/, ({ bytes }) => bytes.fill(0, 0, 2 * PAGE_BYTES)],
@@ -101,6 +107,8 @@ const DAMAGES: [problem: RegExp, plant: (image: Image) => unknown][] = [
   [/is free twice/, (image) => image.setFreelist([...image.unused.slice(1), image.unused[1]!])],
   [/is free and in use/, (image) => image.setFreelist([...image.unused.slice(1), image.meta.root])],
   [/is neither free nor in use/, (image) => image.setFreelist(image.unused.slice(2))],
+  [/the freelist at page \d+ is out of bounds/, (image) => freelistHead(image).set([1_000_000], 3)],
+  [/the freelist at page \d+: /, (image) => freelistHead(image).set([flagsAndCount(PageFlag.Leaf, 0)], 2)],
   [/holds page 1, which is out of bounds/, (image) => image.setFreelist([...image.unused.slice(1), 1])],
 ];
 

@@ -18,7 +18,7 @@ import type { File } from "../../io/file-system.ts";
 import { crc32c } from "../crc32c.ts";
 import { readSegments } from "./segment-reader.ts";
 import { Wal } from "./wal.ts";
-import { ContentsCollector } from "./wal-reader.ts";
+import { ContentsCollector, SnapshotCollector } from "./wal-reader.ts";
 
 /** A file in memory whose operations complete at once. */
 function memoryFile(bytes: Uint8Array): File {
@@ -173,6 +173,20 @@ describe("a small log of two segments", () => {
     const foreign = encoder.take(undefined).parts[0]!;
     const read = await readFiles([first, foreign]);
     assert.deepEqual([read.kind, read.path], ["metadataConflict", "1"]);
+  });
+
+  it("with a right checksum over a hard state or a snapshot that is none is damaged, not torn", async () => {
+    for (const type of [RecordType.State, RecordType.Snapshot]) {
+      const encoder = new RecordEncoder(crc32c, 0);
+      encoder.crcRecord();
+      encoder.data(RecordType.Metadata, METADATA);
+      encoder.data(type, Uint8Array.of(0x08, 0x80));
+      const segments = [{ file: memoryFile(Buffer.concat(encoder.take(undefined).parts)), path: "" }];
+      for (const collector of [new ContentsCollector(ALL), new SnapshotCollector()]) {
+        const { problem } = await readSegments(segments, crc32c, collector);
+        assert.match(`${problem?.kind}: ${problem?.reason}`, /^damaged: .*malformed/);
+      }
+    }
   });
 });
 

@@ -274,6 +274,21 @@ describe("Wal", () => {
     assert.equal((await contentsOf(s.disk)).entries.length, 4);
   });
 
+  simulated("is not cut by a repair when it is whole, or damaged and not torn", async (s) => {
+    const wal = await Wal.create(optionsOf(s), METADATA);
+    await wal.save({ term: 1, vote: VOTE, commit: 0 }, entries(1, 9));
+    await wal.close();
+    const path = `${DIRECTORY}/${(await s.disk.list(DIRECTORY))[0]}`;
+    assert.deepEqual(await repairWal(s.disk, DIRECTORY, SILENT_LOGGER), { ok: true, path, truncatedAt: undefined });
+    const file = await s.disk.open(path, "write");
+    await file.writev([Uint8Array.of(0xff)], Buffer.from(s.disk.contents(path)).indexOf(entry(5).data));
+    await file.close();
+    const damaged = s.disk.contents(path).slice();
+    const repaired = await repairWal(s.disk, DIRECTORY, SILENT_LOGGER);
+    assert.equal(!repaired.ok && repaired.problem.kind, "damaged");
+    assert.deepEqual(s.disk.contents(path), damaged);
+  });
+
   simulated("fails to be created on a full disk, with ENOSPC and without leaving a log", async (s) => {
     s.disk.capacityBytes = 1000;
     await assert.rejects(
