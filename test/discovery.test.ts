@@ -7,9 +7,11 @@ import { type TestContext, test } from "node:test";
 import { type GoUrl, hostUrl } from "../src/base/go-url.ts";
 import { EtcdClient } from "../src/client/index.ts";
 import type { Timer } from "../src/io/clock.ts";
-import { SILENT_LOGGER } from "../src/io/logger.ts";
+import { type LogFields, SILENT_LOGGER } from "../src/io/logger.ts";
 import { NodeClock } from "../src/io/node/clock.ts";
+import { GrpcError } from "../src/net/transport/client/grpc-error.ts";
 import { DEFAULT_SERVER_CONFIG } from "../src/server/default-config.ts";
+import { DiscoveryService } from "../src/server/discovery/discovery-service.ts";
 import { planInitialCluster } from "../src/server/discovery/initial-cluster.ts";
 import { joinByDiscovery } from "../src/server/discovery/join-cluster.ts";
 import { NameError, type NameResolver, type SrvTarget } from "../src/server/discovery/name-resolver.ts";
@@ -170,6 +172,40 @@ test("a member does not wait for its peers at an endpoint that has lost its lead
   await until(() => isWaiting);
   await cutOff.stopMember(1);
   assert.equal(await joined, "m1=http://127.0.0.1:1,m2=http://127.0.0.1:2");
+});
+
+test("a discovery service that does not answer is asked after ever longer pauses, until it does", async (t) => {
+  const { clientUrl, config } = await discoveryService(t, "1");
+  const endpoints = [`127.0.0.1:${await freePort()}`];
+  const pauses: string[] = [];
+  let isPausing = false;
+  const warn = (_message: string, fields?: LogFields): void => {
+    isPausing = fields?.backoff !== undefined;
+    if (isPausing && pauses.push(String(fields!.backoff)) === 9) endpoints[0] = clientUrl;
+  };
+  class HastyClock extends NodeClock {
+    override setTimer(delayMs: number, callback: () => void): Timer {
+      const timer = super.setTimer(isPausing ? 0 : delayMs, callback);
+      isPausing = false;
+      return timer;
+    }
+  }
+  const outside = { clock: new HastyClock(), logger: { ...SILENT_LOGGER, with: () => ({ ...SILENT_LOGGER, warn }) } };
+  const urls = "m1=http://127.0.0.1:1";
+  assert.equal(await joinByDiscovery({ ...config.discovery, endpoints }, { id: 1n, urls }, outside), urls);
+  assert.equal(pauses.join(" "), "2s 4s 8s 16s 32s 1m4s 2m8s 4m16s 4m16s");
+});
+
+test("a watch of the registry that the service ends, as after a compaction, is a failure to be tried again", async (t) => {
+  const { clientUrl, config } = await discoveryService(t, "1");
+  await using client = new EtcdClient({ endpoints: clientUrl });
+  await client.compact(2);
+  const service = new DiscoveryService(config.discovery, new NodeClock());
+  t.after(() => service.close());
+  await assert.rejects(
+    service.watch(membersPrefix("token"), 1, () => true),
+    GrpcError,
+  );
 });
 
 test("a user's name is no hindrance where a discovery service asks for none", async (t) => {
