@@ -1,6 +1,7 @@
 /** Leases while leadership changes or stands still: none ends early, and none is renewed by a member that leads no more. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { etcdError } from "../../src/base/etcd-error.ts";
 import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
 import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
 import { AuthWorld } from "./auth-clients.ts";
@@ -41,6 +42,19 @@ test("a leader that was stopped for a while renews no lease before it knows that
     assert.ok(await cluster.runUntil(() => !member.isLeader && member.leader !== 0n, 10_000));
     assert.equal(await cluster.await(leases.renew(77n, undefined), 5000, "a renewal"), 60);
   }
+});
+
+test("a leader that was stopped for a while, and whose question whether it still leads fails, renews no lease", async (t) => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  const { member } = leader.running!;
+  await grant(cluster, leader, 77n, 60);
+  cluster.network.isolate(leader);
+  leader.process.stop();
+  assert.ok(await cluster.runUntil(() => cluster.leader !== leader, 10_000), "another one leads");
+  t.mock.method(member, "linearizableRead", () => Promise.reject(etcdError("Timeout")));
+  leader.process.continue();
+  assert.equal(await renewedAtOnce(cluster, leader), undefined);
+  assert.ok(member.isLeader, "it does not know better yet");
 });
 
 test("a leader that is cut off renews no lease while it is asked to hand over, which keeps it in office", async () => {

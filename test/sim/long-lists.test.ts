@@ -2,8 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
+import { ConditionalTxn } from "../../src/core/kv/conditional-txn.ts";
 import { planRange } from "../../src/core/kv/range-plan.ts";
-import { RangeRequest } from "../../src/proto/generated/rpc.ts";
+import { planReadonlyTxn } from "../../src/core/kv/txn.ts";
+import { CompareTarget, RangeRequest, TxnRequest, TxnResponse } from "../../src/proto/generated/rpc.ts";
+import { FakeCall } from "../support/fake-call.ts";
+import { fallBehind, SNAPSHOTS } from "./lagging-follower.ts";
 import { PiecesCall } from "./pieces-call.ts";
 import { clusterOf, compact, put } from "./serving-cluster.ts";
 
@@ -58,4 +62,29 @@ test("a long list does not wait for the commit of what was written before it", a
   const { large } = planRange(kv.store, request, { keys: 10, bytes: 1000, entries: 10 });
   await cluster.await(kv.streamLarge(large!, call), 100, "the list");
   assert.ok(call.bytes > KEYS * 100);
+});
+
+test("a transaction with conditions on many values is answered as of its beginning though a snapshot of the leader replaces the database", async (t) => {
+  const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
+  const follower = cluster.nodes.find((node) => node !== leader)!;
+  for (let i = 0; i < KEYS; i++) await put(cluster, leader, `k${i}`, "old");
+  await cluster.run(1000);
+  const { member, kv } = follower.running!;
+  const { state } = member;
+  const all = { key: utf8("k"), rangeEnd: utf8("l") };
+  const compare = [{ ...all, target: CompareTarget.VALUE, value: utf8("old") }];
+  const request = TxnRequest.decode(TxnRequest.encode({ compare, success: [{ requestRange: all }] }));
+  await fallBehind(cluster, leader, follower);
+  const { large } = planReadonlyTxn(kv.store, request, kv.header, { keys: 10, bytes: 1000, entries: 10 });
+  assert.ok(large instanceof ConditionalTxn);
+  // It stands for conditions that take so long.
+  const slow = t.mock.method(large, "prepare", () => false);
+  const call = new FakeCall();
+  const read = kv.streamLarge(large, call);
+  assert.ok(await cluster.runUntil(() => member.state !== state, 10_000));
+  await cluster.run(200);
+  slow.mock.restore();
+  await cluster.await(read, 1000, "the answer");
+  const { succeeded, responses } = TxnResponse.decode(call.sent[0]!);
+  assert.deepEqual([succeeded, responses[0]!.responseRange!.kvs.length], [true, KEYS]);
 });

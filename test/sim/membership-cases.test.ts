@@ -310,6 +310,32 @@ test("the last member of a lost cluster becomes a new one with --force-new-clust
   }
 });
 
+test("--force-new-cluster drops a change of the members that was not committed, and what follows it, for good", async () => {
+  // Loading takes time that is not simulated.
+  await import("../../src/server/bootstrap/force-new-cluster.ts");
+  const { cluster, leader } = await clusterOf(3, 1);
+  await put(cluster, leader, "committed", "v");
+  for (const node of cluster.nodes) if (node !== leader) cluster.crash(node, true);
+  const { proposer, memberId } = leader.running!.member;
+  const propose = (request: Promise<unknown>): Promise<void> => {
+    request.catch(() => undefined);
+    return cluster.run(20);
+  };
+  await propose(requestPut(leader, "before"));
+  await propose(proposer.changeMembership(removeChange(memberId)));
+  // More than the entries that take their place.
+  for (let i = 0; i < 5; i++) await propose(requestPut(leader, `behind${i}`));
+  for (const forceNewCluster of [true, false]) {
+    cluster.crash(leader, true);
+    const options = { network: memberNetwork(cluster.network, leader), config: { forceNewCluster } };
+    const { member } = await cluster.await(leader.start(options), 10_000, "the start");
+    assert.ok(await cluster.runUntil(() => member.isPublished, 5000));
+    assert.deepEqual(member.state.cluster.memberIds(), [memberId]);
+    const { index, revision } = member.state.store;
+    assert.deepEqual([index.get("before")?.isLive, index.get("behind0"), revision], [true, undefined, 3]);
+  }
+});
+
 test("a member that was replaced before its first entry cannot know that, and a run settles without it", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   await cluster.run(6000);

@@ -104,3 +104,26 @@ test("a large write waits by its call's deadline and connection; checkpoints of 
   }
   assert.deepEqual(order, ["first", "checkpoint", "second", "other connection", "third", "late"]);
 });
+
+test("a large write that has no room to wait, and one that raft drops, are refused at once and are not pending any more", () => {
+  let suffix = 0;
+  const proposer = new Proposer({
+    driver: { propose: (_data: Uint8Array, id: number) => void (suffix = id) } as unknown as RaftDriver,
+    pending: new PendingRequests(7000, new OutcomeHistograms<string>([1])),
+    ids: new RequestIdGenerator(1n, 0),
+    clock: { now: () => 0 } as Clock,
+    requestBytesMax: 1000,
+    windowLimits: { proposalWindowBytes: 1, waitingProposalBytes: 1 },
+    priorityRequests: false,
+    applyLag: () => 0,
+    refusal: () => undefined,
+  });
+  const ends: string[] = [];
+  for (const name of ["proposed", "waiting", "too many"]) {
+    const settle = (_: unknown, error: EtcdError | undefined): void => void ends.push(`${name}: ${error?.message}`);
+    proposer.propose(RequestField.Put, new Uint8Array(100), undefined, { settle });
+  }
+  proposer.dropped(suffix);
+  assert.deepEqual(ends, ["too many: etcdserver: too many requests", "proposed: raft proposal dropped"]);
+  assert.equal(proposer.pending, 1);
+});
