@@ -89,6 +89,15 @@ test("grant and revoke answer what the server says, and only users pass", async 
   }
 });
 
+test("a caller without a token is identified as nobody, and may then neither grant, revoke nor ask for a time", async (t) => {
+  const w = new World();
+  t.mock.method(w.gate, "requireUser", () => {
+    throw etcdError("UserEmpty");
+  });
+  for (const name of ["LeaseGrant", "LeaseRevoke", "LeaseTimeToLive"])
+    assert.equal((await w.unary(name, EMPTY_BYTES)).error?.message, "etcdserver: user name is empty", name);
+});
+
 test("time to live is -1 for a lease that is not there; other errors go through", async () => {
   const w = new World();
   const reply = async (id: bigint) => {

@@ -8,7 +8,14 @@ import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
 import { concatBytes, utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { Permission, PermissionType } from "../../proto/generated/auth.ts";
-import { AuthUserAddRequest, CompactionRequest, PutRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
+import {
+  AuthUserAddRequest,
+  CompactionRequest,
+  PutRequest,
+  RangeRequest,
+  RequestOp,
+  TxnRequest,
+} from "../../proto/generated/rpc.ts";
 import { AlarmStore } from "../alarm/alarm-store.ts";
 import { AuthStore } from "../auth/auth-store.ts";
 import { ResponseHeaderEncoder } from "../kv/response-header.ts";
@@ -31,10 +38,10 @@ function member(quotaBytes: number) {
   };
   const applier = new Applier(parts as ApplierParts);
   const request = new RaftRequestReader();
-  const apply = (field: RequestField, body: Uint8Array, username = "") => {
+  const apply = (field: RequestField, body: Uint8Array, username = "", wanted = false) => {
     const payload = encodeRaftRequest(field, body, 1n, { username, revision: auth.revision });
     request.read(payload);
-    return applier.apply(request, payload, false, { index: 1, nowMs: 0 });
+    return applier.apply(request, payload, wanted, { index: 1, nowMs: 0 });
   };
   return { auth, store, apply };
 }
@@ -60,6 +67,16 @@ test("what was let into the log is applied also beyond the quota, and its propos
   assert.equal(apply(RequestField.Txn, TxnRequest.encode(txn)).error?.kind, "NoSpace");
   assert.equal(store.revision, 3);
   assert.equal(apply(RequestField.Txn, TxnRequest.encode(TxnRequest.create())).error, undefined);
+});
+
+test("a range that comes through the log needs permission like any other", () => {
+  const { auth, apply } = member(-1);
+  for (const name of ["root", "guest"]) auth.addUser(AuthUserAddRequest.create({ name }));
+  auth.grantRole("root", "root");
+  auth.enable();
+  const refusalOf = (username: string) =>
+    apply(RequestField.Range, RangeRequest.encode({ key: utf8("k") }), username, true).error?.kind;
+  assert.deepEqual(["root", "guest"].map(refusalOf), [undefined, "PermissionDenied"]);
 });
 
 const putOf = (key: string) => ({ requestPut: { key: utf8(key) } });

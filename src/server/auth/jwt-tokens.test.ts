@@ -225,3 +225,18 @@ test("calls that waited with the same token share the outcome of its verificatio
   assert.ok(new Set(answers).size <= 8, `${new Set(answers).size} verifications`);
   assert.deepEqual(answers.at(-1), { username: "abc", revision: 9 });
 });
+
+test("ten thousand verified tokens are remembered, and the oldest makes room for the next", async (t) => {
+  const tokens = await provider("jwt,sign-method=HS256,priv-key=secret");
+  const signed = (await tokens.issue("", "abc", 9)).replace(/[^.]+$/, "");
+  // Any signature passes, at once: real ones would take seconds.
+  const key = await crypto.subtle.generateKey({ name: "HMAC", hash: "SHA-256" }, false, ["verify"]);
+  const { importKey, verify } = crypto.subtle;
+  Object.assign(crypto.subtle, { importKey: async () => key, verify: async () => true });
+  t.after(() => Object.assign(crypto.subtle, { importKey, verify }));
+  const infoOf = (i: number) => identify(tokens, signed + String(i).padStart(8, "0"));
+  const infos: (AuthInfo | undefined)[] = [];
+  for (let i = 0; i <= 10_000; i++) infos.push(await infoOf(i));
+  assert.equal(await infoOf(1), infos[1]);
+  assert.notEqual(await infoOf(0), infos[0]);
+});

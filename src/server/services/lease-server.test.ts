@@ -216,3 +216,13 @@ test("leases and their keys are not told if users or roles changed while they we
   });
   await assert.rejects(server.leaseLeases(user("root")), { kind: "AuthOldRevision" });
 });
+
+test("nor are keys told if users or roles changed while those of the answer were checked", async (t) => {
+  const { auth, server, user } = guardedFollower({
+    async leaseTimeToLive() {
+      t.mock.method(auth, "refuseAdmin", () => void auth.addRole("one"));
+      return { id: 7n, ttl: 1, grantedTTL: 2, keys: EMPTY_BYTES };
+    },
+  });
+  await assert.rejects(server.leaseTimeToLive({ id: 7n, keys: true }, user("root")), { kind: "AuthOldRevision" });
+});

@@ -8,7 +8,7 @@ import { utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import { Store } from "../../core/mvcc/store.ts";
-import { RangeRequest } from "../../proto/generated/rpc.ts";
+import { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import type { Member } from "../member.ts";
 import { MemberKvServer } from "./kv-server.ts";
 import type { MemberLeaseServer } from "./lease-server.ts";
@@ -45,4 +45,11 @@ test("a thousand who stand in line for a lock look at the line over many turns, 
   const late = local.range(line, undefined, call);
   call.cancel();
   await assert.rejects(late, /canceled/);
+});
+
+test("the key of a lock is not proposed when there is no room for it", async () => {
+  const kv = { txnOpsMax: 128, hasRoomForTxn: () => false } as unknown as MemberKvServer;
+  const local = new MemberLocalKv({} as Member, { kv, leases: {} as MemberLeaseServer, watches: {} as WatchService });
+  const success = [RequestOp.create({ requestPut: PutRequest.create({ key: utf8("lock/1") }) })];
+  await assert.rejects(local.txn(TxnRequest.create({ success }), undefined), { kind: "NoSpace" });
 });

@@ -11,7 +11,10 @@ import { NodeClock } from "../../io/node/clock.ts";
 import { NodeRandom } from "../../io/node/random.ts";
 import { PeerChain } from "../../net/transport/socket/peer-chain.ts";
 import { DEFAULT_SERVER_CONFIG } from "../default-config.ts";
+import { FollowedFiles } from "./followed-files.ts";
+import { RevokedIssuers } from "./revoked-issuers.ts";
 import { listenerTls } from "./server-tls.ts";
+import type { RevokedCertificates } from "./tls-material.ts";
 import { tlsSettings } from "./tls-settings.ts";
 
 const root = new CertificateAuthority("root");
@@ -77,4 +80,22 @@ test("a client that keeps coming with a revoked issuer is heard again only after
   assert.deepEqual([revoked, revoked].map(verdict), ["refused", "refused unread"]);
   write("crl", root.revocationList([]));
   assert.deepEqual([revoked, revoked].map(verdict), ["read", "known"]);
+});
+
+test("no more than ten thousand certificates are remembered, of those that passed and of those that were refused", () => {
+  for (const reason of [undefined, "revoked"]) {
+    const list = { refuse: () => reason } as unknown as RevokedCertificates;
+    const known = new RevokedIssuers(list, new FollowedFiles([]), new NodeClock());
+    const isRead = (id: number): boolean => {
+      let wasRead = false;
+      const issuers = () => {
+        wasRead = true;
+        return [{ validTo: "9999" }];
+      };
+      known.refuse({ leaf: { fingerprint256: String(id) }, issuers } as unknown as PeerChain);
+      return wasRead;
+    };
+    for (let id = -2; id < 10_000; id++) isRead(Math.max(id, 0));
+    assert.deepEqual([0, 10_000, 0].map(isRead), [false, true, true], reason);
+  }
 });
