@@ -153,6 +153,19 @@ test("changes of several members go through a joint configuration, left by itsel
   }
 });
 
+test("leaving is proposed once, whatever else is applied while it is under way (Raft thesis, 4.3)", () => {
+  const leader = new Member(1n, [1n, 2n]);
+  leader.raw.campaign();
+  leader.answers(MessageType.MsgVoteResp, { from: 2n, term: 1 });
+  leader.answers(MessageType.MsgAppResp, { from: 2n, term: 1, index: leader.storage.lastIndex() });
+  leader.raw.proposeConfChange(change("l3", 1));
+  leader.propose("x");
+  leader.take();
+  const last = leader.storage.lastIndex();
+  for (const index of [last - 1, last, last + 1]) leader.answers(MessageType.MsgAppResp, { from: 2n, term: 1, index });
+  assert.deepEqual([configOf(leader), leader.storage.lastIndex()], ["voters=(1 2) learners=(3)", last + 1]);
+});
+
 test("while joint only leaving is allowed, otherwise leaving is refused (Raft thesis, 4.3)", () => {
   const leader = lone();
   leader.raw.proposeConfChange(newConfChangeV2([]));

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "../../../../test/support/fast-check.ts";
+import { collectGarbage } from "../../../../test/support/garbage.ts";
 import { Inflights } from "./inflights.ts";
 import { Progress, ProgressMap, ProgressState } from "./progress.ts";
 
@@ -47,6 +48,19 @@ test("inflights behave like a queue of (index, bytes)", () => {
     ),
     { numRuns: 400 },
   );
+});
+
+test("inflights that never run empty go round in the memory that they have", () => {
+  const inflights = new Inflights(4, 0);
+  collectGarbage();
+  const before = process.memoryUsage().heapUsed;
+  for (let index = 1; index <= 1_000_000; index++) {
+    inflights.add(index, 1);
+    inflights.freeUpTo(index - 2);
+  }
+  collectGarbage();
+  assert.ok(process.memoryUsage().heapUsed < before + 2_000_000);
+  assert.equal(inflights.count, 2);
 });
 
 test("Progress.maybeUpdate() moves match forward only and keeps next above it", () => {
