@@ -245,6 +245,32 @@ test("a revision without keys has two hashes, as in etcd, and only such hashes a
   ]);
 });
 
+test("a compaction that keeps nothing at all hashes what the one before it kept too, as in etcd", () => {
+  const old = freshStore();
+  put(old, "a", "1");
+  compact(old, 2);
+  old.deleteKeys(["a"]);
+  const stored = new KeyValueHasher(crc32c);
+  old.backend.scan(Bucket.Key, EMPTY_BYTES, undefined, (key, value) => {
+    stored.add(key);
+    stored.add(value);
+  });
+  // A change at the target would be kept, even a deletion. A store that is loaded may be ahead of its last change.
+  const parts = { backend: old.backend, leases: new NoLeases(), crc32c };
+  const store = new Store(parts, { index: old.index, revision: 9, compactRevision: 2 });
+  compact(store, 9);
+  assert.equal(store.hashes.get(9)!.hash, stored.sum());
+});
+
+test("the hash at a negative revision is that of nothing, as in etcd", async () => {
+  const store = freshStore();
+  put(store, "a", "1");
+  for (const revision of [-1, -2, -(2 ** 40)]) {
+    const nothing = { hash: new KeyValueHasher(crc32c).sum(), compactRevision: -1, revision, isAmbiguous: false };
+    assert.deepEqual(await hashAt(store, revision), nothing);
+  }
+});
+
 test("entries of any length are hashed whole", () => {
   const hasher = new KeyValueHasher(crc32c);
   let plain = crc32c(utf8("key"), 0);

@@ -232,6 +232,7 @@ test("a key with millions of versions is found, hashed and compacted alike where
         [false, true, true],
       );
       assert.equal(find(entry, at), expected);
+      if (at === 4 * part) assert.equal(entry.describe().match(/\{2\//g)?.length, 2, "the end of a part, and the next");
     }
   assert.equal(find(entry, 6 * part), "none");
   assert.equal(entry.compact(6 * part + 1), false);

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import fc from "../../../test/support/fast-check.ts";
+import { KeyBlock } from "./key-block.ts";
 import { KeyEntry } from "./key-entry.ts";
 import { KeyIndex } from "./key-index.ts";
 import { CountCursor, FROM_KEY } from "./ordered-keys.ts";
@@ -180,6 +181,42 @@ test("collect() passes over blocks of deleted keys, unless it reads a revision a
   assert.equal(index.collect("k0003", "k5000", 20_000, 1, sink, 50), undefined);
   assert.equal(index.collect("k0003", FROM_KEY, 10_002, 1, sink, 50), "k0004");
   assert.deepEqual(found, ["k9990", "k0003"]);
+});
+
+/** Keys 0000 and up, created in order at revision 2: full blocks of 256. */
+function inFullBlocks(blocks: number): { index: KeyIndex; keys: string[] } {
+  const index = new KeyIndex();
+  const keys = Array.from({ length: 256 * blocks }, (_, i) => String(i).padStart(4, "0"));
+  for (const [i, key] of keys.entries()) index.create(new KeyEntry(key, 2, i, 2, 1, 10));
+  return { index, keys };
+}
+
+test("a key behind the last one of a full block in the middle gets its place there", () => {
+  const { index, keys } = inFullBlocks(3);
+  index.create(new KeyEntry("0255+", 3, 0, 3, 1, 10));
+  assert.equal(index.check(), undefined);
+  assert.deepEqual(keysOf(index, "", FROM_KEY, 3, 100), keys.toSpliced(256, 0, "0255+"));
+});
+
+test("a compaction that empties a block takes it away, and counts only what stays at or below its target", () => {
+  const { index, keys } = inFullBlocks(3);
+  for (const [i, key] of keys.splice(256, 257).entries()) index.tombstone(index.get(key)!, 3, i);
+  index.create(new KeyEntry("later", 5, 0, 5, 1, 10));
+  const result = { kept: 0 };
+  assert.equal(index.compactSome("", 4, 10_000, result), undefined);
+  assert.deepEqual([index.check(), result.kept], [undefined, keys.length]);
+  assert.deepEqual(keysOf(index, "", FROM_KEY, 4, 100), keys);
+});
+
+test("a range with an end looks at no block behind it, and counts the blocks within it as wholes", (t) => {
+  const { index } = inFullBlocks(20);
+  const count = new CountCursor("", "4864", 2);
+  assert.deepEqual([index.countSome(count, 10), count.count], [true, 4864]);
+  const withinBlock = new CountCursor("0001", "4864", 2);
+  assert.deepEqual([index.countSome(withinBlock, 10), withinBlock.key], [false, "0256"]);
+  const looks = t.mock.method(KeyBlock.prototype, "inOrder").mock;
+  index.scan("", "0010", 1000, () => true);
+  assert.equal(new Set(looks.calls.map((call) => call.this)).size, 1);
 });
 
 test("keys are ordered by bytes, the empty key first", () => {
