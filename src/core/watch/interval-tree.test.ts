@@ -55,6 +55,34 @@ test("IntervalTree.stab() visits few nodes among ten thousand intervals that do 
   assert.ok(compared < 400, `${compared} comparisons`);
 });
 
+test("IntervalTree.covers() is not led astray by a long interval that has left, however the tree was turned", () => {
+  for (let secret = 1; secret < 400; secret += 2) {
+    const tree = new IntervalTree<string>(secret * 7919);
+    for (const [start, end] of ["xy", "pq", "fg", "az", "de", "bc"]) tree.insert(start!, end!, "");
+    tree.remove("a", "z");
+    assert.equal([..."abcdefgpqxyz"].filter((point) => tree.covers(point)).join(""), "bdfpx", `secret ${secret}`);
+  }
+});
+
+test("IntervalTree stays flat when intervals come in falling order, and a search leaves out what ends at its point", () => {
+  const tree = new IntervalTree<number>();
+  const name = (i: number): string => String(i).padStart(4, "0");
+  for (let i = 2000; i > 0; i--) tree.insert(name(i), name(2001), i);
+  const comparisons = (point: number): number => {
+    let compared = 0;
+    const probe = {
+      [Symbol.toPrimitive]: (): string => {
+        compared++;
+        return name(point);
+      },
+    };
+    tree.stab(probe as unknown as string, []);
+    return compared;
+  };
+  assert.ok(comparisons(1) < 100, `${comparisons(1)} comparisons`);
+  assert.equal(comparisons(2001), 1);
+});
+
 test("IntervalTree with a secret stays flat in an order that was chosen against the priorities of another one", () => {
   const COUNT = 20_000;
   // The priorities that a tree without a secret gives: each interval is to stand where its own one ranks.

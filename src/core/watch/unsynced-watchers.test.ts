@@ -2,6 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventHistory } from "../../../test/support/event-history.ts";
+import { concatBytes, EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
+import { WatchResponse } from "../../proto/generated/rpc.ts";
+import { responseParts } from "./response-bytes.ts";
 import { WatchHub } from "./watch-hub.ts";
 import { type Watcher, WatcherState, watchSpec } from "./watcher.ts";
 
@@ -129,6 +132,20 @@ test("each scan owes two looks for a change that comes while it runs, and is out
   assert.equal(slicesOwed(SLICE), 4, "two scans");
 });
 
+test("however many changes come at once, no more than 50,000 looks are owed for them", () => {
+  const w = new World();
+  const watcher = w.watchFrom(2);
+  // So many that a slice looks at a few changes only.
+  for (let i = 0; i < 200; i++) w.hub.create(watcher.stream, watchSpec({ key: "k", startRevision: 2 }));
+  while (w.hub.take(watcher.stream) !== undefined);
+  const [change] = w.history.write([{ key: "other", value: "v" }]);
+  w.hub.notify(Array(26_000).fill(change), w.history.revision);
+  w.hub.catchUp(49_999);
+  assert.equal(w.hub.isOutpaced, true);
+  w.hub.catchUp(1);
+  assert.deepEqual([w.hub.isOutpaced, watcher.state], [false, WatcherState.CatchingUp]);
+});
+
 test("no looks are owed once all have caught up", () => {
   const w = new World();
   const watcher = w.watchFrom(8990);
@@ -162,4 +179,23 @@ test("a compaction does not end a watcher whose scan had passed it when a snapsh
   w.history.compact(8200);
   w.hub.restore();
   w.assertSynced([watcher], 8);
+});
+
+test("a revision of which half was read when a snapshot came is read anew, whole, from the snapshot", () => {
+  const [before, after] = [new EventHistory(), new EventHistory()];
+  before.write(["a", "b"].map((key) => ({ key, value: "v" })));
+  after.write(["a", "b"].map((key) => ({ key, value: "of the snapshot" })));
+  const hub = new WatchHub(before);
+  const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
+  hub.create(stream, watchSpec({ key: "a", end: "c", startRevision: 2 }));
+  hub.catchUp(1);
+  while (hub.take(stream) !== undefined);
+  before.scanEvents = after.scanEvents.bind(after);
+  hub.restore();
+  while (hub.catchUp());
+  const { events } = WatchResponse.decode(concatBytes(responseParts(hub.take(stream)!, EMPTY_BYTES)));
+  assert.deepEqual(
+    events.map(({ kv }) => latin1(kv!.value)),
+    ["of the snapshot", "of the snapshot"],
+  );
 });
