@@ -7,7 +7,8 @@ import { crc32c } from "../../codec/crc32c.ts";
 import { RangeRequest, RangeStreamResponse, SortTarget } from "../../proto/generated/rpc.ts";
 import { CompactionStep } from "../mvcc/compaction.ts";
 import { Store } from "../mvcc/store.ts";
-import { RangeStream } from "./range-stream.ts";
+import { HELD_KV_BYTES } from "./large-range-hits.ts";
+import { adjustedChunkKeys, RangeStream } from "./range-stream.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 
 function streamed(store: Store, init: Partial<RangeRequest>): string[][] {
@@ -115,3 +116,46 @@ for (const [name, fields, expected] of [
     assert.equal(compaction.step(), CompactionStep.Again);
   });
 }
+
+test("a chunk below half the target doubles the keys of the next, one above twice the target halves them, down to one", () => {
+  assert.deepEqual(
+    [49, 50, 202, 203].map((bytes) => adjustedChunkKeys(11, bytes, 101)),
+    [22, 11, 11, 5],
+  );
+  assert.equal(adjustedChunkKeys(1, 203, 101), 1);
+});
+
+test("each chunk counts as a range, a negative limit gives all in one, and a single key none of those behind it", () => {
+  const store = storeWith(Array.from({ length: 40 }, (_, i) => [`k${i}`, ""]));
+  const lengths = (init: Partial<RangeRequest>): number[] => streamed(store, init).map(({ length }) => length);
+  const all = { key: utf8("k"), rangeEnd: utf8("l") };
+  assert.deepEqual([lengths(all), store.counts.ranges], [[10, 20, 10], 3]);
+  assert.deepEqual(lengths({ ...all, limit: -1 }), [40]);
+  assert.deepEqual(streamed(store, { key: utf8("k1") }), [["k1"]]);
+  const counting = new RangeStream(store, RangeRequest.create({ key: utf8("k1"), countOnly: true }), 1000);
+  const counted = counting.step(new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }))!;
+  assert.equal(RangeStreamResponse.decode(counted).rangeResponse!.count, 1);
+});
+
+test("a slice ends at its keys or its bytes, and what waits to be sorted counts as held until it is sent", () => {
+  const store = storeWith(Array.from({ length: 11 }, (_, i) => [`k${i}`, "v".repeat(1000)]));
+  const request = RangeRequest.create({ key: utf8("k"), rangeEnd: utf8("l"), sortTarget: SortTarget.VALUE });
+  const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n });
+  for (const bound of [{ keys: 3 }, { bytes: 2500 }]) {
+    const stream = new RangeStream(store, request, 1000, { keys: 100, bytes: 1e6, entries: 100, ...bound });
+    const held: number[] = [];
+    // A key that waits has its KeyValue, its value once more, and their arrays.
+    while (stream.step(header) === undefined) held.push(Math.round(stream.heldBytes / (2020 + HELD_KV_BYTES)));
+    assert.deepEqual([held, stream.heldBytes], [[3, 6, 9], 0]);
+  }
+});
+
+test("a stream that is closed twice lets go of its revision once", () => {
+  const store = storeWith(Array.from({ length: 5 }, (_, i) => [`k${i}`, ""]));
+  const request = RangeRequest.create({ key: utf8("k"), rangeEnd: utf8("l"), limit: 1 });
+  const stream = new RangeStream(store, request, 1000);
+  store.hold(store.revision);
+  stream.step(new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }));
+  stream.close();
+  assert.deepEqual([stream.isDone, store.isHeldBelow(Number.POSITIVE_INFINITY)], [true, true]);
+});

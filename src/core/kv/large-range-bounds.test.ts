@@ -1,0 +1,113 @@
+/** What a large range reads, holds and gives at a time. That its bytes are right: large-range.test.ts. */
+import assert from "node:assert/strict";
+import test from "node:test";
+import { NoLeases } from "../../../test/support/map-leases.ts";
+import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { latin1, utf8 } from "../../base/bytes.ts";
+import { SlicedSort } from "../../base/sliced-sort.ts";
+import { crc32c } from "../../codec/crc32c.ts";
+import { RangeRequest, RangeResponse, SortOrder, SortTarget } from "../../proto/generated/rpc.ts";
+import { type Bucket, WAIT_MS_MAX } from "../mvcc/backend.ts";
+import { Store } from "../mvcc/store.ts";
+import { LargeRange } from "./large-range.ts";
+import { HELD_KV_BYTES } from "./large-range-hits.ts";
+import type { RangeSlice } from "./range.ts";
+import { ResponseHeaderEncoder } from "./response-header.ts";
+
+const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n });
+const ALL = { key: utf8("k"), rangeEnd: utf8("l") };
+
+/** 3000 keys with short values, of which the least and the greatest are near the end. */
+function shortStore(): Store {
+  const short = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
+  short.beginWrite();
+  for (let i = 1000; i < 4000; i++) short.put(`k${i}`, utf8(`k${i}`), utf8(String(1000 + ((i + 2500) % 3000))), 0n);
+  short.endWrite();
+  return short;
+}
+
+const short = shortStore();
+
+function rangeOf(fields: Partial<RangeRequest>, slice?: RangeSlice): LargeRange {
+  return new LargeRange(short, RangeRequest.create({ ...ALL, ...fields }), short.revision, slice);
+}
+
+function prepared(fields: Partial<RangeRequest>): LargeRange {
+  const large = rangeOf(fields);
+  while (!large.prepare(short.backend));
+  return large;
+}
+
+const pieceOf = (large: LargeRange, bytesMax?: number): RangeResponse =>
+  RangeResponse.decode(large.nextPiece(short.backend, header, bytesMax)!);
+
+test("a count and keys alone need nothing but the index, unless they are ordered by value", () => {
+  const requests = [{ countOnly: true }, { keysOnly: true }, { keysOnly: true, sortTarget: SortTarget.VALUE }, {}];
+  const fromIndex = requests.map((fields) => rangeOf(fields).isFromIndex);
+  assert.deepEqual(fromIndex, [true, true, false, false]);
+});
+
+test("the first in an order is found without sorting, wherever it is among several slices; of equals it is the least key", (t) => {
+  const sorts = t.mock.method(SlicedSort.prototype, "step").mock;
+  for (const [sortTarget, sortOrder, first] of [
+    [SortTarget.VALUE, SortOrder.ASCEND, "k3500"],
+    [SortTarget.VALUE, SortOrder.DESCEND, "k3499"],
+    [SortTarget.CREATE, SortOrder.DESCEND, "k1000"],
+  ] as const) {
+    const large = prepared({ sortTarget, sortOrder, limit: 1 });
+    const { kvs, more } = pieceOf(large);
+    assert.deepEqual([kvs.map(({ key }) => latin1(key)), more], [[first], true]);
+    assert.equal(large.valueBytes > 0, sortTarget === SortTarget.VALUE);
+  }
+  assert.equal(sorts.callCount(), 0);
+});
+
+test("a limit of exactly all keys leaves no more", () => {
+  const moreBy = (limit: number): boolean => {
+    const large = prepared({ limit });
+    pieceOf(large);
+    return pieceOf(large).more;
+  };
+  assert.deepEqual([2999, 3000].map(moreBy), [true, false]);
+});
+
+test("a piece has 2000 KeyValues at most, and one at least", () => {
+  assert.deepEqual(
+    [1e6, 1].map((bytesMax) => pieceOf(prepared({}), bytesMax).kvs.length),
+    [2000, 1],
+  );
+});
+
+test("a slice reads no more values than its keys and bytes allow", () => {
+  for (const bound of [{ keys: 3 }, { bytes: 50 }]) {
+    const large = rangeOf({ sortTarget: SortTarget.VALUE }, { keys: 100, bytes: 1e6, entries: 500, ...bound });
+    while (large.valueBytes === 0) large.prepare(short.backend);
+    assert.equal(Math.floor(large.valueBytes / HELD_KV_BYTES), 3);
+  }
+});
+
+test("sizes of old versions are looked up a slice's keys at a time, and fewer if the disk is waited for", (t) => {
+  const store = shortStore();
+  const { backend, revision } = store;
+  store.deleteKeys(Array.from({ length: 300 }, (_, i) => `k${1000 + i}`));
+  const get = backend.get.bind(backend);
+  for (const [waitMs, most] of [
+    [0, 100],
+    [1, WAIT_MS_MAX + 1],
+  ] as const) {
+    const { mock } = t.mock.method(backend, "get", (bucket: Bucket, key: Uint8Array) => {
+      (backend as MemoryBackend).waitedMs += waitMs;
+      return get(bucket, key);
+    });
+    const large = new LargeRange(store, RangeRequest.create(ALL), revision);
+    while (mock.callCount() === 0) large.prepare(backend);
+    assert.equal(mock.callCount(), most);
+  }
+});
+
+test("a range that is closed gives up its columns", () => {
+  const large = prepared({});
+  const { heldBytes } = large;
+  large.close();
+  assert.ok(large.heldBytes < heldBytes / 10, `${large.heldBytes} of ${heldBytes}`);
+});
