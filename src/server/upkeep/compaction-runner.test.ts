@@ -33,7 +33,10 @@ function compactedStore(backend: Backend): { store: Store; job: CompactionJob } 
 }
 
 /** A compaction that pauses after each page of the database. */
-async function start(sleepMs: number): Promise<{
+async function start(
+  sleepMs: number,
+  makeRoom = async () => false,
+): Promise<{
   backend: BoltBackend;
   clock: HandClock;
   runner: CompactionRunner;
@@ -45,7 +48,7 @@ async function start(sleepMs: number): Promise<{
   const clock = new HandClock();
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   const config = { compactionBatchLimit: 1, compactionSleepIntervalMs: sleepMs };
-  const runner = new CompactionRunner({ clock, logger: SILENT_LOGGER, config, makeRoom: async () => false });
+  const runner = new CompactionRunner({ clock, logger: SILENT_LOGGER, config, makeRoom });
   const { store, job } = compactedStore(backend);
   const settled = async (done: Promise<unknown>): Promise<void> => {
     let isDone = false;
@@ -70,6 +73,51 @@ test("stopping ends a compaction in its pause, however long that is", async () =
   assert.equal(clock.timers, 0);
   assert.ok(job.deletedEntries > 0 && job.deletedEntries < 100);
   assert.equal(backend.openReaders, 0);
+  await backend.close();
+});
+
+test("a compaction ends unfinished, also in its pause, when another database takes the place of its own", async () => {
+  const { backend, clock, runner, job, settled } = await start(3_600_000);
+  const done = runner.run(job, backend);
+  const refused = assert.rejects(done, /compaction interrupted/);
+  await settled(done);
+  runner.moveTo(backend);
+  assert.equal(clock.timers, 1, "the same one is no other");
+  const deleted = job.deletedEntries;
+  runner.moveTo({} as CompactedBackend);
+  assert.equal(clock.timers, 0);
+  await refused;
+  assert.deepEqual([job.isDone, job.deletedEntries, backend.openReaders], [false, deleted, 0]);
+  await backend.close();
+});
+
+test("a compaction that is stopped in the midst of a reader's entries is not marked as finished", async () => {
+  const { backend, runner, job, settled } = await start(10);
+  const done = runner.run(job, backend);
+  const refused = assert.rejects(done, /compaction interrupted/);
+  await settled(done);
+  const deleted = job.deletedEntries;
+  await runner.stop();
+  await refused;
+  assert.deepEqual([job.isDone, job.deletedEntries, job.batchEntries], [false, deleted, 0]);
+  await backend.close();
+});
+
+test("a compaction waits on a timer while an older revision is held, and not at all once room was made on a full disk", async (t) => {
+  const { backend, clock, runner, store, job, settled } = await start(10, async () => true);
+  store.hold(2);
+  const done = runner.run(job, backend);
+  const refused = assert.rejects(done, /compaction interrupted/);
+  await settled(done);
+  assert.deepEqual([clock.timers, job.deletedEntries, runner.indexPauseMs.count], [1, 0, 0]);
+  store.release(2);
+  const full = () => Promise.reject(new BackendOutOfSpaceError("db", undefined));
+  t.mock.method(backend, "commit").mock.mockImplementationOnce(full);
+  clock.advance(10);
+  await settled(done);
+  assert.ok(job.deletedEntries > 0);
+  await runner.stop();
+  await refused;
   await backend.close();
 });
 

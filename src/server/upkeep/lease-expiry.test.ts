@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { StateType } from "../../core/raft/state-type.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
 import { LeaseRevokeRequest } from "../../proto/generated/rpc.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { PendingRequest } from "../raft/pending-requests.ts";
@@ -14,6 +15,8 @@ interface Parts {
   /** Granted again since they expired. */
   readonly renewed: Set<bigint>;
   readonly revoked: number[];
+  /** As raft and a majority have it. */
+  readonly role: { term: number; raftState: StateType; isConfirmed: boolean };
   readonly pending: PendingRequest[];
 }
 
@@ -22,18 +25,21 @@ function leader(): Parts {
   const pending: PendingRequest[] = [];
   const renewed = new Set<bigint>();
   const lookup = (id: bigint): unknown => ({ expired: () => !renewed.has(id) });
+  const role: Parts["role"] = { term: 1, raftState: StateType.StateLeader, isConfirmed: true };
   const member = {
     isLeader: true,
     clock: { now: () => 0 },
     node: {
-      basicStatus: () => ({ hardState: { term: 1 }, softState: { raftState: StateType.StateLeader } }),
+      basicStatus: () => ({ hardState: role, softState: role }),
       entriesAfter: () => [],
     },
     state: {
       lessor: { tick: () => parts.expired, lookup, checkpoints: { due: () => [] } },
       auth: { rootInfo: () => undefined },
     },
-    leadership: { confirm: async () => true },
+    leadership: { confirm: async () => role.isConfirmed },
+    memberId: 1n,
+    logger: SILENT_LOGGER,
     metrics: { leasesExpired: 0 },
     proposer: {
       propose(_field: number, request: Uint8Array, _who: undefined, each: PendingRequest) {
@@ -42,7 +48,14 @@ function leader(): Parts {
       },
     },
   };
-  const parts = { expiry: new LeaseExpiry(member as unknown as MemberHost), expired: [], renewed, revoked, pending };
+  const parts = {
+    expiry: new LeaseExpiry(member as unknown as MemberHost),
+    expired: [],
+    renewed,
+    revoked,
+    role,
+    pending,
+  };
   return parts;
 }
 
@@ -69,4 +82,20 @@ test("a lease that was revoked and granted again while others were before it sta
   for (const id of [1n, 3n]) parts.renewed.add(id);
   for (const each of parts.pending.splice(0)) each.settle(undefined as never, undefined);
   assert.deepEqual(parts.revoked.slice(16), [4, 2]);
+});
+
+test("nothing is revoked by a leader that has stepped down, is not confirmed by a majority, or has come to another term meanwhile", async () => {
+  for (const [before, meanwhile] of [
+    [{ raftState: StateType.StateFollower }, {}],
+    [{ isConfirmed: false }, {}],
+    [{}, { term: 3 }],
+  ]) {
+    const parts = leader();
+    parts.expired = [1n];
+    Object.assign(parts.role, before);
+    parts.expiry.tick();
+    Object.assign(parts.role, meanwhile);
+    await turn();
+    assert.deepEqual(parts.revoked, [], JSON.stringify([before, meanwhile]));
+  }
 });

@@ -42,3 +42,31 @@ test("the leader says in etcd's words which members do not answer, run a newer r
     ["remotes server has mismatching etcd version", "3", "3.8.0", "3.7.0"],
   ]);
 });
+
+test("only a leader asks for versions, and it ends no downgrade that was cancelled meanwhile, nor any while it stops", async (t) => {
+  const outcome = async (before: object, meanwhile: object): Promise<string[]> => {
+    const cluster = {
+      downgradeInfo: { enabled: true, targetVersion: "3.7.0" },
+      members: () => [1n, 2n].map((id) => ({ id, peerURLs: [] })),
+      memberIds: () => [1n, 2n],
+    };
+    const done: string[] = [];
+    const proposer = { request: async () => done.push("proposed") };
+    const member = { isLeader: true, memberId: 1n, logger: SILENT_LOGGER, proposer, state: { cluster }, ...before };
+    const versions = async () => {
+      done.push("asked");
+      Object.assign("enabled" in meanwhile ? cluster.downgradeInfo : member, meanwhile);
+      return { server: "3.7.1", cluster: "3.7.0" };
+    };
+    const keeper = new VersionKeeper(member as unknown as MemberHost, { versions }, { entriesSinceSnapshot: () => [] });
+    t.mock.method(keeper, "updateStorageVersion", () => undefined);
+    keeper.checkDowngrade();
+    if (!member.isLeader) keeper.monitor();
+    await turn();
+    return done;
+  };
+  assert.deepEqual(await outcome({}, {}), ["asked", "proposed"]);
+  for (const before of [{ isLeader: false }, { isStopping: true }]) assert.deepEqual(await outcome(before, {}), []);
+  for (const meanwhile of [{ enabled: false }, { isStopping: true }])
+    assert.deepEqual(await outcome({}, meanwhile), ["asked"]);
+});
