@@ -1,7 +1,7 @@
 /** A database on a disk in memory, for tests of what disks do to it. */
 import assert from "node:assert/strict";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
-import { Bucket } from "../../src/core/mvcc/backend.ts";
+import { type BackendReader, Bucket } from "../../src/core/mvcc/backend.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import type { BoltBackend } from "../../src/storage/bolt/backend.ts";
@@ -34,7 +34,7 @@ export async function checked(backend: BoltBackend): Promise<void> {
 }
 
 /** Its keys, and of each value the length and how it begins. */
-export function dump(backend: BoltBackend): string {
+export function dump(backend: Pick<BackendReader, "scan">): string {
   const out: string[] = [];
   backend.scan(
     Bucket.Key,

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { countOf, options, put } from "../../../test/support/disk-backend.ts";
 import { MemoryDisk } from "../../../test/support/memory-disk.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
@@ -65,4 +66,14 @@ test("very many changes behind the last leaf give a sound tree, also if 10,000 i
   assert.deepEqual(found, expected);
   await backend.close();
   assert.deepEqual((await checkBoltFile(await disk.open("db", "read"), clock)).problems, []);
+});
+
+test("a new value for the last key of a full leaf replaces the old one, and is not appended behind it", async () => {
+  const backend = await BoltBackend.open(options(new MemoryDisk()));
+  for (const from of [0, 9]) {
+    put(backend, from, 10, "v".repeat(400));
+    await backend.commit();
+  }
+  assert.equal(countOf(backend), 10);
+  await backend.close();
 });

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checked, dump, options, PATH, put } from "../../../test/support/disk-backend.ts";
+import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { crashImage, MemoryDisk } from "../../../test/support/memory-disk.ts";
 import { Prng } from "../../../test/support/prng.ts";
 import { utf8 } from "../../base/bytes.ts";
@@ -122,6 +123,66 @@ test("a defragmentation makes its copy durable before it takes the name, and los
   assert.equal(dump(again), last);
   await checked(again);
   await again.close();
+});
+
+test("each round of a defragmentation copies what was committed during the one before, and a commit during the switch goes to the copy", async (t) => {
+  const disk = new MemoryDisk();
+  const backend = await BoltBackend.open(options(disk, { batchIntervalMs: 1e6, cacheBytes: 0 }));
+  const twin = new MemoryBackend();
+  let commits = 0;
+  const change = (from: number, to: number): Promise<void> => {
+    commits++;
+    for (const each of [backend, twin]) {
+      for (let i = from; i < to; i++) {
+        const key = utf8(`k${10_000 + i}`);
+        if (i % 10 === commits) each.delete(Bucket.Key, key);
+        else each.put(Bucket.Key, key, utf8(`${commits}:${i}`.padEnd(40)));
+      }
+      each.put(Bucket.Key, utf8(`a${commits}`.padEnd(commits === 2 ? 20_000 : 300)), utf8("long key"));
+      each.endBatch();
+    }
+    return backend.commit();
+  };
+  await change(0, 3000);
+  // Each round pins a transaction. More than 2000 changed keys call for another one.
+  const rounds = [
+    async () => {
+      for (const from of [0, 1000, 2000]) await change(from, from + 1000);
+    },
+    async () => {
+      for (const from of [0, 700, 1400]) await change(from, from + 700);
+    },
+    () => change(2950, 3050),
+  ];
+  const pins = t.mock.method(backend.file, "pin").mock;
+  const open = disk.open.bind(disk);
+  t.mock.method(disk, "open", async (path: string, mode: OpenMode) => {
+    const copy = await open(path, mode);
+    const writev = copy.writev.bind(copy);
+    let round = 0;
+    copy.writev = async (parts, position) => {
+      if (round < pins.callCount()) {
+        assert.equal(backend.openReaders, 1, "commits leave the pages alone that a round reads");
+        await rounds[round++]!();
+      }
+      await writev(parts, position);
+    };
+    return copy;
+  });
+  let last: Promise<void> | undefined;
+  disk.onOperation = (operation) => {
+    if (operation === "rename") last = change(0, 10);
+  };
+  const closed = t.mock.method(backend.file, "close").mock;
+  await backend.defragment();
+  await last;
+  assert.equal(closed.callCount(), 1, "the room of the old file is given back");
+  assert.equal(commits, 9);
+  const killed = new MemoryDisk();
+  killed.setContents(PATH, disk.contents(PATH));
+  const again = await BoltBackend.open(options(killed));
+  assert.ok(dump(again) === dump(twin), "the file has all that was committed");
+  await Promise.all([again.close(), backend.close()]);
 });
 
 test("a defragmented database is locked, and what is committed to it is durable, as before", async () => {

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checked, dump, options, PATH, put } from "../../../test/support/disk-backend.ts";
+import { checked, clock, dump, options, PATH, put } from "../../../test/support/disk-backend.ts";
 import { MemoryDisk } from "../../../test/support/memory-disk.ts";
 import { concatBytes } from "../../base/bytes.ts";
+import { yieldTurn } from "../../io/clock.ts";
 import { BoltBackend } from "./backend.ts";
 
 test("a backup that stands still keeps its own pages and no others: the file does not grow by all that is written", async () => {
@@ -24,3 +25,27 @@ test("a backup that stands still keeps its own pages and no others: the file doe
   assert.equal(dump(copy), before);
   await Promise.all([copy.close(), backend.close()]);
 });
+
+test("a reader that is released twice takes nothing from another of the same transaction", async () => {
+  const backend = await BoltBackend.open(options(new MemoryDisk()));
+  const [first, second] = [await backend.pin(), await backend.pin()];
+  first.release();
+  first.release();
+  assert.equal(backend.openReaders, 1);
+  second.release();
+  await backend.close();
+});
+
+for (const way of ["pin", "pinWithBuffers"] as const)
+  test(`${way}() during a commit gives a reader with the writes of that commit, also after its end`, async () => {
+    const backend = await BoltBackend.open(options(new MemoryDisk()));
+    put(backend, 0, 20, "a");
+    const before = dump(backend);
+    const committed = backend.commit();
+    await yieldTurn(clock);
+    const reader = await backend[way]();
+    await committed;
+    assert.equal(dump(reader), before);
+    reader.release();
+    await backend.close();
+  });

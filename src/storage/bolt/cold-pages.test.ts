@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checked, countOf, options } from "../../../test/support/disk-backend.ts";
+import { checked, countOf, dump, options, put } from "../../../test/support/disk-backend.ts";
+import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { MemoryDisk } from "../../../test/support/memory-disk.ts";
-import { utf8 } from "../../base/bytes.ts";
-import { Bucket } from "../../core/mvcc/backend.ts";
+import { utf8, utf8Text } from "../../base/bytes.ts";
+import { type Backend, Bucket } from "../../core/mvcc/backend.ts";
 import { BoltBackend } from "./backend.ts";
 
 const keyOf = (i: number): Uint8Array => utf8(`r${1000 + i}`);
@@ -35,5 +36,56 @@ test("of values that are deleted a commit takes none into the cache, but for tho
   await backend.commit();
   assert.equal(countOf(backend), 1);
   await checked(backend);
+  await backend.close();
+});
+
+const CHANGES: Record<string, (backend: Backend, key: string) => void> = {
+  "gets a new value": (backend, key) => backend.put(Bucket.Key, utf8(key), utf8("new")),
+  "has an absent one deleted behind it": (backend, key) => backend.delete(Bucket.Key, utf8(`${key}a`)),
+  "is deleted, and some get a successor": (backend, key) => {
+    backend.delete(Bucket.Key, utf8(key));
+    if (key.endsWith("7")) backend.put(Bucket.Key, utf8(`${key}a`), utf8("new"));
+  },
+};
+
+for (const [name, change] of Object.entries(CHANGES))
+  test(`a leaf that is not in memory is not taken for emptied when each of its keys ${name}`, async () => {
+    const disk = new MemoryDisk();
+    const twin = new MemoryBackend();
+    const before = await BoltBackend.open(options(disk));
+    for (const each of [before, twin]) {
+      for (let i = 0; i < 300; i++) each.put(Bucket.Key, keyOf(i), utf8("old".repeat(100)));
+      each.endBatch();
+    }
+    await before.close();
+    const backend = await BoltBackend.open(options(disk));
+    for (const each of [backend, twin]) {
+      for (let i = 0; i < 300; i++) change(each, utf8Text(keyOf(i)));
+      each.endBatch();
+    }
+    await backend.commit();
+    assert.equal(dump(backend), dump(twin));
+    await checked(backend);
+    await backend.close();
+  });
+
+test("a branch that is not in memory is not taken for emptied when just the keys that it names are deleted", async () => {
+  const disk = new MemoryDisk();
+  const before = await BoltBackend.open(options(disk));
+  put(before, 0, 600, "v".repeat(100));
+  await before.commit();
+  const { pager, state } = before.file;
+  const branch = pager.page(pager.page(state.buckets.get(Bucket.Key)!.root).child(1));
+  assert.ok(!branch.isLeaf);
+  const keys = Array.from({ length: branch.count }, (_, i) => branch.key(i).slice());
+  await before.close();
+  const backend = await BoltBackend.open(options(disk));
+  // What the commit reads first could bring the branch along.
+  countOf(backend);
+  backend.file.pager.forget(branch.id);
+  for (const key of keys) backend.delete(Bucket.Key, key);
+  backend.endBatch();
+  await backend.commit();
+  assert.equal(countOf(backend), 600 - keys.length);
   await backend.close();
 });

@@ -88,3 +88,14 @@ test("FreePages takes the first pages that fit, and free ones at the end of the 
   pages.add(20, 1);
   assert.deepEqual([pages.allocate(1), pages.allocate(1), pages.allocate(1)], [20, 500, 1008]);
 });
+
+test("a page that was there when the file was opened is kept for a reader, though nothing was written near it", () => {
+  const free = new FreePages(100);
+  free.pending.addReader(5);
+  free.pending.add(6, [90, 1]);
+  free.release(7, () => undefined);
+  assert.equal(free.isFree(90), false);
+  free.pending.removeReader(5);
+  free.release(7, () => undefined);
+  assert.equal(free.isFree(90), true);
+});

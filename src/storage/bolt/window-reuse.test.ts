@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { options, put } from "../../../test/support/disk-backend.ts";
 import { MemoryDisk } from "../../../test/support/memory-disk.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { Bucket } from "../../core/mvcc/backend.ts";
 import { yieldTurn } from "../../io/clock.ts";
 import { NodeClock } from "../../io/node/clock.ts";
+import { BoltBackend } from "./backend.ts";
 import { BoltFile } from "./bolt-file.ts";
 import { PageWindow } from "./page-window.ts";
 import { walkEntries } from "./tree-walk.ts";
@@ -60,4 +63,26 @@ test("the memory of a closed window goes to no other while a read into it is und
   open();
   await Promise.all(loads);
   assert.equal(targets.size, 2);
+});
+
+test("a page that is cached by the next load is not looked for in the memory that another one has by then", async () => {
+  // Those of the second size are too long to be read together.
+  for (const valueBytes of [400, 1 << 20]) {
+    const disk = new MemoryDisk();
+    const before = await BoltBackend.open(options(disk));
+    put(before, 0, 6, "v".repeat(valueBytes));
+    await before.close();
+    const backend = await BoltBackend.open(options(disk));
+    const { pager, state } = backend.file;
+    const root = pager.page(state.buckets.get(Bucket.Key)!.root);
+    const [first, second] = [root.child(1), root.child(0)];
+    for (const id of [first, second]) pager.forget(id);
+    const window = new PageWindow(pager);
+    await window.load([first]);
+    const key = pager.page(first).key(0).slice();
+    pager.forget(second);
+    await window.load([second, first]);
+    assert.deepEqual(window.page(first).key(0), key);
+    await backend.close();
+  }
 });
