@@ -344,6 +344,33 @@ test("a candidate whose lease ended while it waited is not told that it leads", 
   assert.equal(leaderOf(next), "n/30@4 lease 48 header 4");
 });
 
+test("who asks again with the same lease waits behind those that came before its first call, and only for them", async () => {
+  for (const path of [LOCK, `${ELECTION}Campaign`]) {
+    const w = new World();
+    const ask = (lease: bigint): Promise<FakeCall> => w.run(path, LockRequest.encode({ name, lease }));
+    for (const lease of [0x10n, 0x20n, 0x30n]) await ask(lease);
+    const [holder, waiter] = [await ask(0x10n), await ask(0x20n)];
+    assert.deepEqual([holder.sent.length, waiter.ended], [1, false]);
+    w.write("n/10", undefined);
+    await w.settle();
+    assert.equal(waiter.sent.length, 1);
+  }
+});
+
+test("a candidate whose key was deleted and written again behind another is not told that it leads", async () => {
+  const w = new World();
+  const campaign = (lease: bigint): Promise<FakeCall> =>
+    w.run(`${ELECTION}Campaign`, CampaignRequest.encode({ name, lease }));
+  await campaign(0x10n);
+  const early = await campaign(0x20n);
+  const other = await campaign(0x30n);
+  w.write("n/20", undefined);
+  await campaign(0x20n);
+  w.write("n/10", undefined);
+  await w.settle();
+  assert.deepEqual([early.error?.message, other.sent.length], ["election: not leader", 1]);
+});
+
 test("a candidate who goes away resigns", async () => {
   const w = new World();
   await w.run(`${ELECTION}Campaign`, CampaignRequest.encode({ name, lease: 0x10n, value: utf8("a") }));
