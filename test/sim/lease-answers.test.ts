@@ -82,3 +82,16 @@ test("a lease revoked by two quick disks is not renewed by a leader whose own is
   await cluster.run(1000);
   assert.deepEqual(ttlsOf(revoked), [0, 0]);
 });
+
+test("a leader that has yet to take over the leases neither tells their time nor answers a batch of renewals", async () => {
+  const { cluster, leader } = await clusterOf(1, 1, {}, { busy: false });
+  const { leases, member } = leader.running!;
+  await grant(cluster, leader, 77n, 60);
+  member.state.lessor.demote();
+  await assert.rejects(leases.renewBatch([77n]), { kind: "NotPrimaryLessor" });
+  const time = leases.timeToLive({ id: 77n, keys: false });
+  await cluster.run(200);
+  member.state.lessor.promote(0, member.clock.now(), 100);
+  const { ttl } = await cluster.await(time, 1000, "the time");
+  assert.ok(ttl <= 60, `${ttl} s`);
+});

@@ -4,16 +4,20 @@ import { test } from "node:test";
 import { etcdError } from "../../src/base/etcd-error.ts";
 import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
 import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
+import { FakeCall } from "../support/fake-call.ts";
 import { AuthWorld } from "./auth-clients.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { SimulatedRequests } from "./peer-requests.ts";
 import { clusterOf, grant, settled } from "./serving-cluster.ts";
 
-/** What a renewal at this member answers within 100 ms, alone or in a batch. */
+/** What a renewal at this member answers within 100 ms, on a stream, alone or in a batch. */
 async function renewedAtOnce(cluster: SimulatedCluster, { running }: SimulatedNode): Promise<number | undefined> {
   let renewed: number | undefined;
   const { leases } = running!;
+  leases.leaseRenew(77n, undefined, new FakeCall(), (ttlSeconds, error) => {
+    if (error === undefined) renewed = ttlSeconds;
+  });
   Promise.any([leases.renew(77n, undefined), leases.renewBatch([77n]).then(([ttlSeconds]) => ttlSeconds)]).then(
     (ttlSeconds) => {
       renewed = ttlSeconds;

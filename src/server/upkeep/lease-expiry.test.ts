@@ -99,3 +99,13 @@ test("nothing is revoked by a leader that has stepped down, is not confirmed by 
     assert.deepEqual(parts.revoked, [], JSON.stringify([before, meanwhile]));
   }
 });
+
+test("a revocation that still waits at the end of its term is given up", async () => {
+  const parts = leader();
+  parts.expired = [1n];
+  parts.expiry.tick();
+  await turn();
+  assert.equal(parts.pending[0]!.abandoned, false);
+  parts.role.term++;
+  assert.equal(parts.pending[0]!.abandoned, true);
+});
