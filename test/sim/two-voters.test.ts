@@ -69,8 +69,9 @@ test("the leader of two syncs the removal of the other one first, also if it ste
 });
 
 test("the leader of two keeps its leadership while it syncs the removal of the other one", async () => {
-  const { cluster, member, removal } = await stalledRemoval("follower");
+  const { cluster, member, follower, removal } = await stalledRemoval("follower");
   assert.ok(!(await cluster.runUntil(() => !member.isLeader, 2900)));
+  assert.ok(!follower.state.cluster.isRemoved(follower.memberId), "its heartbeats do not tell of the commit");
   assert.equal(member.state.cluster.members().length, 2);
   await cluster.await(removal, 1000, "the removal");
 });

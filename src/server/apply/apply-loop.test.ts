@@ -6,8 +6,16 @@ import type { ApplyResult, EntryContext } from "../../core/apply/applier.ts";
 import { encodeRaftRequest, RequestField } from "../../core/apply/raft-request.ts";
 import type { Backend } from "../../core/mvcc/backend.ts";
 import { newConfChange } from "../../core/raft/conf-change.ts";
-import { type ConfChange, ConfChangeType, type Entry, emptyConfState, newEntry } from "../../core/raft/types.ts";
+import {
+  type ConfChange,
+  ConfChangeType,
+  type Entry,
+  EntryType,
+  emptyConfState,
+  newEntry,
+} from "../../core/raft/types.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
+import { ConfChange as ConfChangeCodec } from "../../proto/generated/raft.ts";
 import { LeaseGrantRequest } from "../../proto/generated/rpc.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { MemberState } from "../member-state.ts";
@@ -16,6 +24,7 @@ import { PendingRequests } from "../raft/pending-requests.ts";
 import type { RaftDriver } from "../raft/raft-driver.ts";
 import { MemberEffects } from "./apply-effects.ts";
 import { type ApplyEffects, ApplyLoop } from "./apply-loop.ts";
+import { loadConsistentIndex, saveConsistentIndex } from "./consistent-index.ts";
 
 test("an entry that took long is the last of its turn, and the next one is applied at its own time: leases last from there on", () => {
   const clock = new HandClock();
@@ -63,7 +72,7 @@ test("quick steps of an entry share a turn until its time is up", () => {
     clock.advance(0.25);
     return { goesOn: ++steps < 20 };
   };
-  const loop = loopWith(clock, {}, step, new MemoryBackend(), 2);
+  const loop = loopWith(clock, {}, step, new MemoryBackend(), { writeStepsMs: 2 });
   loop.apply(threeEntries(), () => undefined);
   assert.equal(steps, 8);
   clock.turn();
@@ -113,12 +122,76 @@ test("raft is told of a change of the members, but not when a snapshot that it h
   assert.deepEqual(told, [11n]);
 });
 
+test("a leader takes over the leases at the first entry of its own term, not at that of an earlier one", () => {
+  let promotions = 0;
+  const member = {
+    isLeader: true,
+    clock: new HandClock(),
+    config: {},
+    logger: SILENT_LOGGER,
+    node: { basicStatus: () => ({ hardState: { term: 3 } }) },
+    reads: { firstCommitInTerm() {} },
+    state: { auth: {}, cluster: {}, lessor: { promote: () => promotions++, orderSome: () => true } },
+  } as unknown as MemberHost;
+  const effects = new MemberEffects(member, {} as ConstructorParameters<typeof MemberEffects>[1]);
+  effects.firstCommitInTerm(2);
+  assert.equal(promotions, 0);
+  effects.firstCommitInTerm(3);
+  assert.equal(promotions, 1);
+});
+
+test("entries that the database holds are passed over after a restart, and its consistent index never goes back", () => {
+  const backend = new MemoryBackend();
+  saveConsistentIndex(backend, 2, 1);
+  const applied: number[] = [];
+  const apply = ({ index }: EntryContext): Partial<ApplyResult> => {
+    applied.push(index);
+    return {};
+  };
+  const loop = loopWith(new HandClock(), {}, apply, backend, { consistentIndex: 2 });
+  const stored = threeEntries().map((entry) => {
+    loop.apply([{ ...entry, term: entry.index < 3 ? 1 : 2 }], () => undefined);
+    const { index, term } = loadConsistentIndex(backend);
+    return `${index} in term ${term}`;
+  });
+  assert.deepEqual(applied, [3]);
+  assert.deepEqual(stored, ["2 in term 1", "2 in term 1", "3 in term 2"]);
+});
+
+test("a request is not answered by the entry of another member whose ID ends the same", () => {
+  const pending = new PendingRequests(1000, new OutcomeHistograms([1]));
+  const answers: unknown[] = [];
+  pending.add(7, 0, { settle: (response) => void answers.push(response) });
+  const apply = ({ index }: EntryContext): Partial<ApplyResult> => ({ response: Uint8Array.of(index) });
+  const loop = loopWith(new HandClock(), { answered() {} }, apply, new MemoryBackend(), { pending });
+  const entries = [2n, 1n].map((memberId, i) => {
+    const grant = encodeRaftRequest(RequestField.LeaseGrant, new Uint8Array(0), (memberId << 48n) | 7n);
+    return { ...newEntry(grant), index: i + 1, term: 1 };
+  });
+  loop.apply(entries, () => undefined);
+  assert.deepEqual(answers, [Uint8Array.of(2)]);
+});
+
+test("a change of the members is answered by its own entry, after raft has heard that it is applied", () => {
+  const pending = new PendingRequests(1000, new OutcomeHistograms([1]));
+  const told: string[] = [];
+  pending.add(7, 0, { settle: () => void told.push("answer") });
+  const effects = { applyConfChange: emptyConfState, membershipChanged() {} };
+  const loop = loopWith(new HandClock(), effects, () => ({}), new MemoryBackend(), { pending });
+  for (const [i, memberId] of [2n, 1n].entries()) {
+    const data = ConfChangeCodec.encode({ id: (memberId << 48n) | 7n });
+    const entry = { ...newEntry(data), type: EntryType.EntryConfChange, index: i + 1, term: 1 };
+    loop.apply([entry], () => told.push(`applied ${entry.index}`));
+  }
+  assert.deepEqual(told, ["applied 1", "applied 2", "answer"]);
+});
+
 function loopWith(
   clock: HandClock,
   effects: Partial<ApplyEffects>,
   apply: (entry: EntryContext) => Partial<ApplyResult>,
   backend: Backend = new MemoryBackend(),
-  writeStepsMs = 0,
+  options: Partial<ConstructorParameters<typeof ApplyLoop>[0]> = {},
 ): ApplyLoop {
   const applier = {
     apply: (_request: unknown, _payload: unknown, _wanted: boolean, entry: EntryContext) => ({
@@ -126,7 +199,8 @@ function loopWith(
       ...apply(entry),
     }),
   };
-  const state = { applier, backend, header: { raftTerm: 1 }, memberId: 1n };
+  const cluster = { refuse() {}, apply() {} };
+  const state = { applier, backend, cluster, header: { raftTerm: 1 }, memberId: 1n };
   return new ApplyLoop({
     clock,
     logger: SILENT_LOGGER,
@@ -135,7 +209,8 @@ function loopWith(
     state: state as unknown as MemberState,
     applied: { index: 0, term: 1, confState: emptyConfState() },
     consistentIndex: 0,
-    writeStepsMs,
+    writeStepsMs: 0,
+    ...options,
   });
 }
 

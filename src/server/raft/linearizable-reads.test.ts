@@ -11,20 +11,28 @@ function readsAt(at: { own: number; applied: number }): {
   asked: Uint8Array[];
   served: string[];
   lines: string[];
+  /** Runs a turn of the driver, if one was asked for. */
+  turn: () => void;
 } {
   const asked: Uint8Array[] = [];
   const served: string[] = [];
   const lines: string[] = [];
+  let isScheduled = false;
   const driver = {
     node: { ownReadIndex: () => at.own, leader: 2n },
     readIndex: (context: Uint8Array) => void asked.push(context),
-    schedule: () => undefined,
+    schedule: () => void (isScheduled = true),
   } as unknown as RaftDriver;
   let id = 0;
   const logger = { warn: (line: string) => void lines.push(line) } as unknown as Logger;
   const appliedIndex = (): number => at.applied;
   const reads = new LinearizableReads({ driver, logger, appliedIndex, timeoutMs: 1000, nextId: () => ++id });
-  return { reads, asked, served, lines };
+  const turn = (): void => {
+    if (!isScheduled) return;
+    isScheduled = false;
+    reads.ask(0);
+  };
+  return { reads, asked, served, lines, turn };
 }
 
 test("where nobody else has to be asked, a read is served at once; not before what is committed is applied", () => {
@@ -70,4 +78,29 @@ test("a leader that does not answer reads, and answers that come late, are told 
     "timed out waiting for read index response (local node might have slow network)",
     "ignored out-of-date read index response; local node read indexes queueing up and waiting to be in sync with leader",
   ]);
+});
+
+test("raft is asked in the next turn, without a tick: for a new leader, at its first commit, and for the reads that waited for a round", () => {
+  const { reads, asked, turn } = readsAt({ own: -1, applied: 100 });
+  const read = (): void => reads.add(() => undefined);
+  const steps = [
+    read,
+    () => reads.leaderChanged(),
+    () => reads.firstCommitInTerm(),
+    read,
+    () => reads.confirmed(asked[0]!, 100),
+  ];
+  const requests = steps.map((step) => {
+    step();
+    turn();
+    return asked.length;
+  });
+  assert.deepEqual(requests, [1, 2, 3, 3, 4]);
+});
+
+test("a read that waits for its round when the member stops is refused", () => {
+  const { reads, served } = readsAt({ own: -1, applied: 100 });
+  reads.add((error) => served.push(error?.kind ?? "read"));
+  reads.stop();
+  assert.deepEqual(served, ["Stopped"]);
 });

@@ -70,3 +70,9 @@ test("a request ID holds the member's low 16 bits and counts upward", () => {
   assert.equal(b, a + 1n);
   assert.equal(Number(a & 0xffffffffffffn), suffix);
 });
+
+test("a member that starts a millisecond later has none of the first 256 request IDs of its last life", () => {
+  const before = new RequestIdGenerator(1n, 1_700_000_000_000);
+  const last = Math.max(...Array.from({ length: 256 }, () => before.next()));
+  assert.ok(new RequestIdGenerator(1n, 1_700_000_000_001).next() > last);
+});
