@@ -39,3 +39,17 @@ test("a mistyped network in NO_PROXY is passed over", () => {
     assert.notEqual(proxyFor("10.0.0.1", 2379), undefined, network);
   }
 });
+
+test("a network of IPv6 in NO_PROXY holds no address of IPv4, however that is written", () => {
+  // As Go's net.IPNet.Contains answers.
+  for (const [network, direct] of [
+    ["::/0", ["fd00::1"]],
+    ["::ffff:0:0/95", []],
+    ["::ffff:10.0.0.0/104", ["10.1.2.3", "::ffff:10.1.2.3"]],
+    ["0.0.0.0/0", ["10.1.2.3", "::ffff:10.1.2.3"]],
+  ] as const) {
+    const proxyFor = proxyFromEnvironment({ HTTPS_PROXY: "proxy:1", NO_PROXY: network })!;
+    const found = ["10.1.2.3", "::ffff:10.1.2.3", "fd00::1"].filter((host) => proxyFor(host, 2379) === undefined);
+    assert.deepEqual(found, direct, network);
+  }
+});

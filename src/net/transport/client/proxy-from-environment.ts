@@ -2,7 +2,7 @@
  * Through which proxy an endpoint is reached: HTTPS_PROXY and NO_PROXY, whatever the scheme of the endpoint. Source of behaviour: grpc-go's
  * internal/resolver/delegatingresolver, golang.org/x/net/http/httpproxy.
  */
-import { BlockList, isIP } from "node:net";
+import { BlockList, type IPVersion, isIP } from "node:net";
 import type { HttpProxy } from "./proxy-tunnel.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -37,17 +37,20 @@ function parseProxy(text: string): HttpProxy | undefined {
 
 /** Names with or without their subdomains, addresses, networks, each with a port or without; `*`: everything. This machine is never reached through a proxy. */
 function exclusions(list: string): (host: string, port: number) => boolean {
-  const networks = new BlockList();
-  networks.addSubnet("127.0.0.0", 8, "ipv4");
-  networks.addAddress("::1", "ipv6");
+  // Apart, as in Go: for Node `::/0` holds the addresses of IPv4 too.
+  const networks = { ipv4: new BlockList(), ipv6: new BlockList() };
+  networks.ipv4.addSubnet("127.0.0.0", 8, "ipv4");
+  networks.ipv6.addAddress("::1", "ipv6");
   const others: { readonly name: string; readonly port: number | undefined }[] = [];
   for (const entry of list.toLowerCase().split(",")) {
     const text = entry.trim();
     const [, address = "", bits] = /^([^/]*)(?:\/(\d+))?$/.exec(text) ?? [];
     const family = isIP(address);
     const bitsMax = family === 4 ? 32 : 128;
-    if (family !== 0 && Number(bits ?? bitsMax) <= bitsMax) {
-      networks.addSubnet(address, Number(bits ?? bitsMax), family === 4 ? "ipv4" : "ipv6");
+    const prefix = Number(bits ?? bitsMax);
+    if (family !== 0 && prefix <= bitsMax) {
+      const kind = bitsMax - prefix <= 32 ? meantAs(address) : "ipv6";
+      networks[kind].addSubnet(address, prefix, writtenAs(address));
     } else if (text !== "") {
       const [, bracketed, plain, port] = /^(?:\[(.*)\]|([^:]*)):(\d+)$/.exec(text) ?? [];
       others.push({ name: bracketed ?? plain ?? text, port: port === undefined ? undefined : Number(port) });
@@ -55,7 +58,7 @@ function exclusions(list: string): (host: string, port: number) => boolean {
   }
   return (host, port) => {
     const family = isIP(host);
-    if (host === "localhost" || (family !== 0 && networks.check(host, family === 4 ? "ipv4" : "ipv6"))) return true;
+    if (host === "localhost" || (family !== 0 && networks[meantAs(host)].check(host, writtenAs(host)))) return true;
     return others.some((other) => {
       if (other.name === "*") return true;
       if (other.port !== undefined && other.port !== port) return false;
@@ -63,4 +66,15 @@ function exclusions(list: string): (host: string, port: number) => boolean {
       return family === 0 && host.endsWith(other.name.replace(/^(?:\*?\.)?/, "."));
     });
   };
+}
+
+function writtenAs(address: string): IPVersion {
+  return isIP(address) === 4 ? "ipv4" : "ipv6";
+}
+
+/** `::ffff:10.0.0.1` is an address of IPv4. */
+function meantAs(address: string): IPVersion {
+  const ipv4 = new BlockList();
+  ipv4.addSubnet("0.0.0.0", 0, "ipv4");
+  return ipv4.check(address, writtenAs(address)) ? "ipv4" : "ipv6";
 }
