@@ -141,3 +141,8 @@ test("the gRPC proxy asks a member on unixs:// for its metrics by the name of th
     assert.equal((await fetch(`http://127.0.0.1:${proxy.port}/metrics`)).status, status, name);
   }
 });
+
+test("the gRPC proxy starts with a list for the address that it advertises", async () => {
+  const proxy = await startLocalProxy(["127.0.0.1:1"], { advertiseClientUrl: "127.0.0.1:2,127.0.0.1:3" });
+  await proxy.close();
+});

@@ -271,7 +271,7 @@ function ownClients(
         : new EtcdClient({
             endpoints: advertiseClientUrl,
             tls: options.ownTls,
-            machine: machineSettings(options, advertiseClientUrl),
+            machine: machineSettings(options, advertiseClientUrl.split(",")[0]!),
             clock,
           }),
   };
