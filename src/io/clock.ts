@@ -1,6 +1,7 @@
 /** Time as the server sees it. Real: `io/node`. Simulated: `test/sim`. Nothing else in the server asks for time or sets a timer. */
 import { realGlobal } from "./real-global.ts";
 
+/** The source of time and of timers, which a test may replace. */
 export interface Clock {
   /** Milliseconds of a monotonic clock, fractions allowed; only differences mean something. */
   now(): number;
