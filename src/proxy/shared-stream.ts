@@ -27,7 +27,7 @@ export interface StreamOptions {
   /** The pause before it is opened again begins with the first and doubles up to the second, until a message comes. */
   readonly retryMinMs: number;
   readonly retryMaxMs: number;
-  /** Also if its clients require no leader, it stays at a member without one only when each endpoint has said that it has none. */
+  /** Also if its clients require no leader, it asks for one. After as many refusals as there are endpoints it does without, until it next breaks. */
   readonly prefersLeader?: boolean;
 }
 
