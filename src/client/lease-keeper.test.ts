@@ -4,11 +4,17 @@ import { once } from "node:events";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { CutProxy } from "../../test/support/cut-proxy.ts";
+import { HandClock } from "../../test/support/fake-call.ts";
 import { LocalCluster } from "../../test/support/local-cluster.ts";
+import { GrpcCode } from "../base/grpc-code.ts";
 import { NodeClock } from "../io/node/clock.ts";
+import type { CallListener } from "../net/transport/client/grpc-client-call.ts";
+import { LeaseKeepAliveResponse } from "../proto/generated/rpc.ts";
 import { type Etcd, startEtcd } from "../server/index.ts";
+import type { Caller } from "./caller.ts";
 import { EtcdClient } from "./etcd-client.ts";
 import { Lease } from "./lease.ts";
+import { LeaseKeeper } from "./lease-keeper.ts";
 
 /** Goes on by itself, and jumps when told: as for a process that was stopped for a while. */
 class JumpingClock extends NodeClock {
@@ -179,4 +185,66 @@ test("a lease that its user may not renew does not keep the others from being re
     await once(other, "renewed", { signal: AbortSignal.timeout(20_000) });
   }
   assert.deepEqual([refused.isCertain, other.isCertain], [false, true]);
+});
+
+/** A member that is played by hand. It grants lease 1 for 30 seconds, and takes one second for that. */
+function playedMember() {
+  const clock = new HandClock();
+  let listener: CallListener | undefined;
+  const open = (_path: string, given: CallListener): unknown => {
+    listener = given;
+    return { send: () => true, cancel: () => undefined };
+  };
+  const pool = {
+    whenReady: (onChannel: (channel: unknown) => void) => onChannel({ open }),
+    readyAfter: () => undefined,
+  };
+  const unary = async (): Promise<unknown> => {
+    clock.advance(1000);
+    return { id: 1n, ttl: 30, error: "" };
+  };
+  const keeper = new LeaseKeeper({ clock, pool, unary, register: () => undefined } as unknown as Caller);
+  return {
+    grant: () => keeper.grant(30, 1n, {}),
+    async goTo(ms: number): Promise<void> {
+      clock.advance(ms - clock.now());
+      await new Promise(setImmediate);
+    },
+    answer: (ttl: number) => listener!.onMessage(LeaseKeepAliveResponse.encode({ id: 1n, ttl })),
+    breakOff: () => listener!.onEnd({ code: GrpcCode.Unavailable, message: "", trailers: [], unprocessed: false }),
+  };
+}
+
+test("the time of a lease counts from the request that was answered: not from the answer, nor from another request", async () => {
+  const { grant, goTo, answer, breakOff } = playedMember();
+  const lease = await grant();
+  let warnings = 0;
+  lease.on("uncertain", () => warnings++);
+  const certainUntil = async (ms: number): Promise<void> => {
+    await goTo(ms - 1);
+    assert.equal(lease.isCertain, true, `before ${ms}`);
+    await goTo(ms);
+    assert.equal(lease.isCertain, false, `at ${ms}`);
+  };
+  await goTo(10_000);
+  await certainUntil(30_000);
+  answer(30);
+  await certainUntil(40_000);
+  breakOff();
+  await goTo(50_000);
+  answer(30);
+  await certainUntil(80_000);
+  answer(0);
+  assert.deepEqual([warnings, lease.error?.kind], [3, "LeaseLost"]);
+});
+
+test("a lease that is granted with the number of an earlier one ends that, and is renewed whatever is done with it", async () => {
+  const { grant, goTo, answer } = playedMember();
+  const earlier = await grant();
+  const lease = await grant();
+  assert.deepEqual([earlier.isEnded, lease.isEnded], [true, false]);
+  earlier.release();
+  await goTo(40_000);
+  answer(30);
+  assert.equal(lease.isCertain, true);
 });

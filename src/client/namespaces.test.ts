@@ -36,3 +36,15 @@ test("a range to the zero byte goes to the last key, as in etcd, also in a names
   assert.equal((await client.range({ from: "a/2", to: "\0" })).count, 2);
   assert.equal((await client.namespace("a/").range({ from: "2", to: "\0" })).count, 1);
 });
+
+test("in a namespace a range begins and ends there, and previous values have its keys", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  for (const key of ["a", "b/1", "b/2", "c"]) await client.put(key, "");
+  const space = client.namespace("b/");
+  assert.deepEqual([await space.count({ from: "" }), await space.count({ from: "", to: "2" })], [2, 1]);
+  await using watcher = space.watch("1", { prevKv: true });
+  await watcher.established;
+  assert.equal((await space.put("1", "", { prevKv: true })).prevKv?.key, "1");
+  assert.equal((await watcher.next()).value?.prevKv?.key, "1");
+});

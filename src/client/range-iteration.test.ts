@@ -4,10 +4,11 @@ import { type TestContext, test } from "node:test";
 import { CutProxy } from "../../test/support/cut-proxy.ts";
 import { echoTransport } from "../../test/support/echo-transport.ts";
 import { startLocalProxy } from "../../test/support/local-proxy.ts";
+import { utf8, utf8Text } from "../base/bytes.ts";
 import { type EtcdErrorName, etcdError } from "../base/etcd-error.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { GrpcMethod, ServerCall } from "../net/transport/grpc/server-call.ts";
-import { KVService } from "../proto/generated/rpc.ts";
+import { KVService, RangeRequest, RangeResponse, RangeStreamResponse } from "../proto/generated/rpc.ts";
 import { startEtcd } from "../server/index.ts";
 import { EtcdClient } from "./etcd-client.ts";
 import type { KeyValue } from "./key-value.ts";
@@ -114,4 +115,34 @@ test("entries come in pages where there is no RangeStream, as before etcd 3.7 an
   await assert.rejects(keysOf(client.entries({ prefix: "" }, { by: "stream" })), { code: GrpcCode.Unimplemented });
   assert.equal(await keysOf(client.entries({ prefix: "" }, { pageSize: 2 })), "abc");
   assert.equal(await keysOf(client.entries({ prefix: "" }, { pageSize: 1, limit: 2 })), "ab");
+});
+
+test("entries whose stream ends after each key give none twice and no more than their limit, all of one revision", async (t) => {
+  const revisions = new Set<number>();
+  const limits: number[] = [];
+  const oneKey = (call: ServerCall): void => {
+    call.onMessage = (message) => {
+      const { key, revision, limit } = RangeRequest.decode(message);
+      revisions.add(revision);
+      const next = ["a", "b", "c"].find((name) => name >= utf8Text(key));
+      if (next === undefined) return call.end();
+      limits.push(limit);
+      call.send(RangeStreamResponse.encode({ rangeResponse: { kvs: [{ key: utf8(next) }] } }));
+      call.fail(etcdError("Timeout"));
+    };
+  };
+  const { transport, port } = await echoTransport({
+    router: new Map<string, GrpcMethod>([
+      [
+        KVService.range.path,
+        { kind: "unary", handle: (call) => call.reply(RangeResponse.encode({ header: { revision: 7 } })) },
+      ],
+      [KVService.rangeStream.path, { kind: "stream", open: oneKey }],
+    ]),
+  });
+  t.after(() => transport.close(0));
+  await using client = new EtcdClient({ endpoints: `127.0.0.1:${port}`, retryDelayMs: 0 });
+  assert.equal(await keysOf(client.entries({ prefix: "" }, { limit: 2 })), "ab");
+  assert.equal(await keysOf(client.entries("b", { by: "stream" })), "b");
+  assert.deepEqual([limits, [...revisions]], [[2, 1, 0], [7]]);
 });

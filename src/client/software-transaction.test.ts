@@ -6,7 +6,11 @@ import type { CallOptions } from "./call-options.ts";
 import { abortedError } from "./errors.ts";
 import { EtcdClient } from "./etcd-client.ts";
 import type { KeyAccess } from "./key-access.ts";
-import { runSoftwareTransaction, SoftwareTransaction } from "./software-transaction.ts";
+import {
+  runSoftwareTransaction,
+  SoftwareTransaction,
+  type SoftwareTransactionOptions,
+} from "./software-transaction.ts";
 
 test("reads that are made at the same time are one read of a key, and of one revision", async () => {
   let revision = 5;
@@ -91,4 +95,21 @@ test("ignoreValue and ignoreLease keep what the key has, also when the transacti
     kvs.map((kv) => [kv.value, kv.lease]),
     ["old", "new", "new"].map((value) => [value, lease.id]),
   );
+});
+
+test("a write by others since the first read is a conflict for a key that is only written, at the default isolation", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const attempts = async (options: SoftwareTransactionOptions): Promise<number> => {
+    let count = 0;
+    // At the very revision that is read: no conflict.
+    await client.put("written", "");
+    await client.stm(async (transaction) => {
+      await transaction.get("read");
+      if (++count === 1) await client.put("written", "theirs");
+      transaction.put("written", "mine");
+    }, options);
+    return count;
+  };
+  assert.deepEqual([await attempts({}), await attempts({ isolation: "serializable" })], [2, 1]);
 });

@@ -1,8 +1,9 @@
 /** The stream of all watches, over a server that is played by the test. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { HandClock } from "../../test/support/fake-call.ts";
 import { EMPTY_BYTES, utf8, utf8Text } from "../base/bytes.ts";
-import { NodeClock } from "../io/node/clock.ts";
+import { GrpcCode } from "../base/grpc-code.ts";
 import type { CallListener } from "../net/transport/client/grpc-client-call.ts";
 import { WatchRequest, WatchResponse } from "../proto/generated/rpc.ts";
 import type { Caller } from "./caller.ts";
@@ -15,7 +16,10 @@ function world(): {
   watch: (key: string) => { watcher: Watcher; told: string[] };
   requests: string[];
   answer: (response: Parameters<typeof WatchResponse.encode>[0]) => void;
+  /** Ends the stream, and waits for the next one. */
+  breakOff: (code: GrpcCode) => Promise<void>;
 } {
+  const clock = new HandClock();
   const requests: string[] = [];
   let listener: CallListener | undefined;
   const channel = {
@@ -37,7 +41,7 @@ function world(): {
       return () => undefined;
     },
   };
-  const caller = { clock: new NodeClock(), pool, tokens: undefined, isClosed: false, register: () => undefined };
+  const caller = { clock, pool, tokens: undefined, isClosed: false, register: () => undefined };
   const stream = new WatchStream(caller as unknown as Caller, { requireLeader: true });
   return {
     watch(key) {
@@ -49,6 +53,11 @@ function world(): {
     },
     requests,
     answer: (response) => listener!.onMessage(WatchResponse.encode(response)),
+    async breakOff(code) {
+      listener!.onEnd({ code, message: "", trailers: [], unprocessed: false });
+      clock.advance(1000);
+      await new Promise(setImmediate);
+    },
   };
 }
 
@@ -111,4 +120,31 @@ test("progress of one watch moves the revision that it would go on from, and nev
   for (const revision of [9, 7]) answer({ header: { revision }, watchId: 1 });
   assert.deepEqual([told, watcher.nextRevision], [[9], 10]);
   await watcher.cancel();
+});
+
+test("nothing that was known of a stream holds for the next one, which may go to a proxy", async () => {
+  for (const code of [GrpcCode.Unavailable, GrpcCode.Internal, GrpcCode.OK]) {
+    const { watch, requests, answer, breakOff } = world();
+    const [a, b, c] = [watch("a"), watch("b"), watch("c")];
+    await new Promise(setImmediate);
+    answer(created(1));
+    answer(created(2));
+    await breakOff(code);
+    assert.deepEqual(requests.splice(0), ["a=1", "b=2", "c=3", "a=4"]);
+    await b.watcher.cancel();
+    answer(created(0));
+    // Of those that this stream has confirmed: the others have yet to get what they missed.
+    answer({ header: { revision: 9 }, watchId: -1 });
+    assert.deepEqual([a.watcher.revision, b.watcher.revision, c.watcher.revision, requests], [9, 5, 0, ["c=5"]]);
+  }
+});
+
+test("the progress of a new stream is not that of a watch which only the old one had confirmed", async () => {
+  const { watch, answer, breakOff } = world();
+  const { watcher } = watch("a");
+  await new Promise(setImmediate);
+  answer(created(1));
+  await breakOff(GrpcCode.Unavailable);
+  answer({ header: { revision: 9 }, watchId: -1 });
+  assert.equal(watcher.nextRevision, 6);
 });
