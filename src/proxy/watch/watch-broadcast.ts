@@ -91,8 +91,10 @@ export class WatchBroadcast {
     const last = response.events.at(-1)?.kv?.modRevision;
     // The header says how far the store is. That of the confirmation, and of events from the past, says nothing of how far the watch is.
     if (last !== undefined) this.nextRevision = last + 1;
-    else if (this.hasStarted || this.nextRevision === 0)
+    else if (this.hasStarted || this.nextRevision === 0) {
+      // Never back: the watch at the cluster does not go back either when a member that is behind tells its progress.
       this.nextRevision = Math.max(this.nextRevision, (response.header?.revision ?? 0) + 1);
+    }
     this.hasStarted = true;
     this.#isCatchingUp = this.nextRevision <= (response.header?.revision ?? 0);
     if (response.events.length > 0) this.#counters.eventsCoalesced += Math.max(0, this.receivers.size - 1);

@@ -397,14 +397,52 @@ test("a client hears of no progress from before what it has had or asked for: it
   assert.deepEqual(ahead.heard, ["@8 created", "@8 put 8", "@8", "@21"]);
 });
 
-test("progress of a member that lags does not let a client join a watch that has passed its start", () => {
+test("watches of one key with different ends share nothing", () => {
+  const cluster = new Cluster();
+  for (const end of ["", "l", "m"]) cluster.client({ rangeEnd: utf8(end) });
+  assert.equal(cluster.open.length, 3);
+});
+
+test("a client that was merged hears no more when it has left", () => {
   const cluster = new Cluster();
   cluster.client();
+  cluster.watches[0]!.listener.onResponse(created(5));
+  const second = cluster.client();
+  cluster.watches[1]!.listener.onResponse(created(5));
+  cluster.ranges.remove(second.watch);
+  cluster.watches[0]!.listener.onResponse(events(put(6)));
+  assert.deepEqual(second.heard, ["@5 created"]);
+});
+
+test("a client that starts just before a compaction is told of it, though it shares a watch from further back", () => {
+  const cluster = new Cluster();
+  cluster.client({ startRevision: 3 });
+  const { watch } = cluster.client({ startRevision: 7 });
+  cluster.watches[0]!.listener.onResponse(created(10));
+  cluster.watches[0]!.listener.onResponse(WatchResponse.create({ canceled: true, compactRevision: 8 }));
+  assert.equal(cluster.ended.includes(watch), true);
+});
+
+test("a client that starts inside a batch of the past hears the batches before it not, and its own from there", () => {
+  const cluster = new Cluster();
+  cluster.client({ startRevision: 3 });
+  const { heard } = cluster.client({ startRevision: 7 });
   const { listener } = cluster.watches[0]!;
-  listener.onResponse(created(5));
-  listener.onResponse(events(put(9)));
-  // Older members tell their own revision, also to a watch that goes on behind it.
-  listener.onResponse(progress(6));
+  listener.onResponse(created(10));
+  for (const batch of [
+    [3, 4],
+    [6, 7],
+  ])
+    listener.onResponse(WatchResponse.create({ header: header(10), events: batch.map((revision) => put(revision)) }));
+  assert.deepEqual(heard, ["@10 created", "@10 put 7"]);
+});
+
+test("progress from a member that is behind takes no watch back: who joined it there would miss what lies between", () => {
+  const cluster = new Cluster();
+  const first = cluster.client({ progressNotify: true });
+  const { listener } = cluster.watches[0]!;
+  for (const response of [created(5), events(put(9)), progress(7)]) listener.onResponse(response);
   cluster.client({ startRevision: 8 });
   assert.equal(cluster.watches[1]?.options.startRevision, 8);
+  assert.deepEqual(first.heard, ["@5 created", "@9 put 9"]);
 });
