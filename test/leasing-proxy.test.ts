@@ -157,6 +157,23 @@ test("a key that goes with a lease is not kept in memory", async () => {
   assert.equal(await one.get("f"), undefined);
 });
 
+test("a key that has a lease when it is first read is not owned: nobody would ask for it when the lease ends", async () => {
+  const [one] = clients as [EtcdClient, EtcdClient];
+  await own(one, "session");
+  const lease = await direct.lease(30);
+  await direct.put("leased", "1", { lease });
+  assert.equal((await one.get("leased"))?.value, "1");
+  await lease.revoke();
+  assert.equal(await one.get("leased"), undefined);
+});
+
+test("a transaction whose condition fails writes nothing", async () => {
+  const [one] = clients as [EtcdClient, EtcdClient];
+  await own(one, "guarded");
+  const { succeeded } = await one.txn().if(compare.exists("guarded")).then(op.put("guarded", "1")).commit();
+  assert.deepEqual([succeeded, await direct.get("guarded")], [false, undefined]);
+});
+
 test("a proxy that goes away loses its keys with its lease", async () => {
   const endpoint = cluster.members[0]!.clientUrl;
   const proxy = await startLocalProxy([endpoint], { leasingPrefix: "lk/" });

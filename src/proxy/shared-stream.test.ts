@@ -95,3 +95,15 @@ test("a stream closed while it was being opened is cancelled, and its owner hear
   await settle();
   assert.deepEqual([calls[0]!.cancelled, heard.length], [true, 0]);
 });
+
+test("a stream that was left for another one is not heard any more", async () => {
+  const { clock, stream, calls, heard, settle } = world();
+  stream.wake();
+  await settle();
+  stream.move();
+  await settle();
+  calls[0]!.listener.onMessage(new Uint8Array([7]));
+  calls[0]!.listener.onEnd(DENIED);
+  clock.advance(1000);
+  assert.deepEqual([calls.length, heard.join()], [2, "open,open"]);
+});

@@ -1,19 +1,24 @@
 /** Reads and writes of many clients at once through the proxy's cache. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
 import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
 import { startLocalProxy } from "../../../test/support/local-proxy.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { type Settlement, settlement } from "../../base/settlement.ts";
 import { EtcdClient } from "../../client/etcd-client.ts";
 import { compare, op } from "../../client/index.ts";
 import type { UnaryMethod } from "../../net/transport/grpc/server-call.ts";
 import {
+  DeleteRangeRequest,
   KVService,
   PutRequest,
   PutResponse,
   RangeRequest,
   RangeResponse,
   ResponseHeader,
+  TxnRequest,
+  TxnResponse,
 } from "../../proto/generated/rpc.ts";
 import { startEtcd } from "../../server/index.ts";
 import { ProxyCounters } from "../proxy-counters.ts";
@@ -75,4 +80,90 @@ test("the answer of a member that has yet to hear of a write does not stay in th
   assert.deepEqual([await read("k", 5), await read("k", 6), await read("k", 7), await read("k", 8)], [5, 6, 7, 7]);
   // Nobody wrote this one.
   assert.deepEqual([await read("other", 5), await read("other", 8)], [5, 5]);
+});
+
+type Txn = Parameters<typeof TxnRequest.encode>[0];
+type TxnAnswer = Parameters<typeof TxnResponse.encode>[0];
+
+const key = utf8("k");
+const [GET, PUT, DELETE] = [{ requestRange: { key } }, { requestPut: { key } }, { requestDeleteRange: { key } }];
+
+/** The proxy in front of a cluster whose answers are given by hand. */
+function playedCluster() {
+  const asked: Settlement<Uint8Array>[] = [];
+  const upstream = { unary: () => asked[asked.push(settlement()) - 1]!.promise } as unknown as Upstream;
+  const counters = new ProxyCounters();
+  const methods = kvProxy({ clock: new HandClock(), upstream, layers: undefined, keepsOrder: false, counters });
+  /** Sends a request, and gives what answers it. Without a revision that is a failure. */
+  const send = ({ path }: { readonly path: string }, request: Uint8Array, token?: string) => {
+    const call = Object.assign(new FakeCall(), { metadata: () => token });
+    (methods.get(path) as UnaryMethod).handle(call, request);
+    const waiting = asked.pop();
+    return (revision?: number, rest: TxnAnswer = {}): Promise<void> => {
+      if (revision === undefined) waiting?.reject(new Error("no answer"));
+      else waiting?.resolve(TxnResponse.encode({ header: { revision }, ...rest }));
+      return turn();
+    };
+  };
+  const read = (token?: string) => send(KVService.range, RangeRequest.encode({ key, serializable: true }), token);
+  return {
+    send,
+    read,
+    txn: (request: Txn, token?: string) => send(KVService.txn, TxnRequest.encode(request), token),
+    isKept(token?: string): boolean {
+      const { cacheHits } = counters;
+      read(token);
+      return counters.cacheHits > cacheHits;
+    },
+  };
+}
+
+const READ_ANSWER = { succeeded: true, responses: [{ responseRange: {} }] };
+
+test("what was read, alone or in a transaction, is kept for its token only, and never for a linearizable read", async (t) => {
+  for (const inTxn of [false, true]) {
+    const { send, read, txn, isKept } = playedCluster();
+    await (inTxn ? txn({ success: [GET] }, "alice")(5, READ_ANSWER) : read("alice")(5));
+    assert.deepEqual([isKept("alice"), isKept("bob"), isKept()], [true, false, false]);
+    const { mock } = t.mock.method(FakeCall.prototype, "reply");
+    send(KVService.range, RangeRequest.encode({ key }), "alice");
+    await turn();
+    assert.equal(mock.callCount(), 0);
+    mock.restore();
+  }
+  const { read, isKept } = playedCluster();
+  await read()(5);
+  assert.equal(isKept("bob"), false);
+});
+
+test("every kind of write drops what is kept and what is being read, also when it fails, and bars older answers", async () => {
+  const all = { key: utf8("a"), rangeEnd: utf8("z") };
+  const nested = (succeeded: boolean): TxnAnswer => ({ responses: [{ responseTxn: { succeeded, responses: [{}] } }] });
+  const writes: readonly (readonly [{ readonly path: string }, Uint8Array, TxnAnswer?])[] = [
+    [KVService.put, PutRequest.encode({ key })],
+    [KVService.deleteRange, DeleteRangeRequest.encode(all)],
+    [KVService.txn, TxnRequest.encode({ success: [PUT] }), { succeeded: true, responses: [{}] }],
+    [KVService.txn, TxnRequest.encode({ failure: [DELETE] }), { responses: [{}] }],
+    [KVService.txn, TxnRequest.encode({ failure: [{ requestTxn: { success: [PUT] } }] }), nested(true)],
+    [KVService.txn, TxnRequest.encode({ failure: [{ requestTxn: { failure: [PUT] } }] }), nested(false)],
+  ];
+  for (const [number, [method, request, answer]] of writes.entries()) {
+    for (const revision of [6, undefined]) {
+      const { send, read, txn, isKept } = playedCluster();
+      await read("before")(5);
+      const [answerRead, answerTxn] = [read("during"), txn({ success: [GET] }, "during")];
+      await send(method, request)(revision, answer);
+      await Promise.all([answerRead(5), answerTxn(5, READ_ANSWER)]);
+      if (revision !== undefined)
+        await Promise.all([read("after")(5), txn({ success: [GET] }, "after")(5, READ_ANSWER)]);
+      assert.deepEqual(["before", "during", "after"].filter(isKept), [], `write ${number} at ${revision}`);
+    }
+  }
+});
+
+test("a key that a transaction has compared is read anew: its client may have learnt that it changed", async () => {
+  const { read, txn, isKept } = playedCluster();
+  await read()(5);
+  await txn({ compare: [{ key }] })(6);
+  assert.equal(isKept(), false);
 });

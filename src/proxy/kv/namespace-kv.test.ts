@@ -39,6 +39,7 @@ class Below implements KvLayer {
     const responses = [
       ResponseOp.create({ responsePut: PutResponse.create({ prevKv: kv("p/a") }) }),
       ResponseOp.create({ responseTxn: inner }),
+      ResponseOp.create({ responseDeleteRange: DeleteRangeResponse.create({ prevKvs: [kv("p/d")] }) }),
     ];
     return this.#answer(request, TxnResponse.create({ succeeded: true, responses }));
   };
@@ -92,6 +93,7 @@ test("comparisons and operations of a transaction move too, at every depth", asy
   assert.deepEqual(below.seen, [request("p/")]);
   assert.equal(utf8Text(reply.responses[0]!.responsePut!.prevKv!.key), "a");
   assert.equal(utf8Text(reply.responses[1]!.responseTxn!.responses[0]!.responseRange!.kvs[0]!.key), "c");
+  assert.equal(utf8Text(reply.responses[2]!.responseDeleteRange!.prevKvs[0]!.key), "d");
 });
 
 test("an empty key is refused, alone and in a transaction: the prefix itself is no key", async () => {

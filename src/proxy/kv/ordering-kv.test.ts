@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
+  DeleteRangeRequest,
+  DeleteRangeResponse,
   PutRequest,
   PutResponse,
   RangeRequest,
@@ -26,6 +28,7 @@ function answering(revisions: number[]): { kv: OrderingKv; asked: () => number }
   const below = {
     range: () => Promise.resolve(RangeResponse.create({ header: header() })),
     put: () => Promise.resolve(PutResponse.create({ header: header() })),
+    deleteRange: () => Promise.resolve(DeleteRangeResponse.create({ header: header() })),
     txn: () => Promise.resolve(TxnResponse.create({ header: header() })),
   } as unknown as KvLayer;
   return { kv: new OrderingKv(below, () => 3), asked: () => asked };
@@ -43,9 +46,11 @@ test("a reply from before the last one is asked for again until a member is up t
 });
 
 test("an answer older than the last write is asked for again", async () => {
-  const { kv } = answering([10, 8, 10]);
+  const { kv } = answering([10, 8, 10, 11, 10, 11]);
   await kv.put(PutRequest.create(), scope);
   assert.equal(await revisionOf(kv), 10);
+  await kv.deleteRange(DeleteRangeRequest.create(), scope);
+  assert.equal(await revisionOf(kv), 11);
 });
 
 test("with no member up to date it gives up after five rounds", async () => {
@@ -70,5 +75,12 @@ test("a write within a nested transaction is done once too", async () => {
   await revisionOf(kv);
   const requestTxn = TxnRequest.create({ failure: [RequestOp.create({ requestPut: PutRequest.create() })] });
   await kv.txn(TxnRequest.create({ success: [RequestOp.create({ requestTxn })] }), scope);
+  assert.equal(asked(), 2);
+});
+
+test("a transaction that writes only when its conditions fail is done once too", async () => {
+  const { kv, asked } = answering([10, 7]);
+  await revisionOf(kv);
+  await kv.txn(TxnRequest.create({ failure: [RequestOp.create({ requestPut: PutRequest.create() })] }), scope);
   assert.equal(asked(), 2);
 });

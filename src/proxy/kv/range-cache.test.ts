@@ -152,3 +152,20 @@ test("a compaction is known for a second: the cluster may be restored to an earl
   cache.compact(5);
   assert.deepEqual([answer(cache, read("a", "", 4)), answer(cache, read("a", "", 6))], ["compacted", undefined]);
 });
+
+test("a write drops a reply though another one of the same range has gone before it", () => {
+  const clock = new HandClock();
+  const cache = new RangeCache(clock);
+  cache.add(read("a"), "alice", utf8("x"));
+  clock.advance(1000);
+  cache.add(read("a"), "bob", utf8("x"));
+  assert.equal(answer(cache, read("a"), "alice"), undefined);
+  cache.invalidate(utf8("a"), NO_END);
+  assert.equal(answer(cache, read("a"), "bob"), undefined);
+});
+
+test("a reply that takes the place of another counts once against the bytes", () => {
+  const cache = new RangeCache(new HandClock(), 10, 100);
+  for (let i = 0; i < 20; i++) cache.add(read("a"), "", utf8("reply"));
+  assert.equal(answer(cache, read("a")), "reply");
+});

@@ -13,8 +13,9 @@ import * as rpc from "../../proto/generated/rpc.ts";
 import { CallScope } from "../call-scope.ts";
 import type { KvLayer } from "../kv/kv-layer.ts";
 import { localError } from "../upstream.ts";
-import type { UpstreamListener } from "../watch/upstream-watches.ts";
+import type { UpstreamListener, UpstreamWatchOptions } from "../watch/upstream-watches.ts";
 import { LeasingKv } from "./leasing-kv.ts";
+import { createdAt, createdBefore } from "./leasing-requests.ts";
 import { REVOKE } from "./leasing-session.ts";
 
 const KEY = utf8("k");
@@ -31,7 +32,7 @@ const revoked = (modRevision: number, lease = OWN_LEASE): KeyValue =>
 async function leasing(t: TestContext) {
   const clock = new HandClock();
   const txns: { request: rpc.TxnRequest; resolve(reply: rpc.TxnResponse): void; reject(error: Error): void }[] = [];
-  const watches: { readonly startRevision: number; readonly listener: UpstreamListener }[] = [];
+  const watches: (UpstreamWatchOptions & { readonly listener: UpstreamListener })[] = [];
   const lease = Object.assign(new EventEmitter(), {
     id: OWN_LEASE,
     isCertain: true,
@@ -44,8 +45,8 @@ async function leasing(t: TestContext) {
   const kv = new LeasingKv({
     below: below as KvLayer,
     client: { isClosed: false, lease: async () => lease } as unknown as EtcdClient,
-    start: ({ startRevision }, listener) => {
-      watches.push({ startRevision, listener });
+    start: (options, listener) => {
+      watches.push({ ...options, listener });
       return { cancel: () => undefined };
     },
     clock,
@@ -77,6 +78,15 @@ async function leasing(t: TestContext) {
     },
     revoke: (revision: number) =>
       listener.onResponse(rpc.WatchResponse.create({ events: [Event.create({ kv: revoked(revision) })] })),
+    release: (revision: number) =>
+      listener.onResponse(
+        rpc.WatchResponse.create({ events: [Event.create({ type: EventType.DELETE, kv: revoked(revision, 0n) })] }),
+      ),
+    /** Whether a read is answered without the cluster. */
+    async isInMemory(request: Partial<rpc.RangeRequest> = {}, token = ""): Promise<boolean> {
+      const reply = await kv.range(rpc.RangeRequest.create({ key: KEY, serializable: true, ...request }), scope(token));
+      return utf8Text(reply.kvs[0]!.value) !== "of the cluster";
+    },
     async wait(): Promise<void> {
       await nextTurn();
       clock.advance(3000);
@@ -210,4 +220,181 @@ test("after a write that got no answer the key is not given from memory: it may 
   // Nor does the failure to own it again fail the read.
   proxy.txns[2]?.reject(NO_USER);
   assert.equal(await read, "of the cluster");
+});
+
+test("from memory come only reads of the one key as it is now, with the token that read it, while the lease is certain", async (t) => {
+  const proxy = await leasing(t);
+  await proxy.own();
+  assert.equal(await proxy.isInMemory(), true);
+  assert.equal(await proxy.isInMemory({ rangeEnd: utf8("l") }), false);
+  assert.equal(await proxy.isInMemory({ revision: 3 }), false);
+  assert.equal(await proxy.isInMemory({}, "other"), false);
+  proxy.lease.isCertain = false;
+  assert.equal(await proxy.isInMemory(), false);
+});
+
+test("who changes an answer, as a namespace does, does not change what is in memory", async (t) => {
+  const proxy = await leasing(t);
+  await proxy.own();
+  const read = () => proxy.kv.range(rpc.RangeRequest.create({ key: KEY }), scope());
+  (await read()).kvs[0]!.key = utf8("");
+  assert.deepEqual((await read()).kvs, [stored("owned")]);
+});
+
+test("a key is forgotten when its leasing key is deleted, but not for the deletion of an earlier one", async (t) => {
+  const proxy = await leasing(t);
+  await proxy.own();
+  proxy.release(9);
+  assert.equal(await proxy.isInMemory(), true);
+  proxy.release(11);
+  assert.equal(await proxy.isInMemory(), false);
+});
+
+test("a new session owns nothing of the old one, also not by a late answer, and nothing before its watch has begun", async (t) => {
+  const ends: ((proxy: Awaited<ReturnType<typeof leasing>>) => void)[] = [
+    ({ watches }) => watches[0]!.listener.onResponse(rpc.WatchResponse.create({ canceled: true })),
+    ({ lease }) => lease.emit("lost", NO_LEADER),
+  ];
+  for (const [number, end] of ends.entries()) {
+    const proxy = await leasing(t);
+    void proxy.read();
+    const isLate = number === 0;
+    if (!isLate) await proxy.answer(0, 10);
+    end(proxy);
+    proxy.lease.id++;
+    await proxy.wait();
+    assert.equal(await Promise.race([proxy.read(), nextTurn()]), "of the cluster");
+    proxy.watches[1]!.listener.onResponse(rpc.WatchResponse.create({ created: true }));
+    if (isLate) await proxy.answer(0, 10);
+    assert.equal(await proxy.isInMemory(), false);
+  }
+});
+
+test("a key whose leasing key is somebody else's is not kept", async (t) => {
+  const proxy = await leasing(t);
+  await Promise.all([proxy.read(), proxy.answer(0, 10, revoked(7, 6n))]);
+  assert.equal(await proxy.isInMemory(), false);
+});
+
+test("a key is forgotten after a write of which it is not known what it has left", async (t) => {
+  const failure = [rpc.RequestOp.create({ requestPut: PUT })];
+  const writes: ((kv: LeasingKv) => Promise<unknown>)[] = [
+    (kv) => kv.put({ ...PUT, lease: 7n }, scope()),
+    (kv) => kv.put({ ...PUT, ignoreLease: true }, scope()),
+    (kv) => kv.put({ ...PUT, ignoreValue: true }, scope()),
+    (kv) => kv.txn(rpc.TxnRequest.create({ failure }), scope()),
+    (kv) => kv.deleteRange(rpc.DeleteRangeRequest.create({ key: KEY, rangeEnd: utf8("l") }), scope()),
+  ];
+  for (const write of writes) {
+    const proxy = await leasing(t);
+    await proxy.own();
+    t.mock.method(proxy.below, "range", async () => rpc.RangeResponse.create());
+    const writing = write(proxy.kv);
+    await nextTurn();
+    t.mock.restoreAll();
+    await Promise.all([writing, proxy.answer(1, 11)]);
+    assert.equal(await proxy.isInMemory(), false, String(write));
+  }
+});
+
+test("a key is forgotten after a write without an answer, and after answers in another order than their writes", async (t) => {
+  const failing = await leasing(t);
+  await failing.own();
+  const writing = failing.kv.put(PUT, scope());
+  failing.txns[1]!.reject(NO_LEADER);
+  await assert.rejects(writing);
+  assert.equal(await failing.isInMemory(), false);
+
+  const overtaken = await leasing(t);
+  await overtaken.own();
+  for (let i = 0; i < 2; i++) void overtaken.kv.put(PUT, scope());
+  await overtaken.answer(2, 12);
+  await overtaken.answer(1, 11);
+  assert.equal(await overtaken.isInMemory(), false);
+});
+
+test("an owner's write passes its own leasing key and no later one, whose owner is asked with the writer's token", async (t) => {
+  const proxy = await leasing(t);
+  await proxy.own();
+  const leasingKey = { key: utf8("lk/k"), rangeEnd: utf8("") };
+  void proxy.kv.put(PUT, scope("writer"));
+  assert.deepEqual(proxy.txns[1]!.request.compare, [createdBefore(leasingKey, 11)]);
+  await proxy.answer(1, 20, { ...revoked(15, 6n), createRevision: 15 });
+  assert.equal(await proxy.isInMemory(), false);
+  assert.deepEqual(proxy.txns[2]!.request.compare, [createdAt(leasingKey.key, 15)]);
+  await proxy.answer(2, 21);
+  assert.equal(proxy.watches[1]!.token, "writer");
+});
+
+test("a deletion of a range passes no leasing key that is newer than those whose owners were asked", async (t) => {
+  const proxy = await leasing(t);
+  proxy.below.range = async () => rpc.RangeResponse.create();
+  void proxy.kv.deleteRange(rpc.DeleteRangeRequest.create({ key: KEY, rangeEnd: utf8("l") }), scope());
+  await nextTurn();
+  assert.deepEqual(proxy.txns[0]!.request.compare, [createdBefore({ key: utf8("lk/k"), rangeEnd: utf8("lk/l") }, 1)]);
+});
+
+test("who gives a key up deletes no leasing key that was made later, and none that another owner is asked for", async (t) => {
+  const proxy = await leasing(t);
+  proxy.watches[0]!.listener.onResponse(rpc.WatchResponse.create({ events: [Event.create({ kv: revoked(11, 6n) })] }));
+  proxy.revoke(12);
+  assert.deepEqual(
+    proxy.txns.map(({ request }) => request.compare),
+    [[createdBefore({ key: utf8("lk/k"), rangeEnd: utf8("") }, 13)]],
+  );
+});
+
+test("a transaction without conditions keeps the operations of its other branch, for the cluster to check", async (t) => {
+  const proxy = await leasing(t);
+  const request = rpc.TxnRequest.create({ failure: [rpc.RequestOp.create({ requestPut: PUT })] });
+  void proxy.kv.txn(request, scope());
+  assert.deepEqual(proxy.txns[0]!.request.success[0]?.requestTxn, request);
+});
+
+test("a key is forgotten when a write finds a later leasing key than the one it is owned by, also one with this lease", async (t) => {
+  const proxy = await leasing(t);
+  await proxy.own();
+  void proxy.kv.put(PUT, scope());
+  await proxy.answer(1, 20, { ...revoked(15), createRevision: 15 });
+  assert.notEqual(proxy.txns[2]!.request.success[0]!.requestDeleteRange, undefined);
+  assert.equal(await proxy.isInMemory(), false);
+});
+
+test("a deletion of a range asks all owners first, however many", async (t) => {
+  const proxy = await leasing(t);
+  proxy.below.range = async () => rpc.RangeResponse.create({ kvs: Array(101).fill(revoked(7, 6n)) });
+  const asks = t.mock.method(proxy.below, "txn", async ({ success }: rpc.TxnRequest) =>
+    success[0]!.requestPut === undefined ? new Promise(() => undefined) : rpc.TxnResponse.create(),
+  );
+  void proxy.kv.deleteRange(rpc.DeleteRangeRequest.create({ key: KEY, rangeEnd: utf8("l") }), scope());
+  await nextTurn();
+  assert.equal(asks.mock.callCount(), 101 + 1);
+});
+
+test("a key whose own leasing key was in the way of a write is kept, and read from memory after the second attempt", async (t) => {
+  const proxy = await leasing(t);
+  await proxy.own();
+  void proxy.kv.put(PUT, scope());
+  await proxy.answer(1, 11, { ...revoked(10), createRevision: 10 });
+  await proxy.answer(2, 12);
+  assert.equal(await proxy.read(), "put");
+});
+
+test("a read that finds the leasing key of another read from here leaves it, whichever is answered first", async (t) => {
+  for (const order of [
+    [0, 1],
+    [1, 0],
+  ]) {
+    const proxy = await leasing(t);
+    for (const _ of order) void proxy.read();
+    const responses = [stored("owned"), revoked(10)].map((kv) =>
+      rpc.ResponseOp.create({ responseRange: rpc.RangeResponse.create({ kvs: [kv] }) }),
+    );
+    const header = rpc.ResponseHeader.create({ revision: 10 });
+    for (const number of order) {
+      proxy.txns[number]!.resolve(rpc.TxnResponse.create({ header, responses, succeeded: number === 0 }));
+      await nextTurn();
+    }
+    assert.deepEqual([proxy.txns.length, await proxy.isInMemory()], [2, true]);
+  }
 });

@@ -6,6 +6,7 @@ import { GrpcCode } from "../../base/grpc-code.ts";
 import type { CallListener, GrpcClientCall } from "../../net/transport/client/grpc-client-call.ts";
 import { EventType } from "../../proto/generated/kv.ts";
 import { WatchRequest, WatchResponse } from "../../proto/generated/rpc.ts";
+import type { CallScope } from "../call-scope.ts";
 import type { Upstream } from "../upstream.ts";
 import { type UpstreamWatch, UpstreamWatches } from "./upstream-watches.ts";
 
@@ -15,6 +16,7 @@ const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resol
 class Server {
   readonly watches: UpstreamWatches;
   readonly requests: string[] = [];
+  readonly startRevisions: number[] = [];
   readonly #clock = new HandClock();
   readonly #keys = new Map<number, string>();
   #listener: CallListener | undefined;
@@ -27,6 +29,7 @@ class Server {
       if (createRequest !== undefined) {
         const { key, watchId } = createRequest;
         this.requests.push(`create ${utf8Text(key)}`);
+        this.startRevisions.push(createRequest.startRevision);
         this.#unanswered.push(
           WatchRequest.create({
             createRequest: { ...createRequest, watchId: numbersItself ? this.#nextId++ : watchId },
@@ -49,7 +52,7 @@ class Server {
       const { key, watchId } = createRequest!;
       const canceled = refused.includes(utf8Text(key));
       if (!canceled) this.#keys.set(watchId, utf8Text(key));
-      this.#tell({ header: { revision: 1 }, watchId: canceled ? -1 : watchId, created: true, canceled });
+      this.tell({ header: { revision: 1 }, watchId: canceled ? -1 : watchId, created: true, canceled });
     }
   }
 
@@ -63,7 +66,7 @@ class Server {
   /** One event for each watch. */
   write(): void {
     for (const [watchId, key] of this.#keys)
-      this.#tell({
+      this.tell({
         header: { revision: 2 },
         watchId,
         events: [{ type: EventType.PUT, kv: { key: utf8(key), modRevision: 2 } }],
@@ -72,10 +75,10 @@ class Server {
 
   /** Ends each watch. */
   compact(): void {
-    for (const watchId of this.#keys.keys()) this.#tell({ watchId, canceled: true, compactRevision: 2 });
+    for (const watchId of this.#keys.keys()) this.tell({ watchId, canceled: true, compactRevision: 2 });
   }
 
-  #tell(response: Parameters<typeof WatchResponse.encode>[0]): void {
+  tell(response: Parameters<typeof WatchResponse.encode>[0]): void {
     this.#listener!.onMessage(WatchResponse.encode(response));
   }
 }
@@ -164,4 +167,56 @@ test("a stream that is refused ends all its watches, and the next watch gets a n
   await settled();
   assert.deepEqual(refused, ["a", "b"]);
   assert.deepEqual(server.requests, ["create a", "create c"]);
+});
+
+test("a watch is begun again behind what it has heard last, and its listener hears of one beginning", async () => {
+  const server = new Server(false);
+  let beginnings = 0;
+  server.watches.watch(
+    { key: utf8("a"), rangeEnd: new Uint8Array(0), startRevision: 0, token: "", requireLeader: false },
+    { onResponse: ({ created }) => void (beginnings += Number(created)), onRefused: () => undefined },
+  );
+  await settled();
+  const news = [
+    undefined,
+    // The store is further than the watch.
+    { header: { revision: 9 }, events: [{ kv: { modRevision: 4 } }] },
+    { header: { revision: 12 } },
+    // Progress of a member that is behind.
+    { header: { revision: 7 } },
+  ];
+  for (const [number, response] of news.entries()) {
+    server.answer();
+    if (response !== undefined) server.tell({ watchId: number + 2, ...response });
+    await server.restart();
+  }
+  assert.deepEqual([server.startRevisions, beginnings], [[0, 2, 5, 13, 13], 1]);
+});
+
+test("watches of different tokens share no stream", () => {
+  const tokens: string[] = [];
+  const open = (_path: string, _listener: CallListener, { token }: CallScope) => new Promise(() => tokens.push(token));
+  const watches = new UpstreamWatches({ endpoints: ["a"], open } as unknown as Upstream);
+  for (const token of ["alice", "bob", "alice"])
+    watches.watch(
+      { key: utf8("a"), rangeEnd: new Uint8Array(0), startRevision: 0, token, requireLeader: false },
+      { onResponse: () => undefined, onRefused: () => undefined },
+    );
+  assert.deepEqual(tokens, ["alice", "bob"]);
+});
+
+test("a watch that leaves before a new stream has confirmed it cancels no number of the old one, which may be another's now", async () => {
+  const server = new Server(true);
+  const [first] = ["a", "b"].map((key) =>
+    server.watches.watch(
+      { key: utf8(key), rangeEnd: new Uint8Array(0), startRevision: 1, token: "", requireLeader: false },
+      { onResponse: () => undefined, onRefused: () => undefined },
+    ),
+  );
+  await settled();
+  server.answer();
+  await server.restart();
+  server.requests.length = 0;
+  first!.cancel();
+  assert.deepEqual(server.requests, []);
 });

@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
+import { etcdError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
+import { settlement } from "../../base/settlement.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import {
   ResponseHeader,
@@ -17,20 +19,23 @@ import type { UpstreamListener } from "./upstream-watches.ts";
 import { watchProxy } from "./watch-proxy.ts";
 
 /** A client's stream with one request, and the watches that the cluster has. */
-async function watching(createRequest: Partial<WatchCreateRequest>): Promise<[FakeCall, UpstreamListener[]]> {
+async function watching(
+  createRequest: Partial<WatchCreateRequest>,
+  range: (...read: Parameters<KvLayer["range"]>) => Promise<unknown> = async () => undefined,
+): Promise<[FakeCall, UpstreamListener[]]> {
   const upstream: UpstreamListener[] = [];
   const method = watchProxy({
     start: (_options, listener) => {
       upstream.push(listener);
       return { cancel: () => void upstream.splice(upstream.indexOf(listener), 1) };
     },
-    kv: { range: async () => undefined } as unknown as KvLayer,
+    kv: { range } as unknown as KvLayer,
     counters: new ProxyCounters(),
     clock: new HandClock(),
     logger: SILENT_LOGGER,
   }).get(WatchService.watch.path);
   assert.ok(method?.kind === "stream");
-  const call = new FakeCall();
+  const call = Object.assign(new FakeCall(), { metadata: (name: string) => (name === "token" ? "alice" : undefined) });
   method.open(call);
   call.onMessage!(WatchRequest.encode({ createRequest }));
   await turn();
@@ -96,4 +101,30 @@ test("a number that is taken, an empty range and a negative revision are refused
     "-1 canceled etcdserver: mvcc: required revision has been compacted",
   ]);
   assert.deepEqual([call.finished, upstream.length], [false, 1]);
+});
+
+test("a watch, which may join another user's, is allowed by a read of its whole range with its own token", async () => {
+  const reads: unknown[] = [];
+  const [call, upstream] = await watching(
+    { key: Uint8Array.of(1), rangeEnd: Uint8Array.of(9) },
+    async ({ key, rangeEnd }, { token }) => {
+      reads.push([...key, ...rangeEnd, token]);
+      throw etcdError("PermissionDenied");
+    },
+  );
+  assert.deepEqual([reads, upstream], [[[1, 9, "alice"]], []]);
+  assert.equal(WatchResponse.decode(call.sent[0]!).cancelReason, "etcdserver: permission denied");
+});
+
+test("nothing stays at the cluster of a watch that is cancelled, or whose client goes while it is checked", async () => {
+  const createRequest = { key: Uint8Array.of(1) };
+  const [call, upstream] = await watching(createRequest);
+  upstream[0]!.onResponse(WatchResponse.create({ created: true }));
+  call.onMessage!(WatchRequest.encode({ cancelRequest: { watchId: 0 } }));
+  const checked = settlement<void>();
+  const [gone, ofGone] = await watching(createRequest, () => checked.promise);
+  gone.cancel();
+  checked.resolve();
+  await turn();
+  assert.deepEqual([upstream, ofGone], [[], []]);
 });
