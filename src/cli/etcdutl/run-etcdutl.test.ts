@@ -6,13 +6,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
+import { LocalCluster } from "../../../test/support/local-cluster.ts";
 import { repository } from "../../../test/support/repository.ts";
+import { until } from "../../../test/support/until.ts";
 import { EtcdClient } from "../../client/index.ts";
+import { RequestField } from "../../core/apply/raft-request.ts";
+import { revisionKey } from "../../core/mvcc/revision-key.ts";
+import { loadStorageVersion } from "../../core/version/storage-version.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { runOnDescriptor } from "../../io/node/descriptor-program.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
+import { Metadata } from "../../proto/generated/etcdserver.ts";
+import { DowngradeVersionTestRequest } from "../../proto/generated/rpc.ts";
 import { startEtcd } from "../../server/index.ts";
+import { readWal } from "../../storage/wal/wal-reader.ts";
 import { runEtcdutl } from "./run-etcdutl.ts";
 
 let folder: string;
@@ -20,11 +28,11 @@ let revision: number;
 let hash: number;
 const at = (name: string): string => join(folder, name);
 const PEER = "http://127.0.0.1:0";
+const fileSystem = new NodeFileSystem({ log: SILENT_LOGGER });
 
 async function etcdutl(...args: string[]): Promise<{ code: number; stdout: string; stderr: string }> {
   let stdout = "";
   let stderr = "";
-  const fileSystem = new NodeFileSystem({ log: SILENT_LOGGER });
   const code = await runEtcdutl(args, {
     environment: { fileSystem, clock: new NodeClock(), logger: SILENT_LOGGER, resolve: async () => undefined },
     stdout: (text) => {
@@ -108,9 +116,59 @@ for (const bump of [0, 1000]) {
       ["default"],
     );
     if (bump > 0) await assert.rejects(client.get("last", { revision }), { kind: "Compacted" });
+    if (bump > 0) await assert.rejects(client.get("last", { revision: revision + bump - 1 }), { kind: "Compacted" });
     assert.equal((await client.put("last", "two")).header.revision, revision + bump + 1);
   });
 }
+
+test("a restore with another token is another cluster", async () => {
+  const ids = new Set<bigint>();
+  for (const token of ["one", "another"]) {
+    const dataDir = at(`token-${token}`);
+    await etcdutl("snapshot", "restore", at("snapshot.db"), "--data-dir", dataDir, "--initial-cluster-token", token);
+    const log = await readWal(fileSystem, join(dataDir, "member/wal"), { index: 0, term: 0 });
+    assert.ok(log.ok);
+    ids.add(Metadata.decode(log.contents.metadata).clusterID);
+  }
+  assert.equal(ids.size, 2);
+});
+
+test("a revision is not bumped beyond what a member can count", async () => {
+  const bump = Number.MAX_SAFE_INTEGER - revision + 1;
+  const args = ["--data-dir", at("too-far"), `--bump-revision=${bump}`, "--mark-compacted"];
+  const { code, stderr } = await etcdutl("snapshot", "restore", at("snapshot.db"), ...args);
+  assert.deepEqual([code, stderr], [1, `Error: revision ${revision} cannot grow by ${bump}\n`]);
+});
+
+test("a status finds keys that are out of order, and a value that is no KeyValue", async () => {
+  const whole = (await readFile(at("snapshot.db"))).toString("latin1");
+  const key = Buffer.from(revisionKey(revision, 0)).toString("latin1");
+  for (const [good, bad, reason] of [
+    [`${key}\n\x04last`, `${"\0".repeat(8)}${key.slice(8)}\n\x04last`, /integrity check failed/],
+    ["\n\x04last", "\n\x7flast", /cannot unmarshal value/],
+  ] as const) {
+    await writeFile(at("unsound.db"), whole.replaceAll(good, bad), "latin1");
+    const { code, stderr } = await etcdutl("snapshot", "status", at("unsound.db"));
+    assert.equal(code, 1);
+    assert.match(stderr, reason);
+  }
+});
+
+test("an entry that the older release cannot read holds a migration back until a snapshot is behind it", async (t) => {
+  const cluster = await LocalCluster.start(1, {});
+  t.after(() => cluster.close());
+  const [member] = cluster.members;
+  const request = DowngradeVersionTestRequest.encode({ ver: "3.7.0" });
+  await member!.server!.running.member.proposer.request(RequestField.DowngradeVersionTest, request);
+  await until(() => loadStorageVersion(member!.server!.running.member.state.backend) !== undefined);
+  await cluster.stopMember(0);
+  const migrate = ["migrate", "--data-dir", member!.dataDir, "--target-version", "3.6"];
+  assert.match((await etcdutl(...migrate)).stderr, /^Error: cannot downgrade storage, WAL contains newer entries/);
+  await cluster.startMember(0, { snapshotCount: 1 });
+  await until(async () => (await readdir(join(member!.dataDir, "member/snap"))).some((name) => name.endsWith(".snap")));
+  await cluster.stopMember(0);
+  assert.equal((await etcdutl(...migrate)).code, 0);
+});
 
 test("a log is not restored into a folder that holds the database", async () => {
   const dataDir = at("one-for-both");
@@ -139,6 +197,8 @@ test("a snapshot that was changed or cut is refused, unless the check is skipped
   const bare = await restore("bare.db");
   assert.deepEqual([bare.code, bare.stderr], [1, "Error: snapshot missing hash but --skip-hash-check=false\n"]);
   assert.equal((await restore("bare.db", "--skip-hash-check")).code, 0);
+  await writeFile(at("other-hash.db"), Buffer.from(whole).fill(0, whole.length - 32));
+  assert.equal((await restore("other-hash.db", "--skip-hash-check")).code, 0);
   await writeFile(at("cut.db"), whole.subarray(0, 8192));
   for (const command of [["snapshot", "status"], ["hashkv"]]) {
     const cut = await etcdutl(...command, at("cut.db"));

@@ -123,11 +123,12 @@ async function rewriteDatabase(
   const options = { fileSystem, clock, logger, path, cacheBytes: CACHE_BYTES };
   const backend = await opened(BoltBackend.open(options, revisionBump > 0 ? noteLatest : undefined));
   try {
+    const revision = latest + revisionBump;
+    // Before the first write: a backend cannot be closed in the middle of a batch.
+    if (!Number.isSafeInteger(revision)) throw new ToolError(`revision ${latest} cannot grow by ${revisionBump}`);
     logger.info("Trimming membership information from the backend...", { caller: "schema/membership.go" });
     trimMembership(backend);
     if (revisionBump > 0) {
-      const revision = latest + revisionBump;
-      if (!Number.isSafeInteger(revision)) throw new ToolError(`revision ${latest} cannot grow by ${revisionBump}`);
       logger.info("bumping latest revision", {
         caller: "snapshot/v3_snapshot.go",
         "latest-revision": latest,
