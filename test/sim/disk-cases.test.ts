@@ -379,3 +379,9 @@ test("a leader whose database stands still hands over before the proposals that 
   for (let i = 0; i < 90; i++) await cluster.await(requestPut(follower, "key", 10_000), 2000, "a put");
   assert.notEqual(cluster.leader, leader);
 });
+
+test("a write that is found beyond the quota only when it is applied is answered once the alarm is raised", async () => {
+  const { cluster, leader } = await clusterOf(1, 1, { quotaBackendBytes: 1 });
+  await assert.rejects(cluster.await(requestPut(leader, "key"), 1000, "an answer"), { kind: "NoSpace" });
+  assert.ok(leader.running!.member.state.alarms.isRaised(AlarmType.NOSPACE));
+});

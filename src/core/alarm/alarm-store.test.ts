@@ -49,3 +49,14 @@ test("alarms outlive the store, and disarmed ones do not", () => {
   ];
   assert.deepEqual(new AlarmStore(backend).get(NONE), expected);
 });
+
+test("a member may have both alarms, and disarming one leaves the other", () => {
+  const store = new AlarmStore(new MemoryBackend());
+  store.activate(1n, CORRUPT);
+  store.activate(2n, NOSPACE);
+  assert.equal(apply(store, DEACTIVATE, 1n, NOSPACE), "[]");
+  store.activate(1n, NOSPACE);
+  assert.equal(apply(store, GET, 0n, NONE), "[1:1 2:1 1:2]");
+  assert.equal(apply(store, DEACTIVATE, 1n, CORRUPT), "[1:2]");
+  assert.equal(apply(store, GET, 0n, NONE), "[1:1 2:1]");
+});

@@ -1,0 +1,63 @@
+/** Which page fails for what: a member is restarted by /livez, and taken out of service by /readyz and /health. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
+import { AlarmType } from "../../proto/generated/rpc.ts";
+import { HealthPages, type HealthSource } from "./health.ts";
+import { HttpRouter } from "./router.ts";
+
+const WELL: HealthSource = {
+  hasLeader: () => true,
+  isLearner: () => false,
+  alarms: () => [],
+  probeRead: async () => undefined,
+};
+
+/** The pages of a member that is well but for its `trouble`. */
+function pagesOf(trouble: Partial<HealthSource>) {
+  const router = new HttpRouter();
+  const pages = new HealthPages(SILENT_LOGGER);
+  pages.install(router, { ...WELL, ...trouble });
+  const ask = (target: string): Promise<string> =>
+    new Promise((resolve) => {
+      const [path, query = ""] = target.split("?");
+      const respond = (status: number, _headers: unknown, body: string): void => resolve(`${status} ${body.trim()}`);
+      router.handle({ method: "GET", path, query, respond } as unknown as HttpExchange);
+    });
+  return { ask, counters: pages.counters };
+}
+
+const HEALTHY = '200 {"health":"true","reason":""}';
+const unhealthy = (reason: string): string => `503 {"health":"false","reason":"${reason}"}`;
+
+test("a member without a leader lives, but is not ready, and is healthy only for serializable reads", async () => {
+  const { ask, counters } = pagesOf({
+    hasLeader: () => false,
+    probeRead: async (serializable) => (serializable ? undefined : "context deadline exceeded"),
+  });
+  assert.equal(await ask("/livez"), "200 ok");
+  assert.match(await ask("/readyz"), /^503 .*\[-\]linearizable_read failed: context deadline exceeded\n\[\+\]/s);
+  assert.equal(await ask("/readyz?exclude=linearizable_read"), "200 ok");
+  assert.equal(await ask("/health"), unhealthy("RAFT NO LEADER"));
+  assert.equal(await ask("/health?serializable=true"), HEALTHY);
+  assert.deepEqual([counters.success, counters.failures], [1, 1]);
+});
+
+test("a learner lives, but is not ready", async () => {
+  const { ask } = pagesOf({ isLearner: () => true });
+  assert.equal(await ask("/livez"), "200 ok");
+  assert.match(await ask("/readyz"), /^503 .*\[-\]non_learner failed: not supported for learner$/s);
+});
+
+test("a member without space is ready, since it serves reads, but not healthy", async () => {
+  const { ask } = pagesOf({ alarms: () => [{ alarm: AlarmType.NOSPACE }] });
+  assert.equal(await ask("/readyz"), "200 ok");
+  assert.equal(await ask("/health"), unhealthy("ALARM NOSPACE"));
+});
+
+test("an excluded alarm hides no other one", async () => {
+  const { ask } = pagesOf({ alarms: () => [{ alarm: AlarmType.NOSPACE }, { alarm: AlarmType.CORRUPT }] });
+  assert.equal(await ask("/health?exclude=NOSPACE"), unhealthy("ALARM CORRUPT"));
+  assert.equal(await ask("/health?exclude=NOSPACE&exclude=CORRUPT"), HEALTHY);
+});
