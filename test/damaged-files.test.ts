@@ -236,6 +236,12 @@ test("a database of a later cluster version is refused, and given back", async (
   await (await startEtcd({ dataDir })).close();
 });
 
+test("a database of a later storage version is refused", async () => {
+  const dataDir = copyOf(await plain);
+  replaceIn(join(dataDir, DB), "storageVersion3.7.0", "storageVersion3.8.0");
+  await assert.rejects(startEtcd({ dataDir }), /cannot open .*: version "3.8.0" is not supported/);
+});
+
 test("a first start that ended before anything was in the log is made again", async () => {
   const dataDir = copyOf(await plain);
   rmSync(join(dataDir, DB));

@@ -7,6 +7,7 @@ import { DialError } from "../src/net/peer/dialer.ts";
 import { PeerResponseError } from "../src/net/peer/peer-error.ts";
 import { NO_PEER_REQUESTS, type PeerRequests } from "../src/server/peer-transport.ts";
 import { MemberClusterServer } from "../src/server/services/cluster-server.ts";
+import { FakeCall } from "./support/fake-call.ts";
 import { LocalCluster } from "./support/local-cluster.ts";
 import { until } from "./support/until.ts";
 
@@ -56,4 +57,24 @@ test("a follower whose leader cannot be reached, also by a proxy, asks on, and g
   } finally {
     await cluster.close();
   }
+});
+
+test("a follower passes the caller's token to the leader, and what the leader refuses is not asked again", {
+  timeout: 60_000,
+}, async (t) => {
+  const cluster = await LocalCluster.start(2, {});
+  t.after(() => cluster.close());
+  const follower = cluster.members.map(({ server }) => server!.running.member).find(({ isLeader }) => !isLeader)!;
+  const refusal = new PeerResponseError(500, "auth: permission denied");
+  const tokens: (string | undefined)[] = [];
+  const promoteMember: PeerRequests["promoteMember"] = (_urls, _id, token) => {
+    tokens.push(token);
+    return Promise.reject(refusal);
+  };
+  const service = new MemberClusterServer(follower, { ...NO_PEER_REQUESTS, promoteMember });
+  for (const header of ["token", "authorization"]) {
+    const call = Object.assign(new FakeCall(), { metadata: (name: string) => (name === header ? header : undefined) });
+    await assert.rejects(service.promoteMember(7n, call), refusal);
+  }
+  assert.deepEqual(tokens, ["token", "authorization"]);
 });

@@ -1,7 +1,9 @@
 /** Requests while the leadership changes hands, and the versions of a cluster: single situations that the random runs came upon. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { DowngradeAction } from "../../src/proto/generated/rpc.ts";
 import { VersionKeeper } from "../../src/server/upkeep/version-keeper.ts";
+import { FakeCall } from "../support/fake-call.ts";
 import { runScenario } from "./scenario.ts";
 import { clusterOf, grant, requestPut, settled } from "./serving-cluster.ts";
 
@@ -109,4 +111,24 @@ test("a storage version that does not follow the cluster version is found", asyn
   } finally {
     Object.defineProperty(VersionKeeper.prototype, "updateStorageVersion", update);
   }
+});
+
+test("a member that is behind cancels a downgrade that it has yet to hear of", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  const { member, maintenance } = leader.running!;
+  assert.ok(await cluster.runUntil(() => member.state.cluster.version?.minor === 7, 10_000));
+  const behind = cluster.nodes.find((node) => node !== leader)!;
+  cluster.network.isolate(behind);
+  await cluster.await(maintenance.downgrade(DowngradeAction.ENABLE, "3.6"), 1000, "the downgrade");
+  cluster.network.rejoin(behind);
+  await cluster.await(behind.running!.maintenance.downgrade(DowngradeAction.CANCEL, ""), 5000, "its end");
+  assert.equal(member.state.cluster.downgradeInfo.enabled, false);
+});
+
+test("an operator who moves the leadership to a member that is cut off is told that it has not moved", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  const absent = cluster.nodes.find((node) => node !== leader)!;
+  cluster.network.isolate(absent);
+  const moved = leader.running!.maintenance.moveLeader(absent.running!.member.memberId, new FakeCall());
+  await assert.rejects(cluster.await(moved, 10_000, "an answer"), { kind: "TimeoutLeaderTransfer" });
 });

@@ -10,6 +10,7 @@ import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { EntryType, NONE } from "../../src/core/raft/types.ts";
 import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
 import { PutRequest } from "../../src/proto/generated/rpc.ts";
+import { healthSource } from "../../src/server/services/health-source.ts";
 import { CONFIG } from "./cluster.ts";
 import { settle } from "./final-checks.ts";
 import { memberNetwork } from "./member-network.ts";
@@ -290,6 +291,65 @@ test("changes of the membership that would endanger the cluster are refused in e
     "rejecting member remove request; local member has not been connected to all peers, reconfigure breaks active quorum",
     "rejecting promote learner: learner is not ready",
   ]);
+});
+
+test("a leader whose removal is refused has not handed over for it", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  const { member, cluster: service } = leader.running!;
+  await assert.rejects(cluster.await(service.removeMember(member.memberId), 3000, "an answer"), { kind: "Unhealthy" });
+  assert.ok(member.isLeader);
+});
+
+test("while a voter has yet to publish its name, a learner may be added, but no voter", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  await cluster.run(6000);
+  const { member, cluster: service } = leader.running!;
+  const { cluster: known } = member.state;
+  // Connected, but without the name that it publishes when it has started.
+  const voters = known.votingMembers().map((voter, at) => (at === 0 ? { ...voter, name: "" } : voter));
+  known.votingMembers = () => voters;
+  const add = (isLearner: boolean): Promise<unknown> =>
+    cluster.await(
+      service.addMember(createMember({ id: 7n, peerURLs: ["http://127.0.0.1:20500"], isLearner })),
+      1000,
+      "an answer",
+    );
+  await assert.rejects(add(false), { kind: "MemberNotEnoughStarted" });
+  await add(true);
+});
+
+test("a learner tells that it is one to who asks for its health, and may be removed while no voter can be spared", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  await cluster.run(6000);
+  const { member, cluster: service } = leader.running!;
+  const learner = cluster.prepareJoin();
+  const id = cluster.newMemberId(learner);
+  await cluster.await(
+    service.addMember(createMember({ id, peerURLs: learner.peerUrls, isLearner: true })),
+    1000,
+    "the addition",
+  );
+  cluster.start(learner);
+  assert.ok(await cluster.runUntil(() => learner.running?.member.appliedIndex === member.appliedIndex, 5000));
+  assert.equal(healthSource(learner.running!.member).isLearner(), true);
+  cluster.network.isolate(cluster.nodes.find((node) => node !== leader && node !== learner)!);
+  await cluster.run(6000);
+  cluster.toBeRemoved.add(learner);
+  assert.equal((await cluster.await(service.removeMember(id), 1000, "the removal")).length, 3);
+});
+
+test("a member that is cut off tells that it has no leader, to who asks for its health or for a promotion", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  const { member, cluster: service } = leader.running!;
+  const health = healthSource(member);
+  assert.equal(health.hasLeader(), true);
+  cluster.network.isolate(leader);
+  assert.ok(await cluster.runUntil(() => !health.hasLeader(), 5000));
+  assert.notEqual(await cluster.await(health.probeRead(false), 10_000, "the probe"), undefined);
+  await assert.rejects(cluster.await(service.promoteMember(7n, undefined), 10_000, "an answer"), { kind: "NoLeader" });
+  const probe = health.probeRead(false);
+  await cluster.await(cluster.stop(leader), 60_000, "the stop");
+  assert.equal(await probe, "etcdserver: server stopped");
 });
 
 test("the last member of a lost cluster becomes a new one with --force-new-cluster, has all that was committed, and goes on without the flag", async () => {

@@ -42,6 +42,7 @@ test("the lowest server version is unknown as soon as one member is", () => {
     [["2.0.0"], "2.0.0"],
     [[""], undefined],
     [["2.0.0", "2.1.0", "2.1.0"], "2.0.0"],
+    [["2.1.0", "2.0.0", "2.1.0"], "2.0.0"],
     [["", "2.1.0"], undefined],
     [["2.1.0", "nonsense"], undefined],
   ];
@@ -57,11 +58,13 @@ test("the leader decides the cluster version", () => {
     ["a new cluster starts low while servers are unknown", "", ["3.7.1", ""], "", "3.0.0"],
     ["it rises with the servers", "3.0.0", ["3.7.1"], "", "3.7.0"],
     ["it waits for all servers", "3.0.0", ["3.7.1", ""], "", "keep"],
+    ["it waits for the last server of a rolling upgrade", "3.6.0", ["3.7.1", "3.6.1"], "", "keep"],
     ["it stays when nothing changed", "3.7.0", ["3.7.1"], "", "keep"],
     ["it does not fall without a downgrade", "3.7.0", ["3.6.1"], "", "keep"],
     ["it falls by one minor version in a downgrade", "3.7.0", ["3.7.1"], "3.6.0", "3.6.0"],
     ["it stays once it fell", "3.6.0", ["3.7.1"], "3.6.0", "keep"],
     ["it does not fall by two", "3.7.0", ["3.7.1"], "3.5.0", "invalid downgrade target"],
+    ["it does not rise in a downgrade", "3.5.0", ["3.7.1"], "3.6.0", "invalid downgrade target"],
     ["a lower server blocks the downgrade", "3.7.0", ["3.6.1"], "3.6.0", "invalid downgrade target"],
   ];
   for (const [name, current, servers, target, want] of cases) {
@@ -76,6 +79,7 @@ test("a downgrade is complete when all servers run the target's minor version", 
   assert.equal(isDowngradeComplete(downgrade("3.6.0"), ["3.6.1", "3.7.1"].map(server)), false);
   assert.equal(isDowngradeComplete(downgrade("3.6.0"), ["3.6.1", ""].map(server)), false);
   assert.equal(isDowngradeComplete(NO_DOWNGRADE, ["3.6.1"].map(server)), false);
+  assert.equal(isDowngradeComplete({ ...downgrade("3.6.0"), enabled: false }, ["3.6.1"].map(server)), false);
 });
 
 test("downgrade requests are judged by the cluster version and the running job", () => {
@@ -190,6 +194,12 @@ test("entries of a newer version in the WAL hold a downgrade back", () => {
       "cannot downgrade storage, WAL contains newer entries, as the target version (3.6.0) is lower than the version (3.7.0) detected from WAL logs",
   });
   assert.deepEqual(loadStorageVersion(backend), v("3.7.0"));
+});
+
+test("entries of a newer version in the WAL hold no upgrade back", () => {
+  const backend = new MemoryBackend();
+  saveStorageVersion(backend, v("3.6.0"));
+  assert.deepEqual(migrateStorage(backend, v("3.7.0"), v("3.8.0")), { ok: true });
 });
 
 test("a file of a version that this server does not know is refused at start", () => {

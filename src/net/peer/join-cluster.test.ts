@@ -13,6 +13,7 @@ const others = [started(1n, "a"), started(2n, "b")];
 async function idOf(
   lists: Readonly<Record<string, readonly Member[] | undefined>>,
   addressOf = (host: string): string => host,
+  downgrades: Readonly<Record<string, boolean>> = { [URLS.a]: false, [URLS.b]: false },
 ): Promise<bigint | string> {
   const requests: JoinRequests = {
     cluster: (urls) => {
@@ -20,7 +21,7 @@ async function idOf(
       return Promise.resolve(members === undefined ? undefined : { clusterId: 7n, members });
     },
     versions: () => Promise.resolve({ server: "3.7.1", cluster: "3.7.0" }),
-    downgradeEnabled: () => Promise.resolve(false),
+    downgradeEnabled: (urls) => Promise.resolve(downgrades[urls[0]!]),
   };
   const joined = await joinExistingCluster(requests, {
     name: "c",
@@ -54,4 +55,12 @@ test("members whose names have one address, as behind a router that goes by the 
 test("a member that the cluster knows by its address is found by its name", async () => {
   const byAddress = createMember({ id: 4n, peerURLs: ["http://10.0.0.3:2380"] });
   assert.equal(await idOf({ [URLS.a]: [...others, byAddress] }, (host) => (host === "c" ? "10.0.0.3" : host)), 4n);
+});
+
+test("a member does not join a cluster that leaves its release, whichever of the others tells of that", async () => {
+  for (const url of [URLS.a, URLS.b])
+    assert.equal(
+      await idOf({ [URLS.a]: [...others, added(4n)] }, undefined, { [url]: true }),
+      "incompatible with current running cluster",
+    );
 });

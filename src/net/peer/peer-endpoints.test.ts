@@ -372,6 +372,8 @@ test("a member that joins takes the IDs of the running cluster, and is refused w
   const local = staticMembers(options.initialCluster, options.initialClusterToken);
   assert.ok(local.ok);
   const { id } = local.members.find((member) => member.name === "b")!;
+  node.server.clusterMembers = [createMember({ id, peerURLs: [own] })];
+  assert.equal(await findBootstrappedId(requests(), options, 1000), undefined, "it is known, but has never run");
   node.server.clusterMembers = [createMember({ id, peerURLs: [own], clientURLs: ["http://127.0.0.1:1"] })];
   assert.equal(await findBootstrappedId(requests(), options, 1000), id);
 });

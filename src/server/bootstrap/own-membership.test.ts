@@ -47,6 +47,8 @@ test("a member that was removed, or has the database of another cluster, does no
   assert.equal(restartRefusal(database(2, { 11: false }), log, DIRS), foreign);
   const confState = { voters: [OWN], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
   assert.equal(restartRefusal(database(9, { 11: false }), { ...log, confState, entries: [] }, DIRS), foreign);
+  const learner = { ...log, confState: { ...confState, voters: [OTHER], learners: [OWN] }, entries: [] };
+  assert.equal(restartRefusal(database(9, { 11: false }), learner, DIRS), foreign);
 });
 
 test("a cluster of its own is for voters: not for learners, not for who was removed", () => {
