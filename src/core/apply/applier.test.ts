@@ -69,14 +69,10 @@ test("what was let into the log is applied also beyond the quota, and its propos
   assert.equal(apply(RequestField.Txn, TxnRequest.encode(TxnRequest.create())).error, undefined);
 });
 
-test("a range that comes through the log needs permission like any other", () => {
-  const { auth, apply } = member(-1);
-  for (const name of ["root", "guest"]) auth.addUser(AuthUserAddRequest.create({ name }));
-  auth.grantRole("root", "root");
-  auth.enable();
-  const refusalOf = (username: string) =>
-    apply(RequestField.Range, RangeRequest.encode({ key: utf8("k") }), username, true).error?.kind;
-  assert.deepEqual(["root", "guest"].map(refusalOf), [undefined, "PermissionDenied"]);
+test("a range in the log is passed over: nothing is read for anybody", () => {
+  const { apply } = member(-1);
+  const { error, response } = apply(RequestField.Range, RangeRequest.encode({ key: utf8("k") }), "", true);
+  assert.deepEqual([error, response], [undefined, undefined]);
 });
 
 const putOf = (key: string) => ({ requestPut: { key: utf8(key) } });
