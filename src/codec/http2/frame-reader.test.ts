@@ -93,8 +93,17 @@ test("an oversized frame is refused by its header alone, whole or in pieces", ()
 });
 
 test("any bytes in any pieces give frames or a refusal, and no more is kept than one frame of the largest size", () => {
+  // Nearly every random length is refused. These parts have one around the limit, and as many bytes as it says.
+  const framed = fc
+    .uint8Array({ minLength: 6, maxLength: 6 + 66 })
+    .map((rest) => Uint8Array.of(0, 0, rest.length - 6, ...rest));
+  const part = fc.oneof({ weight: 10, arbitrary: framed }, fc.uint8Array({ maxLength: 300 }));
+  let frames = 0;
   fc.assert(
-    fc.property(fc.array(fc.uint8Array({ minLength: 1, maxLength: 300 }), { maxLength: 40 }), (chunks) => {
+    fc.property(fc.array(part, { maxLength: 40 }), fc.integer({ min: 1, max: 300 }), (parts, size) => {
+      const all = Buffer.concat(parts);
+      const chunks: Uint8Array[] = [];
+      for (let at = 0; at < all.length; at += size) chunks.push(all.subarray(at, at + size));
       let delivered = 0;
       let isRefused = false;
       const sink: FrameSink = {
@@ -103,6 +112,7 @@ test("any bytes in any pieces give frames or a refusal, and no more is kept than
           // Kept together: the frame itself.
           if (!chunks.some((chunk) => chunk === bytes)) assert.ok(bytes.length <= 64 + 9);
           delivered += 9 + end - start;
+          frames++;
           return true;
         },
         onOversizedFrame(_type, _streamId, payloadBytes) {
@@ -121,6 +131,7 @@ test("any bytes in any pieces give frames or a refusal, and no more is kept than
     }),
     { numRuns: fuzzRounds(500) },
   );
+  assert.ok(frames > 100, `${frames} frames`);
 });
 
 test("nothing is delivered after the sink has stopped the reader", () => {

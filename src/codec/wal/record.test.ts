@@ -174,13 +174,36 @@ describe("RecordEncoder", () => {
 
 describe("RecordDecoder", () => {
   it("does not hang or throw on any bytes, and never reports a record beyond them", () => {
+    // Random bytes end at the first length. A log with a few wrong bytes, cut anywhere, gets to the checks behind it.
+    const damaged = fc
+      .tuple(
+        fc.array(item, { minLength: 1, maxLength: 3 }),
+        fc.array(fc.tuple(fc.nat(), fc.nat(30), fc.nat(255)), { maxLength: 3 }),
+        fc.nat(40),
+      )
+      .map(([items, changes, cutBytes]) => {
+        const encoder = new RecordEncoder(crc32c, 0);
+        const starts = items.map(({ add }) => {
+          const start = encoder.length;
+          add(encoder);
+          return start;
+        });
+        const file = taken(encoder);
+        for (const [record, at, value] of changes) file[starts[record % starts.length]! + at] = value;
+        return file.subarray(0, Math.max(0, file.length - cutBytes));
+      });
+    let records = 0;
+    const reasons = new Set<string | undefined>();
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 2000 }), fc.nat(100), (file, slice) => {
+      fc.property(fc.oneof(fc.uint8Array({ maxLength: 2000 }), damaged), fc.nat(100), (file, slice) => {
         const read = decodeAll(file, () => slice);
         assert.ok(read.offset <= file.length);
+        records += read.records.length;
+        reasons.add(read.reason);
       }),
       { numRuns: fuzzRounds(2000) },
     );
+    assert.ok(records > 100 && reasons.has("wrong CRC"), `${records} records, ${[...reasons].join()}`);
   });
 
   it("takes a zeroed sector in the last record for a torn write, but not in a file that is not the last", () => {

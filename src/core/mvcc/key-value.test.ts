@@ -54,14 +54,20 @@ test("encoded entries equal those of the generated codec, and are read back", ()
 
 test("random bytes never make the reader crash or reach beyond them", () => {
   const reader = new KeyValueReader();
+  // Bytes that are all alike in chance hardly ever make an entry with a key or a value: these are tags, short lengths and long numbers.
+  const likely = fc.oneof(fc.constantFrom(0x0a, 0x10, 0x18, 0x20, 0x2a, 0x30), fc.nat(3), fc.constantFrom(0x80, 0xff));
+  const nearlyEntries = fc.array(likely, { maxLength: 6 }).map((bytes) => Uint8Array.from(bytes));
+  let entries = 0;
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
+    fc.property(fc.oneof(fc.uint8Array({ maxLength: 60 }), nearlyEntries), (bytes) => {
       if (!reader.parse(bytes)) return;
+      if (reader.keyEnd + reader.valueEnd > 0) entries++;
       assert.ok(reader.keyEnd <= bytes.length && reader.valueEnd <= bytes.length);
       assert.equal(typeof reader.lease, "bigint");
     }),
     { numRuns: 5000 },
   );
+  assert.ok(entries > 0);
 });
 
 test("a stored tombstone has the key alone, and the event of a deletion its revision too", () => {
