@@ -69,8 +69,14 @@ test("a follower that stopped while it saved a snapshot, and then got the entrie
   await cluster.await(follower.stop(), 5000, "the stop");
   leader.running!.member.transferLeader(next.running!.member.memberId);
   assert.ok(await cluster.runUntil(() => next.running!.member.isLeader, 2000));
+  // Just after a start there is no file for a next segment yet, and all the entries would go into the one that has the record.
+  cluster.network.isolate(follower);
   cluster.start(follower);
+  await cluster.run(1000);
+  cluster.network.rejoin(follower);
   await checkSame(cluster, next, follower);
+  const names = await cluster.await(follower.disk.list("data/member/wal"), 100, "the segments");
+  assert.ok(names.filter((name) => name.endsWith(".wal")).length > 1, names.join());
   await cluster.await(follower.stop(), 5000, "the stop");
   cluster.start(follower);
   await checkSame(cluster, next, follower);
