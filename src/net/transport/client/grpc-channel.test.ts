@@ -184,6 +184,9 @@ for (const [name, start] of [
         const message = Buffer.alloc(size, "abc");
         assert.ok(message.equals(await channel.unary("/test.Echo/Unary", message)), `${size} bytes`);
       }
+      // The client's window has 4 MiB, which is more than a request may have.
+      const reply = await channel.unary("/test.Echo/ServerStream", Buffer.from("1 9000000"));
+      assert.ok(Buffer.alloc(9_000_000).equals(reply));
     });
 
     test("messages stay as they are while later ones arrive, whether they came in one frame or in several", async () => {
@@ -440,6 +443,20 @@ test("a call given up while thousands of small messages are on their way costs t
   const call = channel.open("/test.Echo/ServerStream", { onMessage: () => call.cancel(), onEnd() {} });
   call.sendLast(Buffer.from("60000 1"));
   // Its reply comes behind all of them.
+  assert.equal(text(await channel.unary("/test.Echo/Unary", Buffer.from("x"))), "x");
+  channel.close();
+  await server.transport.close(200);
+});
+
+test("nor do hundreds of such calls at once, more than a connection remembers having reset", async () => {
+  const server = await echoTransport();
+  const channel = await dial(server.port);
+  const calls = Array.from({ length: 600 }, () => channel.open("/test.Echo/Bidi", new Collector()));
+  for (const call of calls) call.send(Buffer.from("x"));
+  await until(() => server.open.size === calls.length);
+  // In one turn, so that the server hears of no reset before it has sent them.
+  for (const open of server.open) for (let i = 0; i < 150; i++) open.send(Uint8Array.of(1));
+  for (const call of calls) call.cancel();
   assert.equal(text(await channel.unary("/test.Echo/Unary", Buffer.from("x"))), "x");
   channel.close();
   await server.transport.close(200);
