@@ -287,3 +287,21 @@ test("a commit that finds no space for its second meta page is in the copy as a 
   await again.close();
   assert.deepEqual(first, ["k000000=2c0", "k000001=2c1"]);
 });
+
+test("a database is not closed before a defragmentation under way has removed its copy", async (t) => {
+  const disk = new MemoryDisk();
+  const backend = await BoltBackend.open(options(disk));
+  put(backend, 0, 5000, "a");
+  await backend.commit();
+  const open = disk.open.bind(disk);
+  let closed: Promise<string[]> | undefined;
+  t.mock.method(disk, "open", async (path: string, mode: OpenMode) => {
+    const file = await open(path, mode);
+    closed ??= backend.close().then(() => disk.list("data"));
+    // Turns enough for a close that does not wait.
+    for (let i = 0; i < 50; i++) await new Promise((resolve) => setImmediate(resolve));
+    return file;
+  });
+  await assert.rejects(backend.defragment(), /cancelled/);
+  assert.deepEqual(await closed, ["db"]);
+});

@@ -4,12 +4,13 @@ import { test } from "node:test";
 import { crashImage, MemoryDisk } from "../../../test/support/memory-disk.ts";
 import { Prng } from "../../../test/support/prng.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
-import { decodeMeta } from "../../codec/bolt/meta.ts";
+import { decodeMeta, encodeMeta } from "../../codec/bolt/meta.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { BoltBackend } from "./backend.ts";
 import type { BackendOptions } from "./backend-options.ts";
+import { readMeta } from "./bolt-open.ts";
 import { checkBoltFile } from "./checker.ts";
 
 const clock = new NodeClock();
@@ -161,4 +162,21 @@ test("a damaged meta page is mended also where nothing is written: the other one
   disk.setContents(PATH, damaged(disk.contents(PATH), 0, new Prng(SEED)));
   await (await BoltBackend.open(options(disk))).close();
   assert.ok(decodeMeta(disk.contents(PATH)).ok);
+});
+
+test("a second meta page that tells of another page size does not count, though it is newer", async () => {
+  const disk = new MemoryDisk();
+  const backend = await BoltBackend.open(options(disk));
+  change(backend, new Prng(1), "kept.");
+  await backend.commit({ bothMetaPages: true });
+  await backend.close();
+  const image = disk.contents(PATH);
+  const first = decodeMeta(image);
+  assert.ok(first.ok);
+  encodeMeta({ ...first.meta, pageSize: 2 * PAGE_BYTES, txid: first.meta.txid + 1 }, image.subarray(PAGE_BYTES), 1);
+  disk.setContents(PATH, image);
+  assert.deepEqual(await readMeta(await disk.open(PATH, "read"), image.length), {
+    meta: first.meta,
+    damage: { offset: PAGE_BYTES, reason: "another page size" },
+  });
 });
