@@ -441,3 +441,22 @@ test("the database has the configuration after each change of the members, for e
   const stored = utf8Text(member.state.backend.get(Bucket.Meta, utf8("confState"))!);
   assert.equal(stored, `{"voters":[${member.memberId}],"learners":[7],"auto_leave":false}`);
 });
+
+test("a learner that has caught up is not promoted while too few voters have started", async (t) => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  await cluster.run(6000);
+  const { member, cluster: service } = leader.running!;
+  const learner = cluster.prepareJoin();
+  const id = cluster.newMemberId(learner);
+  const added = service.addMember(createMember({ id, peerURLs: learner.peerUrls, isLearner: true }));
+  await cluster.await(added, 1000, "the addition");
+  cluster.start(learner);
+  await cluster.run(3000);
+  const { cluster: known } = member.state;
+  const voters = known.votingMembers().map((voter, at) => (at === 0 ? voter : { ...voter, name: "" }));
+  const nameless = t.mock.method(known, "votingMembers", () => voters);
+  const promote = () => cluster.await(service.promoteMember(id, undefined), 1000, "an answer");
+  await assert.rejects(promote(), { kind: "MemberNotEnoughStarted" });
+  nameless.mock.restore();
+  await promote();
+});

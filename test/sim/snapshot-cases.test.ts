@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
 import { etcdError } from "../../src/base/etcd-error.ts";
+import { settlement } from "../../src/base/settlement.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
 import { DowngradeAction, RangeRequest, RangeStreamResponse } from "../../src/proto/generated/rpc.ts";
@@ -302,4 +303,19 @@ test("a downgrade is judged by the state after a snapshot that came while it wai
     for (let i = 0; i < 30; i++) await put(cluster, leader, "k", "v");
   });
   await assert.rejects(cluster.await(validated!, 10_000, "a validation"), { kind: "DowngradeInProcess" });
+});
+
+test("a stop waits for a snapshot that is being saved", async (t) => {
+  const { cluster, leader } = await clusterOf(1, 1, { snapshotCount: 5 });
+  const saved = settlement<void>();
+  const save = t.mock.method(leader.running!.member.snapshotFiles, "save", () => saved.promise);
+  for (let i = 0; i < 6; i++) await put(cluster, leader, "key", "value");
+  assert.ok(await cluster.runUntil(() => save.mock.callCount() > 0, 5000));
+  let isStopped = false;
+  void cluster.stop(leader).then(() => {
+    isStopped = true;
+  });
+  assert.equal(await cluster.runUntil(() => isStopped, 2000), false);
+  saved.resolve();
+  assert.ok(await cluster.runUntil(() => isStopped, 2000));
 });

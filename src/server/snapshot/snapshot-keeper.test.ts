@@ -190,3 +190,32 @@ test("a few large entries are enough for a snapshot on disk, also where the log 
   await apply(514, 800);
   assert.deepEqual(saved.slice(2), [771]);
 });
+
+test("a snapshot is not saved before the one before it is", async () => {
+  const done: string[] = [];
+  const save = async ({ metadata }: Snapshot): Promise<void> => {
+    done.push(`begun ${metadata!.index}`);
+    await new Promise((resolve) => setImmediate(resolve));
+    done.push(`saved ${metadata!.index}`);
+  };
+  const host = {
+    appliedIndex: 0,
+    clock: new HandClock(),
+    config: { snapshotCount: 0, snapshotCatchupEntries: 10 },
+    confState: { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false },
+    logger: SILENT_LOGGER,
+    memberId: 1n,
+    state: { cluster: { snapshotData: () => new Uint8Array(0) }, backend: { commit: async () => undefined } },
+    snapshotFiles: { save },
+  };
+  const storage = new MemoryStorage();
+  const keeper = new SnapshotKeeper(host as unknown as MemberHost, storage);
+  for (const index of [1, 2]) {
+    const entries = [{ type: EntryType.EntryNormal, term: 1, index, data: new Uint8Array(1) }];
+    storage.append(entries);
+    host.appliedIndex = index;
+    keeper.snapshotIfNeeded(entries);
+  }
+  await keeper.idle;
+  assert.deepEqual(done, ["begun 1", "saved 1", "begun 2", "saved 2"]);
+});
