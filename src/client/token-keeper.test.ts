@@ -1,6 +1,6 @@
 /** Tokens that a server has forgotten, that did not exist yet, or that cannot be had at the moment: no user of the client notices. */
 import assert from "node:assert/strict";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -24,7 +24,9 @@ import {
   KVService,
   LeaseKeepAliveResponse,
   LeaseService,
+  MaintenanceService,
   PutResponse,
+  SnapshotResponse,
   WatchResponse,
   WatchService,
 } from "../proto/generated/rpc.ts";
@@ -327,4 +329,51 @@ test("a watch whose new tokens are all refused logs in less and less often", asy
   await once(watcher, "disconnected");
   await delay(600);
   assert.ok(logins <= 7, `${logins} logins`);
+});
+
+test("a stream of replies that has begun is not repeated with a new token: its reader would get them twice", async (t) => {
+  const open = (call: ServerCall): void => {
+    call.send(SnapshotResponse.encode({ blob: utf8("head") }));
+    call.fail(etcdError("InvalidAuthToken"));
+  };
+  const endpoints = await played(t, {
+    [AuthService.authenticate.path]: { kind: "unary", handle: (call) => call.reply(TOKEN) },
+    [MaintenanceService.snapshot.path]: { kind: "stream", open },
+  });
+  await using client = new EtcdClient({ endpoints, auth });
+  const pieces = client.maintenance.snapshot();
+  assert.equal((await pieces.next()).value?.length, 4);
+  await assert.rejects(pieces.next(), { kind: "InvalidAuthToken" });
+});
+
+test("a watch stream that was replaced is cancelled", async (t) => {
+  const streams = new EventEmitter();
+  const cancelReason = etcdError("InvalidAuthToken").message;
+  const refusal = WatchResponse.encode({ watchId: -1, created: true, canceled: true, cancelReason });
+  const open = (call: ServerCall): void =>
+    setCallbacks(call, { onMessage: () => void call.send(refusal), onCancel: () => void streams.emit("cancelled") });
+  const endpoints = await played(t, {
+    [AuthService.authenticate.path]: { kind: "unary", handle: (call) => call.reply(TOKEN) },
+    [WatchService.watch.path]: { kind: "stream", clientStreams: true, open },
+  });
+  await using client = new EtcdClient({ endpoints, auth });
+  client.watch("a");
+  await once(streams, "cancelled", { signal: AbortSignal.timeout(10_000) });
+});
+
+test("a stream of renewals that was replaced is cancelled", async (t) => {
+  const streams = new EventEmitter();
+  const keepSilent = (call: ServerCall): void => {
+    setCallbacks(call, { onCancel: () => void streams.emit("cancelled") });
+    streams.emit("opened");
+  };
+  const renew = (call: ServerCall): void => void call.send(LeaseKeepAliveResponse.encode({ id: 1n, ttl: 60 }));
+  const member = (open: (call: ServerCall) => void): Promise<string> =>
+    played(t, { [LeaseService.leaseKeepAlive.path]: { kind: "stream", clientStreams: true, open } });
+  const [silent, good] = await Promise.all([member(keepSilent), member(renew)]);
+  await using client = new EtcdClient({ endpoints: silent });
+  client.leases.keepAlive(1n, 1);
+  await once(streams, "opened");
+  client.setEndpoints([silent, good]);
+  await once(streams, "cancelled", { signal: AbortSignal.timeout(10_000) });
 });

@@ -107,3 +107,15 @@ test("a stream that was left for another one is not heard any more", async () =>
   clock.advance(1000);
   assert.deepEqual([calls.length, heard.join()], [2, "open,open"]);
 });
+
+test("a stream that was replaced is cancelled", async () => {
+  const { stream, calls, settle } = world();
+  stream.wake();
+  await settle();
+  stream.move();
+  await settle();
+  assert.deepEqual(
+    calls.map((call) => call.cancelled),
+    [true, false],
+  );
+});
