@@ -181,7 +181,7 @@ test("a discovery service that does not answer is asked after ever longer pauses
   let isPausing = false;
   const warn = (_message: string, fields?: LogFields): void => {
     isPausing = fields?.backoff !== undefined;
-    if (isPausing && pauses.push(String(fields!.backoff)) === 9) endpoints[0] = clientUrl;
+    if (isPausing && pauses.push(fields!.backoff as string) === 9) endpoints[0] = clientUrl;
   };
   class HastyClock extends NodeClock {
     override setTimer(delayMs: number, callback: () => void): Timer {

@@ -12,7 +12,7 @@ test("-w fields prints a huge quota with all its digits, and as an int64", () =>
   const source = `
     import { createPrinter } from ${moduleAt("create-printer")};
     import { StatusResponse } from ${moduleAt("../../proto/generated/rpc")};
-    const statuses = [${quotas}].map((dbSizeQuota) => StatusResponse.create({ header: {}, dbSizeQuota }));
+    const statuses = [${quotas.join()}].map((dbSizeQuota) => StatusResponse.create({ header: {}, dbSizeQuota }));
     (await createPrinter("fields", false)).endpointStatus(statuses.map((status) => ({ endpoint: "e", status })));
   `;
   const args = [...process.execArgv, "--input-type=module", "--eval", source];

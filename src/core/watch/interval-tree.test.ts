@@ -60,7 +60,13 @@ test("IntervalTree.covers() is not led astray by a long interval that has left, 
     const tree = new IntervalTree<string>(secret * 7919);
     for (const [start, end] of ["xy", "pq", "fg", "az", "de", "bc"]) tree.insert(start!, end!, "");
     tree.remove("a", "z");
-    assert.equal([..."abcdefgpqxyz"].filter((point) => tree.covers(point)).join(""), "bdfpx", `secret ${secret}`);
+    assert.equal(
+      Array.from("abcdefgpqxyz")
+        .filter((point) => tree.covers(point))
+        .join(""),
+      "bdfpx",
+      `secret ${secret}`,
+    );
   }
 });
 

@@ -16,7 +16,7 @@ function responseTo(keys: string, { watchers = 1, value = "v" } = {}): WatchResp
   const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
   for (let i = 0; i < watchers; i++) hub.create(stream, watchSpec({ key: "a", end: "z", fragment: true }));
   while (hub.take(stream) !== undefined);
-  hub.notify(history.write([...keys].map((key) => ({ key, value }))), history.revision);
+  hub.notify(history.write(Array.from(keys, (key) => ({ key, value }))), history.revision);
   return hub.take(stream)!;
 }
 
