@@ -1,0 +1,137 @@
+/** Clients that take nothing, say nothing or never finish: each is ended in time, and one that is only slow is not. */
+import assert from "node:assert/strict";
+import { connect } from "node:net";
+import { test } from "node:test";
+import { abusedTransports } from "../../../../test/support/abused-transports.ts";
+import { closedSocket } from "../../../../test/support/closed-socket.ts";
+import { frame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
+import { until } from "../../../../test/support/until.ts";
+import {
+  CONNECTION_PREFACE,
+  FRAME_HEADER_BYTES,
+  FrameFlag,
+  FrameType,
+  Http2ErrorCode,
+} from "../../../codec/http2/frame.ts";
+import { SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
+import { NodeClock } from "../../../io/node/clock.ts";
+
+const { startOwn } = await abusedTransports();
+
+test("zero window: a client that never takes its replies is held within bounds and reset when stalled", async () => {
+  const own = await startOwn({ limits: { stallTimeoutMs: 200, stalledBytesMax: 1000, sweepIntervalMs: 30 } });
+  const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 0]]);
+  raw.send(raw.callHeaders(1, "/test.Echo/ServerStream"), raw.message(1, Buffer.from("1000000 10000")));
+  await until(() => own.open.size === 1);
+  const [call] = own.open;
+  assert.ok(call!.bufferedBytes > 0 && call!.bufferedBytes < 100_000, `${call!.bufferedBytes} bytes buffered`);
+  assert.equal(await raw.resetCode(1), Http2ErrorCode.EnhanceYourCalm);
+  await until(() => own.cancelled.length === 1);
+  raw.destroy();
+});
+
+test("a client that takes its replies slowly is not taken for a stalled one", async (t) => {
+  const ownClock = new NodeClock();
+  let nowMs = 0;
+  t.mock.method(ownClock, "now", () => nowMs);
+  const repeated = t.mock.method(ownClock, "setRepeating", () => ({ cancel: () => undefined })).mock;
+  const own = await startOwn({ clock: ownClock, limits: { stallTimeoutMs: 1000, stalledBytesMax: 1000 } });
+  const sweepLater = (): void => {
+    nowMs += 600;
+    for (const call of repeated.calls) call.arguments[1]!();
+  };
+  const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 0]]);
+  raw.send(raw.callHeaders(1, "/test.Echo/ServerStream"), raw.message(1, Buffer.from("1000000 10000")));
+  for (let i = 1; i <= 5; i++) {
+    raw.openWindow(1, i);
+    await raw.next(({ type, payload }) => type === FrameType.Data && payload.length === i);
+    sweepLater();
+  }
+  assert.equal(own.open.size, 1);
+  sweepLater();
+  sweepLater();
+  assert.equal(own.open.size, 0);
+  raw.destroy();
+});
+
+test("a client that does not read its replies is not read either, and closed when that lasts", async () => {
+  const own = await startOwn({ limits: { stallTimeoutMs: 300, sweepIntervalMs: 50 } });
+  const raw = await RawHttp2.connect(own.port);
+  raw.socket.pause();
+  // Statuses obey no window: only the socket can hold them back.
+  const text = Buffer.from(`9 ${"x".repeat(16_000)}`);
+  const calls = 3000;
+  for (let id = 1; id < 2 * calls; id += 2) raw.send(raw.callHeaders(id, "/test.Echo/Fail"), raw.message(id, text));
+  await until(() => own.transport.metrics.connections === 0);
+  const started = own.transport.metrics.methods.get("/test.Echo/Fail")!.started;
+  assert.ok(started > 0 && started < calls, `${started} of ${calls} calls were taken up`);
+  raw.destroy();
+});
+
+test("half-open: a peer that has gone silent is found by the server's ping", async () => {
+  const own = await startOwn({ keepalive: { intervalMs: 40, timeoutMs: 40 } });
+  const raw = await RawHttp2.connect(own.port);
+  raw.acknowledges = false;
+  raw.send(raw.callHeaders(1, "/test.Echo/Hang"), raw.message(1, Buffer.from("hello")));
+  await raw.next((f) => f.type === FrameType.Ping);
+  await raw.closed;
+  await until(() => own.cancelled.length === 1);
+});
+
+test("a socket that says nothing is closed", async () => {
+  const own = await startOwn({ limits: { handshakeTimeoutMs: 50 } });
+  for (const first of ["", "PRI * HT"]) {
+    const socket = connect(own.port, "127.0.0.1");
+    socket.write(first);
+    socket.resume();
+    await closedSocket(socket);
+  }
+});
+
+test("what is begun over HTTP/2 and never finished is closed: the handshake, a header block, a frame", async () => {
+  const timeoutMs = 1000;
+  const own = await startOwn({
+    limits: { handshakeTimeoutMs: timeoutMs, http1HeaderTimeoutMs: timeoutMs, sweepIntervalMs: 20 },
+  });
+  // What is whole may be idle for as long as it likes, and what goes on arriving may be slow.
+  const idle = await RawHttp2.connect(own.port);
+  const slow = await RawHttp2.connect(own.port);
+  const trickle = async (): Promise<void> => {
+    const ping = frame(FrameType.Ping, 0, 0, new Uint8Array(8));
+    for (const byte of ping) {
+      slow.send(Uint8Array.of(byte));
+      await new Promise((resolve) => setTimeout(resolve, (1.1 * timeoutMs) / ping.length));
+    }
+    await slow.next((f) => f.type === FrameType.Ping && (f.flags & FrameFlag.Ack) !== 0);
+  };
+  const greeting = Buffer.concat([CONNECTION_PREFACE, settingsFrame([])]);
+  const halves: readonly [string, Uint8Array][] = [
+    ["a preface without SETTINGS", CONNECTION_PREFACE],
+    ["a preface and half of SETTINGS", greeting.subarray(0, CONNECTION_PREFACE.length + 5)],
+    ["a header block", Buffer.concat([greeting, frame(FrameType.Headers, 0, 1, Uint8Array.of(0x82))])],
+    ["a frame", Buffer.concat([greeting, frame(FrameType.Data, 0, 1, new Uint8Array(100)).subarray(0, 50)])],
+  ];
+  await Promise.all([
+    trickle(),
+    ...halves.map(async ([, bytes]) => {
+      const socket = connect(own.port, "127.0.0.1");
+      socket.write(bytes);
+      socket.resume();
+      await closedSocket(socket);
+    }),
+  ]);
+  assert.deepEqual([idle.isClosed, slow.isClosed], [false, false]);
+  for (const raw of [idle, slow]) raw.destroy();
+});
+
+test("a header block must be whole in time, also if it is one frame that goes on arriving", async () => {
+  const own = await startOwn({ limits: { http1HeaderTimeoutMs: 1000, sweepIntervalMs: 20 } });
+  const raw = await RawHttp2.connect(own.port);
+  const headers = frame(FrameType.Headers, FrameFlag.EndHeaders, 1, new Uint8Array(1000));
+  raw.send(headers.subarray(0, FRAME_HEADER_BYTES));
+  for (let sent = 0; !raw.isClosed; sent++) {
+    assert.ok(sent < 500, "it is still open");
+    raw.send(Uint8Array.of(0x82));
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+});

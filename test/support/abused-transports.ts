@@ -1,0 +1,34 @@
+/** Transports for the tests of one file to abuse. After each test a bystander must still be served. */
+import assert from "node:assert/strict";
+import { after, afterEach } from "node:test";
+import { NodeClock } from "../../src/io/node/clock.ts";
+import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
+import { type EchoTransport, echoTransport } from "./echo-transport.ts";
+
+export interface AbusedTransports {
+  /** Of all tests, and of the bystander. */
+  readonly server: EchoTransport;
+  /** One for a single test. It is closed with the others: a test that failed before its end must not keep the process. */
+  readonly startOwn: typeof echoTransport;
+}
+
+export async function abusedTransports(): Promise<AbusedTransports> {
+  const server = await echoTransport({ limits: { gatheredBytesMax: 8_000_000 } });
+  const address = { host: "127.0.0.1", port: server.port };
+  const bystander = await GrpcChannel.dial({ clock: new NodeClock(), address });
+  const all = [server];
+  after(async () => {
+    bystander.close();
+    await Promise.all(all.map(({ transport }) => transport.close(200)));
+  });
+  afterEach(async () => {
+    const reply = await bystander.unary("/test.Echo/Unary", Buffer.from("still there"), { timeoutMs: 5000 });
+    assert.equal(Buffer.from(reply).toString(), "still there");
+  });
+  const startOwn: typeof echoTransport = async (options) => {
+    const started = await echoTransport(options);
+    all.push(started);
+    return started;
+  };
+  return { server, startOwn };
+}
