@@ -1,28 +1,18 @@
 /** The client against a server in the same process: keys, ranges, transactions, namespaces, leases, locks, elections, STM, errors. */
 import assert from "node:assert/strict";
-import { after, before, beforeEach, test } from "node:test";
+import { beforeEach, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { servedClient } from "../../test/support/served-client.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { Timer } from "../io/clock.ts";
 import { NodeClock } from "../io/node/clock.ts";
-import { type Etcd, startEtcd } from "../server/index.ts";
 import { EtcdError } from "./errors.ts";
 import { EtcdClient } from "./etcd-client.ts";
 import type { Lease } from "./lease.ts";
 import { op } from "./operation.ts";
 import { compare } from "./transaction.ts";
 
-let etcd: Etcd;
-let client: EtcdClient;
-
-before(async () => {
-  etcd = await startEtcd();
-  client = new EtcdClient({ endpoints: etcd.clientUrl });
-});
-after(async () => {
-  await client.close();
-  await etcd.close();
-});
+const { etcd, client } = await servedClient();
 beforeEach(async () => {
   await client.delete({ prefix: "" });
 });

@@ -1,24 +1,14 @@
 /** Listeners that throw or end what they listen to, and many of them. */
 import assert from "node:assert/strict";
-import { after, before, type TestContext, test } from "node:test";
-import { type Etcd, startEtcd } from "../server/index.ts";
+import { type TestContext, test } from "node:test";
+import { servedClient } from "../../test/support/served-client.ts";
 import type { EtcdError } from "./errors.ts";
 import { EtcdClient } from "./etcd-client.ts";
 import { op } from "./operation.ts";
 import type { WatchOptions } from "./watch-types.ts";
 import type { Watcher } from "./watcher.ts";
 
-let etcd: Etcd;
-let client: EtcdClient;
-
-before(async () => {
-  etcd = await startEtcd();
-  client = new EtcdClient({ endpoints: etcd.clientUrl });
-});
-after(async () => {
-  await client.close();
-  await etcd.close();
-});
+const { etcd, client } = await servedClient();
 
 /** What would have been uncaught exceptions from now on. */
 function uncaught(t: TestContext): unknown[] {

@@ -1,24 +1,14 @@
 /** Who comes to the head of the line of a lock or an election, when the line changes meanwhile. */
 import assert from "node:assert/strict";
-import { after, before, type TestContext, test } from "node:test";
+import { type TestContext, test } from "node:test";
+import { servedClient } from "../../test/support/served-client.ts";
 import { settlement } from "../base/settlement.ts";
-import { type Etcd, startEtcd } from "../server/index.ts";
 import { EtcdClient } from "./etcd-client.ts";
 import { KeyAccess } from "./key-access.ts";
 
 const { watch } = KeyAccess.prototype;
 
-let etcd: Etcd;
-let client: EtcdClient;
-
-before(async () => {
-  etcd = await startEtcd();
-  client = new EtcdClient({ endpoints: etcd.clientUrl });
-});
-after(async () => {
-  await client.close();
-  await etcd.close();
-});
+const { etcd, client } = await servedClient();
 
 /** Resolves when the next watch is asked for. That begins only after `meanwhile`. */
 function nextWatch(t: TestContext, meanwhile?: () => Promise<unknown>): Promise<void> {

@@ -1,0 +1,14 @@
+/** One member in this process and a client of it, which the tests of a file share. Both are closed after the last of them. */
+import { after } from "node:test";
+import { EtcdClient } from "../../src/client/etcd-client.ts";
+import { type Etcd, startEtcd } from "../../src/server/index.ts";
+
+export async function servedClient(): Promise<{ readonly etcd: Etcd; readonly client: EtcdClient }> {
+  const etcd = await startEtcd();
+  const client = new EtcdClient({ endpoints: etcd.clientUrl });
+  after(async () => {
+    await client.close();
+    await etcd.close();
+  });
+  return { etcd, client };
+}
