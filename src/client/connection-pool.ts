@@ -7,7 +7,7 @@ import { reasonOf } from "../base/failure-reason.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { Clock, Timer } from "../io/clock.ts";
 import { type ChannelOptions, GrpcChannel } from "../net/transport/client/grpc-channel.ts";
-import type { ProxyChoice } from "../net/transport/client/proxy-from-environment.ts";
+import { type ProxyChoice, proxyOf } from "../net/transport/client/proxy-from-environment.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { closedError, EtcdError } from "./errors.ts";
 
@@ -222,7 +222,7 @@ export class ConnectionPool {
       const dialling = GrpcChannel.startDialling({
         clock,
         address,
-        proxy: "host" in address ? machine?.proxyFor?.(address.host, address.port) : undefined,
+        proxy: proxyOf(address, machine?.proxyFor),
         tls: endpoint.tls ? (tls ?? machine?.schemeTls?.() ?? {}) : undefined,
         userAgent,
         metadata: this.#metadata,

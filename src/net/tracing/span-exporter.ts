@@ -13,7 +13,7 @@ import { Pauses } from "../../io/pauses.ts";
 import type { Random } from "../../io/random.ts";
 import { GrpcChannel } from "../transport/client/grpc-channel.ts";
 import { GrpcError } from "../transport/client/grpc-error.ts";
-import type { ProxyChoice } from "../transport/client/proxy-from-environment.ts";
+import { type ProxyChoice, proxyOf } from "../transport/client/proxy-from-environment.ts";
 import { encodeExport, spanBytesMax } from "./otlp.ts";
 import type { Attributes, Span } from "./span.ts";
 
@@ -197,7 +197,7 @@ export class SpanExporter {
     return GrpcChannel.dial({
       clock: this.#clock,
       address,
-      proxy: "host" in address ? this.#proxyFor?.(address.host, address.port) : undefined,
+      proxy: proxyOf(address, this.#proxyFor),
       authority,
       metadata: this.#headers,
       userAgent: "OTel-OTLP-Exporter-etcd-ts",

@@ -14,7 +14,7 @@ import { EtcdClient, type EtcdClientOptions } from "../../client/etcd-client.ts"
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { memoryLimits } from "../../io/node/memory-usage.ts";
-import { proxyFromEnvironment } from "../../net/transport/client/proxy-from-environment.ts";
+import { proxyFromEnvironment, proxyOf } from "../../net/transport/client/proxy-from-environment.ts";
 import type { GrpcMethod } from "../../net/transport/grpc/server-call.ts";
 import { DEFAULT_KEEPALIVE, type KeepaliveOptions } from "../../net/transport/http2/keepalive.ts";
 import type { ListenAddress } from "../../net/transport/server/incoming-sockets.ts";
@@ -281,6 +281,6 @@ function ownClients(
 function machineSettings({ schemeTls }: GrpcProxyOptions, firstEndpoint: string): MachineSettings {
   const { address } = parseEndpoint(firstEndpoint.trim(), false);
   const proxyFor = proxyFromEnvironment(process.env);
-  const isBehindProxy = "host" in address && proxyFor?.(address.host, address.port) !== undefined;
+  const isBehindProxy = proxyOf(address, proxyFor) !== undefined;
   return { schemeTls, proxyFor: isBehindProxy ? proxyFor : undefined };
 }

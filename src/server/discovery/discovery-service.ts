@@ -9,7 +9,7 @@ import { endpointAddress } from "../../net/transport/client/endpoint-address.ts"
 import { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import type { CallListener } from "../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
-import { proxyFromEnvironment } from "../../net/transport/client/proxy-from-environment.ts";
+import { proxyFromEnvironment, proxyOf } from "../../net/transport/client/proxy-from-environment.ts";
 import { clientIntervalMs } from "../../net/transport/http2/keepalive.ts";
 import type { DialTls } from "../../net/transport/socket/second-opinion.ts";
 import {
@@ -153,7 +153,7 @@ export class DiscoveryService {
     const channel = await GrpcChannel.dial({
       clock: this.#clock,
       address: target,
-      proxy: "host" in target ? proxyFromEnvironment(process.env)?.(target.host, target.port) : undefined,
+      proxy: proxyOf(target, proxyFromEnvironment(process.env)),
       tls: use === "never" ? undefined : tls,
       dialTimeoutMs,
       keepalive: { intervalMs: clientIntervalMs(keepaliveTimeMs), timeoutMs: keepaliveTimeoutMs },

@@ -12,7 +12,7 @@ import { type EndpointAddress, endpointAddress } from "../../../net/transport/cl
 import { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
 import type { CallListener, GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
-import type { ProxyChoice } from "../../../net/transport/client/proxy-from-environment.ts";
+import { type ProxyChoice, proxyOf } from "../../../net/transport/client/proxy-from-environment.ts";
 import { clientIntervalMs } from "../../../net/transport/http2/keepalive.ts";
 import { AuthAuthenticateMethod } from "../../../proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../../../proto/message-codec.ts";
@@ -291,7 +291,7 @@ export class Connection {
     GrpcChannel.dial({
       clock: this.clock,
       address: target,
-      proxy: "host" in target ? this.config.proxyFor?.(target.host, target.port) : undefined,
+      proxy: proxyOf(target, this.config.proxyFor),
       authority,
       tls: tls === "never" ? undefined : configured,
       userAgent: "etcdctl",

@@ -3,6 +3,7 @@
  * internal/resolver/delegatingresolver, golang.org/x/net/http/httpproxy.
  */
 import { BlockList, type IPVersion, isIP } from "node:net";
+import type { DialOptions } from "./dialling.ts";
 import type { HttpProxy } from "./proxy-tunnel.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -17,6 +18,11 @@ export function proxyFromEnvironment(env: Environment): ProxyChoice | undefined 
   if (proxy === undefined) return undefined;
   const excludes = exclusions(env.NO_PROXY || env.no_proxy || "");
   return (host, port) => (excludes(host.toLowerCase(), port) ? undefined : proxy);
+}
+
+/** The proxy through which an address is dialled, if any. A Unix socket never has one. */
+export function proxyOf(address: DialOptions["address"], choice: ProxyChoice | undefined): HttpProxy | undefined {
+  return "host" in address ? choice?.(address.host, address.port) : undefined;
 }
 
 /** `host:port` or `http://user:password@host:port`. The scheme does not count: the proxy is always spoken to in the clear. */
