@@ -2,7 +2,7 @@
 import { RoundTrips } from "../../src/net/transport/http2/round-trips.ts";
 import { HandClock } from "./fake-call.ts";
 
-export function askedRoundTrips(): {
+export function askedRoundTrips(settingsMs: number = Number.POSITIVE_INFINITY): {
   readonly seen: { pings: number };
   readonly trips: RoundTrips;
   readonly back: (afterMs: number, server?: "busy") => void;
@@ -13,7 +13,7 @@ export function askedRoundTrips(): {
   const back = (afterMs: number, server?: "busy"): void => {
     if (server !== "busy") clock.settle();
     clock.advance(afterMs);
-    trips.end();
+    trips.end(settingsMs);
   };
   return { seen, trips, back };
 }

@@ -34,6 +34,14 @@ test("more may be under way over longer ways; a peer that is slow for a while do
   assert.equal(roundTrip(1), 65_536);
 });
 
+test("the way is no longer than the round trip of SETTINGS, which alone allows nothing", () => {
+  const { trips, back } = askedRoundTrips(55);
+  assert.equal(trips.flightBytesMax, 65_536);
+  trips.ask({ onRoundTrip: () => {} });
+  back(5000);
+  assert.equal(trips.flightBytesMax, 16 * 65_536);
+});
+
 test("more may be under way while it is the server's own long turns that delay the acknowledgements", () => {
   const { trips, back } = askedRoundTrips();
   const roundTrip = (...how: Parameters<typeof back>): number => {

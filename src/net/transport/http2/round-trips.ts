@@ -72,12 +72,15 @@ export class RoundTrips {
     });
   }
 
-  /** The PING came back. */
-  end(): void {
+  /**
+   * The PING came back. `settingsMs` is how long the peer took to acknowledge SETTINGS, when it had nothing else to do. PINGs only follow work, so by
+   * them alone a busy peer would seem far away, get more, and stay busy.
+   */
+  end(settingsMs: number): void {
     const asked = this.#asked;
     if (asked.length === 0) return;
     const tookMs = this.#clock.now() - this.#startedMs;
-    this.#shortestMs = this.#shortestMs === 0 ? tookMs : Math.min(this.#shortestMs, tookMs);
+    this.#shortestMs = Math.min(this.#shortestMs === 0 ? settingsMs : this.#shortestMs, tookMs);
     this.#busyMs = this.#trip.isLate ? 0 : tookMs;
     this.#asked = [];
     if (this.#next.length > 0) this.#start();

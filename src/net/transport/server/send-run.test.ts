@@ -1,6 +1,7 @@
 /** Runs of small messages: one frame for many, the same messages at the other end, whatever the windows do. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { type EchoTransport, echoTransport } from "../../../../test/support/echo-transport.ts";
 import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
 import { ENVELOPE_BYTES, forEachMessage, writeEnvelope } from "../../../codec/grpc/envelope.ts";
@@ -88,6 +89,29 @@ test("a client that takes runs and does not come to acknowledge a PING gets 64 K
   await ended(raw);
   expectMessages(raw, 3000, 95);
   raw.destroy();
+});
+
+test("a client that answered SETTINGS at once is near, however late its first PING comes back", async (t) => {
+  let nowMs = 1;
+  const clock = new (class extends NodeClock {
+    override now(): number {
+      return nowMs;
+    }
+  })();
+  const own = await echoTransport({ clock });
+  t.after(() => own.transport.destroy());
+  const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 1_000_000]]);
+  raw.acknowledges = false;
+  raw.openWindow(0, 1_000_000);
+  raw.send(raw.callHeaders(1, "/test.Echo/Runs"), raw.message(1, Buffer.from("3000 95 100")));
+  const ping = await raw.next((f) => f.type === FrameType.Ping && f.flags === 0);
+  // Enough turns for the delay not to be the server's own.
+  for (let turn = 0; turn < 4; turn++) await setImmediate();
+  nowMs += 300;
+  raw.send(pingFrame(ping.payload, true));
+  await raw.next((f) => f.type === FrameType.Ping && f.flags === 0 && f !== ping);
+  await raw.settle();
+  assert.equal(Buffer.concat(dataOf(raw)).length, 110_000);
 });
 
 test("a client is not taken for a flood because it acknowledges our PINGs, however fast they come", async (t) => {

@@ -86,6 +86,9 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   readonly #pinger: Pinger;
   readonly #resets: FloodBudget;
   readonly #onGone: (connection: ServerConnection) => void;
+  readonly #openedMs: number;
+  /** From our SETTINGS to their acknowledgement; infinite before it. */
+  #settingsMs: number;
   #prefaceSeen: number;
   #lastStreamId: number;
   /** The highest number that the client left out: all above it, up to the last, were streams (RFC 9113 section 5.1.1). */
@@ -117,6 +120,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.#pinger = new Pinger(clock, this, context.keepalive);
     this.#resets = new FloodBudget(clock, limits.resetBurst, limits.resetsPerSecond);
     this.#onGone = onGone;
+    this.#openedMs = clock.now();
+    this.#settingsMs = Number.POSITIVE_INFINITY;
     this.#prefaceSeen = 0;
     this.#lastStreamId = 0;
     this.#lastSkippedId = 0;
@@ -330,8 +335,12 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     return this.#roundTrips;
   }
 
+  protected override onSettingsAck(): void {
+    this.#settingsMs = Math.min(this.#settingsMs, this.clock.now() - this.#openedMs);
+  }
+
   protected onPingAck(opaque: Uint8Array): void {
-    if (equalBytes(opaque, ROUND_TRIP_PING)) this.#roundTrips?.end();
+    if (equalBytes(opaque, ROUND_TRIP_PING)) this.#roundTrips?.end(this.#settingsMs);
     this.#drain?.onPingAck(opaque);
   }
 
