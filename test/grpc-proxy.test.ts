@@ -9,10 +9,11 @@ import { EtcdClient } from "../src/client/etcd-client.ts";
 import { op } from "../src/client/operation.ts";
 import type { WatchEvent } from "../src/client/watch-types.ts";
 import { type LogFields, type Logger, SILENT_LOGGER } from "../src/io/logger.ts";
-import { NodeClock } from "../src/io/node/clock.ts";
+import type { NodeClock } from "../src/io/node/clock.ts";
 import type { GrpcProxy } from "../src/proxy/grpc/grpc-proxy.ts";
 import { LocalCluster } from "./support/local-cluster.ts";
 import { startLocalProxy } from "./support/local-proxy.ts";
+import { StoppedClock } from "./support/stopped-clock.ts";
 import { until } from "./support/until.ts";
 
 let cluster: LocalCluster;
@@ -29,14 +30,6 @@ after(async () => {
   await direct.close();
   await cluster.close();
 });
-
-/** What the proxy remembers does not grow old on a busy machine. */
-class StoppedClock extends NodeClock {
-  nowMs = 0;
-  override now(): number {
-    return this.nowMs;
-  }
-}
 
 /** Runs with a proxy and a client of it, and closes both. */
 async function withProxy(
@@ -80,6 +73,7 @@ test("reads, writes, transactions and refusals are those of the cluster", async 
 });
 
 test("a serializable read is answered from the cache until a write through the proxy drops it, or for a second", async () => {
+  // What the proxy remembers does not grow old on a busy machine.
   const clock = new StoppedClock();
   await withProxy(
     {},

@@ -34,7 +34,7 @@ test("more may be under way over longer ways; a peer that is slow for a while do
   assert.equal(roundTrip(1), 65_536);
 });
 
-test("the way is no longer than the round trip of SETTINGS, which alone allows nothing", () => {
+test("the way is no longer than the round trip of SETTINGS", () => {
   const { trips, back } = askedRoundTrips(55);
   assert.equal(trips.flightBytesMax, 65_536);
   trips.ask({ onRoundTrip: () => {} });

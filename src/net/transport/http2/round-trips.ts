@@ -73,8 +73,8 @@ export class RoundTrips {
   }
 
   /**
-   * The PING came back. `settingsMs` is how long the peer took to acknowledge SETTINGS, when it had nothing else to do. PINGs only follow work, so by
-   * them alone a busy peer would seem far away, get more, and stay busy.
+   * The PING came back. `settingsMs` is how long the peer took to acknowledge SETTINGS, before it got any work; infinite if it has not. PINGs only
+   * follow work, so by them alone a busy peer would seem far away, get more, and stay busy.
    */
   end(settingsMs: number): void {
     const asked = this.#asked;

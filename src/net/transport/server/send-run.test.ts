@@ -4,10 +4,10 @@ import { after, before, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { type EchoTransport, echoTransport } from "../../../../test/support/echo-transport.ts";
 import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
+import { StoppedClock } from "../../../../test/support/stopped-clock.ts";
 import { ENVELOPE_BYTES, forEachMessage, writeEnvelope } from "../../../codec/grpc/envelope.ts";
 import { FrameFlag, FrameType, pingFrame, windowUpdateFrame } from "../../../codec/http2/frame.ts";
 import { SettingId } from "../../../codec/http2/settings.ts";
-import { NodeClock } from "../../../io/node/clock.ts";
 import { RUN_BYTES_MAX } from "../grpc/server-call.ts";
 
 const MEASURING = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
@@ -92,12 +92,7 @@ test("a client that takes runs and does not come to acknowledge a PING gets 64 K
 });
 
 test("a client that answered SETTINGS at once is near, however late its first PING comes back", async (t) => {
-  let nowMs = 1;
-  const clock = new (class extends NodeClock {
-    override now(): number {
-      return nowMs;
-    }
-  })();
+  const clock = new StoppedClock(1);
   const own = await echoTransport({ clock });
   t.after(() => own.transport.destroy());
   const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 1_000_000]]);
@@ -107,7 +102,7 @@ test("a client that answered SETTINGS at once is near, however late its first PI
   const ping = await raw.next((f) => f.type === FrameType.Ping && f.flags === 0);
   // Enough turns for the delay not to be the server's own.
   for (let turn = 0; turn < 4; turn++) await setImmediate();
-  nowMs += 300;
+  clock.nowMs += 300;
   raw.send(pingFrame(ping.payload, true));
   await raw.next((f) => f.type === FrameType.Ping && f.flags === 0 && f !== ping);
   await raw.settle();
@@ -116,11 +111,7 @@ test("a client that answered SETTINGS at once is near, however late its first PI
 
 test("a client is not taken for a flood because it acknowledges our PINGs, however fast they come", async (t) => {
   // No time passes in which the connection's allowance would grow again.
-  const clock = new (class extends NodeClock {
-    override now(): number {
-      return 1;
-    }
-  })();
+  const clock = new StoppedClock(1);
   const own = await echoTransport({ clock });
   t.after(() => own.transport.destroy());
   const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 1 << 30]]);

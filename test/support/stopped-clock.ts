@@ -1,0 +1,15 @@
+/** Node's turns and timers, with a time that only moves when a test sets `nowMs`. */
+import { NodeClock } from "../../src/io/node/clock.ts";
+
+export class StoppedClock extends NodeClock {
+  nowMs: number;
+
+  constructor(nowMs = 0) {
+    super();
+    this.nowMs = nowMs;
+  }
+
+  override now(): number {
+    return this.nowMs;
+  }
+}
