@@ -1,6 +1,7 @@
 /** How etcdctl waits for a server that is away, and which calls it repeats when one gives up on them. */
 import assert from "node:assert/strict";
-import { createServer } from "node:http2";
+import { once } from "node:events";
+import { createServer, type ServerHttp2Session } from "node:http2";
 import { type AddressInfo, createServer as createTcpServer, type Socket } from "node:net";
 import { test } from "node:test";
 import { CutProxy } from "../../../../test/support/cut-proxy.ts";
@@ -77,6 +78,34 @@ test("an endpoint that is away is dialled five times a second: a short lease out
   connection.close();
   await assert.rejects(call, { code: GrpcCode.Canceled });
   assert.ok(Math.max(...pausesMs) <= 200, pausesMs.join(" "));
+});
+
+test("the end of a connection that was told to go away leaves the next one in use", async (t) => {
+  const sessions: ServerHttp2Session[] = [];
+  const sockets: Socket[] = [];
+  const server = createServer().on("session", (session) => void sessions.push(session));
+  server.on("connection", (socket) => void sockets.push(socket));
+  server.on("stream", (stream, { ":path": path }) => {
+    stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
+    stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": GrpcCode.OK }));
+    if (path === KVService.range.path) stream.end(Buffer.alloc(5));
+  });
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const endpoints = [`127.0.0.1:${(server.address() as AddressInfo).port}`];
+  const connection = await Connection.open({ ...PLAIN_CONNECTION, endpoints }, new NodeClock());
+  t.after(() => {
+    connection.close();
+    for (const session of sessions) session.destroy();
+    server.close();
+  });
+  const unanswered = assert.rejects(connection.call(KVService.put, {}, undefined), { code: GrpcCode.Unavailable });
+  await once(server, "stream");
+  sessions[0]!.goaway();
+  while (sessions.length < 2) await connection.call(KVService.range, {}, undefined);
+  sockets[0]!.destroy();
+  await unanswered;
+  await connection.call(KVService.range, {}, undefined);
+  assert.equal(sessions.length, 2);
 });
 
 test("an endpoint that comes late is dialled although another one is connected", async (t) => {

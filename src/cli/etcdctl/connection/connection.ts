@@ -298,6 +298,8 @@ export class Connection {
       keepalive: { intervalMs: clientIntervalMs(keepaliveTimeMs), timeoutMs: keepaliveTimeoutMs },
       ...(receiveBytesMax > 0 ? { limits: { messageBytesMax: receiveBytesMax } } : {}),
       onClosed: () => {
+        // One that was told to go away can end after the next is made.
+        if (endpoint.channel?.usable === true) return;
         endpoint.channel = undefined;
         endpoint.failure = "connection closed";
       },
