@@ -83,6 +83,7 @@ export interface File {
    * little more, blocks are reserved too, which {@link preallocate} makes sure of afterwards.
    */
   lock(options?: LockOptions): Promise<boolean>;
+  /** A second call does nothing. */
   close(): Promise<void>;
 }
 

@@ -6,6 +6,7 @@
  */
 
 import * as fs from "node:fs";
+import { allEnded } from "../../base/all-ended.ts";
 import { assert } from "../../base/assert.ts";
 import { type File, FileError, type LockOptions } from "../file-system.ts";
 import type { Logger } from "../logger.ts";
@@ -234,8 +235,9 @@ export class NodeFile implements File {
     this.#fd = CLOSED_FD;
     this.#durable = undefined;
     await released;
-    for (const other of (await this.#durableOpening)?.descriptors ?? []) await closeDescriptor(other, this.path);
-    await closeDescriptor(fd, this.path);
+    const descriptors = [...((await this.#durableOpening)?.descriptors ?? []), fd];
+    // Each of them, also if one fails: one of them holds the lock.
+    await allEnded(descriptors.map((each) => closeDescriptor(each, this.path)));
   }
 }
 

@@ -104,6 +104,21 @@ describe("a file", { skip: process.platform !== "linux" && "needs /proc" }, () =
     assert.throws(() => file.writevDurableSync([BLOCK], 0), { operation: "write", code: "EIO" });
   });
 
+  it("closes all its descriptors, although the first close fails", async (t) => {
+    const { file } = await watched(t);
+    await file.writevDurable([BLOCK], 0);
+    const close = fs.close;
+    const failing: Call = (fd, done) => close(fd, () => failure("ENOSPC")(fd, done));
+    t.mock.method(fs, "close").mock.mockImplementationOnce(failing);
+    syncBuiltinESMExports();
+    await assert.rejects(file.close(), { operation: "close", code: "ENOSPC" });
+    const { ino, dev } = fs.statSync(file.path);
+    for (const fd of fs.readdirSync("/proc/self/fd")) {
+      const open = fs.statSync(`/proc/self/fd/${fd}`, { throwIfNoEntry: false });
+      assert.ok(open?.ino !== ino || open.dev !== dev, `descriptor ${fd} is open`);
+    }
+  });
+
   it("gets the rest of a short write behind what the system took", async (t) => {
     const { file, next } = await watched(t);
     const firstPartOnly =

@@ -108,6 +108,13 @@ describe("Snapshotter", () => {
     }
   });
 
+  it("tells the first failure of a disk, not those of cleaning up behind it", () =>
+    onDisk(async (disk, snapshotter) => {
+      disk.inject({ operations: ["write"], code: "EIO" });
+      disk.inject({ operations: ["close", "remove"], times: 2, code: "EROFS" });
+      await assert.rejects(snapshotter.save(snapshot(7)), { code: "EIO" });
+    }));
+
   it("saves snapshots under names that sort by age, and nothing for an empty one", async () => {
     await onDisk(async (disk, snapshotter) => {
       await snapshotter.save({ data: new Uint8Array(0), metadata: undefined });

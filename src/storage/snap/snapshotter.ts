@@ -13,6 +13,7 @@ import {
   snapshotFileName,
 } from "../../codec/snap/snapshot-file.ts";
 import type { Clock } from "../../io/clock.ts";
+import { discard } from "../../io/discard.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { Snapshot } from "../../proto/generated/raft.ts";
@@ -144,17 +145,14 @@ export class Snapshotter {
     let syncSeconds = 0;
     const file = await this.#fileSystem.open(temporary, "truncate");
     try {
-      try {
-        await fill(file);
-        const startMs = this.#now();
-        await file.datasync();
-        syncSeconds = this.#secondsSince(startMs);
-      } finally {
-        await file.close();
-      }
+      await fill(file);
+      const startMs = this.#now();
+      await file.datasync();
+      syncSeconds = this.#secondsSince(startMs);
+      await file.close();
       await this.#fileSystem.rename(temporary, this.#path(name));
     } catch (error) {
-      await this.#fileSystem.remove(temporary);
+      await discard(this.#fileSystem, file, temporary);
       throw error;
     }
     await this.#fileSystem.syncDirectory(this.#directory);

@@ -1,10 +1,12 @@
 /** What a log begins with when a server starts: a new first segment, or the segments that are there, read, locked and made durable. */
+import { allEnded } from "../../base/all-ended.ts";
 import { assert } from "../../base/assert.ts";
 import { parentOf } from "../../base/parent-path.ts";
 import { parseSegmentFileName, segmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { encodeSnapshot } from "../../codec/wal/record-data.ts";
 import { RecordEncoder } from "../../codec/wal/record-encoder.ts";
+import { discard } from "../../io/discard.ts";
 import { FileError, isOutOfSpace } from "../../io/file-system.ts";
 import type { HardState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
@@ -72,9 +74,8 @@ export async function createLog(options: WalOptions, metadata: Uint8Array): Prom
     file.path = path;
     await fileSystem.syncDirectory(directory);
   } catch (error) {
-    await file.close();
     // On a full disk the space that was reserved would be missed.
-    await fileSystem.remove(temporary);
+    await discard(fileSystem, file, temporary);
     throw error;
   }
   return {
@@ -187,12 +188,4 @@ async function makeDurable(
     if (!isOutOfSpace(error)) throw error;
   }
   await allEnded([options.fileSystem.syncDirectory(options.directory), ...files.map(({ file }) => file.datasync())]);
-}
-
-/** As Promise.all, but rejects only when all have ended: the files are closed then, and their descriptors may go to others. */
-async function allEnded<const T extends readonly unknown[]>(
-  promises: T,
-): Promise<{ -readonly [K in keyof T]: Awaited<T[K]> }> {
-  await Promise.allSettled(promises);
-  return Promise.all(promises);
 }

@@ -4,6 +4,7 @@
  */
 
 import type { Clock, Timer } from "../../io/clock.ts";
+import { discard } from "../../io/discard.ts";
 import { type File, FileError, type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 
@@ -134,8 +135,7 @@ export class SegmentPipeline {
       await file.preallocate(segmentBytes);
       await file.datasync();
     } catch (error) {
-      await file.close();
-      await fileSystem.remove(path);
+      await discard(fileSystem, file, path);
       throw error;
     }
     return { file, reservedBytes: segmentBytes };

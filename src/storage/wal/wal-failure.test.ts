@@ -35,6 +35,22 @@ describe("Wal", () => {
     assert.deepEqual(await s.disk.list(`${DIRECTORY}/member`), ["snap"]);
   });
 
+  simulated("tells why it could not be made, and gives the room back, although its file does not close", async (s) => {
+    s.disk.inject({ operations: ["preallocate"], code: "ENOSPC" });
+    s.disk.inject({ operations: ["close"], code: "EIO" });
+    await assert.rejects(Wal.create(optionsOf(s), METADATA), { code: "ENOSPC" });
+    assert.deepEqual(await s.disk.list(DIRECTORY), []);
+  });
+
+  simulated("gives back the room of a segment that could not be prepared, although it does not close", async (s) => {
+    const wal = await Wal.create({ ...optionsOf(s), nextSegmentAfterMs: 100 }, METADATA);
+    s.disk.inject({ operations: ["preallocate"], code: "ENOSPC" });
+    s.disk.inject({ operations: ["close"], code: "EIO" });
+    await sleep(s.clock, 500);
+    assert.deepEqual(await s.disk.list(DIRECTORY), [segmentFileName(0, 0)]);
+    await wal.close();
+  });
+
   simulated("is made where a killed process had begun to make one", async (s) => {
     await s.disk.makeDirectory(DIRECTORY);
     await (await s.disk.open(`${DIRECTORY}/${segmentFileName(0, 0)}.tmp`, "create")).close();

@@ -1,0 +1,15 @@
+/** Cleaning up behind a temporary file that could not be finished. */
+import { type File, FileError, type FileSystem } from "./file-system.ts";
+
+/**
+ * Closes and removes the file as far as the disk lets it. What fails here is not told: it mostly follows from the first failure, as EROFS
+ * from an EIO, and would hide it. The file is removed also if its close fails, which NFS does on a full disk, where its room is needed most.
+ */
+export async function discard(fileSystem: FileSystem, file: File, path: string): Promise<void> {
+  await file.close().catch(passFileError);
+  await fileSystem.remove(path).catch(passFileError);
+}
+
+function passFileError(error: unknown): void {
+  if (!(error instanceof FileError)) throw error;
+}
