@@ -24,7 +24,6 @@ import { OUR_ETCD } from "./real/reference.ts";
 import { http1 } from "./support/http-client.ts";
 
 const root = mkdtempSync(join(tmpdir(), "etcd-ts-damage-"));
-after(() => rmSync(root, { recursive: true, force: true }));
 
 const KEYS = 60;
 const text64 = (text: string): string => Buffer.from(text).toString("base64");
@@ -53,6 +52,12 @@ const later = plain.then(async (earlier) => {
   const dataDir = copyOf(earlier);
   await fill(dataDir, 20);
   return dataDir;
+});
+
+after(async () => {
+  // They are still being filled if only some tests were run.
+  await Promise.all([withSnapshot, stranger, later]);
+  rmSync(root, { recursive: true, force: true });
 });
 
 interface Damage {

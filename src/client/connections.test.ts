@@ -11,13 +11,13 @@ import { setTimeout as delay } from "node:timers/promises";
 import { CertificateAuthority } from "../../test/support/certificate-authority.ts";
 import { CutProxy } from "../../test/support/cut-proxy.ts";
 import { echoTransport } from "../../test/support/echo-transport.ts";
+import { FastClock } from "../../test/support/fast-clock.ts";
 import { startLocalProxy } from "../../test/support/local-proxy.ts";
+import { StoppedClock } from "../../test/support/stopped-clock.ts";
 import { until } from "../../test/support/until.ts";
 import { ETCD_ERRORS, etcdError } from "../base/etcd-error.ts";
 import { hostUrl } from "../base/go-url.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
-import type { Timer } from "../io/clock.ts";
-import { NodeClock } from "../io/node/clock.ts";
 import type { GrpcMethod, ServerCall } from "../net/transport/grpc/server-call.ts";
 import { AuthService, KVService, LeaseService, WatchService } from "../proto/generated/rpc.ts";
 import { DEFAULT_SERVER_CONFIG } from "../server/default-config.ts";
@@ -335,21 +335,12 @@ test("a call that runs out of time says why no endpoint was reached", async () =
 });
 
 test("calls without a timeout, and watches, that find nobody say so, once for each client, and go on trying", async (t) => {
-  /** A hundred times as fast. */
-  class HastyClock extends NodeClock {
-    override now(): number {
-      return super.now() * 100;
-    }
-    override setTimer(delayMs: number, callback: () => void): Timer {
-      return super.setTimer(delayMs / 100, callback);
-    }
-  }
   for (const use of [
     (client: EtcdClient) => [client.get("a"), client.put("a", "1")],
     (client: EtcdClient) => [client.watch("a").established],
   ]) {
     const warned = new Promise((resolve) => t.mock.method(process, "emitWarning", resolve));
-    const client = new EtcdClient({ endpoints: "127.0.0.1:1", dialTimeoutMs: 1e6, clock: new HastyClock() });
+    const client = new EtcdClient({ endpoints: "127.0.0.1:1", dialTimeoutMs: 1e6, clock: new FastClock(100) });
     const calls = use(client).map((call) => assert.rejects(call, { kind: "ClientClosed" }));
     assert.match(String(await warned), /^cannot connect to 127\.0\.0\.1:1: .*ECONNREFUSED.*goes on trying$/);
     await client.close();
@@ -402,17 +393,11 @@ test("an endpoint that comes back is dialled again while the dial to another one
 });
 
 test("an endpoint that fails at once ends no wait before the others have been tried", async (t) => {
-  /** The pauses between dials end when the test says so. */
-  class SlowClock extends NodeClock {
-    nowMs = 0;
-    override now(): number {
-      return this.nowMs;
-    }
-  }
   await using etcd = await startEtcd();
   const proxy = await CutProxy.start(etcd.port);
   t.after(() => proxy.close());
-  const clock = new SlowClock();
+  // The pauses between dials end when the test says so.
+  const clock = new StoppedClock();
   const good = `127.0.0.1:${proxy.port}`;
   await using client = new EtcdClient({ endpoints: good, attemptsMax: 1, clock });
   proxy.refuses = true;

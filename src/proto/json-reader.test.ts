@@ -1,6 +1,7 @@
 /** Texts of refusals are those of Go's protojson: test/real/http-surface.test.ts and test/real/parity.test.ts compare them with a real etcd's. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { cpuMs } from "../../test/support/cpu-time.ts";
 import { messageFromJson } from "../../test/support/json-message.ts";
 import { latin1Bytes, utf8 } from "../base/bytes.ts";
 import { AuthUserAddRequest, Compare, PutRequest, RangeRequest, SortOrder, TxnRequest } from "./generated/rpc.ts";
@@ -91,8 +92,8 @@ test("messageFromJson reads a value of megabytes", () => {
 
 test("a number with fifty thousand zeros in it is read at once", () => {
   const zeros = "0".repeat(50_000);
-  const startMs = performance.now();
+  const startMs = cpuMs();
   assert.equal(read(RangeRequest, `{"limit":7.${zeros}}`).limit, 7);
   assert.throws(() => read(RangeRequest, `{"limit":7.${zeros}1}`), { name: "ProtoError" });
-  assert.ok(performance.now() - startMs < 1000, "quadratic work");
+  assert.ok(cpuMs() - startMs < 1000, "quadratic work");
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { cpuMs } from "../../../test/support/cpu-time.ts";
 import fc from "../../../test/support/fast-check.ts";
 import { fuzzRounds } from "../../../test/support/fuzz-rounds.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
@@ -181,9 +182,9 @@ test("binary headers are base64, without padding or with", () => {
   assert.match(binaryHeaderFault("x-bin", "a")!, /"a" in header "x-bin": illegal base64 data at input byte 0$/);
   assert.match(binaryHeaderFault("x-bin", "ab*d")!, /at input byte 2$/);
   // Clients may send a megabyte of them before they log in.
-  const startMs = performance.now();
+  const startMs = cpuMs();
   assert.ok(binaryHeaderFault("x-bin", `${"=".repeat(50_000)}x`));
-  assert.ok(performance.now() - startMs < 1000, "quadratic work");
+  assert.ok(cpuMs() - startMs < 1000, "quadratic work");
 });
 
 test("content types of gRPC are told from others", () => {

@@ -1,6 +1,7 @@
 /** The claims of etcd's range_perm_cache_test.go, and a twin that looks at every key. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { cpuMs } from "../../../test/support/cpu-time.ts";
 import fc from "../../../test/support/fast-check.ts";
 import { compareBytes, endOfRange, latin1, utf8 } from "../../base/bytes.ts";
 import { Permission, PermissionType } from "../../proto/generated/auth.ts";
@@ -130,9 +131,9 @@ test("a user of two roles with 100,000 permissions each has its ranges at once",
       Permission.create({ key: utf8(`${1_000_000 + i}${kind}`), permType: PermissionType.READ }),
     );
   const permissions = [...role("a"), ...role("b")];
-  const startMs = performance.now();
+  const startMs = cpuMs();
   const { read } = new PermittedRanges(permissions);
   assert.ok(read.covers("1050000a") && read.covers("1050000b") && !read.covers("1050000c"));
   // To make room in the middle for each of them takes a minute.
-  assert.ok(performance.now() - startMs < 5000);
+  assert.ok(cpuMs() - startMs < 5000);
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
+import { cpuMs } from "../../../test/support/cpu-time.ts";
 import { wholeJob } from "../../../test/support/whole-job.ts";
 import { latin1Bytes } from "../../base/bytes.ts";
 import { LeaseInternalResponse } from "../../proto/generated/lease.ts";
@@ -30,10 +31,10 @@ for (const keys of [[], ["a"], KEYS])
 
 test("long keys that differ in the middle take no longer than others", () => {
   const same = "s".repeat(30_000);
-  const startMs = performance.now();
+  const startMs = cpuMs();
   const keys = encodeLeaseKeys([`${same}${"b".repeat(30_000)}`, `${same}${"a".repeat(30_000)}`]).next();
   assert.equal(keys.done, true);
-  assert.ok(performance.now() - startMs < 3000, "quadratic work");
+  assert.ok(cpuMs() - startMs < 3000, "quadratic work");
 });
 
 test("an answer of a peer without a lease inside is none", () => {

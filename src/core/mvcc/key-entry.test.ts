@@ -1,6 +1,7 @@
 /** The claims of etcd server/storage/mvcc/key_index_test.go as a table: what a key's history is and what compaction leaves of it. */
 import assert from "node:assert/strict";
 import test from "node:test";
+import { cpuMs } from "../../../test/support/cpu-time.ts";
 import { FoundRevision, KeyEntry } from "./key-entry.ts";
 
 type Pair = readonly [main: number, sub: number];
@@ -201,14 +202,14 @@ test("a key that was put and deleted a hundred thousand times is found and compa
     entry.tombstone(revision, 0);
     entry.put(revision + 1, 0, 10);
   }
-  const startMs = performance.now();
+  const startMs = cpuMs();
   const found = new FoundRevision();
   for (let revision = 2; revision < 100_000; revision++) assert.equal(entry.find(revision, found), revision % 2 === 0);
   assert.ok(entry.compact(100_000));
   for (let revision = 2; revision <= 100_000; revision++)
     assert.equal(entry.retains(revision, 0), revision === 100_000);
   // A look at every generation for each takes minutes.
-  assert.ok(performance.now() - startMs < 5000);
+  assert.ok(cpuMs() - startMs < 5000);
 });
 
 test("a key with millions of versions is found, hashed and compacted alike where its history is cut into parts", () => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
+import { cpuMs } from "../../../test/support/cpu-time.ts";
 import { normalTraceState, parseTraceparent } from "./trace-context.ts";
 
 const TRACE = "4bf92f3577b34da6a3ce929d0e0e4736";
@@ -59,8 +60,8 @@ test("normalTraceState() drops a list with a fault as a whole", () => {
 
 test("a tracestate with fifty thousand spaces is read at once", () => {
   const spaces = " ".repeat(50_000);
-  const startMs = performance.now();
+  const startMs = cpuMs();
   assert.equal(normalTraceState(`a=${spaces}x`), "");
   assert.equal(normalTraceState(`a=x${spaces}`), "a=x");
-  assert.ok(performance.now() - startMs < 1000, "quadratic work");
+  assert.ok(cpuMs() - startMs < 1000, "quadratic work");
 });

@@ -5,10 +5,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { CutProxy } from "../../../../test/support/cut-proxy.ts";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { PLAIN_CONNECTION } from "../../../../test/support/etcdctl-connection.ts";
+import { FastClock } from "../../../../test/support/fast-clock.ts";
 import { until } from "../../../../test/support/until.ts";
 import { etcdError } from "../../../base/etcd-error.ts";
 import { EtcdClient } from "../../../client/etcd-client.ts";
-import type { Timer } from "../../../io/clock.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import type { GrpcMethod } from "../../../net/transport/grpc/server-call.ts";
 import { LeaseService } from "../../../proto/generated/rpc.ts";
@@ -18,22 +18,12 @@ import { keepLease } from "./lease-keeper.ts";
 
 const SPEED = 10;
 
-class FastClock extends NodeClock {
-  override now(): number {
-    return super.now() * SPEED;
-  }
-
-  override setTimer(delayMs: number, callback: () => void): Timer {
-    return super.setTimer(delayMs / SPEED, callback);
-  }
-}
-
 test("a lease is renewed each third of its time, also when the connection breaks, and given up when no answer has come for all of it", async () => {
   const etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const { id } = await client.lease(20);
   const proxy = await CutProxy.start(etcd.port);
-  const clock = new FastClock();
+  const clock = new FastClock(SPEED);
   const endpoints = [`127.0.0.1:${proxy.port}`];
   const connection = await Connection.open({ ...PLAIN_CONNECTION, endpoints }, clock);
   const answeredAtMs: number[] = [];

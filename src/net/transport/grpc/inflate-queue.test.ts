@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
+import { cpuMs } from "../../../../test/support/cpu-time.ts";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { collectGarbage } from "../../../../test/support/garbage.ts";
 import { type RawFrame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
@@ -22,7 +23,7 @@ test("what a window holds of empty messages behind a compressed one is handed ov
       finished: false,
       receivingPaused: false,
       takeInflated: (message) => {
-        if (taken === 0) inflatedMs = performance.now();
+        if (taken === 0) inflatedMs = cpuMs();
         assert.equal(message.length, taken++ === 0 ? large.length : 0);
       },
       gather: () => undefined,
@@ -36,7 +37,7 @@ test("what a window holds of empty messages behind a compressed one is handed ov
   });
   assert.equal(taken, 200_001);
   // To shift each off the array took seconds.
-  assert.ok(performance.now() - inflatedMs < 1000);
+  assert.ok(cpuMs() - inflatedMs < 1000);
 });
 
 test("a stream whose next message is always there before the last one is inflated keeps none of those taken", async () => {
