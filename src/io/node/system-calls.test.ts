@@ -109,7 +109,7 @@ describe("a file", { skip: process.platform !== "linux" && "needs /proc" }, () =
     await file.writevDurable([BLOCK], 0);
     const close = fs.close;
     const failing: Call = (fd, done) => close(fd, () => failure("ENOSPC")(fd, done));
-    t.mock.method(fs, "close").mock.mockImplementationOnce(failing);
+    t.mock.method(fs, "close").mock.mockImplementationOnce(failing as unknown as typeof close);
     syncBuiltinESMExports();
     await assert.rejects(file.close(), { operation: "close", code: "ENOSPC" });
     const { ino, dev } = fs.statSync(file.path);
