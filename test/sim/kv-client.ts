@@ -160,7 +160,7 @@ export class KvClient {
     const node = this.#node;
     const running = node.running!;
     if (!this.#readsOnly && !running.kv.hasRoomForPut(SMALL_PUT)) {
-      // Refused with NOSPACE.
+      void running.kv.noSpaceRefusal();
       this.#node = undefined;
       this.#think();
       return;

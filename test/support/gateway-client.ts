@@ -5,13 +5,18 @@ import { type Answer, http1 } from "./http-client.ts";
 /** A text as the gateway has bytes. */
 export const text64 = (text: string): string => Buffer.from(text).toString("base64");
 
-export function post(etcd: Etcd, path: string, body: unknown, headers: Record<string, string> = {}): Promise<Answer> {
+export function post(
+  etcd: Pick<Etcd, "clientUrl">,
+  path: string,
+  body: unknown,
+  headers: Record<string, string> = {},
+): Promise<Answer> {
   return http1(etcd.clientUrl + path, { body: JSON.stringify(body), headers });
 }
 
 /** The fields of the answer, and its `status`. */
 export async function json(
-  etcd: Etcd,
+  etcd: Pick<Etcd, "clientUrl">,
   path: string,
   body: unknown,
   headers: Record<string, string> = {},

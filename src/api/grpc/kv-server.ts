@@ -22,9 +22,11 @@ export interface KvServer {
   waitRead(waiter: (error: EtcdError | undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void;
   /** Calls back at once, or in a later turn when reads have taken enough of this one. Reads of a few keys overtake lists. Large ones also wait while their connection is congested. */
   waitTurn(waiter: (error: undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void;
-  /** True while the quota leaves room for what the request costs; false also raises the alarm. */
+  /** True while the quota and the disk leave room for what the request costs. */
   hasRoomForPut(request: Uint8Array): boolean;
   hasRoomForTxn(request: TxnRequest): boolean;
+  /** The answer to a write without room, once the alarm is raised. */
+  noSpaceRefusal(): Promise<EtcdError>;
   /** May this caller read that? Throws the refusal. Identities are undefined while authentication is off. */
   checkRange(identity: AuthInfo | undefined, request: RangeRequest): void;
   checkTxn(identity: AuthInfo | undefined, request: TxnRequest): void;

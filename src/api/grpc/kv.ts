@@ -93,6 +93,10 @@ function identified(gate: CallGate, call: ServerCall, proceed: (identity: AuthIn
   });
 }
 
+function refuseForSpace(server: KvServer, call: ServerCall): void {
+  void server.noSpaceRefusal().then((refusal) => call.fail(refusal));
+}
+
 function putMethod(gate: CallGate, server: KvServer): UnaryMethod {
   return {
     kind: "unary",
@@ -104,12 +108,13 @@ function putMethod(gate: CallGate, server: KvServer): UnaryMethod {
         call.fail(malformedRequest(error));
         return;
       }
-      const refusal =
-        gate.admitUnary(call) ??
-        (server.hasRoomForPut(message) ? undefined : etcdError("NoSpace")) ??
-        (fault === undefined ? undefined : etcdError(fault));
-      if (refusal !== undefined) {
-        call.fail(refusal);
+      if (!isAdmitted(gate, call)) return;
+      if (!server.hasRoomForPut(message)) {
+        refuseForSpace(server, call);
+        return;
+      }
+      if (fault !== undefined) {
+        call.fail(etcdError(fault));
         return;
       }
       let bytes = message;
@@ -165,11 +170,11 @@ function txnMethod(gate: CallGate, server: KvServer, reads: KvReads): UnaryMetho
       const request = decoded(call, TxnRequest.decode, bytes);
       if (request === undefined) return;
       const startMs = server.now();
-      const check = (): void => {
-        if (!server.hasRoomForTxn(request)) throw etcdError("NoSpace");
-        checkTxnRequest(request, server.txnOpsMax);
-      };
-      if (!isAdmitted(gate, call, check)) return;
+      if (!server.hasRoomForTxn(request)) {
+        if (isAdmitted(gate, call)) refuseForSpace(server, call);
+        return;
+      }
+      if (!isAdmitted(gate, call, () => checkTxnRequest(request, server.txnOpsMax))) return;
       if (isTxnReadonly(request)) reads.txn(call, request, startMs);
       else proposeTxn(gate, server, call, bytes);
     },

@@ -1,4 +1,5 @@
 /** The alarm NOSPACE: raised by the member whose database is beyond its quota, after which the whole cluster refuses writes that need room. */
+import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { AlarmAction, type AlarmMember, AlarmRequest, AlarmType } from "../../proto/generated/rpc.ts";
 import type { MemberHost } from "../member-host.ts";
@@ -8,22 +9,27 @@ export function fits({ outOfSpace, state }: MemberHost, costBytes: number): bool
   return costBytes === 0 || (!outOfSpace && state.quota.hasRoom(state.backend.sizeBytes, costBytes));
 }
 
-/** As {@link fits}; beyond the quota the alarm is raised. Not for a full disk: the alarm would outlive the shortage. */
-export function fitsOrRaisesAlarm(member: MemberHost, costBytes: number): boolean {
-  if (fits(member, costBytes)) return true;
-  if (!member.outOfSpace) raiseNoSpace(member, () => undefined);
-  return false;
+/**
+ * The answer to a write that does not fit. As in etcd it comes when the alarm is raised, or could not be: who asks for the member's health next must
+ * find it. A full disk raises none, since it would outlive the shortage.
+ */
+export async function noSpaceRefusal(member: MemberHost): Promise<EtcdError> {
+  if (!member.outOfSpace && !hasRaised(member)) await new Promise<void>((resolve) => raiseNoSpace(member, resolve));
+  return etcdError("NoSpace");
+}
+
+function hasRaised({ memberId, state }: MemberHost): boolean {
+  return state.alarms.get(AlarmType.NOSPACE).some(({ memberID }) => memberID === memberId);
 }
 
 /**
  * The alarms of a type, or all, as this member shows them. While its disk is full that includes a NOSPACE of its own, which is in no log and ends with
  * the shortage.
  */
-export function toldAlarms({ memberId, outOfSpace, state }: MemberHost, type: AlarmType): readonly AlarmMember[] {
-  const raised = state.alarms.get(type);
-  const isTold =
-    type === AlarmType.CORRUPT || raised.some((a) => a.memberID === memberId && a.alarm === AlarmType.NOSPACE);
-  return !outOfSpace || isTold ? raised : [...raised, { memberID: memberId, alarm: AlarmType.NOSPACE }];
+export function toldAlarms(member: MemberHost, type: AlarmType): readonly AlarmMember[] {
+  const raised = member.state.alarms.get(type);
+  if (!member.outOfSpace || type === AlarmType.CORRUPT || hasRaised(member)) return raised;
+  return [...raised, { memberID: member.memberId, alarm: AlarmType.NOSPACE }];
 }
 
 /** Proposes the alarm for this member. Calls back when that has ended, well or not. */

@@ -21,7 +21,7 @@ import { TurnBudget } from "../../io/turn-budget.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { CompactionRequest, PutRequest, type RangeRequest, type TxnRequest } from "../../proto/generated/rpc.ts";
-import { fits, fitsOrRaisesAlarm } from "../apply/no-space-alarm.ts";
+import { fits, noSpaceRefusal } from "../apply/no-space-alarm.ts";
 import type { Member } from "../member.ts";
 import type { AskingCall } from "../raft/pending-requests.ts";
 
@@ -106,11 +106,15 @@ export class MemberKvServer implements KvServer {
   hasRoomForPut(request: Uint8Array): boolean {
     // The whole message stands for key and value at first: only near the quota is the exact sum worth decoding.
     if (fits(this.#member, KEY_VALUE_OVERHEAD_BYTES + request.length)) return true;
-    return fitsOrRaisesAlarm(this.#member, putCostBytes(PutRequest.decode(request)));
+    return fits(this.#member, putCostBytes(PutRequest.decode(request)));
   }
 
   hasRoomForTxn(request: TxnRequest): boolean {
-    return fitsOrRaisesAlarm(this.#member, txnCostBytes(request));
+    return fits(this.#member, txnCostBytes(request));
+  }
+
+  noSpaceRefusal(): Promise<EtcdError> {
+    return noSpaceRefusal(this.#member);
   }
 
   checkRange(identity: AuthInfo | undefined, request: RangeRequest): void {

@@ -20,7 +20,7 @@ import {
   type LeaseTimeToLiveRequest,
   type ResponseHeader,
 } from "../../proto/generated/rpc.ts";
-import { fitsOrRaisesAlarm } from "../apply/no-space-alarm.ts";
+import { fits, noSpaceRefusal } from "../apply/no-space-alarm.ts";
 import { committedApplied } from "../apply/when-applied.ts";
 import type { Member } from "../member.ts";
 import type { PeerRequests } from "../peer-transport.ts";
@@ -78,7 +78,7 @@ export class MemberLeaseServer implements LeaseServer {
     const { proposer, raft } = this.#member;
     let { id } = request;
     while (id === 0n) id = raft.ids.id(raft.ids.next()) & 0x7fffffffffffffffn;
-    if (!fitsOrRaisesAlarm(this.#member, LEASE_COST_BYTES)) throw etcdError("NoSpace");
+    if (!fits(this.#member, LEASE_COST_BYTES)) throw await noSpaceRefusal(this.#member);
     const { ttl } = request;
     const span = call.span?.child("lease_grant", ["id", id, "ttl", ttl]);
     try {

@@ -5,6 +5,7 @@ import { NoLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import type { WatchService } from "../../api/grpc/watch.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { etcdError } from "../../base/etcd-error.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import { Store } from "../../core/mvcc/store.ts";
@@ -48,7 +49,8 @@ test("a thousand who stand in line for a lock look at the line over many turns, 
 });
 
 test("the key of a lock is not proposed when there is no room for it", async () => {
-  const kv = { txnOpsMax: 128, hasRoomForTxn: () => false } as unknown as MemberKvServer;
+  const noSpaceRefusal = async (): Promise<Error> => etcdError("NoSpace");
+  const kv = { txnOpsMax: 128, hasRoomForTxn: () => false, noSpaceRefusal } as unknown as MemberKvServer;
   const local = new MemberLocalKv({} as Member, { kv, leases: {} as MemberLeaseServer, watches: {} as WatchService });
   const success = [RequestOp.create({ requestPut: PutRequest.create({ key: utf8("lock/1") }) })];
   await assert.rejects(local.txn(TxnRequest.create({ success }), undefined), { kind: "NoSpace" });

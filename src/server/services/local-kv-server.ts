@@ -49,7 +49,7 @@ export class MemberLocalKv implements LocalKv {
 
   async txn(request: TxnRequest, identity: AuthInfo | undefined, span?: Span, call?: ServerCall): Promise<TxnResponse> {
     checkTxnRequest(request, this.#kv.txnOpsMax);
-    if (!this.#kv.hasRoomForTxn(request)) throw etcdError("NoSpace");
+    if (!this.#kv.hasRoomForTxn(request)) throw await this.#kv.noSpaceRefusal();
     const { response } = await this.#member.proposer.request(RequestField.Txn, TxnRequest.encode(request), {
       identity,
       span,
