@@ -114,15 +114,17 @@ async function campaign(
         throw error;
       }
     }
+    let present: KeyValue | undefined;
     try {
       await waitDeletes(waiting, prefix, createRevision - 1, scope);
       // DIVERGES: etcd tells a candidate whose lease ended while it waited that it leads, beside the one that does. Its spans do not know this read.
-      const { kvs } = await scope.answered(afterwards.range(RangeRequest.create({ key })));
-      if (kvs[0]?.createRevision !== createRevision) throw notLeader();
+      present = firstKv(await scope.answered(afterwards.range(RangeRequest.create({ key }))));
     } catch (error) {
-      if (scope.isOver || isStopped(error)) place.giveUp = giveUp;
+      // DIVERGES: after an error etcd leaves the key, which then leads without anybody knowing. One that was there before may be that of the leader.
+      if (entered.succeeded || scope.isOver || isStopped(error)) place.giveUp = giveUp;
       throw error;
     }
+    if (present?.createRevision !== createRevision) throw notLeader();
     const leader = LeaderKey.create({ name, key, rev: createRevision, lease });
     return CampaignResponse.create({ header: entered.header, leader });
   });

@@ -381,6 +381,27 @@ test("a candidate who goes away resigns", async () => {
   assert.equal(w.hub.streamCount, 0);
 });
 
+test("a candidate who is told that its campaign failed does not lead later", async () => {
+  const w = new World();
+  w.write("n/10", "");
+  const failed = await w.run(`${ELECTION}Campaign`, CampaignRequest.encode({ name, lease: 0x20n }));
+  // A snapshot arrives whose history begins after the watch's.
+  for (let i = 0; i < 5; i++) w.history.write([{ key: "z", value: String(i) }]);
+  w.history.compact(w.history.revision);
+  w.hub.restore();
+  await w.settle();
+  assert.deepEqual([failed.error?.message, w.keys()], [etcdError("Compacted").message, "n/10"]);
+});
+
+test("a leader whose second campaign fails stays the leader", async () => {
+  const w = new World();
+  const request = CampaignRequest.encode({ name, lease: 0x10n });
+  await w.run(`${ELECTION}Campaign`, request);
+  w.range = () => Promise.reject(etcdError("Timeout"));
+  const failed = await w.run(`${ELECTION}Campaign`, request);
+  assert.deepEqual([failed.error?.message, w.keys()], [etcdError("Timeout").message, "n/10"]);
+});
+
 for (const [path, reads] of [
   [LOCK, 1],
   [LOCK, 2],
