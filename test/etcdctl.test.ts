@@ -329,6 +329,22 @@ test("make-mirror reads no further than its destination writes: a day of changes
   assert.ok(bytes < 30_000_000, `${bytes} bytes of 56 million`);
 });
 
+test("make-mirror from a revision keeps the prefix, as it does from the beginning", { skip }, async (t) => {
+  const destination = await startEtcd();
+  const from = new EtcdClient({ endpoints: etcd.clientUrl });
+  const to = new EtcdClient({ endpoints: destination.clientUrl });
+  const { header } = await from.put("app/key", "new");
+  const program = [join(repository, "dist/cli/etcdctl.js"), `--endpoints=127.0.0.1:${etcd.port}`];
+  const flags = [`--rev=${header.revision}`, "--prefix=app/"];
+  const mirror = spawn(process.execPath, [...program, "make-mirror", ...flags, destination.clientUrl]);
+  t.after(async () => {
+    mirror.kill();
+    await Promise.all([from.close(), to.close(), destination.close()]);
+  });
+  const { value } = await to.watch({ prefix: "" }, { startRevision: 1 }).next();
+  assert.equal(value?.kv.key, "app/key");
+});
+
 /** A port whose first connection breaks as soon as it carries a call; later ones lead to etcd. */
 async function portThatBreaksOnce(): Promise<Server> {
   const http2 = createHttp2Server();

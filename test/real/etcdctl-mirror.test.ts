@@ -70,12 +70,14 @@ interface Mirrored {
 
 const FIVE_PUTS = `\n${[1, 2, 3, 4, 5].map((i) => `put p/t${i} v`).join("\n")}\n\n\n`;
 
+type Flags = (revision: number, tool: Tool) => string[];
+
 /** Mirrors what is there and a transaction, a put and a delete that follow; then interrupts. */
-async function mirror(tool: Tool, flags: (revision: number) => string[], waitFor: string): Promise<Mirrored> {
+async function mirror(tool: Tool, flags: Flags, waitFor: string): Promise<Mirrored> {
   await emptyBoth(tool);
   await put(tool, "p/a", "1");
   const revision = await put(tool, "x", "2");
-  const running = tool.start([at(from), "make-mirror", ...flags(revision), to.endpoint]);
+  const running = tool.start([at(from), "make-mirror", ...flags(revision, tool), to.endpoint]);
   if (waitFor !== "") await arrives(tool, waitFor);
   await tool.run([at(from), "txn"], { stdin: FIVE_PUTS });
   await tool.run([at(from), "del", "p/a"]);
@@ -88,14 +90,19 @@ async function mirror(tool: Tool, flags: (revision: number) => string[], waitFor
   return { stored: kvs.map(({ text, modRevision }) => `${text} +${modRevision - first}`), ended };
 }
 
-const CASES: readonly [title: string, flags: (revision: number) => string[], waitFor: string][] = [
+const CASES: readonly [title: string, flags: Flags, waitFor: string][] = [
   ["everything", () => [], "x=2"],
   ["a prefix", () => ["--prefix=p/"], "a=1"],
   ["a prefix to another", () => ["--prefix=p/", "--dest-prefix=q/"], "a=1"],
   ["a prefix to the root", () => ["--prefix=p/", "--no-dest-prefix"], "a=1"],
   ["everything under a prefix", () => ["--dest-prefix=q/"], "x=2"],
   ["from a revision", (revision) => [`--rev=${revision}`], "x=2"],
-  ["a prefix from a revision", (revision) => [`--rev=${revision}`, "--prefix=p/"], ""],
+  [
+    "a prefix from a revision, which the original keeps only if it is told to",
+    (revision, { maker }) => [`--rev=${revision}`, "--prefix=p/", ...(maker === "ours" ? [] : ["--dest-prefix=p/"])],
+    "",
+  ],
+  ["a prefix from a revision to the root", (revision) => [`--rev=${revision}`, "--prefix=p/", "--no-dest-prefix"], ""],
   ["from revision 1, which is everything", () => ["--rev=1"], "x=2"],
   ["from a negative revision", () => ["--rev=-5"], "x=2"],
   ["two operations a transaction", () => ["--max-txn-ops=2"], "x=2"],

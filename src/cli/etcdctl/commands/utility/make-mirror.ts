@@ -46,10 +46,11 @@ export async function runMakeMirror(invocation: Invocation): Promise<void> {
   const noDestPrefix = flags.bool("no-dest-prefix");
   if (noDestPrefix && flags.text("dest-prefix") !== "")
     throw badArgs("`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one");
+  const prefix = flags.text("prefix");
   const mirror = new Mirror(from, to, {
-    prefix: flags.text("prefix"),
-    destPrefix: flags.text("dest-prefix"),
-    noDestPrefix,
+    prefix,
+    // DIVERGES: with --rev, etcdctl strips the prefix unasked: a mirror that is resumed overwrites and deletes other keys.
+    destPrefix: noDestPrefix ? "" : flags.text("dest-prefix") || prefix,
     startRevision: Math.max(0, flags.number("rev") - 1),
     txnOpsMax: flags.number("max-txn-ops"),
   });
@@ -68,8 +69,8 @@ export async function runMakeMirror(invocation: Invocation): Promise<void> {
 
 interface MirrorOptions {
   readonly prefix: string;
+  /** Takes the place of `prefix`. */
   readonly destPrefix: string;
-  readonly noDestPrefix: boolean;
   /** 0: begin with a copy of everything. */
   readonly startRevision: number;
   readonly txnOpsMax: number;
@@ -79,7 +80,6 @@ class Mirror {
   readonly #from: Connection;
   readonly #to: Connection;
   readonly #options: MirrorOptions;
-  #destPrefix: string;
   /** Keys mirrored so far. */
   total: number;
 
@@ -87,7 +87,6 @@ class Mirror {
     this.#from = from;
     this.#to = to;
     this.#options = options;
-    this.#destPrefix = options.destPrefix;
     this.total = 0;
   }
 
@@ -100,8 +99,7 @@ class Mirror {
 
   /** Copies a consistent state page by page; gives its revision. */
   async #copyAll(): Promise<number> {
-    const { prefix, noDestPrefix } = this.#options;
-    if (!noDestPrefix && this.#destPrefix === "") this.#destPrefix = prefix;
+    const { prefix } = this.#options;
     const { header } = await this.#from.call(
       KVService.range,
       { key: rawBytes(prefix === "" ? ANY_KEY : prefix) },
@@ -178,7 +176,7 @@ class Mirror {
   }
 
   #destKey(key: Uint8Array): Uint8Array {
-    const { prefix } = this.#options;
-    return concatBytes([rawBytes(this.#destPrefix), key.subarray(rawBytes(prefix).length)]);
+    const { prefix, destPrefix } = this.#options;
+    return concatBytes([rawBytes(destPrefix), key.subarray(rawBytes(prefix).length)]);
   }
 }
