@@ -345,6 +345,17 @@ test("make-mirror from a revision keeps the prefix, as it does from the beginnin
   assert.equal(value?.kv.key, "app/key");
 });
 
+test("make-mirror tells why its source refuses the watch", { skip }, async (t) => {
+  const source = await startEtcd();
+  t.after(() => source.close());
+  for (const command of ["user add root:pw", "auth enable"]) await etcdctl(command.split(" "), {}, source.port);
+  const { stderr, code } = await etcdctl(["make-mirror", "--rev=2", etcd.clientUrl], {}, source.port);
+  assert.deepEqual(
+    [stderr, code],
+    ["Error: rpc error: code = InvalidArgument desc = etcdserver: user name is empty\n", 1],
+  );
+});
+
 /** A port whose first connection breaks as soon as it carries a call; later ones lead to etcd. */
 async function portThatBreaksOnce(): Promise<Server> {
   const http2 = createHttp2Server();

@@ -55,8 +55,9 @@ export async function runMakeMirror(invocation: Invocation): Promise<void> {
     txnOpsMax: flags.number("max-txn-ops"),
   });
   const report = clock.setRepeating(REPORT_MS, () => writeOut(`${mirror.total}\n`));
+  let reason: string | undefined;
   try {
-    await mirror.run();
+    reason = await mirror.run();
   } catch (error) {
     throw failed(error);
   } finally {
@@ -64,7 +65,8 @@ export async function runMakeMirror(invocation: Invocation): Promise<void> {
     from.close();
     to.close();
   }
-  throw new CommandExit(ExitCode.Error, "<nil>");
+  // DIVERGES: etcdctl says "<nil>" whatever the reason.
+  throw new CommandExit(ExitCode.Error, reason ?? "<nil>");
 }
 
 interface MirrorOptions {
@@ -90,11 +92,11 @@ class Mirror {
     this.total = 0;
   }
 
-  /** Ends only by an error or with the watch. */
-  async run(): Promise<void> {
+  /** Ends only by an error or with the watch, whose reason it gives. */
+  async run(): Promise<string | undefined> {
     let revision = this.#options.startRevision;
     if (revision === 0) revision = await this.#copyAll();
-    await this.#follow(revision + 1);
+    return await this.#follow(revision + 1);
   }
 
   /** Copies a consistent state page by page; gives its revision. */
@@ -120,9 +122,9 @@ class Mirror {
     }
   }
 
-  async #follow(startRevision: number): Promise<void> {
+  async #follow(startRevision: number): Promise<string | undefined> {
     const stream = new WatchStream(this.#from);
-    const { promise, resolve, reject } = settlement<void>();
+    const { promise, resolve, reject } = settlement<string | undefined>();
     let applied: Promise<void> = Promise.resolve();
     let waiting = 0;
     const apply = async (result: WatchResult): Promise<void> => {
@@ -138,11 +140,11 @@ class Mirror {
           applied = applied.then(() => apply(result));
           applied.catch(reject);
         },
-        onEnd: () => void applied.then(resolve, reject),
+        onEnd: (reason) => void applied.then(() => resolve(reason), reject),
       },
     );
     try {
-      await promise;
+      return await promise;
     } finally {
       stream.close();
     }
