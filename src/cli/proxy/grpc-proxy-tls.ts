@@ -14,6 +14,7 @@ import type { TlsConfig } from "../../server/config.ts";
 import { NO_TLS } from "../../server/default-config.ts";
 import { chooseCiphers } from "../../server/tls/cipher-suites.ts";
 import { readTlsFile } from "../../server/tls/followed-files.ts";
+import { plainPem } from "../../server/tls/pem-blocks.ts";
 import { selfSignedCertificate } from "../../server/tls/self-signed.ts";
 import { dialTls, listenerTls } from "../../server/tls/server-tls.ts";
 import { type TlsOutside, type TlsSettings, TlsSettingsError, tlsText } from "../../server/tls/tls-settings.ts";
@@ -118,7 +119,7 @@ function clusterSettings(files: TlsConfig, skipsVerification: boolean): TlsSetti
 
 /** The cluster would take the name for a user, and every client of the proxy for that one. */
 function requireNoCommonName(certFile: string): void {
-  const name = commonName(new X509Certificate(readFileSync(certFile)).raw);
+  const name = commonName(new X509Certificate(plainPem(readFileSync(certFile, "latin1"))).raw);
   if (name !== "") throw new TlsSettingsError(`cert has non empty Common Name (${name}): ${certFile}`);
 }
 

@@ -1,25 +1,50 @@
 /** PEM files as Go reads them, and what one that should hold a certificate or a key lacks, in Go's words (crypto/tls X509KeyPair), which say more than OpenSSL's. */
 
-import { X509Certificate } from "node:crypto";
+import { DerTag, readDer } from "../../codec/der.ts";
 
-const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[\s\S]*?-----END \1-----/g;
+/**
+ * For Go a block begins a line, so a `#` before it takes it out of use. Beyond Go, what only slipped before it does no harm: spaces, a byte
+ * order mark (read as Latin-1 or UTF-8), the end line of a file without a last newline.
+ */
+const BLOCK =
+  /-----BEGIN(?<=(?:^|-----)(?:\xef\xbb\xbf)?\s*-----BEGIN) ([A-Z0-9 ]+)-----([^-]*(?:-(?!----)[^-]*)*)-----END \1-----/gm;
 
 /** A line of `Name: value`, which old programs write above the data. */
 const FIELD = /^[^:\n]+:.*$/gm;
 const BASE64 = /^[A-Za-z0-9+/]+=*$/;
 
-/** A PEM text such that OpenSSL finds what Go finds: it stops at empty lines and at fields, which Go passes over. Keys that a passphrase encrypts need their fields. */
+/**
+ * A PEM text such that OpenSSL finds what Go finds: its whole blocks and nothing else. OpenSSL stops at empty lines, fields and broken blocks,
+ * which Go passes over. Keys that a passphrase encrypts need their fields.
+ */
 export function plainPem(pem: string): string {
-  return pem.replace(BLOCK, (block, type: string) => {
-    const body = block.slice(`-----BEGIN ${type}-----`.length, -`-----END ${type}-----`.length);
-    const data = body.replace(FIELD, "").replace(/\s+/g, "");
-    if (body.includes("ENCRYPTED") || !BASE64.test(data)) return block;
-    return `-----BEGIN ${type}-----\n${data.replace(/.{64}(?!$)/g, "$&\n")}\n-----END ${type}-----`;
+  const blocks = Array.from(pem.matchAll(BLOCK), ([block, label, body]) => {
+    if (body!.includes(",ENCRYPTED")) return `${block}\n`;
+    const data = body!.replace(FIELD, "").replace(/\s+/g, "");
+    if (!BASE64.test(data) || data.length % 4 !== 0) return "";
+    const bytes = Buffer.from(data, "base64");
+    return pemText(trueLabel(label!, bytes), bytes);
   });
+  return blocks.join("");
 }
 
-export function hasPemBlock(text: string): boolean {
-  return text.search(BLOCK) >= 0;
+/** By the tag of the second field: an algorithm (PKCS #8), the key itself (SEC 1), the modulus (PKCS #1). */
+const PRIVATE_KEY_LABELS: ReadonlyMap<number | undefined, string> = new Map([
+  [DerTag.Sequence, "PRIVATE KEY"],
+  [DerTag.OctetString, "EC PRIVATE KEY"],
+  [DerTag.Integer, "RSA PRIVATE KEY"],
+]);
+
+/** Go tries every format on a key, so programs that label theirs wrongly go unnoticed. OpenSSL believes the label. */
+function trueLabel(label: string, bytes: Uint8Array): string {
+  const [whole, more] = readDer(bytes) ?? [];
+  // Behind a trusted certificate may stand what it is not trusted for. Go refuses that.
+  if (whole === undefined || more !== undefined) return label;
+  if (label === "TRUSTED CERTIFICATE" || label === "X509 CERTIFICATE") return "CERTIFICATE";
+  const [first, second] = readDer(whole.contents) ?? [];
+  const beginsWithNumber = first?.tag === DerTag.Integer;
+  if (label.endsWith("PUBLIC KEY")) return beginsWithNumber ? "RSA PUBLIC KEY" : "PUBLIC KEY";
+  return isKey(label) && beginsWithNumber ? (PRIVATE_KEY_LABELS.get(second?.tag) ?? label) : label;
 }
 
 const isKey = (type: string): boolean => type.endsWith("PRIVATE KEY");
@@ -37,17 +62,9 @@ export function missingBlock(pem: string, wanted: "certificate" | "key"): string
   return `tls: failed to find a ${wanted} in ${wanted} input after skipping PEM blocks of the following types: [${types.join(" ")}]`;
 }
 
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----(?:(?!-----)[\s\S])*-----END CERTIFICATE-----/g;
-
-/** The certificates of a PEM file. Blocks that were cut off or are no base64 are passed over, as by Go; what is no certificate inside stays. */
+/** The certificates of a text that {@link plainPem} made. What is no certificate inside stays. */
 export function pemCertificates(pem: string): string[] {
-  return (pem.match(CERTIFICATE) ?? []).filter((block) => {
-    try {
-      return new X509Certificate(block).raw.length > 0;
-    } catch (error) {
-      return !(error as NodeJS.ErrnoException).code?.startsWith("ERR_OSSL_PEM_");
-    }
-  });
+  return Array.from(pem.matchAll(BLOCK)).flatMap(([block, label]) => (label === "CERTIFICATE" ? [block] : []));
 }
 
 /** The blocks of that label, decoded. One that is cut off or no base64 is empty. */

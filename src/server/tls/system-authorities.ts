@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { rootCertificates } from "node:tls";
+import { plainPem } from "./pem-blocks.ts";
 
 /** The first that is there counts. */
 const BUNDLES = [
@@ -24,7 +25,7 @@ export function systemAuthorities(environment: NodeJS.ProcessEnv = process.env):
   // Most of them are in the bundle too, and parsing takes longer than looking.
   const found = new Set([bundle, ...others.filter((text) => !bundle.includes(text))]);
   const texts = [...found].filter((text) => text.includes("-----BEGIN CERTIFICATE-----"));
-  return texts.length > 0 ? texts : [...rootCertificates];
+  return texts.length > 0 ? texts.map(plainPem) : [...rootCertificates];
 }
 
 function pathsIn(folder: string): string[] {

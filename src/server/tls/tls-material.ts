@@ -117,8 +117,7 @@ function keyPair(certFile: string, keyFile: string, { clock, logger }: TlsOutsid
   const key = readPem(keyFile);
   requireBlock(certFile, pem, "certificate");
   requireBlock(keyFile, key, "key");
-  // With none that can be read OpenSSL says why.
-  const cert = pemCertificates(pem).join("\n") || pem;
+  const cert = pemCertificates(pem).join("\n");
   const certificate = parsed(certFile, () => new X509Certificate(cert));
   if (ENCRYPTED_KEY.test(key))
     throw new TlsFileError(`the private key ${keyFile} is encrypted; only keys without a passphrase can be used`);
