@@ -100,3 +100,19 @@ test("draftFromFile() takes for a text what is too large for a number", () => {
     assert.deepEqual(read.kind === "ok" ? read.draft.initialClusterToken : read, token);
   }
 });
+
+test("draftFromFile() adds no line break to a block of text that ends the file without one", () => {
+  const dataDirs = {
+    "data-dir: >\n  /var/lib/etcd": "/var/lib/etcd",
+    "data-dir: |\r\n  a\r\n  b ": "a\nb ",
+    "data-dir: |-\n  a": "a",
+    "data-dir: >\n  a\n": "a\n",
+    "data-dir: >\n  a\n  ": "a\n",
+    "data-dir: >\n  a\n# the end": "a\n",
+    "data-dir: >\n  a\nname: b": "a\n",
+  };
+  for (const [source, dataDir] of Object.entries(dataDirs)) {
+    const read = draftFromFile(source);
+    assert.equal(read.kind === "ok" && read.draft.dataDir, dataDir, source);
+  }
+});

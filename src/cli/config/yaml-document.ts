@@ -52,7 +52,7 @@ export function readYaml(text: string): YamlResult {
     return refused(`line ${line}: control characters are not allowed`);
   }
   // Loaded here, because it costs every other start 50 ms of CPU.
-  const { parseDocument } = createRequire(import.meta.url)("yaml") as typeof import("yaml");
+  const { parseDocument, visit } = createRequire(import.meta.url)("yaml") as typeof import("yaml");
   const document = parseDocument(source, {
     // As Go's library: `yes` and `no` are booleans. But dates and `12:30` are texts there.
     version: "1.1",
@@ -68,6 +68,14 @@ export function readYaml(text: string): YamlResult {
   // Of several documents the first one counts, as in etcd.
   const error = document.errors.find(({ code }) => code !== "MULTIPLE_DOCS");
   if (error !== undefined) return refused(yamlReason(error, source));
+  // Our library ends a block of text (`>`, `|`) with a line break even where the file has none: that would be another directory or token.
+  if (source.slice(source.lastIndexOf("\n") + 1).trim() !== "")
+    visit(document, {
+      Scalar(_key, node) {
+        if (node.type?.startsWith("BLOCK_") && node.range?.[1] === source.length && typeof node.value === "string")
+          node.value = node.value.replace(/\n$/, "");
+      },
+    });
   try {
     return { ok: true, root: document.toJS({ mapAsMap: false }) };
   } catch (error) {
