@@ -81,7 +81,15 @@ function refusal(draft: ConfigDraft, warnings: Warning[]): string | undefined {
     const what = draft.tracing.samplingRatePerMillion < 0 ? "must be positive" : "must be less than 1000000";
     return `distributed tracing configurition is not valid: (tracing sampling rate ${what})`;
   }
-  return featureRefusal(draft, warnings) ?? tlsRefusal(draft);
+  return featureRefusal(draft, warnings) ?? tlsRefusal(draft) ?? directoryRefusal(draft);
+}
+
+/** Node puts U+FFFD for bytes of arguments and variables that are not UTF-8. The member would start empty, beside the directory that was meant. */
+function directoryRefusal({ dataDir, walDir }: ConfigDraft): string | undefined {
+  for (const [flag, path] of Object.entries({ "data-dir": dataDir, "wal-dir": walDir }))
+    if (path.includes("\ufffd"))
+      return `--${flag} ${goQuote(path)} is not UTF-8: rename the directory, or name a symbolic link to it`;
+  return undefined;
 }
 
 function featureRefusal(draft: ConfigDraft, warnings: Warning[]): string | undefined {
