@@ -30,6 +30,14 @@ describe("FlagSet.parse()", () => {
     assert.deepEqual(flags.list("list"), ["a", "b", "c,d", "e"]);
   });
 
+  it("takes the first line of a list that is not empty, without its line end", () => {
+    for (const text of ["a,b\nc", "a,b\r\nc\r\n", "\n\r\na,b", '"a","b"\r']) {
+      const flags = flagSet();
+      flags.parse([`--list=${text}`]);
+      assert.deepEqual(flags.list("list"), ["a", "b"]);
+    }
+  });
+
   it("refuses in pflag's words", () => {
     const refusals: [string[], string][] = [
       [["--nope"], "unknown flag: --nope"],

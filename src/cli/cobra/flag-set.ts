@@ -264,8 +264,9 @@ function sliceDefault(text: string): readonly string[] {
 
 type CommaList = { readonly ok: true; readonly values: string[] } | { readonly ok: false; readonly reason: string };
 
-/** One line of comma-separated values with optional double quotes, as encoding/csv reads it. */
-function parseCommaList(text: string): CommaList {
+/** The first line that is not empty: comma-separated values with optional double quotes, as encoding/csv reads them. */
+function parseCommaList(lines: string): CommaList {
+  const text = lines.split(/\r?\n|\r$/).find((line) => line !== "") ?? "";
   const values: string[] = [];
   if (text === "") return { ok: true, values };
   let at = 0;
