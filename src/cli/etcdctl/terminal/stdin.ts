@@ -97,6 +97,9 @@ async function readTerminalLine(): Promise<string> {
   return rawText(Buffer.concat(pieces)).split("\n", 1)[0]!;
 }
 
+/** Go's spaces. `trim()` and `\s` would take a byte order mark too, which is part of a password that the original read from the same file. */
+const OUTER_SPACE = /^\p{White_Space}+|\p{White_Space}+$/gu;
+
 const ENDING_SIGNALS = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"] as const;
 
 /** Turns the terminal's echo off, shows the prompt and reads one line. A signal meanwhile ends the program, with the echo on again. */
@@ -116,7 +119,7 @@ export async function askPassword(prompt: string): Promise<string> {
   setTerminal("-echo");
   writeOut(prompt);
   try {
-    return (isTerminal ? await readTerminalLine() : readPlainLine()).trim();
+    return (isTerminal ? await readTerminalLine() : readPlainLine()).replace(OUTER_SPACE, "");
   } finally {
     for (const signal of ENDING_SIGNALS) process.removeListener(signal, onSignal);
     setTerminal("echo");
@@ -126,5 +129,5 @@ export async function askPassword(prompt: string): Promise<string> {
 
 /** The first word of stdin, as fmt.Scanf("%s") reads it. */
 export function readWord(): string {
-  return /^\s*(\S*)/.exec(readPlainLine())![1]!;
+  return /\P{White_Space}+/u.exec(readPlainLine())?.[0] ?? "";
 }

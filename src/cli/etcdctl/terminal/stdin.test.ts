@@ -1,0 +1,13 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { test } from "node:test";
+
+test("a password keeps the byte order mark of its file and loses what Go takes for spaces, so that both programs log in with it", () => {
+  const script = `import { askPassword, readWord } from ${JSON.stringify(new URL("stdin.ts", import.meta.url))};
+    const passwords = [readWord(), readWord(), await askPassword(""), await askPassword("")];
+    process.stdout.write(JSON.stringify(passwords));`;
+  const input = "\ufeffsecret\r\n \tsecret\u0085more\n\ufeffsecret\r\n two words\u0085\n";
+  const args = ["--import", "tsx", "--input-type=module", "--eval", script];
+  const output = execFileSync(process.execPath, args, { input, encoding: "utf8", stdio: "pipe" });
+  assert.deepEqual(JSON.parse(output), ["\ufeffsecret", "secret", "\ufeffsecret", "two words"]);
+});
