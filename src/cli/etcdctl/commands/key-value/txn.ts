@@ -78,7 +78,7 @@ function lineCommand(spec: CommandSpec): CommandSpec {
 /** `put`, `get` or `del` with their flags, as on the command line. */
 async function parseOperation(line: string): Promise<Init<RequestOp>> {
   const words = splitArguments(line);
-  if (words === undefined) throw invalid("bad syntax for %q");
+  if (words === undefined) throw invalid("invalid syntax");
   if (words.length < 2) throw invalid(`invalid txn compare request: ${line}`);
   const program: ProgramSpec = {
     use: "",
