@@ -6,8 +6,8 @@
  */
 
 import * as fs from "node:fs";
-import { allEnded } from "../../base/all-ended.ts";
 import { assert } from "../../base/assert.ts";
+import { allEnded } from "../all-ended.ts";
 import { type File, FileError, type LockOptions } from "../file-system.ts";
 import type { Logger } from "../logger.ts";
 import type { AlignedMemory } from "./aligned-memory.ts";

@@ -1,11 +1,12 @@
 /** What a log begins with when a server starts: a new first segment, or the segments that are there, read, locked and made durable. */
-import { allEnded } from "../../base/all-ended.ts";
+
 import { assert } from "../../base/assert.ts";
 import { parentOf } from "../../base/parent-path.ts";
 import { parseSegmentFileName, segmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { encodeSnapshot } from "../../codec/wal/record-data.ts";
 import { RecordEncoder } from "../../codec/wal/record-encoder.ts";
+import { allEnded } from "../../io/all-ended.ts";
 import { discard } from "../../io/discard.ts";
 import { FileError, isOutOfSpace } from "../../io/file-system.ts";
 import type { HardState } from "../../proto/generated/raft.ts";
