@@ -16,7 +16,7 @@ import { answerVersion } from "../net/peer/member-handler.ts";
 import type { PeerMetrics } from "../net/peer/peer-metrics.ts";
 import type { HttpHandler } from "../net/transport/http/http-exchange.ts";
 import type { UpgradeHandler } from "../net/transport/http/upgrade.ts";
-import type { OriginHeaders } from "../net/transport/server/server-connection.ts";
+import type { OriginHeaders } from "../net/transport/server/connection-context.ts";
 import type { TransportMetrics } from "../net/transport/server/transport-metrics.ts";
 import type { ClientMemory } from "../net/transport/socket/client-memory.ts";
 import { memberMetricFamilies } from "./monitoring/member-families.ts";

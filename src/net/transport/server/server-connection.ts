@@ -3,29 +3,25 @@
 import { equalBytes } from "../../../base/bytes.ts";
 import { EtcdError } from "../../../base/etcd-error.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
-import type { Interned } from "../../../base/interned.ts";
 import type { SpareMemory } from "../../../base/spare-memory.ts";
 import { CONNECTION_PREFACE, Http2ErrorCode, pingFrame } from "../../../codec/http2/frame.ts";
 import { HpackResult } from "../../../codec/http2/hpack-decoder.ts";
 import { PreparedBlock } from "../../../codec/http2/hpack-encoder.ts";
 import type { Logger } from "../../../io/logger.ts";
-import type { TurnBudget } from "../../../io/turn-budget.ts";
 import type { Tracer } from "../../tracing/tracer.ts";
 import type { Deadlines } from "../grpc/deadlines.ts";
 import type { Inflater } from "../grpc/inflater.ts";
-import type { GrpcRouter } from "../grpc/server-call.ts";
-import type { HttpHandler } from "../http/http-exchange.ts";
 import { FloodBudget } from "../http2/flood-budget.ts";
-import { HeadCache, type KeptHead } from "../http2/head-cache.ts";
-import type { HeldPings } from "../http2/held-pings.ts";
+import { HeadCache } from "../http2/head-cache.ts";
 import { Http2Connection } from "../http2/http2-connection.ts";
 import { PING_TOKENS_MAX } from "../http2/http2-receiver.ts";
 import type { Http2ConnectionOptions } from "../http2/http2-sender.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
-import { type KeepaliveOptions, type KeepaliveTarget, Pinger } from "../http2/keepalive.ts";
+import { type KeepaliveTarget, Pinger } from "../http2/keepalive.ts";
 import { RoundTrips } from "../http2/round-trips.ts";
-import type { ClientMemory, MemoryAccount } from "../socket/client-memory.ts";
+import type { MemoryAccount } from "../socket/client-memory.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
+import type { ServerConnectionContext } from "./connection-context.ts";
 import { Drain, type DrainedConnection } from "./drain.ts";
 import { GrpcServerCall } from "./grpc-server-call.ts";
 import type { GrpcServerReply } from "./grpc-server-reply.ts";
@@ -35,37 +31,6 @@ import { PingReplies } from "./ping-replies.ts";
 import { limitsStreams } from "./preface.ts";
 import { areValidTrailers, type RequestHead } from "./request-head.ts";
 import type { TransportMetrics } from "./transport-metrics.ts";
-
-/** What a page of this origin is told about who may read the answer. */
-export type OriginHeaders = (origin: string) => Readonly<Record<string, string>>;
-
-/** What all connections of a transport share. */
-export interface ServerConnectionContext {
-  readonly router: GrpcRouter | undefined;
-  readonly http: HttpHandler | undefined;
-  readonly originHeaders: OriginHeaders | undefined;
-  readonly logger: Logger;
-  readonly metrics: TransportMetrics;
-  readonly tracer: Tracer | undefined;
-  readonly deadlines: Deadlines;
-  readonly heldPings: HeldPings;
-  readonly heads: Interned<KeptHead<RequestHead>>;
-  readonly makeHead: (fields: readonly string[]) => RequestHead;
-  /** Of the recurring header lists of replies. */
-  readonly replyBlocks: Interned<Uint8Array>;
-  /** For the parts of big replies. */
-  readonly replyMemory: SpareMemory;
-  readonly clientMemory: ClientMemory;
-  /** For calls that have waited until their client took other replies. */
-  readonly replyTurns: TurnBudget;
-  readonly inflater: Inflater;
-  readonly keepalive: KeepaliveOptions;
-  readonly allowsTlsPings: boolean;
-  /** What the server sends first on every connection. */
-  readonly preface: Uint8Array;
-  /** Names of services that have methods in the router. */
-  readonly services: ReadonlySet<string>;
-}
 
 const KEEPALIVE_PING: Uint8Array = new Uint8Array(8);
 const ROUND_TRIP_PING: Uint8Array = Uint8Array.of(2, 7, 1, 8, 2, 8, 1, 8);

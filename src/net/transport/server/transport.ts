@@ -29,10 +29,11 @@ import { socketInfo } from "../socket/socket-info.ts";
 import { InputBuffer } from "../socket/socket-input.ts";
 import { OutputBufferPool } from "../socket/socket-output.ts";
 import type { ListenerTls } from "../socket/tls-context.ts";
+import type { OriginHeaders, ServerConnectionContext } from "./connection-context.ts";
 import { type BoundAddress, IncomingSockets, type ListenAddress, type ListenOptions } from "./incoming-sockets.ts";
 import { serverPreface } from "./preface.ts";
 import { RequestHead } from "./request-head.ts";
-import { type OriginHeaders, ServerConnection, type ServerConnectionContext } from "./server-connection.ts";
+import { ServerConnection } from "./server-connection.ts";
 import { TransportMetrics } from "./transport-metrics.ts";
 
 const NO_ROUTES: GrpcRouter = new Map();
