@@ -9,7 +9,7 @@ import { LocalCluster } from "../../test/support/local-cluster.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import type { CallListener } from "../net/transport/client/grpc-client-call.ts";
-import { LeaseKeepAliveResponse } from "../proto/generated/rpc.ts";
+import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../proto/generated/rpc.ts";
 import { type Etcd, startEtcd } from "../server/index.ts";
 import type { Caller } from "./caller.ts";
 import { EtcdClient } from "./etcd-client.ts";
@@ -158,7 +158,7 @@ test("renewals move to another endpoint when theirs falls silent, long before a 
     client.setEndpoints([silent, etcd.clientUrl]);
     proxy.freeze();
     const moved = renewal();
-    while (lease.askedAtMs.length === 0) await delay(10);
+    while (lease.askedAtMs === undefined) await delay(10);
     clock.aheadMs += 10_000;
     await moved;
     await renewal();
@@ -191,9 +191,10 @@ test("a lease that its user may not renew does not keep the others from being re
 function playedMember() {
   const clock = new HandClock();
   let listener: CallListener | undefined;
+  const unanswered: Uint8Array[] = [];
   const open = (_path: string, given: CallListener): unknown => {
     listener = given;
-    return { send: () => true, cancel: () => undefined };
+    return { send: (request: Uint8Array) => unanswered.push(request), cancel: () => undefined };
   };
   const pool = {
     whenReady: (onChannel: (channel: unknown) => void) => onChannel({ open }),
@@ -205,12 +206,14 @@ function playedMember() {
   };
   const keeper = new LeaseKeeper({ clock, pool, unary, register: () => undefined } as unknown as Caller);
   return {
+    keeper,
+    unanswered,
     grant: () => keeper.grant(30, 1n, {}),
     async goTo(ms: number): Promise<void> {
       clock.advance(ms - clock.now());
       await new Promise(setImmediate);
     },
-    answer: (ttl: number) => listener!.onMessage(LeaseKeepAliveResponse.encode({ id: 1n, ttl })),
+    answer: (ttl: number, id = 1n) => listener!.onMessage(LeaseKeepAliveResponse.encode({ id, ttl })),
     breakOff: () => listener!.onEnd({ code: GrpcCode.Unavailable, message: "", trailers: [], unprocessed: false }),
   };
 }
@@ -247,4 +250,17 @@ test("a lease that is granted with the number of an earlier one ends that, and i
   await goTo(40_000);
   answer(30);
   assert.equal(lease.isCertain, true);
+});
+
+test("a member that renews one lease after the other catches up after it stood still", async () => {
+  const { keeper, unanswered, goTo, answer } = playedMember();
+  // They need 3 renewals a second, and the member makes 10.
+  const leases = Array.from({ length: 30 }, (_, i) => keeper.keep(BigInt(i + 1), 30, 0));
+  for (let ms = 0; ms <= 120_000; ms += 100) {
+    await goTo(ms);
+    const request = ms < 25_000 ? undefined : unanswered.shift();
+    if (request !== undefined) answer(30, LeaseKeepAliveRequest.decode(request).id);
+  }
+  assert.equal(leases.filter(({ isCertain }) => isCertain).length, leases.length);
+  assert.ok(unanswered.length <= leases.length, `${unanswered.length} requests wait`);
 });

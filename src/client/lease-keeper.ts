@@ -1,7 +1,9 @@
 /**
- * Keeps the leases of a client alive, all on one stream: each is renewed when a third of its time has passed (as clientv3), again after half
- * a second while no answer comes. Only the server's word ends a lease: after a restart of the server it has its full time again, whatever our
- * clock says.
+ * Keeps the leases of a client alive, all on one stream: each is renewed when a third of its time has passed (as clientv3). Only the server's word
+ * ends a lease: after a restart of the server it has its full time again, whatever our clock says.
+ *
+ * A lease has one renewal under way on the stream; clientv3 asks again every half second. A stream loses nothing, and a follower of etcd makes a round trip to
+ * its leader for each request in turn: copies would make the answers late, and late answers more copies.
  *
  * A member that is paused or switched off ends no stream, and a ping takes longer to find that out than many a lease lives. So an overdue renewal is also
  * asked of another endpoint, and the stream moves there if that one answers first.
@@ -145,12 +147,9 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   #look(lease: Lease, now: number): void {
     lease.checkTime(now);
     if (lease.renewAtMs > now) return;
-    if (this.#call === undefined) {
-      this.#open();
-      return;
-    }
-    this.#renew(lease, now);
-    if (now - lease.askedAtMs[0]! > lease.ttlSeconds * 1000 * OVERDUE_SHARE) this.#askElsewhere(lease);
+    if (this.#call === undefined) this.#open();
+    else if (lease.askedAtMs === undefined) this.#renew(lease, now);
+    else if (now - lease.askedAtMs > lease.ttlSeconds * 1000 * OVERDUE_SHARE) this.#askElsewhere(lease);
   }
 
   #askElsewhere(lease: Lease): void {
@@ -160,12 +159,12 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     if (other === undefined || other === this.#channel) other = pool.readyAfter(this.#channel);
     if (other === undefined) return;
     this.#probed = other;
-    const [askedAtMs] = lease.askedAtMs;
+    const { askedAtMs } = lease;
     const token = tokens?.token;
     const listener: CallListener = {
       onMessage: () => {
         this.#probe?.cancel();
-        if (lease.askedAtMs[0] === askedAtMs) this.#openOn(other);
+        if (lease.askedAtMs === askedAtMs) this.#openOn(other);
       },
       onEnd: (status) => {
         this.#probe = undefined;
@@ -183,9 +182,9 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   }
 
   #renew(lease: Lease, now: number): void {
-    // Asked again when no answer comes.
-    lease.renewAtMs = now + TICK_MS;
-    lease.askedAtMs.push(now);
+    // It is due until an answer comes.
+    lease.renewAtMs = now;
+    lease.askedAtMs = now;
     this.#call?.send(LeaseKeepAliveRequest.encode({ id: lease.id }));
   }
 
@@ -216,10 +215,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#probed = channel;
     this.#call = channel.open(LeaseService.leaseKeepAlive.path, this, { metadata: METADATA });
     const now = this.nowMs();
-    for (const lease of this.#leases.values()) {
-      lease.askedAtMs = [];
-      this.#renew(lease, now);
-    }
+    for (const lease of this.#leases.values()) this.#renew(lease, now);
   }
 
   onMessage(message: Uint8Array): void {
@@ -229,8 +225,10 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
       return;
     }
     const lease = this.#leases.get(id);
-    // The server answers in the order of the requests.
-    lease?.onRenewed(ttl, lease.askedAtMs.shift() ?? this.nowMs());
+    if (lease === undefined) return;
+    const { askedAtMs = this.nowMs() } = lease;
+    lease.askedAtMs = undefined;
+    lease.onRenewed(ttl, askedAtMs);
   }
 
   #ended(id: bigint): void {
@@ -253,7 +251,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   #putRefusedLast(): void {
     let refused: Lease | undefined;
     for (const lease of this.#leases.values())
-      if ((lease.askedAtMs[0] ?? Number.POSITIVE_INFINITY) < (refused?.askedAtMs[0] ?? Number.POSITIVE_INFINITY))
+      if ((lease.askedAtMs ?? Number.POSITIVE_INFINITY) < (refused?.askedAtMs ?? Number.POSITIVE_INFINITY))
         refused = lease;
     if (refused === undefined) return;
     this.#leases.delete(refused.id);
