@@ -78,6 +78,14 @@ test("of equal messages the first hundred in a second pass, then every hundredth
   assert.equal(sink.lines.length, 206);
 });
 
+test("a wall clock that was set back does not make one second of all the time that it repeats", () => {
+  const { sink, time, logger } = collecting();
+  time.nowMs = 3_600_000;
+  logger.info("same");
+  for (time.nowMs = 0; time.nowMs < 500_000; time.nowMs += 1000) logger.info("same");
+  assert.equal(sink.lines.length, 501);
+});
+
 test("lines reach all outputs in order, and those of earlier runs stay", async () => {
   await inFolder(async (folder) => {
     const paths = [join(folder, "a.log"), join(folder, "b.log")];

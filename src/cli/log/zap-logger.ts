@@ -171,7 +171,7 @@ const SAMPLED_MESSAGES_MAX = 4096;
 
 /** Of equal messages in one second the first hundred pass and then every hundredth, as zap is set up by etcd. */
 class Sampler {
-  readonly #counters: Map<string, { count: number; resetAtMs: number }>;
+  readonly #counters: Map<string, { count: number; sinceMs: number }>;
 
   constructor() {
     this.#counters = new Map();
@@ -182,12 +182,13 @@ class Sampler {
     let counter = this.#counters.get(key);
     if (counter === undefined) {
       if (this.#counters.size >= SAMPLED_MESSAGES_MAX) this.#counters.clear();
-      counter = { count: 0, resetAtMs: 0 };
+      counter = { count: 0, sinceMs: nowMs };
       this.#counters.set(key, counter);
     }
-    if (nowMs >= counter.resetAtMs) {
+    // The wall clock may have been set back.
+    if (Math.abs(nowMs - counter.sinceMs) >= SAMPLE_TICK_MS) {
       counter.count = 0;
-      counter.resetAtMs = nowMs + SAMPLE_TICK_MS;
+      counter.sinceMs = nowMs;
     }
     counter.count++;
     return counter.count <= SAMPLE_FIRST || (counter.count - SAMPLE_FIRST) % SAMPLE_THEREAFTER === 0;
