@@ -18,16 +18,16 @@ import { type CompactedBackend, CompactionRunner } from "./compaction-runner.ts"
 
 const REVISION = 901;
 
-/** 30 keys with 30 versions each, and a compaction that leaves one of each. */
-function compactedStore(backend: Backend): { store: Store; job: CompactionJob } {
+/** By default 30 keys with 30 versions each, and a compaction that leaves one of each. */
+function compactedStore(backend: Backend, puts = 900, revision = REVISION): { store: Store; job: CompactionJob } {
   const store = new Store({ backend, leases: new NoLeases(), crc32c });
-  for (let i = 0; i < 900; i++) {
+  for (let i = 0; i < puts; i++) {
     const key = `k${i % 30}`;
     store.beginWrite();
     store.put(key, utf8(key), utf8(`value ${i}`), 0n);
     store.endWrite();
   }
-  const job = store.scheduleCompaction(REVISION);
+  const job = store.scheduleCompaction(revision);
   backend.endBatch();
   return { store, job };
 }
@@ -74,6 +74,18 @@ test("stopping ends a compaction in its pause, however long that is", async () =
   assert.ok(job.deletedEntries > 0 && job.deletedEntries < 100);
   assert.equal(backend.openReaders, 0);
   await backend.close();
+});
+
+test("a full batch has its pause also in a database of one page", async () => {
+  const { backend: other, clock, runner, settled } = await start(3_600_000);
+  const backend = await BoltBackend.open(options(new MemoryDisk()));
+  const { job } = compactedStore(backend, 10, 5);
+  const done = runner.run(job, backend);
+  await settled(done);
+  assert.deepEqual([job.isDone, clock.timers], [false, 1]);
+  clock.advance(3_600_000);
+  await done;
+  await Promise.all([backend.close(), other.close()]);
 });
 
 test("a compaction ends unfinished, also in its pause, when another database takes the place of its own", async () => {

@@ -160,7 +160,8 @@ export class CompactionRunner {
       } finally {
         reader.release();
       }
-      if (next !== undefined) await this.#pause(backend, this.#sleepMs);
+      // The scan asks for pauses between pages, so a batch that is full in the last one has not had its own.
+      if (next !== undefined || job.batchEntries >= this.#batchLimit) await this.#pause(backend, this.#sleepMs);
     }
     if (!this.#isOver(backend)) this.#deleteBatch(job, true);
   }
