@@ -1,16 +1,24 @@
 /** What members must do alike, also those of a real etcd in the same cluster. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NoLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { nestedTxn } from "../../../test/support/nested-messages.ts";
 import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
-import { concatBytes, utf8 } from "../../base/bytes.ts";
+import { concatBytes, EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
+import { GrpcCode } from "../../base/grpc-code.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { Permission, PermissionType } from "../../proto/generated/auth.ts";
+import { ClusterVersionSetRequest } from "../../proto/generated/membership.ts";
+import { InternalAuthenticateRequest } from "../../proto/generated/raft-internal.ts";
 import {
+  AlarmType,
   AuthUserAddRequest,
   CompactionRequest,
+  DeleteRangeRequest,
+  LeaseCheckpointRequest,
+  LeaseGrantRequest,
+  LeaseGrantResponse,
+  LeaseRevokeRequest,
   PutRequest,
   RangeRequest,
   RequestOp,
@@ -18,32 +26,57 @@ import {
 } from "../../proto/generated/rpc.ts";
 import { AlarmStore } from "../alarm/alarm-store.ts";
 import { AuthStore } from "../auth/auth-store.ts";
+import { inOnePiece } from "../kv/encoded-pieces.ts";
 import { ResponseHeaderEncoder } from "../kv/response-header.ts";
+import { Lessor } from "../lease/lessor.ts";
+import { RaftCluster } from "../membership/cluster.ts";
 import { Store } from "../mvcc/store.ts";
-import { Applier, type ApplierParts } from "./applier.ts";
+import { Applier } from "./applier.ts";
 import { BackendQuota } from "./quota-cost.ts";
 import { encodeRaftRequest, RaftRequestReader, RequestField } from "./raft-request.ts";
 
-function member(quotaBytes: number) {
+function member(
+  quotaBytes: number,
+  { keysPerStep = Number.POSITIVE_INFINITY, responseBytesMax = Number.POSITIVE_INFINITY } = {},
+) {
   const backend = new MemoryBackend();
-  const auth = new AuthStore(backend, new MapTokenKeeper());
-  const store = new Store({ backend, leases: new NoLeases(), crc32c });
-  const parts: Partial<ApplierParts> = {
+  const tokens = new MapTokenKeeper();
+  const auth = new AuthStore(backend, tokens);
+  const lessor = new Lessor({ backend, minTtlSeconds: 2, checkpointIntervalMs: 1000 });
+  const store = new Store({ backend, leases: lessor, crc32c, responseBytesMax });
+  const alarms = new AlarmStore(backend);
+  const applier = new Applier({
     store,
+    lessor,
     auth,
-    alarms: new AlarmStore(backend),
+    alarms,
+    cluster: new RaftCluster({ localId: 2n, clusterId: 1n, backend }),
     quota: new BackendQuota(quotaBytes),
-    keysPerStep: Number.POSITIVE_INFINITY,
+    keysPerStep,
     header: new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }),
-  };
-  const applier = new Applier(parts as ApplierParts);
+  });
   const request = new RaftRequestReader();
-  const apply = (field: RequestField, body: Uint8Array, username = "", wanted = false) => {
-    const payload = encodeRaftRequest(field, body, 1n, { username, revision: auth.revision });
+  const apply = (field: RequestField, body: Uint8Array, username = "", wanted = false, revision = auth.revision) => {
+    const payload = encodeRaftRequest(field, body, 1n, { username, revision });
     request.read(payload);
-    return applier.apply(request, payload, wanted, { index: 1, nowMs: 0 });
+    for (let turn = 0; turn < 100; turn++) {
+      const result = applier.apply(request, payload, wanted, { index: 10, nowMs: 0 });
+      if (!result.goesOn) return result;
+    }
+    assert.fail("the write does not end");
   };
-  return { auth, store, apply };
+  return { auth, tokens, alarms, lessor, store, apply };
+}
+
+/** Turns authentication on. Alice may read and write the key "a". */
+function admitAlice(auth: AuthStore): void {
+  for (const name of ["root", "alice"]) {
+    auth.addUser(AuthUserAddRequest.create({ name }));
+    auth.addRole(name);
+    auth.grantRole(name, name);
+  }
+  auth.grantPermission("alice", Permission.create({ key: utf8("a"), permType: PermissionType.READWRITE }));
+  auth.enable();
 }
 
 test("a compaction in the log is applied whoever proposed it: with authentication on, an etcd that compacts by itself names nobody", () => {
@@ -66,6 +99,8 @@ test("what was let into the log is applied also beyond the quota, and its propos
   const txn = TxnRequest.create({ success: [RequestOp.create({ requestPut: put })] });
   assert.equal(apply(RequestField.Txn, TxnRequest.encode(txn)).error?.kind, "NoSpace");
   assert.equal(store.revision, 3);
+  assert.equal(apply(RequestField.LeaseGrant, LeaseGrantRequest.encode({ id: 1n, ttl: 5 })).error?.kind, "NoSpace");
+  assert.ok(store.leases.has(1n));
   assert.equal(apply(RequestField.Txn, TxnRequest.encode(TxnRequest.create())).error, undefined);
 });
 
@@ -97,17 +132,95 @@ test("a transaction that is as deep as etcd admits takes its branches by the sta
 
 test("a transaction that is as deep as etcd admits needs permission for all its conditions and branches", () => {
   const { auth, apply } = member(-1);
-  for (const name of ["root", "alice"]) {
-    auth.addUser(AuthUserAddRequest.create({ name }));
-    auth.addRole(name);
-    auth.grantRole(name, name);
-  }
-  auth.grantPermission("alice", Permission.create({ key: utf8("a"), permType: PermissionType.READWRITE }));
-  auth.enable();
+  admitAlice(auth);
   for (const [innermost, refusal] of [
     [{ failure: [putOf("a")] }, undefined],
     [{ failure: [putOf("b")] }, "PermissionDenied"],
     [{ compare: [{ key: utf8("b") }] }, "PermissionDenied"],
   ] as const)
     assert.equal(apply(RequestField.Txn, nestedTxn(4998, TxnRequest.encode(innermost)), "alice").error?.kind, refusal);
+});
+
+const A = { key: utf8("a") };
+
+for (const [name, field, body, withoutSpace] of [
+  ["a put", RequestField.Put, PutRequest.encode(A), "NoSpace"],
+  ["a transaction that may put", RequestField.Txn, TxnRequest.encode({ failure: [putOf("a")] }), "NoSpace"],
+  ["a new lease", RequestField.LeaseGrant, LeaseGrantRequest.encode({ id: 2n, ttl: 5 }), "NoSpace"],
+  ["a deletion", RequestField.DeleteRange, DeleteRangeRequest.encode(A), undefined],
+  [
+    "a transaction that deletes",
+    RequestField.Txn,
+    TxnRequest.encode({ success: [{ requestDeleteRange: A }] }),
+    undefined,
+  ],
+  ["a revocation", RequestField.LeaseRevoke, LeaseRevokeRequest.encode({ id: 1n }), undefined],
+  ["a compaction", RequestField.Compaction, CompactionRequest.encode({ revision: 2 }), undefined],
+] as const)
+  test(`${name} is refused in a corrupt cluster, and ${withoutSpace ? "also" : "not"} in one without space`, () => {
+    const { alarms, lessor, store, apply } = member(-1);
+    lessor.grant(1n, 5, 0);
+    apply(RequestField.Put, PutRequest.encode({ ...A, lease: 1n }));
+    const state = () => [store.revision, store.compactRevision, lessor.has(2n)].join();
+    const before = state();
+    alarms.activate(3n, AlarmType.NOSPACE);
+    alarms.activate(3n, AlarmType.CORRUPT);
+    assert.deepEqual([apply(field, body).error?.kind, state()], ["Corrupt", before]);
+    alarms.deactivate(3n, AlarmType.CORRUPT);
+    assert.deepEqual([apply(field, body).error?.kind, state() !== before], [withoutSpace, withoutSpace === undefined]);
+  });
+
+test("a write is refused when users or roles have changed since its proposal", () => {
+  const { auth, apply } = member(-1);
+  admitAlice(auth);
+  const put = (revision: number) => apply(RequestField.Put, PutRequest.encode(A), "alice", false, revision).error?.kind;
+  assert.deepEqual([put(auth.revision - 1), put(auth.revision)], ["AuthOldRevision", undefined]);
+});
+
+test("a login makes the same token on a member where nobody waits for it", () => {
+  const { auth, tokens, apply } = member(-1);
+  admitAlice(auth);
+  apply(RequestField.Authenticate, InternalAuthenticateRequest.encode({ name: "alice", simpleToken: "prefix" }));
+  assert.deepEqual([...tokens.tokens], [["prefix.9", "alice"]]);
+});
+
+test("a transaction of several turns tells of the quota as a short one does, and ends with its refusal in a later turn", () => {
+  const { store, apply } = member(1, { keysPerStep: 1 });
+  const txn = (fields: Parameters<typeof TxnRequest.encode>[0]) => apply(RequestField.Txn, TxnRequest.encode(fields));
+  assert.equal(txn({ success: ["a", "b", "c"].map(putOf) }).error?.kind, "NoSpace");
+  const compare = [{ ...A, rangeEnd: utf8("z"), version: 1 }];
+  assert.equal(txn({ compare, success: [{ requestPut: { ...A, lease: 9n } }] }).error?.kind, "LeaseNotFound");
+  assert.deepEqual([txn({ success: [{ requestDeleteRange: A }] }).error, store.revision], [undefined, 3]);
+});
+
+test("a write whose answer is too long is made, and its proposer is told why there is none", () => {
+  const { store, apply } = member(-1, { responseBytesMax: 1 });
+  const { error } = apply(RequestField.Txn, TxnRequest.encode({ success: [putOf("a")] }), "", true);
+  assert.deepEqual([error?.code, store.revision], [GrpcCode.ResourceExhausted, 2]);
+});
+
+test("a lease is answered with the time that it got, and one entry checkpoints several", () => {
+  const { lessor, apply } = member(-1);
+  for (const id of [1n, 2n]) {
+    const { response } = apply(RequestField.LeaseGrant, LeaseGrantRequest.encode({ id, ttl: 1 }), "", true);
+    assert.equal(LeaseGrantResponse.decode(inOnePiece(response!)).ttl, 2);
+  }
+  const checkpoints = [1n, 2n].map((id) => ({ id, remainingTTL: 1 }));
+  apply(RequestField.LeaseCheckpoint, LeaseCheckpointRequest.encode({ checkpoints }));
+  for (const { id } of checkpoints) assert.equal(lessor.lookup(id)?.remainingTtlSeconds, 1);
+});
+
+test("only a falling cluster version asks for a snapshot, and no entry inherits the result of the one before", () => {
+  const { apply } = member(-1);
+  const setVersion = (ver: string) => apply(RequestField.ClusterVersionSet, ClusterVersionSetRequest.encode({ ver }));
+  apply(RequestField.Compaction, CompactionRequest.encode({ revision: 1 }));
+  assert.deepEqual([setVersion("3.7.0").forceSnapshot, setVersion("3.6.0").forceSnapshot], [false, true]);
+  const { response, compaction, forceSnapshot } = apply(RequestField.Range, EMPTY_BYTES);
+  assert.deepEqual([response, compaction, forceSnapshot], [undefined, undefined, false]);
+});
+
+test("an entry that is unknown or malformed stops the member: going on would part it from the others", () => {
+  const { apply } = member(-1);
+  assert.throws(() => apply(12 as RequestField, EMPTY_BYTES), /is known to this release/);
+  assert.throws(() => apply(RequestField.Put, Uint8Array.of(10, 5)), { name: "ProtoError" });
 });

@@ -69,6 +69,14 @@ test("the outer ID wins over the header's", () => {
   assert.equal(reader.idSuffix, 5);
 });
 
+test("a reader keeps nothing of the entry before: one without a user is not taken for root's", () => {
+  const reader = new RaftRequestReader();
+  reader.read(Uint8Array.of(0x12, 0));
+  reader.read(encodeRaftRequest(RequestField.Put, utf8("put"), 2n ** 64n - 1n, { username: "root", revision: 3 }));
+  reader.read(new Uint8Array(0));
+  assert.deepEqual(reader, new RaftRequestReader());
+});
+
 test("truncated payloads are refused and never read out of bounds", () => {
   const payload = encodeRaftRequest(
     RequestField.Put,
