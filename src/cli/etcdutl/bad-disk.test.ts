@@ -156,3 +156,46 @@ test("of two restores into one directory, one is refused, whenever the second be
     assert.deepEqual(await etcdutl("hashkv", "other/member/snap/db"), await etcdutl("hashkv", DATABASE));
   }
 });
+
+test("a restore that is refused leaves the directory as it is; an empty one is taken", async () => {
+  const { disk, etcdutl } = await machine();
+  for (const directory of ["empty", "own"]) await disk.makeDirectory(directory);
+  await disk.rename(DATABASE, "own/restore.db");
+  for (const [directory, flags, reason] of [
+    ["data", [], /not empty/],
+    ["own", [], /not empty/],
+    ["empty", ["--wal-dir", "data/member/wal"], /wal-dir .* exists/],
+  ] as const) {
+    const names = await disk.list(directory);
+    assert.match((await etcdutl(...RESTORE, directory, ...flags)).text, reason);
+    assert.deepEqual(await disk.list(directory), names);
+  }
+  assert.equal((await etcdutl(...RESTORE, "empty")).code, 0);
+});
+
+test("a restore writes over the copy that a killed one has left, but not over a member", async () => {
+  const { disk, etcdutl } = await machine();
+  await disk.makeDirectory("other");
+  for (const path of ["other/restore.unfinished", "other/restore.db", "data/restore.unfinished"])
+    await (await disk.open(path, "create")).close();
+  assert.equal((await etcdutl(...RESTORE, "other")).code, 0);
+  assert.match((await etcdutl(...RESTORE, "data")).text, /not empty/);
+});
+
+test("a restore begins its log only when the database is durably in its place, and is unfinished until the log is whole", async () => {
+  const { disk, etcdutl } = await machine();
+  disk.inject({ code: "EIO", operations: ["syncDirectory"], path: "other/member/snap" });
+  assert.equal((await etcdutl(...RESTORE, "other")).code, 1);
+  assert.deepEqual(await disk.list("other/member"), ["snap"]);
+  disk.inject({ code: "EIO", operations: ["open"], path: ".wal" });
+  assert.equal((await etcdutl(...RESTORE, "third")).code, 1);
+  assert.deepEqual((await disk.list("third")).sort(), ["member", "restore.unfinished"]);
+});
+
+test("a migration is refused when the log cannot tell what it holds", async () => {
+  const { disk, etcdutl } = await machine();
+  for (const name of await disk.list("data/member/wal")) await disk.remove(`data/member/wal/${name}`);
+  const { code, text } = await etcdutl("migrate", "--data-dir", "data", "--target-version", "3.6");
+  assert.equal(code, 1);
+  assert.match(text, /^Error: failed to get the lastest snapshot/);
+});
