@@ -255,6 +255,8 @@ test("random clients over a random history hear each event from their start on, 
         cluster.ranges.remove(client.watch);
       } else if (cluster.open.length > 0) advance(cluster.open[dice(cluster.open.length)]!);
     }
+    // A watch is merged when it hears something: the future that some wait for must come.
+    revision += 3;
     for (let i = 0; i < 200; i++) for (const watch of cluster.open) advance(watch);
     for (const { from, heard, gone } of clients) {
       const said = heard.join(" ");
