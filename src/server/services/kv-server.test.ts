@@ -22,7 +22,7 @@ import type { Member } from "../member.ts";
 import { MemberMetrics } from "../monitoring/member-metrics.ts";
 import { MemberKvServer } from "./kv-server.ts";
 
-test("near the quota a put counts by its key and value alone, and one that has no room raises the alarm once and logs it", () => {
+test("near the quota a put counts by its key and value alone, and one that has no room raises the alarm once and logs it", async () => {
   const put = PutRequest.encode({ key: utf8("k"), value: new Uint8Array(100), lease: 5n, prevKv: true });
   const costBytes = 256 + 101;
   for (const [bytesMax, expected] of [
@@ -37,13 +37,18 @@ test("near the quota a put counts by its key and value alone, and one that has n
       state: {
         quota: new BackendQuota(bytesMax),
         backend: { sizeBytes: 1000 },
-        alarms: { isRaised: () => false },
+        alarms: { isRaised: () => false, get: () => [] },
         auth: { rootInfo: () => undefined },
       },
       logger: { warn: (message: string) => void logged.push(message) },
       outOfSpace: false,
       memberId: 1n,
-      proposer: { propose: (field: RequestField) => void proposed.push(field) },
+      proposer: {
+        propose: (field: RequestField, _request: unknown, _identity: unknown, waiting: { settle(): void }) => {
+          proposed.push(field);
+          if (field === RequestField.Alarm) waiting.settle();
+        },
+      },
     };
     const server = new MemberKvServer(member as unknown as Member);
     const call = new FakeCall();
@@ -51,6 +56,7 @@ test("near the quota a put counts by its key and value alone, and one that has n
     assert.deepEqual(proposed, expected);
     const isRaised = expected[0] === RequestField.Alarm;
     assert.deepEqual(logged, isRaised ? ["message exceeded backend quota; raising alarm"] : []);
+    await new Promise((resolve) => setImmediate(resolve));
     assert.equal(call.error?.message, isRaised ? "etcdserver: mvcc: database space exceeded" : undefined);
   }
 });

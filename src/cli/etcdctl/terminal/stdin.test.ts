@@ -3,7 +3,9 @@ import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 
 test("a password keeps the byte order mark of its file and loses what Go takes for spaces, so that both programs log in with it", () => {
-  const script = `import { askPassword, readWord } from ${JSON.stringify(new URL("stdin.ts", import.meta.url))};
+  // The source, or what was compiled from it.
+  const module = import.meta.url.replace(/\.test(\.[jt]s)$/, "$1");
+  const script = `import { askPassword, readWord } from ${JSON.stringify(module)};
     const passwords = [readWord(), readWord(), await askPassword(""), await askPassword("")];
     process.stdout.write(JSON.stringify(passwords));`;
   const input = "\ufeffsecret\r\n \tsecret\u0085more\n\ufeffsecret\r\n two words\u0085\n";
