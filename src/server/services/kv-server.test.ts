@@ -4,6 +4,7 @@ import { FakeCall, OpenGate } from "../../../test/support/fake-call.ts";
 import { NoLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { steppedClock } from "../../../test/support/stepped-clock.ts";
+import { StoppedClock } from "../../../test/support/stopped-clock.ts";
 import { kvMethods } from "../../api/grpc/kv.ts";
 import type { TimedRead } from "../../api/grpc/kv-server.ts";
 import { latin1, utf8 } from "../../base/bytes.ts";
@@ -105,13 +106,8 @@ test("a long list is as long as its message says, also when a term with a longer
 });
 
 test("the pieces of a long list take a few milliseconds each on a slow disk, and grow when it is quick", async () => {
-  let nowMs = 0;
+  const clock = new StoppedClock();
   let reads = 0;
-  class DiskClock extends NodeClock {
-    override now(): number {
-      return nowMs;
-    }
-  }
   const backend = new MemoryBackend();
   const store = new Store({ backend, leases: new NoLeases(), crc32c });
   store.beginWrite();
@@ -119,7 +115,7 @@ test("the pieces of a long list take a few milliseconds each on a slow disk, and
   store.endWrite();
   backend.endBatch();
   const get = (bucket: Bucket, key: Uint8Array): Uint8Array | undefined => {
-    if (reads++ < 1000) nowMs += 0.5;
+    if (reads++ < 1000) clock.nowMs += 0.5;
     return backend.get(bucket, key);
   };
   const pieces: { bytes: number; endMs: number }[] = [];
@@ -128,19 +124,19 @@ test("the pieces of a long list take a few milliseconds each on a slow disk, and
       return true;
     }
     override continueMessage(...parts: Uint8Array[]): boolean {
-      pieces.push({ bytes: parts[0]!.length, endMs: nowMs });
+      pieces.push({ bytes: parts[0]!.length, endMs: clock.nowMs });
       return true;
     }
   }
   const member = {
-    clock: new DiskClock(),
+    clock,
     header: new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }, 1),
     config: { maxTxnOps: 128 },
     state: { store, backend: { pinWithBuffers: () => Promise.resolve({ get, release: () => undefined }) } },
   };
   const { large } = planRange(store, RangeRequest.create({ key: utf8("a"), rangeEnd: utf8("z") }));
   await new MemberKvServer(member as unknown as Member).streamLarge(large!, new ListCall());
-  assert.equal(nowMs, 500);
+  assert.equal(clock.nowMs, 500);
   const longestMs = Math.max(...pieces.map(({ endMs }, i) => endMs - (pieces[i - 1]?.endMs ?? 0)));
   assert.ok(longestMs <= 10, `${longestMs} ms`);
   assert.ok(pieces.some(({ bytes }) => bytes >= PIECE_BYTES));

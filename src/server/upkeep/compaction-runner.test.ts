@@ -16,10 +16,8 @@ import { BackendOutOfSpaceError } from "../../storage/bolt/errors.ts";
 import { crc32c } from "../../storage/crc32c.ts";
 import { type CompactedBackend, CompactionRunner } from "./compaction-runner.ts";
 
-const REVISION = 901;
-
 /** By default 30 keys with 30 versions each, and a compaction that leaves one of each. */
-function compactedStore(backend: Backend, puts = 900, revision = REVISION): { store: Store; job: CompactionJob } {
+function compactedStore(backend: Backend, puts = 900): { store: Store; job: CompactionJob } {
   const store = new Store({ backend, leases: new NoLeases(), crc32c });
   for (let i = 0; i < puts; i++) {
     const key = `k${i % 30}`;
@@ -27,7 +25,7 @@ function compactedStore(backend: Backend, puts = 900, revision = REVISION): { st
     store.put(key, utf8(key), utf8(`value ${i}`), 0n);
     store.endWrite();
   }
-  const job = store.scheduleCompaction(revision);
+  const job = store.scheduleCompaction(store.revision);
   backend.endBatch();
   return { store, job };
 }
@@ -35,7 +33,7 @@ function compactedStore(backend: Backend, puts = 900, revision = REVISION): { st
 /** A compaction that pauses after each page of the database. */
 async function start(
   sleepMs: number,
-  makeRoom = async () => false,
+  { makeRoom = async (): Promise<boolean> => false, puts = 900 } = {},
 ): Promise<{
   backend: BoltBackend;
   clock: HandClock;
@@ -49,7 +47,7 @@ async function start(
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   const config = { compactionBatchLimit: 1, compactionSleepIntervalMs: sleepMs };
   const runner = new CompactionRunner({ clock, logger: SILENT_LOGGER, config, makeRoom });
-  const { store, job } = compactedStore(backend);
+  const { store, job } = compactedStore(backend, puts);
   const settled = async (done: Promise<unknown>): Promise<void> => {
     let isDone = false;
     const end = (): void => void (isDone = true);
@@ -77,15 +75,13 @@ test("stopping ends a compaction in its pause, however long that is", async () =
 });
 
 test("a full batch has its pause also in a database of one page", async () => {
-  const { backend: other, clock, runner, settled } = await start(3_600_000);
-  const backend = await BoltBackend.open(options(new MemoryDisk()));
-  const { job } = compactedStore(backend, 10, 5);
+  const { backend, clock, runner, job, settled } = await start(3_600_000, { puts: 10 });
   const done = runner.run(job, backend);
   await settled(done);
   assert.deepEqual([job.isDone, clock.timers], [false, 1]);
   clock.advance(3_600_000);
   await done;
-  await Promise.all([backend.close(), other.close()]);
+  await backend.close();
 });
 
 test("a compaction ends unfinished, also in its pause, when another database takes the place of its own", async () => {
@@ -116,7 +112,7 @@ test("a compaction that is stopped in the midst of a reader's entries is not mar
 });
 
 test("a compaction waits on a timer while an older revision is held, and not at all once room was made on a full disk", async (t) => {
-  const { backend, clock, runner, store, job, settled } = await start(10, async () => true);
+  const { backend, clock, runner, store, job, settled } = await start(10, { makeRoom: async () => true });
   store.hold(2);
   const done = runner.run(job, backend);
   const refused = assert.rejects(done, /compaction interrupted/);
