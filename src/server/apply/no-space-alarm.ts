@@ -12,6 +12,8 @@ export function fits({ outOfSpace, state }: MemberHost, costBytes: number): bool
 /**
  * The answer to a write that does not fit. As in etcd it comes when the alarm is raised, or could not be: who asks for the member's health next must
  * find it. A full disk raises none, since it would outlive the shortage.
+ *
+ * DIVERGES: etcd proposes the alarm again for each write that it refuses.
  */
 export async function noSpaceRefusal(member: MemberHost): Promise<EtcdError> {
   if (!member.outOfSpace && !hasRaised(member)) await new Promise<void>((resolve) => raiseNoSpace(member, resolve));

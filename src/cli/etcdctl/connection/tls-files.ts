@@ -17,7 +17,7 @@ export function tlsFromFlags(flags: SecureFlags): DialTls {
   }
 }
 
-/** Reading the machine's authorities takes 15 ms. As in Go, a process does it once. */
+/** Reading the machine's authorities takes tens of milliseconds. As in Go, a process does it once. */
 let withoutFlags: DialTls | undefined;
 
 /** For an endpoint whose scheme asks for TLS, when no flag does. */
