@@ -10,7 +10,7 @@ import { alternativeNames, hostMismatch, matchesHost } from "../../net/transport
 import type { DialTls } from "../../net/transport/socket/second-opinion.ts";
 import { goTrust } from "./go-trust.ts";
 import { keyPairRefusal } from "./key-pair-check.ts";
-import { missingBlock, pemCertificates, plainPem } from "./pem-blocks.ts";
+import { missingBlock, pemCertificates, plainAuthorities, plainPem } from "./pem-blocks.ts";
 import { systemAuthorities } from "./system-authorities.ts";
 import { FollowedValue } from "./tls-material.ts";
 import { TlsSettingsError } from "./tls-settings.ts";
@@ -58,7 +58,7 @@ export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">):
 }
 
 function authorities(path: string, clock: Pick<Clock, "wallNow">): DialTls {
-  const pem = read(path);
+  const pem = plainAuthorities(read(path));
   // As for Go, a text without any block is a list of no authorities.
   if (pem !== "" && missingBlock(pem, "certificate") !== undefined)
     throw new TlsSettingsError(`${path} holds no PEM certificate`);

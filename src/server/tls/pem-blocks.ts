@@ -38,9 +38,7 @@ const PRIVATE_KEY_LABELS: ReadonlyMap<number | undefined, string> = new Map([
 /** Go tries every format on a key, so programs that label theirs wrongly go unnoticed. OpenSSL believes the label. */
 function trueLabel(label: string, bytes: Uint8Array): string {
   const [whole, more] = readDer(bytes) ?? [];
-  // Behind a trusted certificate may stand what it is not trusted for. Go refuses that.
   if (whole === undefined || more !== undefined) return label;
-  if (label === "TRUSTED CERTIFICATE" || label === "X509 CERTIFICATE") return "CERTIFICATE";
   const [first, second] = readDer(whole.contents) ?? [];
   const beginsWithNumber = first?.tag === DerTag.Integer;
   if (label.endsWith("PUBLIC KEY")) return beginsWithNumber ? "RSA PUBLIC KEY" : "PUBLIC KEY";
@@ -60,6 +58,15 @@ export function missingBlock(pem: string, wanted: "certificate" | "key"): string
   if (wanted === "certificate" && types.some(isKey))
     return "tls: failed to find certificate PEM data in certificate input, but did find a private key; PEM inputs may have been switched";
   return `tls: failed to find a ${wanted} in ${wanted} input after skipping PEM blocks of the following types: [${types.join(" ")}]`;
+}
+
+/** A CA file, after {@link plainPem}: there etcd takes certificates under OpenSSL's other labels too, which it passes over in a certificate file. */
+export function plainAuthorities(pem: string): string {
+  return pem.replace(BLOCK, (block, label: string, body: string) => {
+    if (label !== "TRUSTED CERTIFICATE" && label !== "X509 CERTIFICATE") return block;
+    // Behind a trusted certificate may stand what it is not trusted for. Go refuses that.
+    return readDer(Buffer.from(body, "base64"))?.length === 1 ? block.replaceAll(label, "CERTIFICATE") : block;
+  });
 }
 
 /** The certificates of a text that {@link plainPem} made. What is no certificate inside stays. */

@@ -85,6 +85,13 @@ test("an authority counts under OpenSSL's other labels too", () => {
   }
 });
 
+test("in a member's certificate file a block with such a label is passed over, as by Go", () => {
+  const certFile = write("cert", labelled(retired.cert, "TRUSTED CERTIFICATE") + cert);
+  const peerTls = { ...DEFAULT_SERVER_CONFIG.peerTls, certFile, keyFile: write("key", key) };
+  const settings = tlsSettings({ ...DEFAULT_SERVER_CONFIG, peerTls }, "peer", outside);
+  assert.equal(serverMaterial(settings, outside).current().cert, cert.trim());
+});
+
 test("in the machine's bundle a broken block does not hide the authorities behind it", () => {
   const bundle = write("bundle", `${retired.cert.slice(0, 100)}\n${authority.cert}`);
   assert.deepEqual(systemAuthorities({ SSL_CERT_FILE: bundle, SSL_CERT_DIR: join(folder, "none") }), [authority.cert]);

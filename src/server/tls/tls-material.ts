@@ -10,7 +10,7 @@ import type { WithSecondOpinion } from "../../net/transport/socket/second-opinio
 import type { TlsMaterial } from "../../net/transport/socket/tls-context.ts";
 import { FollowedFiles, readTlsFile, TlsFileError } from "./followed-files.ts";
 import { goTrust, type Purpose } from "./go-trust.ts";
-import { missingBlock, pemCertificates, plainPem } from "./pem-blocks.ts";
+import { missingBlock, pemCertificates, plainAuthorities, plainPem } from "./pem-blocks.ts";
 import { revokedSerials, serialKey } from "./revocation-list.ts";
 import { systemAuthorities } from "./system-authorities.ts";
 import type { TlsOutside, TlsSettings } from "./tls-settings.ts";
@@ -151,7 +151,7 @@ function parsed<T>(path: string, parse: () => T): T {
 
 function authorities(path: string, purpose: Purpose, { clock }: TlsOutside): TlsMaterial {
   if (path === "") return { ca: systemAuthorities(), allowPartialTrustChain: true };
-  const certificates = pemCertificates(readPem(path));
+  const certificates = pemCertificates(plainAuthorities(readPem(path)));
   // Node would take its own list of authorities in place of none.
   if (certificates.length === 0) throw new TlsFileError(`${path} holds no PEM certificate`);
   for (const certificate of certificates) parsed(path, () => new X509Certificate(certificate));
