@@ -14,11 +14,12 @@ import { ProcessCluster } from "./real/process-cluster.ts";
 import { CutProxy } from "./support/cut-proxy.ts";
 import { collectGarbage } from "./support/garbage.ts";
 import { Prng } from "./support/prng.ts";
+import { freshSeed } from "./support/seed.ts";
 import { SKIP_WITHOUT_PROGRAM } from "./support/server-program.ts";
 import { until } from "./support/until.ts";
 
 const ROUNDS = Number(process.env.SURVIVAL_ROUNDS ?? 3);
-const SEED = Number(process.env.SURVIVAL_SEED ?? Date.now() % 1_000_000);
+const SEED = freshSeed("SURVIVAL_SEED");
 const WRITES_BETWEEN = 25;
 const PAUSE_MS = 2;
 const PATIENCE_MS = 60_000;

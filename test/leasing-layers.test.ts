@@ -21,6 +21,7 @@ import { LeasingKv } from "../src/proxy/leasing/leasing-kv.ts";
 import { Upstream } from "../src/proxy/upstream.ts";
 import { UpstreamWatches } from "../src/proxy/watch/upstream-watches.ts";
 import { startEtcd } from "../src/server/index.ts";
+import { freshSeed } from "./support/seed.ts";
 import { until } from "./support/until.ts";
 
 const etcd = await startEtcd();
@@ -148,7 +149,7 @@ test("a key that is wanted again soon after it was read again is left alone for 
 });
 
 test("under load every read is at least as new as the last write that was acknowledged before it", async (t) => {
-  const seed = Number(process.env.SEED ?? Date.now() % 1_000_000_007);
+  const seed = freshSeed();
   t.diagnostic(`SEED=${seed}`);
   let state = seed || 1;
   const dice = (bound: number): number => {

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../test/support/prng.ts";
+import { freshSeed } from "../../test/support/seed.ts";
 import { IdTable } from "./id-table.ts";
 
 test("IdTable answers as a Map does, with items that stay while others come and go", () => {
-  const prng = new Prng(Number(process.env.SEED ?? Date.now()) >>> 0);
+  const prng = new Prng(freshSeed());
   console.log(`# seed ${prng.seed}`);
   const table = new IdTable<{ readonly id: number }>();
   const twin = new Map<number, { readonly id: number }>();

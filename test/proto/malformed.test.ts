@@ -7,10 +7,11 @@ import { InternalRaftRequest } from "../../src/proto/generated/raft-internal.ts"
 import { PutRequest, RangeResponse, TxnRequest, WatchCreateRequest } from "../../src/proto/generated/rpc.ts";
 import { ProtoError } from "../../src/proto/proto-error.ts";
 import { fuzzRounds } from "../support/fuzz-rounds.ts";
+import { freshSeed } from "../support/seed.ts";
 import { type AnyCodec, CODECS } from "./codecs.ts";
 import { Dice, randomMessage } from "./random-message.ts";
 
-const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
+const SEED = freshSeed();
 
 function decodes(codec: AnyCodec, bytes: Uint8Array): object | undefined {
   try {

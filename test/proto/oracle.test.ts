@@ -5,11 +5,12 @@ import { fromBinary, fromJson, type JsonValue, toBinary, toJson } from "@bufbuil
 import { utf8 } from "../../src/base/bytes.ts";
 import { messageJsonText } from "../../src/proto/json.ts";
 import { messageFromJson } from "../support/json-message.ts";
+import { freshSeed } from "../support/seed.ts";
 import { bufOracle } from "./buf-oracle.ts";
 import { type AnyCodec, CODECS, hex } from "./codecs.ts";
 import { Dice, randomMessage } from "./random-message.ts";
 
-const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
+const SEED = freshSeed();
 const ROUNDS = 40;
 const PROTO2 = /^(raftpb|walpb|snappb)\.|^etcdserverpb\.Metadata$/;
 const oracle = bufOracle();

@@ -8,6 +8,7 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { freshSeed } from "../support/seed.ts";
 import { smallFileSystem } from "../support/small-file-system.ts";
 import {
   fillDisk,
@@ -29,7 +30,7 @@ import { type Kind, ProcessCluster, type ProcessClusterOptions } from "./process
 import { temporaryFolder } from "./reference.ts";
 
 const rounds = Number(process.env["CHAOS_ROUNDS"] ?? 2);
-const seed = Number(process.env["CHAOS_SEED"] ?? Date.now() % 1_000_000);
+const seed = freshSeed("CHAOS_SEED");
 const ELECTION_TIMEOUT_MS = 1000;
 const HAND_OVER_MS_MAX = 500;
 const kinds = (process.env["CHAOS_KIND"] ?? "ours").split(",") as Kind[];

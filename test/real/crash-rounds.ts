@@ -9,9 +9,10 @@ import { utf8, utf8Text } from "../../src/base/bytes.ts";
 import { freePort } from "../support/free-port.ts";
 import { GrpcJsClient } from "../support/grpc-js-client.ts";
 import { Prng } from "../support/prng.ts";
+import { freshSeed } from "../support/seed.ts";
 import { mustRun, OUR_ETCD, startMember } from "./reference.ts";
 
-const seed = Number(process.env["CRASH_SEED"] ?? Date.now() % 1_000_000);
+const seed = freshSeed("CRASH_SEED");
 
 /** What one key may hold: the last acknowledged value, or that of a later write whose outcome is unknown. Undefined: absent. */
 interface Expectation {

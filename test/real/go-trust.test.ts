@@ -17,9 +17,10 @@ import {
   UNKNOWN_CRITICAL,
 } from "../support/odd-certificates.ts";
 import { Prng } from "../support/prng.ts";
+import { freshSeed } from "../support/seed.ts";
 import { absent, repository, run } from "./reference.ts";
 
-const SEED = Number(process.env["SEED"] ?? Date.now() % 1_000_000);
+const SEED = freshSeed();
 const CHAINS = Number(process.env["CHAINS"] ?? 3000);
 /** No verdict: Go goes in circles on a surplus self-signed certificate with the name and key of the leaf, and misses a valid path (seed 499387). */
 const GAVE_UP = "signature check attempts limit reached";

@@ -38,6 +38,7 @@ import { Dice, mayCrashEtcd, RANDOM_LEASES, RandomRequests } from "../support/kv
 import { MapLeases } from "../support/map-leases.ts";
 import { MemoryBackend } from "../support/memory-backend.ts";
 import { answerReadonlyTxn } from "../support/readonly-txn.ts";
+import { freshSeed } from "../support/seed.ts";
 import { missing, reference, startMember, temporaryFolder } from "./reference.ts";
 
 const OPERATIONS = 4000;
@@ -96,7 +97,7 @@ function ours(execute: () => Uint8Array): Answer {
 }
 
 test("random requests get the same bytes from a real etcd and from our store", { skip: missing("etcd") }, async (t) => {
-  const seed = Number(process.env.SEED ?? Date.now() % 1_000_000_007);
+  const seed = freshSeed();
   t.diagnostic(`SEED=${seed}`);
   const folder = temporaryFolder("kv-real");
   const member = await startMember({

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { freshSeed } from "../support/seed.ts";
 import { isLinearizable, type KeyCall, type TimedCall } from "./linearizability.ts";
 import { SeededRandom } from "./random.ts";
 
@@ -49,7 +50,7 @@ function bruteForce(calls: readonly TimedCall[], state?: string): boolean {
 }
 
 test("isLinearizable() decides as a search through all orders does", (t) => {
-  const seed = Math.floor(Math.random() * 2 ** 31);
+  const seed = freshSeed();
   t.diagnostic(`seed ${seed}`);
   const random = new SeededRandom(seed);
   const outcomes = [0, 0];

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { fuzzRounds } from "../../../test/support/fuzz-rounds.ts";
 import { Prng } from "../../../test/support/prng.ts";
+import { freshSeed } from "../../../test/support/seed.ts";
 import { Entry, Message, MessageType } from "../../proto/generated/raft.ts";
 import { ByteQueue } from "./byte-queue.ts";
 import { MessageStreamDecoder, MessageStreamEncoder } from "./message-stream.ts";
@@ -25,7 +26,7 @@ const golden = JSON.parse(readFileSync(join(root, "test", "golden", "peer-stream
 };
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
-const seed = Number(process.env.SEED ?? Date.now() % 1e9);
+const seed = freshSeed();
 
 function decodeAll(decoder: StreamDecoder, bytes: Uint8Array): Message[] {
   const messages: Message[] = [];

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { compactionStep } from "../../../test/support/compaction-steps.ts";
 import { Dice, RANDOM_LEASES, RandomRequests } from "../../../test/support/kv-requests.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { freshSeed } from "../../../test/support/seed.ts";
 import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
 import { EMPTY_BYTES, latin1, utf8 } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/etcd-error.ts";
@@ -183,7 +184,7 @@ function entryOf(dice: Dice, requests: RandomRequests, member: Member): [Request
 }
 
 test("members that take one turn or many, and are started anew anywhere, end alike", async (t) => {
-  const seed = Number(process.env.SEED ?? Date.now() % 1_000_000_007);
+  const seed = freshSeed();
   t.diagnostic(`SEED=${seed}`);
   const dice = new Dice(seed);
   let restartsWithinWrites = 0;

@@ -11,6 +11,7 @@ import { Dice, RANDOM_LEASES, RandomRequests } from "../../../test/support/kv-re
 import { MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { answerReadonlyTxn } from "../../../test/support/readonly-txn.ts";
+import { freshSeed } from "../../../test/support/seed.ts";
 import { EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/etcd-error.ts";
 import { crc32c } from "../../codec/crc32c.ts";
@@ -318,7 +319,7 @@ function outcome<T>(action: () => T): { value?: T; error?: string } {
 }
 
 test(`${OPERATIONS} random operations answer as the naive twin does, over compactions and restarts`, async (t) => {
-  const seed = Number(process.env.SEED ?? Date.now() % 1_000_000_007);
+  const seed = freshSeed();
   t.diagnostic(`SEED=${seed}`);
   const dice = new Dice(seed);
   const counts = new Map<string, number>();

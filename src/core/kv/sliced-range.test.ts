@@ -9,6 +9,7 @@ import { fuzzRounds } from "../../../test/support/fuzz-rounds.ts";
 import { NoLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { Prng } from "../../../test/support/prng.ts";
+import { freshSeed } from "../../../test/support/seed.ts";
 import { concatBytes, EMPTY_BYTES, latin1, utf8 } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/etcd-error.ts";
 import { crc32c } from "../../codec/crc32c.ts";
@@ -225,7 +226,7 @@ class Run {
 }
 
 test("a range in slices gives what it gives at once, whatever is deleted, written or compacted meanwhile", async (t) => {
-  const seed = Number(process.env.SEED ?? Date.now() % 1e9);
+  const seed = freshSeed();
   t.diagnostic(`SEED=${seed}`);
   const random = new Prng(seed);
   const reached = { sliced: 0, streamed: 0, txns: 0, conditional: 0 };

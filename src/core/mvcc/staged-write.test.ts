@@ -5,6 +5,7 @@ import { compactionStep } from "../../../test/support/compaction-steps.ts";
 import { CountedLeases, MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { Prng } from "../../../test/support/prng.ts";
+import { freshSeed } from "../../../test/support/seed.ts";
 import { wholeJob } from "../../../test/support/whole-job.ts";
 import { EMPTY_BYTES, latin1, utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
@@ -51,7 +52,7 @@ function seen({ store }: Side, revision: number): string[] {
 }
 
 test("between the steps of a long deletion nothing of it is seen, and it ends as a deletion in one turn does", () => {
-  const seed = Number(process.env["SEED"] ?? Date.now() % 1e6);
+  const seed = freshSeed();
   console.log(`seed ${seed}`);
   const random = new Prng(seed);
   for (let round = 0; round < 60; round++) {

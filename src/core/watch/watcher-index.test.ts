@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../test/support/prng.ts";
+import { freshSeed } from "../../../test/support/seed.ts";
 import { END_OF_KEYS } from "../../base/bytes.ts";
 import { WatchStream } from "./watch-stream.ts";
 import { Watcher } from "./watcher.ts";
@@ -12,7 +13,7 @@ const KEYS = ["a", "b", LONG_KEY, "c"];
 const ENDS = [undefined, "b", "d", END_OF_KEYS];
 
 test("an index finds exactly its watchers, each in a bundle of its like, and what it lent does not change", () => {
-  const seed = Number(process.env.SEED ?? Date.now() % 1e9);
+  const seed = freshSeed();
   const random = new Prng(seed);
   const signals = { streamReady() {}, catchUpReady() {} };
   const options = { queuedBytesMax: 1, totalBytesMax: 1, joinFrom: 1, total: { bytes: 0 } };

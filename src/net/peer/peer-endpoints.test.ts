@@ -4,6 +4,7 @@ import { connect } from "node:net";
 import { after, before, beforeEach, test } from "node:test";
 import { CLUSTER_ID, type PeerNode, startPeerNode } from "../../../test/support/peer-node.ts";
 import { Prng } from "../../../test/support/prng.ts";
+import { freshSeed } from "../../../test/support/seed.ts";
 import { until } from "../../../test/support/until.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { MessageStreamEncoder } from "../../codec/raft-stream/message-stream.ts";
@@ -391,7 +392,7 @@ test("the first member of a new cluster does not complain that the others are no
 });
 
 test("broken requests on the peer port are refused or cut off, and cost nothing afterwards (seeded)", async () => {
-  const seed = Number(process.env.SEED ?? Date.now() % 1e9);
+  const seed = freshSeed();
   const random = new Prng(seed);
   const head = "Host: x\r\nX-Server-Version: 3.7.1\r\nX-Min-Cluster-Version: 3.0.0\r\nX-Etcd-Cluster-ID: abc\r\n";
   const paths = ["/raft", "/raft/snapshot", "/leases", "/leases/internal", "/members/hashkv", "/raft/stream/message/5"];

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HandClock } from "../../../test/support/fake-call.ts";
+import { freshSeed } from "../../../test/support/seed.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { RangeRequest } from "../../proto/generated/rpc.ts";
 import { RangeCache } from "./range-cache.ts";
@@ -92,7 +93,7 @@ test("the least recently used go first, by count and by bytes", () => {
 });
 
 test("random reads and writes agree with a list that is searched from end to end", (t) => {
-  const seed = Number(process.env.SEED ?? Date.now() % 1_000_000_007);
+  const seed = freshSeed();
   t.diagnostic(`SEED=${seed}`);
   let state = seed || 1;
   const dice = (bound: number): number => {

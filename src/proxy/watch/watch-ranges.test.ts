@@ -1,6 +1,7 @@
 /** Watches of clients over a cluster that is played by the test: what each client hears, and how many watches the cluster sees. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { freshSeed } from "../../../test/support/seed.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { Event, EventType, KeyValue } from "../../proto/generated/kv.ts";
 import { FilterType, ResponseHeader, WatchCreateRequest, WatchResponse } from "../../proto/generated/rpc.ts";
@@ -216,7 +217,7 @@ test("a stream that the cluster refuses ends the streams of its clients; who ins
 });
 
 test("random clients over a random history hear each event from their start on, once and in order", (t) => {
-  const seed = Number(process.env.SEED ?? Date.now() % 1_000_000_007);
+  const seed = freshSeed();
   t.diagnostic(`SEED=${seed}`);
   let state = seed || 1;
   const dice = (bound: number): number => {

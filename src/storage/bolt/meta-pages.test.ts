@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crashImage, MemoryDisk } from "../../../test/support/memory-disk.ts";
 import { Prng } from "../../../test/support/prng.ts";
+import { freshSeed } from "../../../test/support/seed.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { decodeMeta, encodeMeta } from "../../codec/bolt/meta.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
@@ -16,7 +17,7 @@ import { checkBoltFile } from "./checker.ts";
 const clock = new NodeClock();
 const PATH = "data/db";
 const PAGE_BYTES = 1024;
-const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
+const SEED = freshSeed();
 
 function options(disk: MemoryDisk, extra: Partial<BackendOptions> = {}): BackendOptions {
   const settings = { pageSize: PAGE_BYTES, cacheBytes: 1 << 20, batchIntervalMs: 1e6 };

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { SimulatedDisk } from "../../../test/sim/disk.ts";
 import { SeededRandom } from "../../../test/sim/random.ts";
+import { freshSeed } from "../../../test/support/seed.ts";
 import { BoltFile } from "./bolt-file.ts";
 import { PageWindow } from "./page-window.ts";
 import { walkEntries } from "./tree-walk.ts";
@@ -10,7 +11,7 @@ import { BucketBuffer } from "./write-buffer.ts";
 
 test("a walk over cold pages sees each entry once and whole, values of one byte and of a hundred pages, and leaves the cache as it was", async () => {
   const clock = new SimulatedClock();
-  const seed = Math.floor(Math.random() * 2 ** 32);
+  const seed = freshSeed();
   const random = new SeededRandom(seed);
   const disk = new SimulatedDisk({ clock, random });
   await clock.runUntil(

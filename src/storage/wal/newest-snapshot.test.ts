@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../test/sim/random.ts";
+import { freshSeed } from "../../../test/support/seed.ts";
 import {
   ALL,
   CONF_STATE,
@@ -54,7 +55,7 @@ async function writeLog(options: WalOptions, random: SeededRandom): Promise<void
 }
 
 test("a log that is opened with what the look for its snapshot has read is as it is on disk", async () => {
-  const seed = Number(process.env["SEED"] ?? Math.floor(Math.random() * 2 ** 31));
+  const seed = freshSeed();
   console.log(`# SEED=${seed}`);
   let reused = 0;
   let ofSeveralSegments = 0;

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HandClock } from "../../../../test/support/fake-call.ts";
 import { Prng } from "../../../../test/support/prng.ts";
+import { freshSeed } from "../../../../test/support/seed.ts";
 import { type DeadlineEntry, Deadlines } from "./deadlines.ts";
 
 class Entry implements DeadlineEntry {
@@ -24,7 +25,7 @@ class Entry implements DeadlineEntry {
 }
 
 test("deadlines fire once, not early and at most one slot late, as a naive list says", () => {
-  const prng = new Prng(Number(process.env.SEED ?? Date.now()) >>> 0);
+  const prng = new Prng(freshSeed());
   console.log(`# seed ${prng.seed}`);
   for (let round = 0; round < 30; round++) {
     const clock = new HandClock();

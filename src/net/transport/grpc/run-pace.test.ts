@@ -2,9 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { askedRoundTrips } from "../../../../test/support/asked-round-trips.ts";
 import { Prng } from "../../../../test/support/prng.ts";
+import { freshSeed } from "../../../../test/support/seed.ts";
 import { RunPace } from "./run-pace.ts";
 
-const seed = Number(process.env.SEED ?? Date.now() % 1e9);
+const seed = freshSeed();
 
 test("a client that keeps up is never waited for, one that does not is after 64 KiB", () => {
   const { seen, trips, back } = askedRoundTrips();

@@ -11,6 +11,7 @@ import { closedSocket } from "../../../../test/support/closed-socket.ts";
 import { fuzzRounds } from "../../../../test/support/fuzz-rounds.ts";
 import { Prng } from "../../../../test/support/prng.ts";
 import { frame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
+import { freshSeed } from "../../../../test/support/seed.ts";
 import { until } from "../../../../test/support/until.ts";
 import {
   CONNECTION_PREFACE,
@@ -428,7 +429,7 @@ test("streams beyond the announced limit are refused with REFUSED_STREAM", async
 });
 
 test("garbage of any kind ends its own connection, and never the server", async () => {
-  const prng = new Prng(Number(process.env.SEED ?? Date.now()) >>> 0);
+  const prng = new Prng(freshSeed());
   console.log(`# seed ${prng.seed}`);
   for (let round = 0; round < fuzzRounds(150); round++) {
     const socket = connect(server.port, "127.0.0.1");
@@ -448,7 +449,7 @@ test("garbage of any kind ends its own connection, and never the server", async 
 });
 
 test("mutated conversations of a real client do no harm", async () => {
-  const prng = new Prng(Number(process.env.SEED ?? Date.now()) >>> 0);
+  const prng = new Prng(freshSeed());
   console.log(`# seed ${prng.seed}`);
   const paths = ["Unary", "Later", "Fail", "Metadata", "ClientStream", "ServerStream", "Bidi"];
   for (let round = 0; round < fuzzRounds(150); round++) {
