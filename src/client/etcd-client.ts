@@ -59,7 +59,7 @@ export interface EtcdClientOptions {
   readonly namespace?: string | Uint8Array | undefined;
   /** For tests. */
   readonly clock?: Clock | undefined;
-  /** @internal For the gRPC proxy's own clients. */
+  /** @internal The gRPC proxy is a program: unlike a library, its clients follow HTTPS_PROXY and trust what the machine trusts. */
   readonly machine?: MachineSettings | undefined;
   /** Hears of failures of the periodic sync. */
   readonly onSyncError?: ((error: EtcdError) => void) | undefined;

@@ -53,7 +53,7 @@ export interface GrpcProxyOptions {
   readonly endpoints: readonly string[];
   /** To the cluster; undefined: no TLS unless a scheme says so. */
   readonly clusterTls: PoolOptions["tls"];
-  /** For the endpoints whose scheme says so then, and likewise for the advertised address. */
+  /** For an `https://` or `unixs://` address when `clusterTls` or `ownTls` is undefined. */
   readonly schemeTls: MachineSettings["schemeTls"];
   readonly clusterKeepalive: PoolOptions["keepalive"];
   readonly sendBytesMax: number;
@@ -105,16 +105,17 @@ export class GrpcProxy {
   static async start(options: GrpcProxyOptions, outside: ProxyOutside): Promise<GrpcProxy> {
     const { clock, logger } = outside;
     const counters = new ProxyCounters();
+    const machine = machineSettings(options, options.endpoints[0] ?? "");
     const upstream = new Upstream({
       ...options,
       clock,
       logger,
       tls: options.clusterTls,
-      machine: machineSettings(options, options.endpoints[0] ?? ""),
+      machine,
       keepalive: clusterKeepalive(options),
       onEndpoints: (endpoints) => own.cluster.setEndpoints(endpoints),
     });
-    const own = ownClients(options, clock);
+    const own = ownClients(options, machine, clock);
     const services = proxyServices(options, outside, { upstream, client: own.cluster, counters });
     const metrics = new TransportMetrics();
     const http = proxyHttp({
@@ -249,15 +250,16 @@ function kvLayers(
   return space === undefined ? ordered : new NamespaceKv(ordered ?? bottom, space);
 }
 
-/** Clients for the proxy's own sake: health, registration. */
+/** Clients for the proxy's own sake: `cluster` for health, registration and leasing; `self` to check the advertised address. */
 function ownClients(
   options: GrpcProxyOptions,
+  machine: MachineSettings,
   clock: Clock,
 ): { readonly cluster: EtcdClient; readonly self: EtcdClient | undefined } {
   const cluster = new EtcdClient({
     endpoints: options.endpoints,
     tls: options.clusterTls,
-    machine: machineSettings(options, options.endpoints[0] ?? ""),
+    machine,
     clock,
     ...ownKeepalive(options),
     ...(options.namespace === "" ? {} : { namespace: options.namespace }),
