@@ -143,9 +143,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
       }
       if (result === HpackResult.ListTooLarge) {
         this.#lastStreamId = streamId;
-        this.resetStreams.add(streamId);
-        this.writeRstStream(streamId, Http2ErrorCode.EnhanceYourCalm);
-        return this.spend(100);
+        return this.#refuseStream(streamId, Http2ErrorCode.EnhanceYourCalm, 100);
       }
       head =
         decoder.generation === generation
@@ -164,14 +162,10 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     }
     this.#lastStreamId = streamId;
     if (head.malformed || (endStream && head.contentLength > 0)) {
-      this.resetStreams.add(streamId);
-      this.writeRstStream(streamId, Http2ErrorCode.ProtocolError);
-      return this.spend(10);
+      return this.#refuseStream(streamId, Http2ErrorCode.ProtocolError, 10);
     }
     if (this.streams.size >= this.limits.concurrentStreamsMax) {
-      this.resetStreams.add(streamId);
-      this.writeRstStream(streamId, Http2ErrorCode.RefusedStream);
-      return this.spend(10);
+      return this.#refuseStream(streamId, Http2ErrorCode.RefusedStream, 10);
     }
     this.held.opened(head);
     if (head.isGrpc && this.#context.router !== undefined) {
@@ -187,6 +181,13 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     exchange.open();
     if (endStream && !exchange.closed) exchange.onRemoteEnd();
     return !this.ended;
+  }
+
+  /** Resets a stream before it is opened. Frames that are already on their way for it will be passed over. */
+  #refuseStream(streamId: number, code: Http2ErrorCode, floodCost: number): boolean {
+    this.resetStreams.add(streamId);
+    this.writeRstStream(streamId, code);
+    return this.spend(floodCost);
   }
 
   #onTrailers(stream: Http2Stream, endStream: boolean, bytes: Uint8Array, start: number, end: number): boolean {
@@ -227,11 +228,15 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     return this.connectionError(Http2ErrorCode.EnhanceYourCalm, "too many resets");
   }
 
+  // ---- what calls use --------------------------------------------------------------------------------------------------
+
   get logger(): Logger {
     return this.#context.logger;
   }
 
-  // ---- gRPC ------------------------------------------------------------------------------------------------------------
+  get replyMemory(): SpareMemory {
+    return this.#context.replyMemory;
+  }
 
   /** Names of services that have methods here. */
   get services(): ReadonlySet<string> {
@@ -275,7 +280,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     else this.connectionError(Http2ErrorCode.EnhanceYourCalm, "the server holds too much memory for this connection");
   }
 
-  // ---- keepalive and shutdown ------------------------------------------------------------------------------------------
+  // ---- pings and shutdown ----------------------------------------------------------------------------------------------
 
   protected onPing(opaque: Uint8Array): boolean {
     return this.#pings.onPing(opaque) || this.connectionError(Http2ErrorCode.EnhanceYourCalm, "too_many_pings");
@@ -285,10 +290,6 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.#pings.beforeFlush();
     super.flush();
     this.#countBuffered();
-  }
-
-  get replyMemory(): SpareMemory {
-    return this.#context.replyMemory;
   }
 
   get roundTrips(): RoundTrips {
