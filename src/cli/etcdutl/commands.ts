@@ -81,6 +81,7 @@ function defragCommand({ environment }: CommandSurroundings): CommandSpec {
         throw new ToolError(`Failed to defragment etcd data[${dataDir}] (${failure.message})`, ExitStatus.Error, error);
       };
       await requireFile(environment.fileSystem, databasePath(dataDir)).catch(fail);
+      const { withDatabase } = await import("./member-database.ts");
       await withDatabase(environment, dataDir, flags.durationMs("timeout"), (backend) =>
         backend.defragment().catch(fail),
       );
@@ -279,6 +280,7 @@ function migrateCommand({ environment }: CommandSurroundings): CommandSpec {
       const dataDir = flags.text("data-dir");
       const options = { dataDir, target, force: flags.bool("force") };
       await requireFile(environment.fileSystem, databasePath(dataDir));
+      const { withDatabase } = await import("./member-database.ts");
       await withDatabase(environment, dataDir, flags.durationMs("timeout"), async (backend) => {
         await migrate(environment, backend, options);
         backend.endBatch();
@@ -307,19 +309,3 @@ const COMPLETION: CommandSpec = {
   checkArgs: (command, args) => exactArgs(1)(command, args) ?? onlyValidArgs(command, args),
   run: async (invocation) => (await import("../cobra/completion-script.ts")).printCompletionScript(invocation),
 };
-
-/** Opens the database of a stopped member for writing, waiting for its lock. */
-async function withDatabase(
-  environment: ToolEnvironment,
-  dataDir: string,
-  lockTimeoutMs: number,
-  use: (backend: import("../../storage/bolt/backend.ts").BoltBackend) => Promise<void>,
-): Promise<void> {
-  const { openDatabase } = await import("./member-database.ts");
-  const backend = await openDatabase(environment, databasePath(dataDir), lockTimeoutMs);
-  try {
-    await use(backend);
-  } finally {
-    await backend.close();
-  }
-}

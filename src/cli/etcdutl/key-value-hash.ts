@@ -3,7 +3,9 @@
  *
  * DIVERGES: the file is only read. The original opens it for writing, so afterwards the SHA-256 behind a saved snapshot no longer fits.
  */
+
 import { assert } from "../../base/assert.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { EtcdError, etcdError } from "../../base/etcd-error.ts";
 import { type Backend, type BackendReader, Bucket } from "../../core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
@@ -15,10 +17,8 @@ import { yieldTurn } from "../../io/clock.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import type { BoltPinnedReader } from "../../storage/bolt/pinned-reader.ts";
 import { crc32c } from "../../storage/crc32c.ts";
-import { opened } from "./snapshot-status.ts";
-import { requireFile, type ToolEnvironment, ToolError, withLockWait } from "./tool-environment.ts";
+import { requireFile, type ToolEnvironment, ToolError, withLockWait, withOpenErrors } from "./tool-environment.ts";
 
-const NO_KEY = new Uint8Array(0);
 const STEP_KEYS = 5000;
 
 export interface HashOptions {
@@ -33,7 +33,7 @@ export async function hashKeyValues(environment: ToolEnvironment, options: HashO
   const { fileSystem, clock } = environment;
   const { path, revision } = options;
   await requireFile(fileSystem, path);
-  const bolt = await opened(
+  const bolt = await withOpenErrors(
     withLockWait(clock, options.lockTimeoutMs, () => OfflineBolt.open({ fileSystem, clock, path })),
   );
   try {
@@ -52,7 +52,7 @@ export async function hashKeyValues(environment: ToolEnvironment, options: HashO
 async function hashAll(reader: BoltPinnedReader, revision: number, compactRevision: number): Promise<KeyValueHash> {
   const hasher = new KeyValueHasher(crc32c);
   let latest = 1;
-  await reader.scanSlices(Bucket.Key, NO_KEY, undefined, (key, value) => {
+  await reader.scanSlices(Bucket.Key, EMPTY_BYTES, undefined, (key, value) => {
     latest = mainOf(key);
     if (revision !== 0 && latest > revision) return;
     hasher.add(key);
@@ -69,7 +69,7 @@ async function hashWithIndex(
 ): Promise<KeyValueHash> {
   const { clock } = environment;
   const restore = new StoreRestore({ backend: new DiscardingBackend(reader), leases: new AllLeases(), crc32c });
-  await reader.scanSlices(Bucket.Key, NO_KEY, undefined, (key, value) => {
+  await reader.scanSlices(Bucket.Key, EMPTY_BYTES, undefined, (key, value) => {
     if (!restore.add(key, value)) throw new ToolError("the key bucket holds an entry that is damaged or out of order");
   });
   while (!restore.attachLeases(STEP_KEYS)) await yieldTurn(clock);
@@ -78,7 +78,7 @@ async function hashWithIndex(
   const job = store.startHash(revision);
   try {
     while (!job.prepare(STEP_KEYS)) await yieldTurn(clock);
-    await reader.scanSlices(Bucket.Key, NO_KEY, job.end, (key, value) => job.add(key, value));
+    await reader.scanSlices(Bucket.Key, EMPTY_BYTES, job.end, (key, value) => job.add(key, value));
     return job.result;
   } finally {
     job.close();

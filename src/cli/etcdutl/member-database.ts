@@ -1,16 +1,22 @@
 /** The database of a stopped member, opened for writing. */
 import { BoltBackend } from "../../storage/bolt/backend.ts";
-import { opened } from "./snapshot-status.ts";
-import { type ToolEnvironment, withLockWait } from "./tool-environment.ts";
+import { databasePath, type ToolEnvironment, withLockWait, withOpenErrors } from "./tool-environment.ts";
 
 const CACHE_BYTES = 64 << 20;
 
 /** Throws ToolError when the file is damaged, or still locked after `lockTimeoutMs` (0: waits without end). */
-export function openDatabase(environment: ToolEnvironment, path: string, lockTimeoutMs: number): Promise<BoltBackend> {
+export async function withDatabase(
+  environment: ToolEnvironment,
+  dataDir: string,
+  lockTimeoutMs: number,
+  use: (backend: BoltBackend) => Promise<void>,
+): Promise<void> {
   const { fileSystem, clock, logger } = environment;
-  return opened(
-    withLockWait(clock, lockTimeoutMs, () =>
-      BoltBackend.open({ fileSystem, clock, logger, path, cacheBytes: CACHE_BYTES }),
-    ),
-  );
+  const options = { fileSystem, clock, logger, path: databasePath(dataDir), cacheBytes: CACHE_BYTES };
+  const backend = await withOpenErrors(withLockWait(clock, lockTimeoutMs, () => BoltBackend.open(options)));
+  try {
+    await use(backend);
+  } finally {
+    await backend.close();
+  }
 }

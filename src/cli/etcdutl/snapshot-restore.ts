@@ -30,8 +30,7 @@ import { Snapshotter } from "../../storage/snap/snapshotter.ts";
 import { Wal } from "../../storage/wal/wal.ts";
 import { RestoreStaging, requireVacant } from "./restore-staging.ts";
 import { copySnapshot, openSnapshot } from "./snapshot-copy.ts";
-import { opened } from "./snapshot-status.ts";
-import { databasePath, joinPath, type ToolEnvironment, ToolError } from "./tool-environment.ts";
+import { databasePath, joinPath, type ToolEnvironment, ToolError, withOpenErrors } from "./tool-environment.ts";
 
 export interface RestoreOptions {
   readonly snapshotPath: string;
@@ -121,7 +120,7 @@ async function rewriteDatabase(
     if (bucket === Bucket.Key && isRevisionKey(key)) latest = mainOf(key);
   };
   const options = { fileSystem, clock, logger, path, cacheBytes: CACHE_BYTES };
-  const backend = await opened(BoltBackend.open(options, revisionBump > 0 ? noteLatest : undefined));
+  const backend = await withOpenErrors(BoltBackend.open(options, revisionBump > 0 ? noteLatest : undefined));
   try {
     const revision = latest + revisionBump;
     // Before the first write: a backend cannot be closed in the middle of a batch.

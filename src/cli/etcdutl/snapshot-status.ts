@@ -2,7 +2,7 @@
  * `etcdutl snapshot status`: checks the whole file as bbolt does, then counts and hashes what is in it: CRC32C over each bucket's name and
  * its keys and values. Source of behaviour: etcd etcdutl/snapshot/v3_snapshot.go (Status).
  */
-import { utf8 } from "../../base/bytes.ts";
+import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { versionText } from "../../base/semver.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { KeyValueHasher } from "../../core/mvcc/hash.ts";
@@ -10,10 +10,9 @@ import { KeyMap } from "../../core/mvcc/key-map.ts";
 import { KeyValueReader } from "../../core/mvcc/key-value.ts";
 import { isRevisionKey, isTombstoneKey, mainOf } from "../../core/mvcc/revision-key.ts";
 import { loadStorageVersion } from "../../core/version/storage-version.ts";
-import { BoltDamagedError, BoltUnsupportedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { crc32c } from "../../storage/crc32c.ts";
-import { requireFile, type ToolEnvironment, ToolError, withLockWait } from "./tool-environment.ts";
+import { requireFile, type ToolEnvironment, ToolError, withLockWait, withOpenErrors } from "./tool-environment.ts";
 
 export interface SnapshotStatus {
   readonly hash: number;
@@ -26,13 +25,11 @@ export interface SnapshotStatus {
   readonly version: string;
 }
 
-const NO_KEY = new Uint8Array(0);
-
 /** Throws ToolError for a file that is none or damaged. Waits for a lock as long as it takes, as the original does. */
 export async function snapshotStatus(environment: ToolEnvironment, path: string): Promise<SnapshotStatus> {
   const { fileSystem, clock } = environment;
   await requireFile(fileSystem, path);
-  const bolt = await opened(withLockWait(clock, 0, () => OfflineBolt.open({ fileSystem, clock, path })));
+  const bolt = await withOpenErrors(withLockWait(clock, 0, () => OfflineBolt.open({ fileSystem, clock, path })));
   try {
     const { problems } = await bolt.check();
     if (problems.length > 0) {
@@ -45,7 +42,7 @@ export async function snapshotStatus(environment: ToolEnvironment, path: string)
     for (const bucket of reader.bucketNames) {
       hash.add(utf8(bucket));
       const isKeys = bucket === Bucket.Key;
-      await reader.scanSlices(bucket, NO_KEY, undefined, (key, value) => {
+      await reader.scanSlices(bucket, EMPTY_BYTES, undefined, (key, value) => {
         hash.add(key);
         hash.add(value);
         if (isKeys) live.add(key, value);
@@ -92,15 +89,4 @@ export class LiveKeys {
 
 function damagedEntry(why: string): ToolError {
   return new ToolError(`error during bucket key iteration, name: "key" err: ${why}`);
-}
-
-/** A file that is no database has bbolt's text alone; {@link ToolError.cause} says what is wrong with it. */
-export async function opened<T>(opening: Promise<T>): Promise<T> {
-  try {
-    return await opening;
-  } catch (error) {
-    if (error instanceof BoltUnsupportedError) throw new ToolError(error.message, undefined, error);
-    if (!(error instanceof BoltDamagedError)) throw error;
-    throw new ToolError(error.page < 0 ? "invalid database" : error.message, undefined, error);
-  }
 }

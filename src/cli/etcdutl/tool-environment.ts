@@ -1,11 +1,10 @@
-/** What the commands of etcdutl are given of the outside, and the error by which a command ends with a text and an exit status. */
+/** What the commands of etcdutl are given of the outside, how they find and open a database, and the error by which they end with a text and an exit status. */
 
 import { ERRNO_TEXTS } from "../../base/errno-text.ts";
-import type { Clock } from "../../io/clock.ts";
-import { sleep } from "../../io/clock.ts";
+import { type Clock, sleep } from "../../io/clock.ts";
 import { FileError, type FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
-import { BoltDamagedError, BoltLockedError } from "../../storage/bolt/errors.ts";
+import { BoltDamagedError, BoltLockedError, BoltUnsupportedError } from "../../storage/bolt/errors.ts";
 
 export interface ToolEnvironment {
   readonly fileSystem: FileSystem;
@@ -34,6 +33,17 @@ export class ToolError extends Error {
 export function storageFailure(error: unknown): Error | undefined {
   if (error instanceof FileError || error instanceof BoltDamagedError) return error;
   return error instanceof Error ? storageFailure(error.cause) : undefined;
+}
+
+/** Turns the refusals of an opening into a ToolError. A file that is no database has bbolt's text alone; the cause says what is wrong with it. */
+export async function withOpenErrors<T>(opening: Promise<T>): Promise<T> {
+  try {
+    return await opening;
+  } catch (error) {
+    if (error instanceof BoltUnsupportedError) throw new ToolError(error.message, ExitStatus.Error, error);
+    if (!(error instanceof BoltDamagedError)) throw error;
+    throw new ToolError(error.page < 0 ? "invalid database" : error.message, ExitStatus.Error, error);
+  }
 }
 
 const LOCK_RETRY_MS = 100;
