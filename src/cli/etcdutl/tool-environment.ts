@@ -14,6 +14,12 @@ export interface ToolEnvironment {
   readonly resolve: (host: string) => Promise<string | undefined>;
 }
 
+export interface CommandSurroundings {
+  readonly environment: ToolEnvironment;
+  readonly stdout: (text: string) => void;
+  readonly stderr: (text: string) => void;
+}
+
 /** The exit statuses of etcd's tools (pkg/cobrautl). */
 export const ExitStatus = { Error: 1, Crash: 2, BadFeature: 4, BadArguments: 128 } as const;
 export type ExitStatus = (typeof ExitStatus)[keyof typeof ExitStatus];

@@ -1,0 +1,143 @@
+/** `etcdutl snapshot status|restore` as data for the command-line parser. Source of behaviour: etcd etcdutl/snapshot_command.go. */
+import { humanBytes } from "../../base/human-bytes.ts";
+import type { CommandSpec, Invocation } from "../cobra/command.ts";
+import { outputForm, resultText } from "./result-output.ts";
+import {
+  type CommandSurroundings,
+  ExitStatus,
+  requireFile,
+  type ToolEnvironment,
+  ToolError,
+} from "./tool-environment.ts";
+
+/** Size that bbolt's memory map would begin with: shown, without effect. */
+const INITIAL_MAP_BYTES = 10_737_418_240n;
+const PEER_URL = "http://localhost:2380";
+
+export function snapshotCommand(surroundings: CommandSurroundings): CommandSpec {
+  return {
+    use: "snapshot <subcommand>",
+    short: "Manages etcd node snapshots",
+    commands: [restoreCommand(surroundings), statusCommand(surroundings)],
+  };
+}
+
+function statusCommand({ environment, stdout }: CommandSurroundings): CommandSpec {
+  return {
+    use: "status <filename>",
+    short: "Gets backend snapshot status of a given file",
+    long: `When --write-out is set to simple, this command prints out comma-separated status lists for each endpoint.
+The items in the lists are hash, revision, total keys, total size.
+`,
+    async run({ args, flags }) {
+      if (args.length !== 1)
+        throw new ToolError("snapshot status requires exactly one argument", ExitStatus.BadArguments);
+      await requireFile(environment.fileSystem, args[0]!);
+      const form = outputForm(flags.text("write-out"));
+      const { snapshotStatus } = await import("./snapshot-status.ts");
+      const status = await snapshotStatus(environment, args[0]!);
+      stdout(
+        resultText(form, [
+          { json: "hash", field: "Hash", heading: "hash", value: status.hash, short: status.hash.toString(16) },
+          { json: "revision", field: "Revision", heading: "revision", value: status.revision },
+          { json: "totalKey", field: "Keys", heading: "total keys", value: status.totalKey },
+          {
+            json: "totalSize",
+            field: "Size",
+            heading: "total size",
+            value: status.totalSizeBytes,
+            short: humanBytes(status.totalSizeBytes),
+          },
+          { json: "version", field: "Version", heading: "version", value: status.version },
+        ]),
+      );
+    },
+  };
+}
+
+function restoreCommand({ environment }: CommandSurroundings): CommandSpec {
+  return {
+    use: "restore <filename> --data-dir {output dir} [options]",
+    short: "Restores an etcd member snapshot to an etcd directory",
+    flags: [
+      { name: "data-dir", kind: "string", default: "", usage: "Path to the output data directory", isDirectory: true },
+      {
+        name: "wal-dir",
+        kind: "string",
+        default: "",
+        usage: "Path to the WAL directory (use --data-dir if none given)",
+        isDirectory: true,
+      },
+      {
+        name: "initial-cluster",
+        kind: "string",
+        default: `default=${PEER_URL}`,
+        usage: "Initial cluster configuration for restore bootstrap",
+      },
+      {
+        name: "initial-cluster-token",
+        kind: "string",
+        default: "etcd-cluster",
+        usage: "Initial cluster token for the etcd cluster during restore bootstrap",
+      },
+      {
+        name: "initial-advertise-peer-urls",
+        kind: "string",
+        default: PEER_URL,
+        usage: "List of this member's peer URLs to advertise to the rest of the cluster",
+      },
+      { name: "name", kind: "string", default: "default", usage: "Human-readable name for this member" },
+      {
+        name: "skip-hash-check",
+        kind: "bool",
+        default: "false",
+        usage: "Ignore snapshot integrity hash value (required if copied from data directory)",
+      },
+      {
+        name: "initial-memory-map-size",
+        kind: "uint64",
+        default: String(INITIAL_MAP_BYTES),
+        usage:
+          "Initial memory map size of the database in bytes. It uses the default value if not defined or defined to 0",
+      },
+      {
+        name: "bump-revision",
+        kind: "uint64",
+        default: "0",
+        usage: "How much to increase the latest revision after restore",
+      },
+      {
+        name: "mark-compacted",
+        kind: "bool",
+        default: "false",
+        usage:
+          "Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed otherwise)",
+      },
+    ],
+    run: (invocation) => restore(environment, invocation),
+  };
+}
+
+async function restore(environment: ToolEnvironment, { args, flags }: Invocation): Promise<void> {
+  if (args.length !== 1) throw new ToolError("snapshot restore requires exactly one argument", ExitStatus.BadArguments);
+  const bump = flags.bigint("bump-revision");
+  if (bump > 0n !== flags.bool("mark-compacted"))
+    throw new ToolError("--mark-compacted required if --revision-bump > 0", ExitStatus.BadArguments);
+  if (bump > BigInt(Number.MAX_SAFE_INTEGER))
+    throw new ToolError(`revisions above ${Number.MAX_SAFE_INTEGER} are not supported`, ExitStatus.BadArguments);
+  const name = flags.text("name");
+  const dataDir = flags.text("data-dir");
+  const { restoreSnapshot } = await import("./snapshot-restore.ts");
+  await restoreSnapshot(environment, {
+    snapshotPath: args[0]!,
+    name,
+    dataDir: dataDir === "" ? `${name}.etcd` : dataDir,
+    walDir: flags.text("wal-dir"),
+    peerURLs: flags.text("initial-advertise-peer-urls").split(","),
+    initialCluster: flags.text("initial-cluster"),
+    initialClusterToken: flags.text("initial-cluster-token"),
+    skipHashCheck: flags.bool("skip-hash-check"),
+    initialMemoryMapBytes: flags.bigint("initial-memory-map-size"),
+    revisionBump: Number(bump),
+  });
+}
