@@ -235,12 +235,6 @@ export function exactArgs(count: number): (command: Command, args: readonly stri
   return (_command, args) => (args.length === count ? undefined : `accepts ${count} arg(s), received ${args.length}`);
 }
 
-/** Only those listed in {@link CommandSpec.validArgs}. */
-export function onlyValidArgs(command: Command, args: readonly string[]): string | undefined {
-  const wrong = args.find((arg) => command.spec.validArgs?.includes(arg) !== true);
-  return wrong === undefined ? undefined : `invalid argument ${goQuote(wrong)} for "${command.path}"`;
-}
-
 /** Levenshtein's distance. */
 function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, j) => j);

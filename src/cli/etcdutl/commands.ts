@@ -3,7 +3,8 @@
  * Source of behaviour: etcd etcdutl/ctl.go and etcdutl/*_command.go.
  */
 
-import { type CommandSpec, exactArgs, onlyValidArgs, type ProgramSpec } from "../cobra/command.ts";
+import { type CommandSpec, exactArgs, type ProgramSpec } from "../cobra/command.ts";
+import { COMPLETION_COMMAND } from "../cobra/completion-command.ts";
 import { outputForm, resultText } from "./result-output.ts";
 import { snapshotCommand } from "./snapshot-commands.ts";
 import {
@@ -44,7 +45,7 @@ export function etcdutlProgram(surroundings: CommandSurroundings): ProgramSpec {
       hashKvCommand(surroundings),
       versionCommand(surroundings),
       migrateCommand(surroundings),
-      COMPLETION,
+      COMPLETION_COMMAND,
     ],
   };
 }
@@ -162,12 +163,3 @@ function versionCommand({ stdout }: CommandSurroundings): CommandSpec {
     },
   };
 }
-
-const COMPLETION: CommandSpec = {
-  use: "completion [bash|zsh|fish|powershell]",
-  short: "Generate completion script",
-  disableFlagsInUseLine: true,
-  validArgs: ["bash", "zsh", "fish", "powershell"],
-  checkArgs: (command, args) => exactArgs(1)(command, args) ?? onlyValidArgs(command, args),
-  run: async (invocation) => (await import("../cobra/completion-script.ts")).printCompletionScript(invocation),
-};

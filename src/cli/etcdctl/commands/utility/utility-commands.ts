@@ -1,5 +1,6 @@
 /** The utility commands as data. Source of behaviour: etcdctl/ctlv3/command. */
-import { type CommandSpec, exactArgs, onlyValidArgs } from "../../../cobra/command.ts";
+import type { CommandSpec } from "../../../cobra/command.ts";
+import { COMPLETION_COMMAND } from "../../../cobra/completion-command.ts";
 import type { FlagSpec } from "../../../cobra/flag-set.ts";
 
 export const UTILITY_GROUP = { id: "utility", title: "Utility commands" } as const;
@@ -67,8 +68,7 @@ const CHECK: CommandSpec = {
 };
 
 const COMPLETION: CommandSpec = {
-  use: "completion [bash|zsh|fish|powershell]",
-  short: "Generate completion script",
+  ...COMPLETION_COMMAND,
   long: `To load completions:
 
 Bash:
@@ -109,10 +109,6 @@ PowerShell:
   # and source this file from your PowerShell profile.
 `,
   group: UTILITY_GROUP.id,
-  disableFlagsInUseLine: true,
-  validArgs: ["bash", "zsh", "fish", "powershell"],
-  checkArgs: (command, args) => exactArgs(1)(command, args) ?? onlyValidArgs(command, args),
-  run: async (invocation) => (await import("../../../cobra/completion-script.ts")).printCompletionScript(invocation),
 };
 
 const MAKE_MIRROR: CommandSpec = {
