@@ -1,12 +1,13 @@
 /** `-w fields`: one line for each field. Source of behaviour: etcdctl/ctlv3/command/printer_fields.go. */
 
+import { idHex } from "../../base/bytes.ts";
 import { goQuote, goQuoteBytes } from "../../base/go-quote.ts";
 import { PermissionTypeInfo } from "../../proto/generated/auth.ts";
 import { EventType, type KeyValue } from "../../proto/generated/kv.ts";
 import type * as rpc from "../../proto/generated/rpc.ts";
 import { AlarmTypeInfo } from "../../proto/generated/rpc.ts";
 import { exactInt64 } from "../../proto/writer.ts";
-import { hex, leaseHex } from "./go-text.ts";
+import { leaseHex } from "./go-text.ts";
 import { MessagePrinter } from "./message-printer.ts";
 import { writeOut, writeOutPieces } from "./output.ts";
 import type { Printer } from "./printer.ts";
@@ -177,7 +178,7 @@ export class FieldsPrinter extends MessagePrinter {
   }
 
   #id(id: bigint): string {
-    return this.#isHex ? hex(id) : String(id);
+    return this.#isHex ? idHex(id) : String(id);
   }
 
   #leaseId(id: bigint): string {

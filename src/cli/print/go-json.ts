@@ -3,6 +3,7 @@
  * omitted, 64-bit numbers as numbers, enums as numbers, bytes in base64.
  */
 import type { JsonValue } from "../../base/big-json.ts";
+import { base64 } from "../../proto/base64.ts";
 import type { FieldInfo, MessageCodec } from "../../proto/message-codec.ts";
 import { exactInt64 } from "../../proto/writer.ts";
 
@@ -41,8 +42,4 @@ function element(field: FieldInfo, value: unknown): JsonValue {
   if (field.kind === "message") return goStruct(field.message!(), value as object);
   if (field.kind === "bytes") return base64(value as Uint8Array);
   return value as string | number | bigint | boolean;
-}
-
-export function base64(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
 }

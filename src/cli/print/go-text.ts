@@ -7,11 +7,6 @@ export function leaseHex(id: bigint): string {
   return id < 0n ? `-${(-id).toString(16).padStart(15, "0")}` : id.toString(16).padStart(16, "0");
 }
 
-/** %x of an id. */
-export function hex(id: bigint): string {
-  return id.toString(16);
-}
-
 /** `\x61\x62` of bytes. */
 export function hexEscapes(bytes: Uint8Array): string {
   const out = Buffer.alloc(4 * bytes.length, "\\x00");

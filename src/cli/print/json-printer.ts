@@ -1,10 +1,12 @@
 /** `-w json`: results as Go's encoding/json prints clientv3's structs. Source of behaviour: etcdctl/ctlv3/command/printer_json.go. */
+
 import { bigJsonPieces, type JsonValue } from "../../base/big-json.ts";
+import { idHex } from "../../base/bytes.ts";
+import { base64 } from "../../proto/base64.ts";
 import { Event } from "../../proto/generated/kv.ts";
 import * as rpc from "../../proto/generated/rpc.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
-import { base64, goStruct } from "./go-json.ts";
-import { hex } from "./go-text.ts";
+import { goStruct } from "./go-json.ts";
 import { MessagePrinter } from "./message-printer.ts";
 import { writeOutPieces } from "./output.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";
@@ -203,8 +205,8 @@ function responseOpStruct(op: rpc.ResponseOp): Map<string, JsonValue> {
 function hexHeader(header: rpc.ResponseHeader | undefined): JsonValue {
   if (header === undefined) return null;
   return object([
-    ["cluster_id", hex(header.clusterId)],
-    ["member_id", hex(header.memberId)],
+    ["cluster_id", idHex(header.clusterId)],
+    ["member_id", idHex(header.memberId)],
     ["revision", header.revision === 0 ? undefined : header.revision],
     ["raft_term", header.raftTerm === 0 ? undefined : header.raftTerm],
   ]);
@@ -212,7 +214,7 @@ function hexHeader(header: rpc.ResponseHeader | undefined): JsonValue {
 
 function hexMember(member: rpc.Member): JsonValue {
   return object([
-    ["ID", hex(member.id)],
+    ["ID", idHex(member.id)],
     ["name", member.name === "" ? undefined : member.name],
     ["peerURLs", member.peerURLs.length === 0 ? undefined : member.peerURLs],
     ["clientURLs", member.clientURLs.length === 0 ? undefined : member.clientURLs],

@@ -3,13 +3,13 @@
  * Source of behaviour: etcdctl/ctlv3/command/printer_simple.go.
  */
 
-import { equalBytes, prefixRangeEnd } from "../../base/bytes.ts";
+import { equalBytes, idHex, prefixRangeEnd } from "../../base/bytes.ts";
 import { rawBytes, rawText } from "../../base/raw-text.ts";
 import { type Permission, PermissionType } from "../../proto/generated/auth.ts";
 import { EventType, type KeyValue } from "../../proto/generated/kv.ts";
 import type * as rpc from "../../proto/generated/rpc.ts";
 import { AlarmTypeInfo } from "../../proto/generated/rpc.ts";
-import { hex, hexEscapes, leaseHex } from "./go-text.ts";
+import { hexEscapes, leaseHex } from "./go-text.ts";
 import { writeError, writeOut } from "./output.ts";
 import type { Printer } from "./printer.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";
@@ -159,7 +159,7 @@ export class SimplePrinter implements Printer {
   }
 
   moveLeader(leader: bigint, target: bigint): void {
-    writeOut(`Leadership transferred from ${hex(leader)} to ${hex(target)}\n`);
+    writeOut(`Leadership transferred from ${idHex(leader)} to ${idHex(target)}\n`);
   }
   downgradeValidate(reply: rpc.DowngradeResponse): void {
     writeOut(`Downgrade validate success, cluster version ${reply.version}\n`);
@@ -253,7 +253,7 @@ export class SimplePrinter implements Printer {
 
 /** %16x. */
 function id16(id: bigint | undefined): string {
-  return hex(id ?? 0n).padStart(16);
+  return idHex(id ?? 0n).padStart(16);
 }
 
 function rows(table: Table): void {

@@ -1,8 +1,8 @@
 /** Headers and rows of the results that are tables. Source of behaviour: etcdctl/ctlv3/command/printer.go. */
 
+import { idHex } from "../../base/bytes.ts";
 import { humanBytes } from "../../base/human-bytes.ts";
 import type { MemberListResponse } from "../../proto/generated/rpc.ts";
-import { hex } from "./go-text.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus } from "./results.ts";
 
 export interface Table {
@@ -14,7 +14,7 @@ export function memberListTable(reply: MemberListResponse): Table {
   return {
     headers: ["ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"],
     rows: reply.members.map((member) => [
-      hex(member.id),
+      idHex(member.id),
       member.name === "" ? "unstarted" : "started",
       member.name,
       member.peerURLs.join(","),
@@ -57,7 +57,7 @@ export function endpointStatusTable(list: readonly EndpointStatus[]): Table {
       const usedPercent = status.dbSize === 0 ? 100 : Math.trunc((status.dbSizeInUse * 100) / status.dbSize);
       return [
         endpoint,
-        hex(member),
+        idHex(member),
         status.version,
         status.storageVersion,
         humanBytes(status.dbSize),

@@ -33,17 +33,12 @@ const UNKNOWN_TO_CLIENTS: ReadonlySet<string> = new Set([
   "PermissionNotGiven",
 ]);
 
-let kindByMessage: Map<string, EtcdErrorName> | undefined;
-
 function kindOf(message: string): EtcdErrorName | undefined {
-  if (kindByMessage === undefined) {
-    kindByMessage = new Map();
-    for (const [name, row] of Object.entries(ETCD_ERRORS)) {
-      if (row.code === GrpcCode.Unknown && !KNOWN_UNKNOWN.has(name)) continue;
-      if (!UNKNOWN_TO_CLIENTS.has(name)) kindByMessage.set(row.message, name as EtcdErrorName);
-    }
-  }
-  return kindByMessage.get(message);
+  return (Object.keys(ETCD_ERRORS) as EtcdErrorName[]).findLast((name) => {
+    const row = ETCD_ERRORS[name];
+    if (row.message !== message || UNKNOWN_TO_CLIENTS.has(name)) return false;
+    return row.code !== GrpcCode.Unknown || KNOWN_UNKNOWN.has(name);
+  });
 }
 
 /** The error of a failed call. `deadlinePassed`: the caller's own deadline, which then is the reason. */
