@@ -27,7 +27,9 @@ import {
   LeaseGrantResponse,
   LeaseRevokeRequest,
   PutRequest,
+  TxnRequest,
 } from "../../proto/generated/rpc.ts";
+import { decodeIfValid } from "../../proto/proto-error.ts";
 import type { AlarmStore } from "../alarm/alarm-store.ts";
 import type { AuthInfo } from "../auth/auth-info.ts";
 import type { AuthStore } from "../auth/auth-store.ts";
@@ -39,7 +41,7 @@ import {
   refuseTxn,
 } from "../auth/request-permission.ts";
 import type { Applied, WriteInSteps } from "../kv/applied.ts";
-import { pathOfDeepTxn, shallowTxn, wholeOfDeepTxn } from "../kv/deep-txn.ts";
+import { pathOfDeepTxn, wholeOfDeepTxn } from "../kv/deep-txn.ts";
 import { applyDeleteRange, deletesMany, LongDeleteRange } from "../kv/delete-range.ts";
 import type { EncodedResponse } from "../kv/encoded-pieces.ts";
 import { applyPut } from "../kv/put.ts";
@@ -196,7 +198,8 @@ export class Applier {
     const { store, auth, quota, keysPerStep } = this.#parts;
     this.#refuseCorrupt();
     const { start, end } = request;
-    const shallow = shallowTxn(payload, start, end);
+    // Undefined when it nests too deeply, or is malformed: `wholeOfDeepTxn` then throws.
+    const shallow = decodeIfValid(TxnRequest, payload, start, end);
     const txn = shallow ?? wholeOfDeepTxn(payload.subarray(start, end));
     const cost = txnCostBytes(txn);
     if (cost > 0) this.#refuseWithoutSpace();

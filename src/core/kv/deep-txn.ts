@@ -3,7 +3,6 @@
  * apply it. No stack of calls bears that, so it is read level by level and made flat. Its response would have another shape, but nobody waits for that here.
  */
 import { Compare, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
-import { ProtoError } from "../../proto/proto-error.ts";
 import { Reader } from "../../proto/reader.ts";
 import type { Store } from "../mvcc/store.ts";
 import { pathOf } from "./txn-path.ts";
@@ -21,16 +20,6 @@ interface Level {
   readonly compare: Compare[];
   readonly success: Operation[];
   readonly failure: Operation[];
-}
-
-/** Undefined when it is too deep, or malformed: {@link wholeOfDeepTxn} tells which. */
-export function shallowTxn(bytes: Uint8Array, start: number, end: number): TxnRequest | undefined {
-  try {
-    return TxnRequest.decode(bytes, start, end);
-  } catch (error) {
-    if (error instanceof ProtoError) return undefined;
-    throw error;
-  }
 }
 
 /** The conditions and operations of all its branches: what needs permission and space. Throws ProtoError. */

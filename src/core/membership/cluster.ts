@@ -41,11 +41,9 @@ export type MembershipChange =
 /** The cluster runs a newer version than this server supports: the member must stop. */
 export class ServerTooOldError extends Error {
   override readonly name = "ServerTooOldError";
-  readonly clusterVersion: Version;
 
-  constructor(clusterVersion: Version) {
+  constructor() {
     super("invalid downgrade; server version is lower than determined cluster version");
-    this.clusterVersion = clusterVersion;
   }
 }
 
@@ -259,7 +257,7 @@ export class RaftCluster {
 
   #checkVersion(): void {
     if (this.#version !== undefined && isServerTooOld(this.#serverVersion, this.#version)) {
-      throw new ServerTooOldError(this.#version);
+      throw new ServerTooOldError();
     }
   }
 }
