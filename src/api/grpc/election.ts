@@ -32,7 +32,7 @@ import { type CallGate, wireError } from "./call-gate.ts";
 import { CallerKv } from "./caller-kv.ts";
 import { DrainSignal } from "./drain-signal.ts";
 import { firstKv, lineKey, linePrefix, oldestBelow, putOp, rangeOp, WaitScope, waitDeletes } from "./key-wait.ts";
-import type { LocalKv } from "./local-kv.ts";
+import type { LocalKv, LocalWatch } from "./local-kv.ts";
 import { isStopped, localError, localMethod } from "./local-method.ts";
 import { malformedMessage } from "./malformed-message.ts";
 import { PlacesInLine } from "./places-in-line.ts";
@@ -205,32 +205,35 @@ async function observe(kv: CallerKv, name: Uint8Array, sink: ObserveSink): Promi
       let leader = response.kvs[0];
       if (leader === undefined) {
         const range = { key: prefix, rangeEnd: prefixRangeEnd(prefix), startRevision: header.revision + 1 };
-        leader = await scope.watching(caller.watch(range), async (watch) => {
-          for (;;) {
-            const next = await watch.next();
-            const put = next.events.find((event) => !event.isDelete);
-            if (put === undefined) continue;
-            header = { ...next.header, revision: put.kv.modRevision };
-            return put.kv;
-          }
-        });
+        ({ header, leader } = await scope.watching(caller.watch(range), nextLeader));
       }
       await sink.send(header, leader);
       const range = { key: leader.key, rangeEnd: new Uint8Array(0), startRevision: header.revision + 1 };
-      await scope.watching(caller.watch(range), async (watch) => {
-        for (;;) {
-          const next = await watch.next();
-          for (const event of next.events) {
-            if (event.isDelete) return;
-            await sink.send(next.header, event.kv);
-          }
-        }
-      });
+      await scope.watching(caller.watch(range), (watch) => sendUntilDeleted(watch, sink));
     }
   } catch (error) {
     if (call.cancelled) return;
     // The client library closes the channel for whatever ends it; only what is not a refusal is worth reporting.
     if (localError(error) === error) call.fail(wireError(error));
     else call.end();
+  }
+}
+
+/** The first key that is put into an empty line, with a header of that revision. */
+async function nextLeader(watch: LocalWatch): Promise<{ header: ResponseHeader; leader: KeyValue }> {
+  for (;;) {
+    const { header, events } = await watch.next();
+    const put = events.find((event) => !event.isDelete);
+    if (put !== undefined) return { header: { ...header, revision: put.kv.modRevision }, leader: put.kv };
+  }
+}
+
+async function sendUntilDeleted(watch: LocalWatch, sink: ObserveSink): Promise<void> {
+  for (;;) {
+    const { header, events } = await watch.next();
+    for (const event of events) {
+      if (event.isDelete) return;
+      await sink.send(header, event.kv);
+    }
   }
 }

@@ -44,54 +44,43 @@ export class HealthService {
 
   methods(): Map<string, GrpcMethod> {
     return new Map<string, GrpcMethod>([
-      [
-        "/grpc.health.v1.Health/Check",
-        {
-          kind: "unary",
-          handle: (call, message) => {
-            const request = decoded(call, HealthCheckRequest.decode, message);
-            if (request === undefined) return;
-            if (request.service === "") call.reply(HealthCheckResponse.encode({ status: this.#status }));
-            else call.fail(textError(GrpcCode.NotFound, "unknown service"));
-          },
-        },
-      ],
-      [
-        "/grpc.health.v1.Health/List",
-        {
-          kind: "unary",
-          // HealthListResponse with one entry of its map, whose key "" protobuf writes all the same.
-          handle: (call) => call.reply(Uint8Array.of(10, 6, 10, 0, 18, 2, 8, this.#status)),
-        },
-      ],
-      [
-        "/grpc.health.v1.Health/Watch",
-        {
-          kind: "stream",
-          open: (call) => {
-            setCallbacks(call, {
-              onMessage: (message) => {
-                const request = decoded(call, HealthCheckRequest.decode, message, malformedMessage);
-                if (request === undefined) {
-                  this.#streams.delete(call);
-                  return;
-                }
-                if (request.service !== "") {
-                  call.send(HealthCheckResponse.encode({ status: ServingStatus.SERVICE_UNKNOWN }));
-                  return;
-                }
-                this.#watchers.add(call);
-                call.send(HealthCheckResponse.encode({ status: this.#status }));
-              },
-              onCancel: () => {
-                this.#watchers.delete(call);
-                this.#streams.delete(call);
-              },
-            });
-            this.#streams.add(call);
-          },
-        },
-      ],
+      ["/grpc.health.v1.Health/Check", { kind: "unary", handle: (call, message) => this.#check(call, message) }],
+      ["/grpc.health.v1.Health/List", { kind: "unary", handle: (call) => this.#list(call) }],
+      ["/grpc.health.v1.Health/Watch", { kind: "stream", open: (call) => this.#openWatch(call) }],
     ]);
+  }
+
+  #check(call: ServerCall, message: Uint8Array): void {
+    const request = decoded(call, HealthCheckRequest.decode, message);
+    if (request === undefined) return;
+    if (request.service === "") call.reply(HealthCheckResponse.encode({ status: this.#status }));
+    else call.fail(textError(GrpcCode.NotFound, "unknown service"));
+  }
+
+  #list(call: ServerCall): void {
+    // HealthListResponse with one entry of its map, whose key "" protobuf writes all the same.
+    call.reply(Uint8Array.of(10, 6, 10, 0, 18, 2, 8, this.#status));
+  }
+
+  #openWatch(call: ServerCall): void {
+    setCallbacks(call, {
+      onMessage: (message) => this.#watch(call, message),
+      onCancel: () => {
+        this.#watchers.delete(call);
+        this.#streams.delete(call);
+      },
+    });
+    this.#streams.add(call);
+  }
+
+  #watch(call: ServerCall, message: Uint8Array): void {
+    const request = decoded(call, HealthCheckRequest.decode, message, malformedMessage);
+    if (request === undefined) {
+      this.#streams.delete(call);
+      return;
+    }
+    const isKnown = request.service === "";
+    if (isKnown) this.#watchers.add(call);
+    call.send(HealthCheckResponse.encode({ status: isKnown ? this.#status : ServingStatus.SERVICE_UNKNOWN }));
   }
 }
