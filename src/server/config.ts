@@ -37,6 +37,7 @@ export interface ServerConfig {
   readonly listenClientUrls: readonly GoUrl[];
   /** Not empty: HTTP is served here and the client URLs serve gRPC only. */
   readonly listenClientHttpUrls: readonly GoUrl[];
+  /** Accepted, without effect: Node cannot lock memory. */
   readonly memoryMlock: boolean;
   /** 0: the default of 2 GiB; negative: no quota. */
   readonly quotaBackendBytes: number;
@@ -56,6 +57,7 @@ export interface ServerConfig {
   readonly grpcKeepaliveIntervalMs: number;
   readonly grpcKeepaliveTimeoutMs: number;
   readonly socketReusePort: boolean;
+  /** Accepted, without effect: Node always sets SO_REUSEADDR. */
   readonly socketReuseAddress: boolean;
   readonly enableGrpcGateway: boolean;
   readonly raftReadTimeoutMs: number;

@@ -3,7 +3,7 @@
  *
  * Two fields are special in `with`: `caller` becomes the line's caller and `logger` its logger name, as zap prints them before the message:
  *
- *   const log = logger.with({ caller: "etcdserver/server.ts" });
+ *   const log = logger.with({ caller: "etcdserver/server.go" });
  */
 import { parseGoUrl } from "../../base/go-url.ts";
 import type { LogFields, Logger } from "../../io/logger.ts";

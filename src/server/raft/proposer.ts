@@ -77,8 +77,8 @@ export class Proposer {
   }
 
   /**
-   * Proposes the encoded request, on behalf of `identity`: undefined without authentication. The request is copied before this returns, or becomes the entry where
-   * it is: one that came in pieces stays as it is. `waiting` is settled once, maybe in this turn with a refusal.
+   * Proposes the encoded request, on behalf of `identity`: undefined without authentication. `request` is copied before this returns, unless it was
+   * allocated with headroom (`base/headroom.ts`): then it becomes the log entry in place, and must not be changed. `waiting` is settled once, maybe in this turn with a refusal.
    */
   propose(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined, waiting: PendingRequest): void {
     const refusal = this.#refusal() ?? this.#lagRefusal(field);

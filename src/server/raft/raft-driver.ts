@@ -139,7 +139,10 @@ export class RaftDriver {
     return this.#backlog.refuses();
   }
 
-  /** Queues a proposal for the end of this turn; it waits while there is no leader, none that is certain, while the leadership is handed over, and while this leader's backlog is full. */
+  /**
+   * Queues a proposal for the end of this turn. It waits longer while there is no certain leader, while the leadership is handed over, and while this
+   * leader's backlog is full. `suffix`: the low bits of the request's ID (`request-id.ts`), by which the consumer is told if it is dropped.
+   */
   propose(data: Uint8Array, suffix: number, goesFirst = false): void {
     this.#proposals.add(data, suffix, goesFirst);
     this.schedule();
