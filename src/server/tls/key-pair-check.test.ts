@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { generateKeyPairSync } from "node:crypto";
+import { createPrivateKey, generateKeyPairSync } from "node:crypto";
 import { test } from "node:test";
 import { CertificateAuthority } from "../../../test/support/certificate-authority.ts";
 import { keyPairRefusal } from "./key-pair-check.ts";
@@ -29,4 +29,9 @@ test("keyPairRefusal() says what is wrong in Go's words", () => {
     [cert, authority.issue().key, /private key does not match public key$/],
   ];
   for (const [certificate, own, refusal] of cases) assert.match(keyPairRefusal(certificate, own)!, refusal);
+});
+
+test("a key that a passphrase encrypts is found, and cannot be parsed", () => {
+  const encrypted = createPrivateKey(key).export({ type: "sec1", format: "pem", cipher: "aes128", passphrase: "word" });
+  assert.equal(keyPairRefusal(cert, encrypted.toString()), "tls: failed to parse private key");
 });

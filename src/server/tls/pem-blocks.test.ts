@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { test } from "node:test";
 import { SERVER_CERTIFICATE, SERVER_KEY } from "../../../test/support/test-certificates.ts";
-import { missingBlock, pemCertificates, plainPem } from "./pem-blocks.ts";
+import { missingBlock, pemCertificates, pemText, plainPem } from "./pem-blocks.ts";
 
 /** How a PEM file looks once editors, mail programs and other tools had it; etcd takes each. */
 const FORMS: Record<string, (pem: string) => string> = {
@@ -31,4 +31,17 @@ test("a key that a passphrase encrypts keeps the fields that say how", () => {
   const key =
     "-----BEGIN EC PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\nAAAA\n-----END EC PRIVATE KEY-----\n";
   assert.equal(plainPem(key), key);
+});
+
+test("a file without the wanted block is refused in the words of etcd 3.7.1", () => {
+  const file = (...labels: string[]): string => labels.map((label) => pemText(label, Uint8Array.of(1))).join("");
+  const skipped = "input after skipping PEM blocks of the following types:";
+  assert.equal(
+    missingBlock(file("PUBLIC KEY"), "certificate"),
+    `tls: failed to find "CERTIFICATE" PEM block in certificate ${skipped} [PUBLIC KEY]`,
+  );
+  assert.equal(
+    missingBlock(file("CERTIFICATE", "CERTIFICATE"), "key"),
+    `tls: failed to find PEM block with type ending in "PRIVATE KEY" in key ${skipped} [CERTIFICATE CERTIFICATE]`,
+  );
 });

@@ -53,11 +53,12 @@ export function missingBlock(pem: string, wanted: "certificate" | "key"): string
   const isWanted = wanted === "key" ? isKey : (type: string): boolean => type === "CERTIFICATE";
   if (types.some(isWanted)) return undefined;
   if (types.length === 0) return `tls: failed to find any PEM data in ${wanted} input`;
-  if (wanted === "key" && types.includes("CERTIFICATE"))
+  if (types.length === 1 && types[0] === "CERTIFICATE")
     return "tls: found a certificate rather than a key in the PEM for the private key";
-  if (wanted === "certificate" && types.some(isKey))
+  if (types.length === 1 && isKey(types[0]!))
     return "tls: failed to find certificate PEM data in certificate input, but did find a private key; PEM inputs may have been switched";
-  return `tls: failed to find a ${wanted} in ${wanted} input after skipping PEM blocks of the following types: [${types.join(" ")}]`;
+  const block = wanted === "key" ? 'PEM block with type ending in "PRIVATE KEY"' : '"CERTIFICATE" PEM block';
+  return `tls: failed to find ${block} in ${wanted} input after skipping PEM blocks of the following types: [${types.join(" ")}]`;
 }
 
 /** A CA file, after {@link plainPem}: there etcd takes certificates under OpenSSL's other labels too, which it passes over in a certificate file. */
