@@ -119,8 +119,8 @@ export class AuthClient {
   }
 
   /** Takes back what was granted for exactly this range. */
-  revokePermission(role: string, keys: KeySelector, options: CallOptions = {}): Promise<void> {
-    return this.#write(AuthService.roleRevokePermission, { role, ...ALL_KEYS.range(keys) }, options);
+  async revokePermission(role: string, keys: KeySelector, options: CallOptions = {}): Promise<void> {
+    await this.#write(AuthService.roleRevokePermission, { role, ...ALL_KEYS.range(keys) }, options);
   }
 
   async #write<Q extends object, R extends object>(
