@@ -21,3 +21,12 @@ test("a client and a member go on while the timers of the program stand still", 
   await client.close();
   await etcd.close();
 });
+
+test("a lock is still held when the program's date is put forward", async (t) => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const lock = await client.lock("gate");
+  const tomorrow = Date.now() + 86_400_000;
+  t.mock.method(Date, "now", () => tomorrow);
+  assert.equal(lock.isHeld, true);
+});

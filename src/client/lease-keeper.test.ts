@@ -206,6 +206,7 @@ function playedMember() {
   };
   const keeper = new LeaseKeeper({ clock, pool, unary, register: () => undefined } as unknown as Caller);
   return {
+    clock,
     keeper,
     unanswered,
     grant: () => keeper.grant(30, 1n, {}),
@@ -263,4 +264,28 @@ test("a member that renews one lease after the other catches up after it stood s
   }
   assert.equal(leases.filter(({ isCertain }) => isCertain).length, leases.length);
   assert.ok(unanswered.length <= leases.length, `${unanswered.length} requests wait`);
+});
+
+test("a suspend of the machine counts against a lease, and a wall clock that is set back gives it no more time", async () => {
+  const { clock, grant, goTo, answer, unanswered } = playedMember();
+  let wallAheadMs = 1e12;
+  clock.wallNow = () => clock.now() + wallAheadMs;
+  const lease = await grant();
+  wallAheadMs += 20_000;
+  assert.equal(lease.isCertain, true);
+  wallAheadMs += 20_000;
+  assert.equal(lease.isCertain, false);
+  // It is renewed at the next look, not when a third of its time has passed awake.
+  await goTo(1500);
+  assert.equal(unanswered.length, 1);
+  answer(30);
+  wallAheadMs -= 3_600_000;
+  await goTo(31_499);
+  assert.equal(lease.isCertain, true);
+  await goTo(31_500);
+  assert.equal(lease.isCertain, false);
+  answer(30);
+  assert.equal(lease.isCertain, true);
+  wallAheadMs += 30_000;
+  assert.equal(lease.isCertain, false);
 });

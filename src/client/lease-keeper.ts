@@ -18,6 +18,7 @@ import type { CallOptions, Pin } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
 import { asEtcdError, closedError, EtcdError, errorOfStatus } from "./errors.ts";
 import { Lease, type LeaseRenewals } from "./lease.ts";
+import { PassingTime } from "./passing-time.ts";
 import { repeated, withTimeout } from "./patience.ts";
 import { channelAfterLogin, channelFor, replies } from "./reply-stream.ts";
 import { isStaleToken } from "./token-keeper.ts";
@@ -32,6 +33,7 @@ const METADATA = { hasleader: "true" };
 
 export class LeaseKeeper implements CallListener, LeaseRenewals {
   readonly #caller: Caller;
+  readonly #time: PassingTime;
   readonly #leases: Map<bigint, Lease>;
   #call: GrpcClientCall | undefined;
   /** Of the last stream. */
@@ -47,6 +49,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
 
   constructor(caller: Caller) {
     this.#caller = caller;
+    this.#time = new PassingTime(caller.clock);
     this.#leases = new Map();
     this.#call = undefined;
     this.#channel = undefined;
@@ -59,7 +62,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   }
 
   nowMs(): number {
-    return this.#caller.clock.now();
+    return this.#time.nowMs();
   }
 
   /** Grants a lease and keeps it alive. `id` 0n: the server chooses. */

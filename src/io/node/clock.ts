@@ -5,6 +5,7 @@ import { realGlobal } from "../real-global.ts";
 // Node's own, also when a test of the program that we are part of puts fake ones in their place later.
 const { clearTimeout, setImmediate, setTimeout } = realGlobal;
 const { hrtime } = realGlobal.process;
+const { now: wallMs } = realGlobal.Date;
 
 /** setTimeout fires at once above this: longer delays are waited for in pieces. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1;
@@ -21,7 +22,7 @@ export class NodeClock implements Clock {
   }
 
   wallNow(): number {
-    return Date.now();
+    return wallMs();
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {
