@@ -148,3 +148,32 @@ test("the progress of a new stream is not that of a watch which only the old one
   answer({ header: { revision: 9 }, watchId: -1 });
   assert.equal(watcher.nextRevision, 6);
 });
+
+test("a watch that a listener begins in place of a disconnected one does not hear of the same loss", async () => {
+  const { watch, requests, answer, breakOff } = world();
+  let losses = 0;
+  const begin = (): void => {
+    const { watcher } = watch("a");
+    watcher.on("disconnected", () => {
+      void watcher.cancel();
+      // A program has no such limit, and would stay in this loop.
+      if (++losses < 100) begin();
+    });
+  };
+  begin();
+  await new Promise(setImmediate);
+  answer(created(1));
+  await breakOff(GrpcCode.Unavailable);
+  assert.deepEqual([losses, requests], [1, ["a=1", "a=2"]]);
+});
+
+test("a watch that a listener of another one has ended hears of no loss after its end", async () => {
+  const { watch, breakOff } = world();
+  const [a, b] = [watch("a").watcher, watch("b").watcher];
+  const told: string[] = [];
+  a.on("disconnected", () => void b.cancel());
+  b.on("disconnected", () => told.push("disconnected")).on("end", () => told.push("end"));
+  await new Promise(setImmediate);
+  await breakOff(GrpcCode.Unavailable);
+  assert.deepEqual(told, ["end"]);
+});

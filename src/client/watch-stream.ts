@@ -217,7 +217,8 @@ export class WatchStream implements WatchCarrier, CallListener {
       for (const watcher of [...this.#watchers]) watcher.fail(error);
       return;
     }
-    for (const watcher of this.#watchers) watcher.onDisconnected(error);
+    // Nor here: a listener that begins its watch anew would hear of this loss for ever.
+    for (const watcher of [...this.#watchers]) if (!watcher.isEnded) watcher.onDisconnected(error);
     // A listener may have ended them all.
     if (this.#closed || this.#watchers.size === 0) return;
     if (error.kind === "NotConnected" && this.#backoffMs === BACKOFF_MAX_MS) this.#caller.warn(error);
