@@ -102,6 +102,8 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
   }
 
   onFrame(type: number, flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): boolean {
+    // The reset of a stream may have been one too many.
+    if (this.ended) return false;
     if (this.#block !== undefined && (type !== FrameType.Continuation || streamId !== this.#block.streamId)) {
       return this.connectionError(Http2ErrorCode.ProtocolError, "header block interrupted");
     }

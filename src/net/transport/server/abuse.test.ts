@@ -47,6 +47,26 @@ test("rapid reset: going around a limit of open calls without end is ended with 
   assert.equal(own.open.size, 0);
 });
 
+test("so is a client that has the server reset its calls, by frames that break their streams", async () => {
+  const limits = { concurrentStreamsMax: 100, resetBurst: 20, resetsPerSecond: 1 };
+  const own = await startOwn({ clock: stoppedClock, limits });
+  for (const breaking of [
+    (id: number) => windowUpdateFrame(id, 0),
+    (id: number) => windowUpdateFrame(id, 2 ** 31 - 1),
+    (id: number) => frame(FrameType.Priority, 0, id, new Uint8Array(4)),
+    (id: number) => frame(FrameType.Data, 0, id, HELLO),
+    (id: number) => frame(FrameType.Headers, FrameFlag.EndHeaders, id, new Uint8Array(0)),
+  ]) {
+    const raw = await RawHttp2.connect(own.port);
+    for (let id = 1; id < 100; id += 2)
+      raw.send(raw.callHeaders(id, "/test.Echo/Hang"), raw.message(id, HELLO), breaking(id));
+    // Ends the connection with another code, if it has come so far.
+    raw.send(windowUpdateFrame(0, 0));
+    assert.equal(await raw.goAwayCode(), Http2ErrorCode.EnhanceYourCalm);
+  }
+  assert.equal(own.open.size, 0);
+});
+
 test("a client that gives up thousands of calls at once is not taken for a flood", async () => {
   const raw = await RawHttp2.connect(server.port);
   const ids = Array.from({ length: 30_000 }, (_, i) => 2 * i + 1);

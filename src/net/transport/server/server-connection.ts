@@ -228,6 +228,14 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     return this.connectionError(Http2ErrorCode.EnhanceYourCalm, "too many resets");
   }
 
+  /** A client can also have its calls reset, by frames that break their streams (CVE-2025-8671). */
+  override resetStream(stream: Http2Stream, code: Http2ErrorCode): void {
+    const isOwnChoice = code === Http2ErrorCode.Cancel || code === Http2ErrorCode.EnhanceYourCalm;
+    const counts = !stream.closed && !isOwnChoice;
+    super.resetStream(stream, code);
+    if (counts) this.onPeerReset(stream);
+  }
+
   // ---- what calls use --------------------------------------------------------------------------------------------------
 
   get logger(): Logger {
