@@ -9,6 +9,7 @@ import { queryObjects } from "node:v8";
 import { CutProxy } from "../../../../test/support/cut-proxy.ts";
 import { Collector, dial, failure, grpcJsServer, text } from "../../../../test/support/echo-targets.ts";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
+import { HandClock } from "../../../../test/support/fake-call.ts";
 import { until } from "../../../../test/support/until.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { PreparedBlock } from "../../../codec/http2/hpack-encoder.ts";
@@ -278,6 +279,25 @@ test("keepalive pings find a server that has gone silent", async () => {
   assert.equal(error.code, GrpcCode.Unavailable);
   assert.equal(error.details, "keepalive ping failed to receive ACK within timeout");
   mute.close();
+});
+
+test("they also find it when each call is given up long before a ping would be due", async (t) => {
+  const server = await echoTransport();
+  const proxy = await CutProxy.start(server.port);
+  const clock = new HandClock();
+  const channel = await dial(proxy.port, { clock, keepalive: { intervalMs: 30_000, timeoutMs: 10_000 } });
+  t.after(async () => {
+    channel.close();
+    server.transport.destroy();
+    await proxy.close();
+  });
+  proxy.freeze();
+  for (let second = 0; second < 60; second++) {
+    const call = second % 10 === 0 ? channel.open("/test.Echo/Unary", new Collector()) : undefined;
+    clock.advance(1000);
+    call?.cancel();
+  }
+  await until(() => !channel.usable, "the end of the connection");
 });
 
 test("the system asks whether an idle server still lives", { skip: process.platform !== "linux" }, async (t) => {

@@ -125,6 +125,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     call.id = id;
     this.streams.add(call);
     call.open();
+    this.#pinger.onCall();
     if (this.#nextStreamId > STREAM_ID_LAST) this.#startDraining("stream numbers are used up");
   }
 

@@ -110,6 +110,35 @@ test("a client without calls is not pinged, nor one whose interval is zero", () 
   assert.equal(clock.timers, 1);
 });
 
+test("a ping that was put off goes with the next call, and its answer is awaited when that call has ended", () => {
+  const clock = new HandClock();
+  const target = new Target();
+  target.wants = false;
+  const pinger = new Pinger(clock, target, OPTIONS);
+  const pingsAfter = (ms: number): number => {
+    pass(clock, ms);
+    pinger.onCall();
+    return target.pings;
+  };
+  assert.equal(pingsAfter(999), 0);
+  pass(clock, 1);
+  target.sawBytes = true;
+  assert.deepEqual([pingsAfter(0), pingsAfter(5000), pingsAfter(199), target.timeouts], [0, 1, 1, 0]);
+  pass(clock, 1);
+  assert.deepEqual([target.timeouts, clock.timers], [1, 0]);
+});
+
+test("a peer is not given up for an answer that waited while the loop was held up", () => {
+  const clock = new HandClock();
+  const target = new Target();
+  new Pinger(clock, target, OPTIONS);
+  pass(clock, 1000);
+  clock.advance(60_000);
+  target.sawBytes = true;
+  pass(clock, 200);
+  assert.deepEqual([target.pings, target.timeouts], [1, 0]);
+});
+
 test("pings at the agreed distance are allowed; the third that comes too early is too many", () => {
   const police = new PingPolice(DEFAULT_KEEPALIVE);
   let now = 0;

@@ -56,10 +56,10 @@ export class Pinger {
   readonly #intervalMs: number;
   readonly #timeoutMs: number;
   readonly #tick: () => void;
-  /** In a row, without a byte; number {@link LOOKS} sends a ping. */
+  /** In a row, without a byte; from number {@link LOOKS} on a ping is due. */
   #silentLooks: number;
-  /** Of the time to answer a ping. */
-  #leftMs: number;
+  /** Of the time to answer a ping; undefined while none is under way. */
+  #leftMs: number | undefined;
   #timer: Timer | undefined;
 
   constructor(clock: Clock, target: KeepaliveTarget, { intervalMs, timeoutMs }: KeepaliveOptions) {
@@ -68,7 +68,7 @@ export class Pinger {
     this.#intervalMs = intervalMs;
     this.#timeoutMs = timeoutMs > 0 ? timeoutMs : DEFAULT_KEEPALIVE.timeoutMs;
     this.#silentLooks = 0;
-    this.#leftMs = this.#timeoutMs;
+    this.#leftMs = undefined;
     this.#timer = undefined;
     this.#tick = () => this.#onTick();
     if (intervalMs > 0) this.#arm(intervalMs / LOOKS);
@@ -79,29 +79,44 @@ export class Pinger {
     this.#timer = undefined;
   }
 
+  /** A call has begun: a ping that was put off goes with it. The call may well be given up before the next look. */
+  onCall(): void {
+    if (this.#silentLooks < LOOKS || this.#leftMs !== undefined || this.#target.sawBytes) return;
+    this.stop();
+    this.#ping();
+  }
+
   #arm(delayMs: number): void {
     this.#timer = this.#clock.setTimer(delayMs, this.#tick);
   }
 
   #onTick(): void {
     const target = this.#target;
-    const lookMs = this.#intervalMs / LOOKS;
-    if (target.sawBytes || !target.wantsKeepalive()) {
+    if (target.sawBytes) {
       target.sawBytes = false;
       this.#silentLooks = 0;
-      this.#leftMs = this.#timeoutMs;
-      this.#arm(lookMs);
-    } else if (++this.#silentLooks < LOOKS) this.#arm(lookMs);
-    else if (this.#leftMs === 0) {
+      this.#leftMs = undefined;
+      this.#arm(this.#intervalMs / LOOKS);
+    } else if (this.#leftMs !== undefined) this.#awaitAnswer(this.#leftMs);
+    else if (++this.#silentLooks >= LOOKS && target.wantsKeepalive()) this.#ping();
+    else this.#arm(this.#intervalMs / LOOKS);
+  }
+
+  #ping(): void {
+    this.#target.sendKeepalivePing();
+    this.#awaitAnswer(this.#timeoutMs);
+  }
+
+  #awaitAnswer(leftMs: number): void {
+    if (leftMs === 0) {
       this.#timer = undefined;
-      target.onKeepaliveTimeout();
-    } else {
-      if (this.#silentLooks === LOOKS) target.sendKeepalivePing();
-      // An answer comes soon, and silence may begin behind it.
-      const delayMs = Math.min(lookMs, this.#leftMs);
-      this.#leftMs -= delayMs;
-      this.#arm(delayMs);
+      this.#target.onKeepaliveTimeout();
+      return;
     }
+    // An answer comes soon, and silence may begin behind it. Twice at least: after a loop that was held up, timers run before sockets are read.
+    const delayMs = Math.min(this.#intervalMs / LOOKS, this.#timeoutMs / 2, leftMs);
+    this.#leftMs = leftMs - delayMs;
+    this.#arm(delayMs);
   }
 }
 

@@ -328,6 +328,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   }
 
   onKeepaliveTimeout(): void {
+    // The ping may wait behind the last replies, which the client gets however slowly it reads.
+    if (this.ended) return;
     this.logger.debug("closing a connection whose peer does not answer", {
       "remote-addr": this.info.remoteAddress,
     });
