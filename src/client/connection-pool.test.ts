@@ -10,6 +10,9 @@ import { FastClock } from "../../test/support/fast-clock.ts";
 import { StoppedClock } from "../../test/support/stopped-clock.ts";
 import { until } from "../../test/support/until.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
+import { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
+import { DEFAULT_KEEPALIVE } from "../net/transport/http2/keepalive.ts";
+import { WatchService } from "../proto/generated/rpc.ts";
 import { startEtcd } from "../server/index.ts";
 import type { CallOptions } from "./call-options.ts";
 import { EtcdError } from "./errors.ts";
@@ -203,4 +206,19 @@ test("the periodic sync tells of its failures, and takes the members' URLs once 
   assert.equal(codes[0], GrpcCode.Unimplemented);
   client.setEndpoints(`127.0.0.1:${proxy.port}`);
   await until(() => client.endpoints.join() === etcd.clientUrl, "the member's URL is the endpoint");
+});
+
+test("a client that is sent away for too many pings sends fewer on its next connection", async (t) => {
+  const keepalive = { ...DEFAULT_KEEPALIVE, minTimeMs: 100 };
+  const router = new Map([
+    [WatchService.watch.path, { kind: "stream", clientStreams: true, open: () => undefined } as const],
+  ]);
+  const { transport, port } = await echoTransport({ keepalive, router });
+  t.after(() => transport.destroy());
+  const dials = t.mock.method(GrpcChannel, "startDialling").mock;
+  await using client = new EtcdClient({ endpoints: `127.0.0.1:${port}`, keepaliveIntervalMs: 4 });
+  client.watch("a");
+  await until(() => dials.callCount() >= 3, "two more connections");
+  const intervals = dials.calls.slice(0, 3).map((dial) => dial.arguments[0]?.keepalive?.intervalMs);
+  assert.deepEqual(intervals, [4, 8, 16]);
 });

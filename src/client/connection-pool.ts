@@ -227,7 +227,7 @@ export class ConnectionPool {
         userAgent,
         metadata: this.#metadata,
         dialTimeoutMs,
-        keepalive,
+        keepalive: connection.channel?.nextKeepalive ?? keepalive,
         ...(messageBytesMax === undefined ? {} : { limits: { messageBytesMax } }),
       });
       connection.giveUp = dialling.giveUp;

@@ -48,6 +48,8 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   failure: string | undefined;
   /** No new calls: the server said goodbye, numbers are used up or the owner closes. */
   draining: boolean;
+  /** For the next connection to this server: with half as many pings if it has found these too many (gRFC A8). */
+  nextKeepalive: KeepaliveOptions;
   readonly #heads: HeadCache<ResponseHead>;
   readonly #events: ClientConnectionEvents;
   readonly #pinger: Pinger;
@@ -62,6 +64,8 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   #willOpenWaiting: boolean;
   #nextStreamId: number;
   #ready: boolean;
+  /** Of a GOAWAY with an error: why the server is about to close. */
+  #complaint: string | undefined;
 
   constructor(
     options: Http2ConnectionOptions,
@@ -74,6 +78,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     this.messageMemory = new ByteSlab();
     this.failure = undefined;
     this.draining = false;
+    this.nextKeepalive = keepalive;
     this.#heads = new HeadCache(new Interned(), (fields) => new ResponseHead(fields));
     this.#events = events;
     this.#pinger = new Pinger(options.clock, this, keepalive);
@@ -83,6 +88,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     this.#willOpenWaiting = false;
     this.#nextStreamId = 1;
     this.#ready = false;
+    this.#complaint = undefined;
     const { limits } = options;
     this.output.append(CONNECTION_PREFACE);
     this.output.append(
@@ -233,6 +239,9 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   protected onGoAway(lastStreamId: number, code: number, debug: Uint8Array): void {
     const text = utf8Text(debug);
     const reason = `received GOAWAY with code ${code}${text === "" ? "" : `: ${text}`}`;
+    if (code !== Http2ErrorCode.NoError) this.#complaint = reason;
+    if (code === Http2ErrorCode.EnhanceYourCalm && text === "too_many_pings")
+      this.nextKeepalive = { ...this.nextKeepalive, intervalMs: 2 * this.nextKeepalive.intervalMs };
     this.#startDraining(reason);
     for (const stream of this.streams.all()) {
       if (stream.id <= lastStreamId || stream.closed) continue;
@@ -288,7 +297,8 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     const reason = closed ?? tlsErrorText(error!);
     // In TLS 1.3 a server looks at the client's certificate behind the handshake.
     const isRefusal = closed !== undefined && !this.#ready && "encrypted" in this.socket;
-    this.failure ??= `error reading from server: ${reason}${isRefusal ? `, ${CLOSED_AFTER_HANDSHAKE}` : ""}`;
+    const why = isRefusal ? CLOSED_AFTER_HANDSHAKE : this.#complaint;
+    this.failure ??= `error reading from server: ${reason}${why === undefined ? "" : `, ${why}`}`;
   }
 
   protected onClosed(): void {

@@ -72,6 +72,11 @@ export class GrpcChannel {
     return !this.#connection.draining && !this.#connection.ended;
   }
 
+  /** What to dial its server with the next time. */
+  get nextKeepalive(): ChannelOptions["keepalive"] {
+    return this.#connection.nextKeepalive;
+  }
+
   get activeCalls(): number {
     return this.#connection.streams.size;
   }

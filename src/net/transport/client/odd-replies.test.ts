@@ -94,6 +94,13 @@ test("of the calls under way only those behind the last stream of a GOAWAY may b
   await assert.rejects(taken, { code: GrpcCode.Unavailable, unprocessed: false });
 });
 
+test("a call whose connection the server ends for a fault says which", async (t) => {
+  const { ask, socket } = await played(t);
+  const asked = ask();
+  socket.end(goAwayFrame(1, Http2ErrorCode.EnhanceYourCalm, Buffer.from("too_many_pings")));
+  await assert.rejects(asked, { code: GrpcCode.Unavailable, message: /too_many_pings/, unprocessed: false });
+});
+
 test("frames that break the protocol end the call with the reason, as one that may have been done", async (t) => {
   for (const [odd, message] of [
     [frame(FrameType.Data, 0, 1, Uint8Array.from(MESSAGE)), /DATA before headers/],
