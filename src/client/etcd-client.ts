@@ -28,7 +28,7 @@ import { LeaseKeeper } from "./lease-keeper.ts";
 import { MaintenanceClient } from "./maintenance-client.ts";
 import { StreamSupport } from "./range-iteration.ts";
 import { type Credentials, TokenKeeper } from "./token-keeper.ts";
-import { WatchStream } from "./watch-stream.ts";
+import { WatchStreams } from "./watch-streams.ts";
 
 /** How a client connects and what it tries. */
 export interface EtcdClientOptions {
@@ -148,7 +148,7 @@ export class EtcdClient extends KeySpace {
       retryDelayMs: options.retryDelayMs ?? RETRY_DELAY_MS,
     });
     const keeper = new LeaseKeeper(caller);
-    const watches = new WatchStream(caller, { requireLeader: options.requireLeader ?? true });
+    const watches = new WatchStreams(caller, { requireLeader: options.requireLeader ?? true });
     const prefix = new KeyPrefix(options.namespace === undefined ? EMPTY_BYTES : toBytes(options.namespace));
     const shared = { caller, watches, leases: keeper, streamSupport: new StreamSupport() };
     super(shared, prefix);

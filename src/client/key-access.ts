@@ -22,14 +22,14 @@ import {
 } from "./operation.ts";
 import { type EntriesOptions, rangeEntries, type StreamSupport } from "./range-iteration.ts";
 import { Transaction } from "./transaction.ts";
-import type { WatchStream } from "./watch-stream.ts";
+import type { WatchStreams } from "./watch-streams.ts";
 import type { WatchOptions } from "./watch-types.ts";
 import { Watcher } from "./watcher.ts";
 
 /** What all key spaces of a client share. */
 export interface SharedParts {
   readonly caller: Caller;
-  readonly watches: WatchStream;
+  readonly watches: WatchStreams;
   readonly leases: LeaseKeeper;
   readonly streamSupport: StreamSupport;
 }

@@ -1,5 +1,5 @@
 /**
- * All watches of a client on one stream. When it breaks it is opened again, on another endpoint if there is one, and every watch asks to go on
+ * Many watches of a client on one stream. When it breaks it is opened again, on another endpoint if there is one, and every watch asks to go on
  * at its own next revision.
  *
  * Watch numbers are chosen here and never used twice on a stream, so an answer that comes late cannot meet another watch. A creation that is
@@ -55,6 +55,8 @@ export class WatchStream implements WatchCarrier, CallListener {
   #channel: GrpcChannel | undefined;
   /** That the last stream was opened with. */
   #token: string | undefined;
+  /** The server no longer takes it, and the stream goes on for the watches that it has begun. */
+  #isTokenStale: boolean;
   #opening: boolean;
   #timer: Timer | undefined;
   #backoffMs: number;
@@ -73,11 +75,20 @@ export class WatchStream implements WatchCarrier, CallListener {
     this.#call = undefined;
     this.#channel = undefined;
     this.#token = undefined;
+    this.#isTokenStale = false;
     this.#opening = false;
     this.#timer = undefined;
     this.#backoffMs = 0;
     this.#closed = false;
     caller.register(this);
+  }
+
+  get takesWatches(): boolean {
+    return !this.#isTokenStale;
+  }
+
+  has(watcher: Watcher): boolean {
+    return this.#watchers.has(watcher);
   }
 
   add(watcher: Watcher): void {
@@ -191,6 +202,17 @@ export class WatchStream implements WatchCarrier, CallListener {
     else if (watcher?.onCanceled(response)) this.#create(watcher);
   }
 
+  /** Its token was refused: gives back the watches that have yet to begin. Undefined when none runs, or there is no other token to be had. */
+  keepOnlyRunning(): Watcher[] | undefined {
+    const { tokens } = this.#caller;
+    if (tokens === undefined || this.#ids.size === 0) return undefined;
+    tokens.forget(this.#token);
+    this.#isTokenStale = true;
+    const waiting = [...this.#watchers].filter((watcher) => !this.#ids.has(watcher));
+    for (const watcher of waiting) this.remove(watcher);
+    return waiting;
+  }
+
   renewToken(error: EtcdError): boolean {
     if (this.#caller.tokens === undefined) return false;
     const call = this.#call;
@@ -246,6 +268,7 @@ export class WatchStream implements WatchCarrier, CallListener {
     this.#creating = new Map();
     this.#unsent = new Set();
     this.#takesNumbers = false;
+    this.#isTokenStale = false;
   }
 
   /** The client was closed. */

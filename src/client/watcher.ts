@@ -28,8 +28,8 @@ export interface WatchCarrier {
   /** Asks the server to end it. */
   remove(watcher: Watcher): void;
   requestProgress(): void;
-  /** The server no longer takes the token: begins again with a new one. False when there is none to be had. */
-  renewToken(error: EtcdError): boolean;
+  /** The server no longer takes the token: asks for the watch again with a new one. False when there is none to be had. */
+  renewToken(error: EtcdError, watcher: Watcher): boolean;
 }
 
 /** A watch as an async iterator of events and as an event emitter: `client.watch(selector)`. */
@@ -249,7 +249,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
       return false;
     }
     const error = errorOfText(response.cancelReason === "" ? "etcdserver: watch canceled" : response.cancelReason);
-    if (isStaleToken(error) && this.#carrier.renewToken(error)) return false;
+    if (isStaleToken(error) && this.#carrier.renewToken(error, this)) return false;
     this.fail(error);
     return false;
   }
