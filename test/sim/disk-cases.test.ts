@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
 import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
+import { NONE } from "../../src/core/raft/types.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { AlarmRequest, AlarmType, PutRequest } from "../../src/proto/generated/rpc.ts";
 import { handOverLeadership } from "../../src/server/raft/leadership-transfer.ts";
@@ -121,6 +122,33 @@ test("busy members whose disks stand still together keep their leader, though th
     await cluster.await(Promise.all(writers), 10_000, "the last puts");
     assert.deepEqual([cluster.leader?.name, member.header.raftTerm], [leader.name, term], `seed ${seed}`);
   }
+});
+
+test("a leader is elected though each write of the log takes longer than an election timeout", async () => {
+  // Elections are given up after 500 to 1000 ms. One of three members needs two writes in a row: the candidate's, then a voter's.
+  for (const { members, stallMs } of [
+    { members: 1, stallMs: 1100 },
+    { members: 3, stallMs: 550 },
+  ]) {
+    const cluster = new SimulatedCluster({ seed: 1, members });
+    for (const node of cluster.nodes) {
+      node.disk.inject({ operations: ["datasync"], path: ".wal", stallMs, times: Number.POSITIVE_INFINITY });
+      cluster.blameDisk(node);
+    }
+    cluster.startAll();
+    const serves = (): boolean => cluster.leader?.running?.member.isPublished === true;
+    assert.ok(await cluster.runUntil(serves, 20_000), `${members} members`);
+  }
+});
+
+test("a follower whose disk stands still notices that its leader is gone", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  const [stalled, other] = cluster.nodes.filter((node) => node !== leader);
+  stalled!.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 20_000 });
+  cluster.blameDisk(stalled!);
+  await put(cluster, leader, "key", "value");
+  for (const node of [leader, other!]) cluster.crash(node, false);
+  assert.ok(await cluster.runUntil(() => stalled!.running!.member.leader === NONE, 2000));
 });
 
 test("a leader without room hands over also when nobody writes any more", async () => {

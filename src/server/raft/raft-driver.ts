@@ -180,7 +180,8 @@ export class RaftDriver {
 
   tick(): void {
     this.#lastTickMs = this.#clock.now();
-    this.#node.tick();
+    // The time for an election does not run while our own disk writes: on a slow one, each would be given up before its votes are durable.
+    if (this.#node.leader !== NONE || !this.#writes.isWriting) this.#node.tick();
     this.#outbox.tick();
     this.#proposals.tick(this.#lastTickMs);
     this.schedule();
