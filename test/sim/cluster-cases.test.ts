@@ -24,6 +24,17 @@ test("reads are answered while the leadership is handed over", async () => {
   }
 });
 
+test("a request for a read index names its member: a leader of etcd 3.6 takes those with equal IDs for one", async (t) => {
+  const { cluster } = await clusterOf(3, 1);
+  for (const { running } of cluster.nodes) {
+    const { member } = running!;
+    const asked = t.mock.method(member.node, "readIndex");
+    await cluster.await(member.linearizableRead(), 1000, "a read");
+    const context = Buffer.from(asked.mock.calls[0]!.arguments[0]);
+    assert.deepEqual([context.length, context.readBigUInt64BE() >> 48n], [8, member.memberId & 0xffffn]);
+  }
+});
+
 test("a leader that was stopped for a while hands on what it is asked to write before it hears of its successor", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);

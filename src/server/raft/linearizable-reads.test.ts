@@ -4,6 +4,7 @@ import type { Logger } from "../../io/logger.ts";
 import { LinearizableReads } from "./linearizable-reads.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 import { readContextId } from "./read-index.ts";
+import { RequestIdGenerator } from "./request-id.ts";
 
 /** Reads of a member whose raft node knows `own` as its read index, and whose state is at `applied`. */
 function readsAt(at: { own: number; applied: number }): {
@@ -23,10 +24,10 @@ function readsAt(at: { own: number; applied: number }): {
     readIndex: (context: Uint8Array) => void asked.push(context),
     schedule: () => void (isScheduled = true),
   } as unknown as RaftDriver;
-  let id = 0;
+  const ids = new RequestIdGenerator(0xffffn, 0);
   const logger = { warn: (line: string) => void lines.push(line) } as unknown as Logger;
   const appliedIndex = (): number => at.applied;
-  const reads = new LinearizableReads({ driver, logger, appliedIndex, timeoutMs: 1000, nextId: () => ++id });
+  const reads = new LinearizableReads({ driver, logger, appliedIndex, timeoutMs: 1000, ids });
   const turn = (): void => {
     if (!isScheduled) return;
     isScheduled = false;

@@ -13,11 +13,13 @@ import {
   readContext,
   readContextId,
 } from "./read-index.ts";
+import type { RequestIdGenerator } from "./request-id.ts";
 
 export class LinearizableReads {
   readonly #driver: RaftDriver;
   readonly #logger: Logger;
   readonly #timeoutMs: number;
+  readonly #ids: RequestIdGenerator;
   readonly #rounds: ReadIndexRounds;
   readonly #appliedIndex: () => number;
   #stopped: EtcdError | undefined;
@@ -27,13 +29,14 @@ export class LinearizableReads {
     logger: Logger;
     appliedIndex: () => number;
     timeoutMs: number;
-    nextId: () => number;
+    ids: RequestIdGenerator;
   }) {
     this.#driver = options.driver;
     this.#logger = options.logger;
     this.#timeoutMs = options.timeoutMs;
     this.#appliedIndex = options.appliedIndex;
-    this.#rounds = new ReadIndexRounds(options);
+    this.#ids = options.ids;
+    this.#rounds = new ReadIndexRounds({ timeoutMs: options.timeoutMs, nextId: () => options.ids.next() });
     this.#stopped = undefined;
   }
 
@@ -62,8 +65,8 @@ export class LinearizableReads {
 
   /** A turn of the driver begins: all reads that wait for a round share the one request. */
   ask(nowMs: number): void {
-    const id = this.#rounds.takeRequest(nowMs);
-    if (id >= 0) this.#driver.readIndex(readContext(id));
+    const suffix = this.#rounds.takeRequest(nowMs);
+    if (suffix >= 0) this.#driver.readIndex(readContext(this.#ids.id(suffix)));
   }
 
   /** Raft's answer: the read may be served once `index` is applied. */

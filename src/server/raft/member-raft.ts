@@ -87,7 +87,7 @@ export class MemberRaft {
     });
     const { driver, ids } = this;
     this.leadership = new Leadership(member, driver);
-    this.reads = new LinearizableReads({ driver, logger, appliedIndex, timeoutMs, nextId: () => ids.next() });
+    this.reads = new LinearizableReads({ driver, logger, appliedIndex, timeoutMs, ids });
     this.pending = new PendingRequests(timeoutMs, metrics.requestSeconds);
     this.proposer = new Proposer({
       driver,

@@ -8,7 +8,6 @@
  */
 
 import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
-import { uint64At, uint64Bytes } from "../../base/uint64.ts";
 import type { AskingCall } from "./pending-requests.ts";
 
 /** Called once: undefined when the read may be served from the applied state now, or when its call is cancelled. */
@@ -161,12 +160,17 @@ export class ReadIndexRounds {
   }
 }
 
-/** Read index requests carry their ID as 8 bytes, as etcd's do. */
-export function readContext(id: number): Uint8Array {
-  return uint64Bytes(id);
+/**
+ * Read index requests carry their whole ID as 8 bytes, as etcd's do. The member's part matters to a leader of etcd 3.6 or older, which tells reads apart by
+ * these bytes alone: of two equal ones it drops the second, or confirms it by late answers to the heartbeats for the first.
+ */
+export function readContext(id: bigint): Uint8Array {
+  const context = new Uint8Array(8);
+  new DataView(context.buffer).setBigUint64(0, id);
+  return context;
 }
 
-/** The ID in a context; -1 when it is none of ours. */
+/** The suffix of the ID in a context; -1 when it holds no ID. */
 export function readContextId(context: Uint8Array): number {
-  return context.length === 8 ? uint64At(context, 0) : -1;
+  return context.length === 8 ? context.subarray(2).reduce((suffix, byte) => suffix * 256 + byte, 0) : -1;
 }
