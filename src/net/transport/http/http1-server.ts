@@ -2,7 +2,7 @@
  * HTTP/1.1 on a port that also speaks HTTP/2: sockets whose first bytes are not the HTTP/2 preface are handed to a node:http server that never
  * listens itself. Its timeouts end half-sent requests (slow loris); requests become HttpExchange.
  */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { TransientSet } from "../../../base/transient-set.ts";
@@ -12,6 +12,7 @@ import { Charge } from "../socket/charge.ts";
 import type { ClientMemory } from "../socket/client-memory.ts";
 import type { TransportLimits } from "../socket/limits.ts";
 import { CountedRequest } from "./counted-request.ts";
+import { headRefusal } from "./head-refusal.ts";
 import { type HttpHandler, headerOf, serveExchange, splitTarget } from "./http-exchange.ts";
 import { Http1Client } from "./http1-client.ts";
 import type { Http1Exchange } from "./http1-exchange.ts";
@@ -91,7 +92,10 @@ export class Http1Server {
     const client = this.#clientOf(request.socket);
     client.arrived(request, response);
     const serve = (): void => {
-      if (!request.socket.destroyed) this.#serve(client, client.begin(request, response, uploaded), response);
+      if (request.socket.destroyed) return;
+      const status = headRefusal(request);
+      if (status === undefined) this.#serve(client, client.begin(request, response, uploaded), response);
+      else refuse(request.socket, status);
     };
     // One at a time and a turn for each, as they come: others are served in between.
     // Only the response that has the socket hears of its end. Behind a refusal that node:http makes itself, none gets it.
@@ -145,12 +149,8 @@ export class Http1Server {
       return;
     }
     const isHttp = !NOT_HTTP.has(code) || REQUEST_LINE.test(Buffer.from(error.rawPacket ?? []).toString("latin1"));
-    if (socket.writable && isHttp && code !== "ECONNRESET") {
-      const status = REFUSALS[code] ?? "400 Bad Request";
-      const head = `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n`;
-      socket.write(head + status);
-    }
-    socket.destroy();
+    if (isHttp && code !== "ECONNRESET") refuse(socket, REFUSALS[code] ?? 400);
+    else socket.destroy();
   }
 
   #onUpgrade(upgrade: UpgradeHandler, request: IncomingMessage, socket: Socket, first: Uint8Array): void {
@@ -160,6 +160,11 @@ export class Http1Server {
       return;
     }
     if (socket.destroyed) return;
+    const status = headRefusal(request);
+    if (status !== undefined) {
+      refuse(socket, status);
+      return;
+    }
     if (first.length > 0) socket.unshift(first);
     const client = this.#clientOf(socket);
     const { connection, account, heads } = client;
@@ -197,6 +202,14 @@ export class Http1Server {
     this.#server.close();
     this.#server.closeAllConnections();
   }
+}
+
+/** Answers past node:http, and closes: where the next request would begin is not known. */
+function refuse(socket: Duplex, status: number): void {
+  const text = `${status} ${STATUS_CODES[status]}`;
+  const head = `HTTP/1.1 ${text}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n`;
+  if (socket.writable) socket.write(head + text);
+  socket.destroy();
 }
 
 interface ParsedSocket extends Socket {
@@ -247,11 +260,11 @@ interface ClientError extends NodeJS.ErrnoException {
   readonly rawPacket?: Uint8Array;
 }
 
-const REFUSALS: Readonly<Record<string, string>> = {
-  HPE_INVALID_METHOD: "405 Method Not Allowed",
-  HPE_HEADER_OVERFLOW: "431 Request Header Fields Too Large",
-  HPE_CHUNK_EXTENSIONS_OVERFLOW: "413 Payload Too Large",
-  ERR_HTTP_REQUEST_TIMEOUT: "408 Request Timeout",
+const REFUSALS: Readonly<Record<string, number>> = {
+  HPE_INVALID_METHOD: 405,
+  HPE_HEADER_OVERFLOW: 431,
+  HPE_CHUNK_EXTENSIONS_OVERFLOW: 413,
+  ERR_HTTP_REQUEST_TIMEOUT: 408,
 };
 /** The first line may be no HTTP request: then the connection is closed without a word, as etcd's multiplexer does. */
 const NOT_HTTP: ReadonlySet<string> = new Set(["HPE_INVALID_METHOD", "HPE_INVALID_CONSTANT", "HPE_INVALID_VERSION"]);

@@ -218,6 +218,35 @@ test("requests that come at once and ask for a protocol that is not spoken are a
   transport.destroy();
 });
 
+const H2C = "Connection: Upgrade\r\nUpgrade: h2c\r\n";
+const LAST = "GET /hello HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
+const statusesOf = (reply: string): string[] => reply.match(/(?<=HTTP\/1\.1 )\d{3}/g) ?? [];
+
+test("a body is not taken for a request when its length stands behind a thousand fields (CVE-2026-58044)", async (t) => {
+  const { transport, port } = await echoTransport({ upgrade: () => false });
+  t.after(() => transport.destroy());
+  const rest = `${"a: b\r\n".repeat(1100)}Content-Length: ${LAST.length}\r\n\r\n${LAST}`;
+  for (const wish of [H2C, ""]) {
+    const reply = await rawReply(`POST /size HTTP/1.1\r\nHost: x\r\n${wish}${rest}${LAST}`, { port });
+    assert.deepEqual(statusesOf(reply), ["431"]);
+  }
+});
+
+test("a head that a proxy may have read differently is refused, and ends its connection", async (t) => {
+  const { transport, port } = await echoTransport({ upgrade: () => false });
+  t.after(() => transport.destroy());
+  for (const [rest, ...statuses] of [
+    ["1.1\r\nHost: x\r\nTransfer-Encoding: Chunked\r\n\r\n0\r\n\r\n", "200", "200"],
+    ["1.1\r\nHost: x\r\nhost: y\r\n\r\n", "400"],
+    [`1.1\r\nHost: x\r\nHost: y\r\n${H2C}\r\n`, "400"],
+    ["1.1\r\nHost: x\r\nTransfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n", "501"],
+    ["1.1\r\nHost: x\r\nTransfer-Encoding: identity\r\n\r\n", "501"],
+    ["1.0\r\nConnection: keep-alive\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", "400"],
+  ]) {
+    assert.deepEqual(statusesOf(await rawReply(`POST /size HTTP/${rest}${LAST}`, { port })), statuses, rest);
+  }
+});
+
 test("lines of a head may end without a carriage return, as scripts write them", async () => {
   const reply = await rawReply("POST /size HTTP/1.1\nHost: x\nConnection: close\nContent-Length: 5\n\na\nb\n\n");
   assert.match(reply, /^HTTP\/1\.1 200 [\s\S]*\r\n\r\n5$/);
