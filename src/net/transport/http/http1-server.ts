@@ -149,7 +149,7 @@ export class Http1Server {
       return;
     }
     const isHttp = !NOT_HTTP.has(code) || REQUEST_LINE.test(Buffer.from(error.rawPacket ?? []).toString("latin1"));
-    if (isHttp && code !== "ECONNRESET") refuse(socket, REFUSALS[code] ?? 400);
+    if (isHttp && code !== "ECONNRESET" && isAnswerDue(response)) refuse(socket, REFUSALS[code] ?? 400);
     else socket.destroy();
   }
 
@@ -202,6 +202,12 @@ export class Http1Server {
     this.#server.close();
     this.#server.closeAllConnections();
   }
+}
+
+/** Whether the next bytes to the client would begin the answer to the request that is being read. `last` belongs to the last head that came. */
+function isAnswerDue(last: ServerResponse | undefined): boolean {
+  if (last === undefined) return true;
+  return last.req.complete ? last.writableFinished : last.socket !== null && !last.headersSent;
 }
 
 /** Answers past node:http, and closes: where the next request would begin is not known. */

@@ -247,6 +247,15 @@ test("a head that a proxy may have read differently is refused, and ends its con
   }
 });
 
+test("a broken chunk is refused only where that cannot be taken for another answer, or a part of one", async () => {
+  const broken = (path: string): string =>
+    `POST ${path} HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n`;
+  assert.deepEqual(statusesOf(await rawReply(broken("/size"))), ["400"]);
+  assert.deepEqual(statusesOf(await rawReply(broken("/none"))), ["204"]);
+  assert.doesNotMatch(await rawReply(broken("/echo")), /400 Bad Request/);
+  assert.equal(await rawReply(`GET /hang HTTP/1.1\r\nHost: x\r\n\r\n${broken("/size")}`), "");
+});
+
 test("lines of a head may end without a carriage return, as scripts write them", async () => {
   const reply = await rawReply("POST /size HTTP/1.1\nHost: x\nConnection: close\nContent-Length: 5\n\na\nb\n\n");
   assert.match(reply, /^HTTP\/1\.1 200 [\s\S]*\r\n\r\n5$/);
