@@ -156,7 +156,13 @@ export class Http1Server {
   #onUpgrade(upgrade: UpgradeHandler, request: IncomingMessage, socket: Socket, first: Uint8Array): void {
     const before = this.#clients.get(socket)?.lastResponse;
     if (before !== undefined && !before.writableFinished) {
-      before.on("finish", () => this.#onUpgrade(upgrade, request, socket, first));
+      // node:http has let go of the socket, and no longer tells the answers before that there is room again.
+      const onDrain = (): void => void (socket as ParsedSocket)._httpMessage?.emit("drain");
+      socket.on("drain", onDrain);
+      before.on("finish", () => {
+        socket.off("drain", onDrain);
+        this.#onUpgrade(upgrade, request, socket, first);
+      });
       return;
     }
     if (socket.destroyed) return;
@@ -220,6 +226,8 @@ function refuse(socket: Duplex, status: number): void {
 
 interface ParsedSocket extends Socket {
   readonly parser?: { onIncoming(request: { readonly upgrade: boolean }, keepAlive: boolean): number } | null;
+  /** The response whose turn it is. */
+  readonly _httpMessage?: ServerResponse | null;
 }
 
 /** Tells llhttp that a message ends with its head, and that what follows is another protocol's. */

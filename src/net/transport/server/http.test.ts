@@ -256,6 +256,22 @@ test("a broken chunk is refused only where that cannot be taken for another answ
   assert.equal(await rawReply(`GET /hang HTTP/1.1\r\nHost: x\r\n\r\n${broken("/size")}`), "");
 });
 
+test("a long answer goes on when a request for another protocol waits behind it", { timeout: 10_000 }, async (t) => {
+  const piece = new Uint8Array(1 << 20);
+  const { transport, port } = await echoTransport({
+    upgrade: () => false,
+    http: async (exchange) => {
+      exchange.start(200, {});
+      if (exchange.path === "/long") for (let i = 0; i < 3; i++) await exchange.write(piece);
+      exchange.end();
+    },
+  });
+  t.after(() => transport.destroy());
+  const long = "GET /long HTTP/1.1\r\nHost: x\r\n\r\n";
+  const reply = await rawReply(`${long}${long}GET / HTTP/1.1\r\nHost: x\r\n${H2C}\r\n${LAST}`, { port });
+  assert.deepEqual(statusesOf(reply), ["200", "200", "200", "200"]);
+});
+
 test("lines of a head may end without a carriage return, as scripts write them", async () => {
   const reply = await rawReply("POST /size HTTP/1.1\nHost: x\nConnection: close\nContent-Length: 5\n\na\nb\n\n");
   assert.match(reply, /^HTTP\/1\.1 200 [\s\S]*\r\n\r\n5$/);
