@@ -67,6 +67,35 @@ test("so is a client that has the server reset its calls, by frames that break t
   assert.equal(own.open.size, 0);
 });
 
+test("so is a client that has the server end its calls, by a message that is refused or a short deadline", async () => {
+  const limits = { concurrentStreamsMax: 100, resetBurst: 20, resetsPerSecond: 0 };
+  const own = await startOwn({ limits });
+  const oversized = Uint8Array.of(0, 0x7f, 0, 0, 0);
+  for (const call of [
+    (raw: RawHttp2, id: number) => [raw.callHeaders(id, "/test.Echo/Bidi"), frame(FrameType.Data, 0, id, oversized)],
+    (raw: RawHttp2, id: number) => [
+      raw.callHeaders(id, "/test.Echo/Hang", ["grpc-timeout", "1m"]),
+      raw.message(id, HELLO),
+    ],
+  ]) {
+    const raw = await RawHttp2.connect(own.port);
+    for (let id = 1; id < 100; id += 2) raw.send(...call(raw, id));
+    await raw.next((f) => f.type === FrameType.GoAway || f.streamId === 99);
+    raw.send(windowUpdateFrame(0, 0));
+    assert.equal(await raw.goAwayCode(), Http2ErrorCode.EnhanceYourCalm);
+  }
+  assert.equal(own.open.size, 0);
+});
+
+test("calls that their methods fail are not taken for resets", async () => {
+  const own = await startOwn({ limits: { concurrentStreamsMax: 100, resetBurst: 20, resetsPerSecond: 0 } });
+  const raw = await RawHttp2.connect(own.port);
+  for (let id = 1; id < 100; id += 2)
+    raw.send(raw.callHeaders(id, "/test.Echo/Throw"), raw.message(id, Buffer.from("etcd")));
+  await raw.settle();
+  raw.destroy();
+});
+
 test("a client that gives up thousands of calls at once is not taken for a flood", async () => {
   const raw = await RawHttp2.connect(server.port);
   const ids = Array.from({ length: 30_000 }, (_, i) => 2 * i + 1);

@@ -186,8 +186,15 @@ export abstract class GrpcServerReply extends Http2Stream {
     this.endWith(error.code, error.message, 200);
   }
 
-  /** Fails the call on behalf of the transport: the handler did not end it, so it is told. */
+  /** Fails the call for what its client sent, or for its deadline: ways to free its place without a reset. */
   refuse(code: GrpcCode, message: string): void {
+    if (this.finished) return;
+    this.interrupt(code, message);
+    this.server.countCutShort();
+  }
+
+  /** Fails the call on behalf of the transport: the handler did not end it, so it is told. */
+  interrupt(code: GrpcCode, message: string): void {
     if (this.finished) return;
     this.endWith(code, message, 200);
     this.#tellCancelled();
@@ -304,6 +311,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     if (this.hasQueue || this.#messageLeft > 0) {
       this.http2.abandonStream(this, Http2ErrorCode.Cancel);
       this.#cancel(GrpcCode.DeadlineExceeded, "context deadline exceeded");
+      this.server.countCutShort();
       return;
     }
     this.refuse(GrpcCode.DeadlineExceeded, "context deadline exceeded");

@@ -223,8 +223,15 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   }
 
   protected onPeerReset(stream: Http2Stream): boolean {
-    // Opening and resetting calls gets around a limit of open ones (CVE-2023-44487). Without one a client could as well leave them open.
-    if (stream.localEnded || !limitsStreams(this.limits) || this.#resets.spend(1)) return true;
+    return stream.localEnded || this.countCutShort();
+  }
+
+  /**
+   * The client has brought about the end of a call, whose work may go on. That gets around a limit of open ones (CVE-2023-44487); without one it could as
+   * well leave them open. False when the connection has ended for it.
+   */
+  countCutShort(): boolean {
+    if (!limitsStreams(this.limits) || this.#resets.spend(1)) return true;
     return this.connectionError(Http2ErrorCode.EnhanceYourCalm, "too many resets");
   }
 
@@ -259,12 +266,12 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   /** Ends a call whose handler threw. */
   failWith(call: GrpcServerReply, error: unknown): void {
     if (error instanceof EtcdError) {
-      call.refuse(error.code, error.message);
+      call.interrupt(error.code, error.message);
       return;
     }
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.logger.error("gRPC handler failed", { method: call.method, error: text });
-    call.refuse(GrpcCode.Internal, "internal error");
+    call.interrupt(GrpcCode.Internal, "internal error");
   }
 
   get inflater(): Inflater {

@@ -25,7 +25,7 @@ export interface TransportLimits {
   readonly sweepIntervalMs: number;
   /** From connect to the first request's bytes that tell HTTP/1.1 from HTTP/2, for the TLS handshake, and for the SETTINGS of HTTP/2. */
   readonly handshakeTimeoutMs: number;
-  /** Resets of unanswered streams by the client, where open ones are limited: a burst, then so many a second. */
+  /** Calls that the client cuts short (by a reset, a refused message, a deadline), where open ones are limited: a burst, then so many a second. */
   readonly resetBurst: number;
   readonly resetsPerSecond: number;
   /** HTTP/1.1: time for the head of a request (HTTP/2: for a header block, and for a frame to go on), and for the whole request (0: no limit, where bodies may stay open). */
