@@ -196,6 +196,24 @@ test("HPACK bomb: a list that grows beyond the limit is refused, and the connect
   raw.destroy();
 });
 
+test("HPACK bomb: lists that stay within the limit, but repeat a large field, count as the work that they are", async () => {
+  const own = await startOwn({ clock: stoppedClock });
+  const big = ["x-big", "v".repeat(900)];
+  const send = async (calls: number, repeats: number): Promise<number> => {
+    const raw = await RawHttp2.connect(own.port);
+    const fields = Array.from({ length: repeats }, () => big).flat();
+    for (let id = 1; id < 2 * calls; id += 2)
+      raw.send(raw.callHeaders(id, "/test.Echo/Unary", fields), raw.message(id, HELLO));
+    // Ends the connection with another code, if it has come so far.
+    raw.send(windowUpdateFrame(0, 0));
+    return await raw.goAwayCode();
+  };
+  assert.equal(await send(10, 1000), Http2ErrorCode.EnhanceYourCalm);
+  assert.equal(await send(200, 60), Http2ErrorCode.EnhanceYourCalm);
+  assert.equal(await send(1, 1000), Http2ErrorCode.ProtocolError);
+  assert.equal(await send(1000, 4), Http2ErrorCode.ProtocolError);
+});
+
 test("a broken header block ends the connection with COMPRESSION_ERROR", async () => {
   const raw = await RawHttp2.connect(server.port);
   raw.send(frame(FrameType.Headers, FrameFlag.EndHeaders, 1, Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0xff)));
