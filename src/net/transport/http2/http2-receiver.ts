@@ -13,7 +13,7 @@ import {
 } from "../../../codec/http2/frame.ts";
 import { FrameReader, type FrameSink } from "../../../codec/http2/frame-reader.ts";
 import { HpackDecoder } from "../../../codec/http2/hpack-decoder.ts";
-import { applySettings, SETTINGS_ACK } from "../../../codec/http2/settings.ts";
+import { applySettings, SETTINGS_ACK, smallestTableBytes } from "../../../codec/http2/settings.ts";
 import { HeaderBlockBuffer } from "./header-block-buffer.ts";
 import { HEADER_TABLE_BYTES, type Http2ConnectionOptions, Http2Sender } from "./http2-sender.ts";
 import type { Http2Stream } from "./http2-stream.ts";
@@ -288,6 +288,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     const code = applySettings(this.peer, bytes, start, end);
     if (code !== Http2ErrorCode.NoError) return this.connectionError(code, "bad setting");
     this.sendFrameBytes = Math.min(this.peer.maxFrameBytes, FRAME_PAYLOAD_BYTES_MIN);
+    this.encoder.setPeerTableBytes(Math.min(smallestTableBytes(bytes, start, end), this.peer.headerTableBytes));
     this.encoder.setPeerTableBytes(this.peer.headerTableBytes);
     const delta = this.peer.initialWindowBytes - windowBefore;
     if (delta !== 0) {

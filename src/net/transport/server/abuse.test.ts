@@ -214,6 +214,15 @@ test("HPACK bomb: lists that stay within the limit, but repeat a large field, co
   assert.equal(await send(1000, 4), Http2ErrorCode.ProtocolError);
 });
 
+test("of two table sizes in one SETTINGS frame the smaller is announced too (RFC 7541 section 4.2)", async () => {
+  const sizes = [0, 4096].map((bytes) => [SettingId.HeaderTableSize, bytes] as const);
+  const raw = await RawHttp2.connect(server.port, sizes);
+  raw.send(raw.callHeaders(1, "/test.Echo/Unary"), raw.message(1, HELLO));
+  const { payload } = await raw.next((f) => f.type === FrameType.Headers);
+  raw.destroy();
+  assert.deepEqual([...payload.subarray(0, 4)], [0x20, 0x3f, 0xe1, 0x1f]);
+});
+
 test("a broken header block ends the connection with COMPRESSION_ERROR", async () => {
   const raw = await RawHttp2.connect(server.port);
   raw.send(frame(FrameType.Headers, FrameFlag.EndHeaders, 1, Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0xff)));
