@@ -29,18 +29,12 @@ import { HeldMemory } from "./held-memory.ts";
 import { Http2Exchange } from "./http2-exchange.ts";
 import { PingReplies } from "./ping-replies.ts";
 import { limitsStreams } from "./preface.ts";
+import { repetitionCost } from "./repetition-cost.ts";
 import { areValidTrailers, type RequestHead } from "./request-head.ts";
 import type { TransportMetrics } from "./transport-metrics.ts";
 
 const KEEPALIVE_PING: Uint8Array = new Uint8Array(8);
 const ROUND_TRIP_PING: Uint8Array = Uint8Array.of(2, 7, 1, 8, 2, 8, 1, 8);
-/**
- * One byte of a header block can stand for a field of 4 KiB, which is checked each time: 60 KB held the loop for seconds. A list that is larger than
- * both tables and a multiple of its block pays for the rest from the flood budget.
- */
-const LIST_BYTES_FREE = 8192;
-const LIST_GROWTH_FREE = 16;
-const LIST_BYTES_PER_TOKEN = 128;
 
 export class ServerConnection extends Http2Connection implements DrainedConnection, KeepaliveTarget {
   readonly info: ConnectionInfo;
@@ -157,8 +151,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
           ? this.#heads.keep(generation, bytes.slice(start, end), fields)
           : this.#heads.make(fields);
     }
-    const repeatedBytes = head.ordinaryBytes + head.countedBytes - LIST_BYTES_FREE - LIST_GROWTH_FREE * (end - start);
-    if (repeatedBytes > 0 && !this.spend(repeatedBytes / LIST_BYTES_PER_TOKEN)) return false;
+    const cost = repetitionCost(head, end - start);
+    if (cost > 0 && !this.spend(cost)) return false;
     this.budget.earn(2);
     return this.#open(streamId, head, endStream);
   }
