@@ -8,7 +8,8 @@ import type { CallListener, CallStatus, GrpcClientCall } from "../net/transport/
 import type { Init, MethodInfo } from "../proto/message-codec.ts";
 import type { CallOptions, Pin } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
-import { abortedError, asEtcdError, closedError, type EtcdError, errorOfStatus } from "./errors.ts";
+import { decodedReply } from "./decoded-reply.ts";
+import { abortedError, asEtcdError, closedError, EtcdError, errorOfStatus } from "./errors.ts";
 import { ownBytes } from "./key-value.ts";
 import { forgetAborted, whenAborted } from "./listeners.ts";
 import { repeated, settledOrAborted, withTimeout } from "./patience.ts";
@@ -83,7 +84,9 @@ export async function* replies<Q extends object, R extends object>(
     try {
       for (let reply = await stream.next(); reply !== undefined; reply = await stream.next()) {
         begun = true;
-        yield method.response.decode(ownBytes(reply));
+        const response = decodedReply(method.response, ownBytes(reply));
+        if (response instanceof EtcdError) throw response;
+        yield response;
       }
       return;
     } catch (error) {

@@ -5,6 +5,7 @@ import { GrpcError } from "../net/transport/client/grpc-error.ts";
 import { AuthenticateRequest, AuthenticateResponse, AuthService } from "../proto/generated/rpc.ts";
 import { checkedText } from "./argument-checks.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
+import { decodedReply } from "./decoded-reply.ts";
 import { EtcdError, errorOfStatus } from "./errors.ts";
 
 /** A user and its password. */
@@ -74,7 +75,9 @@ export class TokenKeeper {
     try {
       const request = AuthenticateRequest.encode({ name: username, password });
       const reply = await channel.unary(AuthService.authenticate.path, request, { timeoutMs: TIMEOUT_MS });
-      const { token } = AuthenticateResponse.decode(reply);
+      const response = decodedReply(AuthenticateResponse, reply);
+      if (response instanceof EtcdError) throw response;
+      const { token } = response;
       this.#token = token;
       this.#issuer = channel;
       this.#pool.setMetadata({ token });

@@ -16,6 +16,7 @@ import type { MethodInfo } from "../proto/message-codec.ts";
 import { checkedNumber } from "./argument-checks.ts";
 import type { CallOptions, CallPolicy, Pin } from "./call-options.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
+import { decodedReply } from "./decoded-reply.ts";
 import { abortedError, closedError, EtcdError, errorOfStatus, timeoutError } from "./errors.ts";
 import { ownBytes } from "./key-value.ts";
 import { forgetAborted, whenAborted } from "./listeners.ts";
@@ -191,11 +192,9 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
       this.#fail(errorOfStatus({ ...status, code: GrpcCode.Internal, message }));
       return;
     }
-    let reply: R;
-    try {
-      reply = this.#method.response.decode(ownBytes(this.#reply!));
-    } catch (error) {
-      this.#fail(errorOfStatus({ ...status, code: GrpcCode.Internal, message: `malformed reply: ${String(error)}` }));
+    const reply = decodedReply(this.#method.response, ownBytes(this.#reply!));
+    if (reply instanceof EtcdError) {
+      this.#fail(reply);
       return;
     }
     this.#finish();

@@ -21,7 +21,8 @@ import {
 import type { Init } from "../proto/message-codec.ts";
 import { answeredCreation } from "./answered-creation.ts";
 import type { Caller } from "./caller.ts";
-import { asEtcdError, closedError, type EtcdError, errorOfStatus } from "./errors.ts";
+import { decodedReply } from "./decoded-reply.ts";
+import { asEtcdError, closedError, EtcdError, errorOfStatus } from "./errors.ts";
 import { ownBytes } from "./key-value.ts";
 import { channelAfterLogin } from "./reply-stream.ts";
 import { isStaleToken } from "./token-keeper.ts";
@@ -159,7 +160,11 @@ export class WatchStream implements WatchCarrier, CallListener {
   }
 
   onMessage(message: Uint8Array): void {
-    const response = WatchResponse.decode(ownBytes(message));
+    const response = decodedReply(WatchResponse, ownBytes(message));
+    if (response instanceof EtcdError) {
+      this.#giveUp(response);
+      return;
+    }
     const { watchId } = response;
     if (response.created) {
       this.#onCreated(response);
@@ -215,11 +220,16 @@ export class WatchStream implements WatchCarrier, CallListener {
 
   renewToken(error: EtcdError): boolean {
     if (this.#caller.tokens === undefined) return false;
+    this.#giveUp(error);
+    return true;
+  }
+
+  /** The present stream, for another. */
+  #giveUp(error: EtcdError): void {
     const call = this.#call;
     this.#call = undefined;
     this.#lost(error);
     call?.cancel();
-    return true;
   }
 
   onEnd(status: CallStatus): void {

@@ -1,0 +1,12 @@
+/** What a server sends may be no message. Thrown where the socket is read, that would end the program. */
+import { GrpcCode } from "../base/grpc-code.ts";
+import { EtcdError } from "./errors.ts";
+
+/** The message, or what its call ends with: Internal, as in other gRPC clients. */
+export function decodedReply<R>(codec: { decode(bytes: Uint8Array): R }, bytes: Uint8Array): R | EtcdError {
+  try {
+    return codec.decode(bytes);
+  } catch (error) {
+    return new EtcdError("Other", GrpcCode.Internal, `malformed reply: ${String(error)}`);
+  }
+}
