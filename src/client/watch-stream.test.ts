@@ -16,8 +16,9 @@ function world(): {
   watch: (key: string) => { watcher: Watcher; told: string[] };
   requests: string[];
   answer: (response: Parameters<typeof WatchResponse.encode>[0]) => void;
-  /** Ends the stream, and waits for the next one. */
-  breakOff: (code: GrpcCode) => Promise<void>;
+  /** Ends the stream, and lets time pass: by default enough for the next one. */
+  breakOff: (code: GrpcCode, waitMs?: number) => Promise<void>;
+  clock: HandClock;
 } {
   const clock = new HandClock();
   const requests: string[] = [];
@@ -53,11 +54,13 @@ function world(): {
     },
     requests,
     answer: (response) => listener!.onMessage(WatchResponse.encode(response)),
-    async breakOff(code) {
+    async breakOff(code, waitMs = 1000) {
       listener!.onEnd({ code, message: "", trailers: [], unprocessed: false });
-      clock.advance(1000);
+      await new Promise(setImmediate);
+      clock.advance(waitMs);
       await new Promise(setImmediate);
     },
+    clock,
   };
 }
 
@@ -176,4 +179,27 @@ test("a watch that a listener of another one has ended hears of no loss after it
   await new Promise(setImmediate);
   await breakOff(GrpcCode.Unavailable);
   assert.deepEqual(told, ["end"]);
+});
+
+test("a watch that is begun on hearing of a loss waits like the others: a member without a leader ends every stream at once", async () => {
+  for (const cancels of [true, false]) {
+    const { watch, requests, breakOff, clock } = world();
+    const begin = (): void => {
+      const { watcher } = watch("a");
+      watcher.once("disconnected", () => {
+        if (cancels) void watcher.cancel();
+        begin();
+      });
+    };
+    begin();
+    await new Promise(setImmediate);
+    for (const pauseMs of [20, 40, 80]) {
+      requests.length = 0;
+      await breakOff(GrpcCode.Unavailable, pauseMs - 1);
+      assert.equal(requests.length, 0);
+      clock.advance(1);
+      await new Promise(setImmediate);
+      assert.equal(requests.length, 1);
+    }
+  }
 });

@@ -61,6 +61,8 @@ export class WatchStream implements WatchCarrier, CallListener {
   #opening: boolean;
   #timer: Timer | undefined;
   #backoffMs: number;
+  /** Of the clock; no stream before it, also for watches that have come since the loss. */
+  #nextOpenMs: number;
   #closed: boolean;
 
   constructor(caller: Caller, options: WatchStreamOptions) {
@@ -80,6 +82,7 @@ export class WatchStream implements WatchCarrier, CallListener {
     this.#opening = false;
     this.#timer = undefined;
     this.#backoffMs = 0;
+    this.#nextOpenMs = Number.NEGATIVE_INFINITY;
     this.#closed = false;
     caller.register(this);
   }
@@ -139,6 +142,15 @@ export class WatchStream implements WatchCarrier, CallListener {
 
   #open(): void {
     if (this.#opening || this.#call !== undefined || this.#timer !== undefined || this.#closed) return;
+    const { clock } = this.#caller;
+    const waitMs = this.#nextOpenMs - clock.now();
+    if (waitMs > 0) {
+      this.#timer = clock.setTimer(waitMs, () => {
+        this.#timer = undefined;
+        this.#open();
+      });
+      return;
+    }
     this.#opening = true;
     this.#connect().catch((error: unknown) => {
       this.#opening = false;
@@ -249,16 +261,12 @@ export class WatchStream implements WatchCarrier, CallListener {
       for (const watcher of [...this.#watchers]) watcher.fail(error);
       return;
     }
-    // Nor here: a listener that begins its watch anew would hear of this loss for ever.
-    for (const watcher of [...this.#watchers]) if (!watcher.isEnded) watcher.onDisconnected(error);
-    // A listener may have ended them all.
-    if (this.#closed || this.#watchers.size === 0) return;
     if (error.kind === "NotConnected" && this.#backoffMs === BACKOFF_MAX_MS) this.#caller.warn(error);
     this.#backoffMs = Math.min(BACKOFF_MAX_MS, Math.max(BACKOFF_MIN_MS, this.#backoffMs * 2));
-    this.#timer = clock.setTimer(this.#backoffMs, () => {
-      this.#timer = undefined;
-      if (this.#watchers.size > 0) this.#open();
-    });
+    this.#nextOpenMs = clock.now() + this.#backoffMs;
+    this.#open();
+    // Nor here: a listener that begins its watch anew would hear of this loss for ever.
+    for (const watcher of [...this.#watchers]) if (!watcher.isEnded) watcher.onDisconnected(error);
   }
 
   #stop(): void {
