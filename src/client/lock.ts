@@ -56,7 +56,8 @@ export class Lock {
       const isHead = key.head === undefined || key.head.createRevision === key.revision;
       if (!isHead && options.wait === false)
         throw new EtcdError("Locked", GrpcCode.FailedPrecondition, "the lock is held by somebody else");
-      if (!isHead) await queue.waitForHead(key, queueLease.lease, signal);
+      // With a lease that has ended since, that rejects at once: the holder would wait for a signal that has fired already.
+      if (!isHead || queueLease.lease.isEnded) await queue.waitForHead(key, queueLease.lease, signal);
       return new Lock(key, queueLease);
     } catch (error) {
       await queueLease.abandon();

@@ -4,9 +4,11 @@ import { test } from "node:test";
 import { setTimeout as delay, setImmediate as turn } from "node:timers/promises";
 import { CutProxy } from "../../test/support/cut-proxy.ts";
 import { until } from "../../test/support/until.ts";
+import { ETCD_ERRORS, type EtcdErrorName } from "../base/etcd-error.ts";
 import { startEtcd } from "../server/index.ts";
-import type { EtcdError } from "./errors.ts";
+import { EtcdError } from "./errors.ts";
 import { EtcdClient } from "./etcd-client.ts";
+import { Transaction } from "./transaction.ts";
 
 test("the timeout of a lock on the caller's lease holds while the server is away; the place goes later, the lease stays", async () => {
   const etcd = await startEtcd();
@@ -250,5 +252,40 @@ test("a lock whose lease is no longer renewed can still be released", async () =
     lock.lease.release();
     await lock.release();
     assert.equal(await client.count({ prefix: "door" }), 0);
+  }
+});
+
+test("a free lock is not given to a call whose lease has ended meanwhile: its signal would never fire", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const lease = await client.lease(60);
+  const locking = client.lock("door", { lease });
+  lease.release();
+  await assert.rejects(locking, { kind: "LeaseLost" });
+  assert.equal(await client.count({ prefix: "door/" }), 0);
+});
+
+test("a place that an overloaded member may have made is taken back, whatever it answers afterwards, and the lease stays", async (t) => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const lease = await client.lease(60);
+  const { commit } = Transaction.prototype;
+  const stories: EtcdErrorName[][] = [
+    ["Timeout", "RequestTooManyRequests"],
+    ["Timeout", "RequestTooManyRequests", "RequestTooManyRequests"],
+    ["DeadlineExceeded"],
+  ];
+  for (const story of stories) {
+    const answers = [...story];
+    const { mock } = t.mock.method(Transaction.prototype, "commit", async function (this: Transaction) {
+      // The first one takes effect.
+      if (answers.length === story.length) await commit.call(this);
+      const kind = answers.shift();
+      if (kind === undefined) return await commit.call(this);
+      throw new EtcdError(kind, ETCD_ERRORS[kind].code, ETCD_ERRORS[kind].message);
+    });
+    await assert.rejects(client.lock("door", { lease }), { kind: story.at(-1) });
+    mock.restore();
+    assert.deepEqual([await client.count({ prefix: "door/" }), lease.isEnded], [0, false], story.join());
   }
 });

@@ -63,13 +63,16 @@ export class QueueLease {
     if (lease.leaving !== undefined) await settledOrAborted(lease.leaving, signal);
     if (isGivenUp()) throw abortedError(signal!);
     let key: QueueKey | undefined;
+    let mayHaveJoined = false;
     try {
-      key = await this.#queue.join(lease, value, signal);
+      key = await this.#queue.join(lease, value, signal, (error) => {
+        mayHaveJoined ||= isAway(error) && !error.unprocessed;
+      });
       if (isGivenUp()) throw abortedError(signal!);
       this.#stand(place, key);
       return key;
     } catch (error) {
-      const isInDoubt = isAway(error) || isGivenUp();
+      const isInDoubt = mayHaveJoined || isAway(error) || isGivenUp();
       if (isInDoubt && key?.isShared !== true) place.key = {};
       throw error;
     }
@@ -142,12 +145,15 @@ export class QueueLease {
 
   /** Outlasts a server that is away for longer than the client's timeout: the caller's lease does too. */
   async #leaveAtLast(key: LeftKey): Promise<void> {
-    for (;;) {
+    const { lease } = this;
+    for (let attempt = 1; ; attempt++) {
       try {
-        await this.#queue.leave(key, this.lease.signal);
+        // The keys of a lease that was released are still there.
+        await this.#queue.leave(key, lease.isReleased ? undefined : lease.signal);
         return;
       } catch (error) {
-        if (!isAway(error) || this.lease.isEnded) throw error;
+        if (!(isAway(error) || isBusy(error)) || lease.isEnded) throw error;
+        await this.#queue.space.pause(attempt);
       }
     }
   }
@@ -163,6 +169,13 @@ export class QueueLease {
 }
 
 /** Nobody has said whether it was done. */
-function isAway(error: unknown): boolean {
-  return error instanceof EtcdError && (error.code === GrpcCode.Unavailable || error.kind === "CallTimeout");
+function isAway(error: unknown): error is EtcdError {
+  return (
+    error instanceof EtcdError && (error.code === GrpcCode.Unavailable || error.code === GrpcCode.DeadlineExceeded)
+  );
+}
+
+/** It was not done, but may be in a moment. */
+function isBusy(error: unknown): boolean {
+  return error instanceof EtcdError && (error.kind === "RequestTooManyRequests" || error.kind === "ProposalDropped");
 }

@@ -51,8 +51,16 @@ export class Queue {
     return concatBytes([this.prefix, utf8(lease.id.toString(16))]);
   }
 
-  /** Makes the key, or finds it when it is there. Once the signal has fired the answer is waited for a moment longer: then it is known what has to be undone. */
-  async join(lease: Lease, value: Bytes, signal: AbortSignal | undefined): Promise<QueueKey> {
+  /**
+   * Makes the key, or finds it when it is there. Once the signal has fired the answer is waited for a moment longer: then it is known what has to be undone.
+   * `onFailure` hears of each request that fails: the last one may be refused when an earlier one has taken effect.
+   */
+  async join(
+    lease: Lease,
+    value: Bytes,
+    signal: AbortSignal | undefined,
+    onFailure: (error: unknown) => void,
+  ): Promise<QueueKey> {
     const { space, prefix } = this;
     const keyBytes = this.keyOf(lease);
     const first = { limit: 1, sort: { by: "createRevision", order: "ascend" } } as const;
@@ -67,7 +75,10 @@ export class Queue {
         space,
         () => {
           requests++;
-          return transaction.commit({ signal: late });
+          return transaction.commit({ signal: late }).catch((error: unknown) => {
+            onFailure(error);
+            throw error;
+          });
         },
         signal,
       ),
