@@ -1,4 +1,4 @@
-/** What a server sends may be no message. Thrown where the socket is read, that would end the program. */
+/** What a server sends may be no message. The caller gets an EtcdError for that too. */
 import { GrpcCode } from "../base/grpc-code.ts";
 import { EtcdError } from "./errors.ts";
 

@@ -16,7 +16,6 @@ import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../
 import { checkedNumber } from "./argument-checks.ts";
 import type { CallOptions, Pin } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
-import { decodedReply } from "./decoded-reply.ts";
 import { asEtcdError, closedError, EtcdError, errorOfStatus } from "./errors.ts";
 import { Lease, type LeaseRenewals } from "./lease.ts";
 import { PassingTime } from "./passing-time.ts";
@@ -223,12 +222,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   }
 
   onMessage(message: Uint8Array): void {
-    const response = decodedReply(LeaseKeepAliveResponse, message);
-    if (response instanceof EtcdError) {
-      this.#call?.cancel();
-      return;
-    }
-    const { id, ttl } = response;
+    const { id, ttl } = LeaseKeepAliveResponse.decode(message);
     if (ttl <= 0) {
       this.#ended(id);
       return;

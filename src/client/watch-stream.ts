@@ -21,8 +21,7 @@ import {
 import type { Init } from "../proto/message-codec.ts";
 import { answeredCreation } from "./answered-creation.ts";
 import type { Caller } from "./caller.ts";
-import { decodedReply } from "./decoded-reply.ts";
-import { asEtcdError, closedError, EtcdError, errorOfStatus } from "./errors.ts";
+import { asEtcdError, closedError, type EtcdError, errorOfStatus } from "./errors.ts";
 import { ownBytes } from "./key-value.ts";
 import { channelAfterLogin } from "./reply-stream.ts";
 import { isStaleToken } from "./token-keeper.ts";
@@ -172,11 +171,7 @@ export class WatchStream implements WatchCarrier, CallListener {
   }
 
   onMessage(message: Uint8Array): void {
-    const response = decodedReply(WatchResponse, ownBytes(message));
-    if (response instanceof EtcdError) {
-      this.#giveUp(response);
-      return;
-    }
+    const response = WatchResponse.decode(ownBytes(message));
     const { watchId } = response;
     if (response.created) {
       this.#onCreated(response);
@@ -232,16 +227,11 @@ export class WatchStream implements WatchCarrier, CallListener {
 
   renewToken(error: EtcdError): boolean {
     if (this.#caller.tokens === undefined) return false;
-    this.#giveUp(error);
-    return true;
-  }
-
-  /** The present stream, for another. */
-  #giveUp(error: EtcdError): void {
     const call = this.#call;
     this.#call = undefined;
     this.#lost(error);
     call?.cancel();
+    return true;
   }
 
   onEnd(status: CallStatus): void {

@@ -7,6 +7,7 @@ import { ENVELOPE_BYTES, isGathered, MessageReader, type MessageSink } from "../
 import { codeOfHttpStatus, codeOfReset } from "../../../codec/grpc/status.ts";
 import { Http2ErrorCode } from "../../../codec/http2/frame.ts";
 import type { PreparedBlock } from "../../../codec/http2/hpack-encoder.ts";
+import { ProtoError } from "../../../proto/proto-error.ts";
 import type { DeadlineEntry } from "../grpc/deadlines.ts";
 import { queueMessage, writeMessage } from "../grpc/message-writer.ts";
 import { Http2Stream } from "../http2/http2-stream.ts";
@@ -26,7 +27,7 @@ export interface CallStatus {
 export interface CallListener {
   /** Names and values in turn of the reply's headers, before the first message. */
   onHeaders?(fields: readonly string[]): void;
-  /** One message: stays as it is while referenced, but a small one holds up to 64 KiB of others. */
+  /** One message: stays as it is while referenced, but a small one holds up to 64 KiB of others. A ProtoError from here ends the call as Internal. */
   onMessage(message: Uint8Array): void;
   /** After `send` has returned false: more can be sent. */
   onDrain?(): void;
@@ -242,7 +243,12 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
       this.#refuse(GrpcCode.Internal, "grpc: compressed flag set with identity or empty encoding");
       return false;
     }
-    this.#listener.onMessage(isGathered(message) ? message : this.#client.messageMemory.copy(message));
+    try {
+      this.#listener.onMessage(isGathered(message) ? message : this.#client.messageMemory.copy(message));
+    } catch (error) {
+      if (!(error instanceof ProtoError)) throw error;
+      if (!this.#finished) this.#refuse(GrpcCode.Internal, `malformed reply: ${String(error)}`);
+    }
     return !this.#finished;
   }
 

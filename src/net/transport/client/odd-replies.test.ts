@@ -10,8 +10,10 @@ import { GrpcCode } from "../../../base/grpc-code.ts";
 import { FrameFlag, FrameType, goAwayFrame, Http2ErrorCode } from "../../../codec/http2/frame.ts";
 import { settingsFrame } from "../../../codec/http2/settings.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
+import { WatchResponse } from "../../../proto/generated/rpc.ts";
 import type { GrpcMethod, ServerCall } from "../grpc/server-call.ts";
 import { GrpcChannel } from "./grpc-channel.ts";
+import type { CallStatus } from "./grpc-client-call.ts";
 
 type Reply = (stream: ServerHttp2Stream) => void;
 
@@ -128,4 +130,21 @@ test("a call that fails in the middle of its message is reset, and the connectio
   await assert.rejects(channel.unary("/test.Echo/Unary", Uint8Array.of(1)), { message: /RST_STREAM/ });
   assert.deepEqual([...(await channel.unary("/test.Echo/Unary", Uint8Array.of(1, 2)))], [1, 2]);
   channel.close();
+});
+
+test("a message that its listener cannot decode ends the call, and not the program", async (t) => {
+  const router = new Map<string, GrpcMethod>([
+    ["/test.Odd/Call", { kind: "stream", open: (call) => void call.send(Uint8Array.of(0x0a, 0x7f)) }],
+  ]);
+  const { transport, port } = await echoTransport({ router });
+  const channel = await GrpcChannel.dial({ clock: new NodeClock(), address: { host: "127.0.0.1", port } });
+  t.after(() => {
+    channel.close();
+    transport.destroy();
+  });
+  const status = await new Promise<CallStatus>((onEnd) => {
+    channel.open("/test.Odd/Call", { onMessage: (bytes) => void WatchResponse.decode(bytes), onEnd });
+  });
+  assert.equal(status.code, GrpcCode.Internal);
+  assert.match(status.message, /^malformed reply: ProtoError/);
 });
