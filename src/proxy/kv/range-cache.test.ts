@@ -170,3 +170,25 @@ test("a reply that takes the place of another counts once against the bytes", ()
   for (let i = 0; i < 20; i++) cache.add(read("a"), "", utf8("reply"));
   assert.equal(answer(cache, read("a")), "reply");
 });
+
+test("a write bars older answers for half a minute at least, but not for ever: the cluster may be restored to an earlier revision", () => {
+  for (const writtenMs of [0, 29_999, 45_000, 500_000]) {
+    const clock = new HandClock();
+    const cache = new RangeCache(clock);
+    const isKept = (key: string): boolean => {
+      cache.add(read(key), "", utf8("reply"), 7);
+      return answer(cache, read(key)) !== undefined;
+    };
+    clock.advance(writtenMs);
+    // More than are known one by one: they bar all keys.
+    for (let revision = 1000; revision < 4000; revision++) cache.invalidate(utf8("a"), NO_END, revision);
+    clock.advance(29_999);
+    assert.deepEqual([isKept("a"), isKept("b")], [false, false]);
+    // Writes go on in the restored cluster.
+    for (const revision of [6, 7, 8]) {
+      clock.advance(10_001);
+      cache.invalidate(utf8("c"), NO_END, revision);
+    }
+    assert.deepEqual([isKept("a"), isKept("b"), isKept("c")], [true, true, false], `written at ${writtenMs} ms`);
+  }
+});

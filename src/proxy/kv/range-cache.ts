@@ -56,7 +56,7 @@ export class RangeCache {
     this.#entries = new Map();
     this.#ranges = new IntervalTree();
     this.#pending = new Set();
-    this.#writes = new RecentWrites();
+    this.#writes = new RecentWrites(clock);
     this.#clock = clock;
     this.#entriesMax = entriesMax;
     this.#bytesMax = bytesMax;

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { HandClock } from "../../../test/support/fake-call.ts";
 import { RecentWrites } from "./recent-writes.ts";
 
 test("an answer is behind when a newer write touched its range, in whatever order the writes were heard of", () => {
-  const writes = new RecentWrites();
+  const writes = new RecentWrites(new HandClock());
   writes.note("b", "b\0", 5);
   writes.note("x", "z", 9);
   writes.note("d", "d\0", 7);
@@ -13,14 +14,22 @@ test("an answer is behind when a newer write touched its range, in whatever orde
 });
 
 test("of writes long ago it is only known that there were some", () => {
-  const writes = new RecentWrites();
+  const writes = new RecentWrites(new HandClock());
   for (let revision = 1; revision <= 5000; revision++) writes.note("a", "a\0", revision);
   assert.deepEqual([writes.isBehind("b", "b\0", 2000), writes.isBehind("b", "b\0", 4000)], [true, false]);
 });
 
 test("of a write to very long keys only the revision is kept, however many older writes are forgotten later", () => {
-  const writes = new RecentWrites();
+  const writes = new RecentWrites(new HandClock());
   writes.note("a".repeat(100_000), "b", 9000);
   for (let revision = 1; revision <= 5000; revision++) writes.note("a", "a\0", revision);
   assert.deepEqual([writes.isBehind("x", "y", 8999), writes.isBehind("x", "y", 9000)], [true, false]);
+});
+
+test("a write is forgotten after a minute also when nothing happens meanwhile", () => {
+  const clock = new HandClock();
+  const writes = new RecentWrites(clock);
+  writes.note("a", "a\0", 9000);
+  clock.advance(60_000);
+  assert.equal(writes.isBehind("a", "a\0", 5), false);
 });
