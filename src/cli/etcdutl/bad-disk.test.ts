@@ -4,13 +4,16 @@ import { before, test } from "node:test";
 import { SimulatedDisk } from "../../../test/sim/disk.ts";
 import type { DiskFault } from "../../../test/sim/disk-operations.ts";
 import { SeededRandom } from "../../../test/sim/random.ts";
-import { concatBytes } from "../../base/bytes.ts";
+import { entry, opened } from "../../../test/support/simulated-wal.ts";
+import { concatBytes, utf8 } from "../../base/bytes.ts";
 import { EtcdClient } from "../../client/index.ts";
+import { Bucket } from "../../core/mvcc/backend.ts";
 import type { Timer } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { dataDir, prepareDataDir } from "../../server/bootstrap/data-dir.ts";
 import { startEtcd } from "../../server/index.ts";
+import { BoltBackend } from "../../storage/bolt/backend.ts";
 import { RestoreStaging } from "./restore-staging.ts";
 import { runEtcdutl } from "./run-etcdutl.ts";
 
@@ -198,4 +201,33 @@ test("a migration is refused when the log cannot tell what it holds", async () =
   const { code, text } = await etcdutl("migrate", "--data-dir", "data", "--target-version", "3.6");
   assert.equal(code, 1);
   assert.match(text, /^Error: failed to get the lastest snapshot/);
+});
+
+test("a migration is refused, also by force, when the entries behind the snapshot cannot be read", async () => {
+  const { disk, etcdutl } = await machine();
+  const { wal } = await opened({
+    fileSystem: disk,
+    clock: new NodeClock(),
+    log: SILENT_LOGGER,
+    directory: "data/member/wal",
+    segmentBytes: 4096,
+  });
+  await wal.append(undefined, [entry(3)], false);
+  await wal.close();
+  const { code, text } = await etcdutl("migrate", "--data-dir", "data", "--target-version", "3.6", "--force");
+  assert.equal(code, 1);
+  assert.match(text, /^Error: failed to read wal: .*entry 3 where 2 is next/);
+});
+
+test("a database with neither a storage version nor a term is not migrated, also not by force", async () => {
+  const { disk, etcdutl } = await machine();
+  const outside = { fileSystem: disk, clock: new NodeClock(), logger: SILENT_LOGGER };
+  const backend = await BoltBackend.open({ ...outside, path: DATABASE, cacheBytes: 1 << 20 });
+  for (const key of ["storageVersion", "term"]) backend.delete(Bucket.Meta, utf8(key));
+  backend.endBatch();
+  await backend.close();
+  assert.deepEqual(await etcdutl("migrate", "--data-dir", "data", "--target-version", "3.6", "--force"), {
+    code: 1,
+    text: "Error: cannot detect storage schema version: missing term information\n",
+  });
 });
