@@ -177,6 +177,25 @@ test("a write is refused when users or roles have changed since its proposal", (
   assert.deepEqual([put(auth.revision - 1), put(auth.revision)], ["AuthOldRevision", undefined]);
 });
 
+for (const [name, field, bodyOf] of [
+  ["deletion", RequestField.DeleteRange, (key: string) => DeleteRangeRequest.encode({ key: utf8(key) })],
+  ["revocation", RequestField.LeaseRevoke, (_key: string, id: bigint) => LeaseRevokeRequest.encode({ id })],
+] as const)
+  test(`a ${name} takes only keys that its user may write`, () => {
+    const { auth, lessor, store, apply } = member(-1);
+    admitAlice(auth);
+    for (const [key, lease, refusal, deleted] of [
+      ["a", 1n, undefined, 1],
+      ["b", 2n, "PermissionDenied", 0],
+    ] as const) {
+      lessor.grant(lease, 5, 0);
+      apply(RequestField.Put, PutRequest.encode({ key: utf8(key), lease }), "root");
+      const before = store.revision;
+      const { error } = apply(field, bodyOf(key, lease), "alice");
+      assert.deepEqual([error?.kind, store.revision - before], [refusal, deleted]);
+    }
+  });
+
 test("a login makes the same token on a member where nobody waits for it", () => {
   const { auth, tokens, apply } = member(-1);
   admitAlice(auth);
