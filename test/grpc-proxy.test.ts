@@ -1,6 +1,8 @@
 /** The gRPC proxy in front of a member of ours, in one process: what its clients and its operator see. */
+
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { connect } from "node:http2";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -10,7 +12,11 @@ import { op } from "../src/client/operation.ts";
 import type { WatchEvent } from "../src/client/watch-types.ts";
 import { type LogFields, type Logger, SILENT_LOGGER } from "../src/io/logger.ts";
 import type { NodeClock } from "../src/io/node/clock.ts";
+import type { ServerCall } from "../src/net/transport/grpc/server-call.ts";
+import { KVService, RangeResponse } from "../src/proto/generated/rpc.ts";
 import type { GrpcProxy } from "../src/proxy/grpc/grpc-proxy.ts";
+import { startEtcd } from "../src/server/index.ts";
+import { echoTransport } from "./support/echo-transport.ts";
 import { LocalCluster } from "./support/local-cluster.ts";
 import { startLocalProxy } from "./support/local-proxy.ts";
 import { StoppedClock } from "./support/stopped-clock.ts";
@@ -121,6 +127,29 @@ test("with serializable ordering nothing from the cache is older than what was t
   );
 });
 
+test("with serializable ordering a member that is behind is asked again, in a namespace too", async (t) => {
+  for (const namespace of ["", "space/"]) {
+    const revisions = [7, 5, 8];
+    const handle = (call: ServerCall): void =>
+      call.reply(RangeResponse.encode({ header: { revision: revisions.shift()! } }));
+    const member = await echoTransport({ router: new Map([[KVService.range.path, { kind: "unary", handle }]]) });
+    t.after(() => member.transport.close(0));
+    await withProxy({ endpoints: [`127.0.0.1:${member.port}`], keepsOrder: true, namespace }, async (client) => {
+      const read = async (key: string) => (await client.range(key, { serializable: true })).header.revision;
+      assert.deepEqual([await read("a"), await read("b")], [7, 8]);
+    });
+  }
+});
+
+test("clients are told of --max-concurrent-streams", async () => {
+  await withProxy({ concurrentStreamsMax: 7 }, async (_client, proxy) => {
+    const session = connect(`http://127.0.0.1:${proxy.port}`);
+    const [{ maxConcurrentStreams }] = await once(session, "remoteSettings");
+    session.destroy();
+    assert.equal(maxConcurrentStreams, 7);
+  });
+});
+
 test("watches of one range share one watch at the cluster, each client gets what it asked for", async () => {
   await withProxy({}, async (client, proxy) => {
     const others = Array.from({ length: 4 }, () => new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` }));
@@ -179,13 +208,15 @@ test("leases are granted, renewed, shown and revoked", async () => {
   });
 });
 
-test("locks and elections work through the proxy, and end with the client that held them", async () => {
+test("locks and elections work through the proxy", async () => {
   await withProxy({}, async (client) => {
     const lock = await client.lock("proxied");
     await assert.rejects(direct.lock("proxied", { wait: false }), { kind: "Locked" });
     await lock.release();
     const again = await direct.lock("proxied", { wait: false });
     await again.release();
+    await client.election("office").campaign("me");
+    assert.equal((await direct.election("office").leader())?.value, "me");
   });
 });
 
@@ -212,6 +243,38 @@ test("a namespace is all that its clients see: keys, watches, keys of leases", a
   });
 });
 
+test("a namespace holds with leasing and for the proxy's registration too", async () => {
+  const registered = { resolverPrefix: "proxies", resolverTtlSeconds: 60, advertiseClientUrl: "127.0.0.1:14" };
+  await withProxy({ namespace: "layers/", leasingPrefix: "owned/", ...registered }, async (client) => {
+    await client.put("k", "v");
+    assert.equal((await direct.get("layers/k"))?.value, "v");
+    await until(async () => (await client.get("k")) !== undefined && (await direct.count("layers/owned/k")) === 1);
+    await until(async () => (await direct.count("layers/proxies/127.0.0.1:14")) === 1);
+  });
+});
+
+test("in a namespace a user may watch the keys that it may read there, and no others", async (t) => {
+  await using etcd = await startEtcd();
+  await using admin = new EtcdClient({ endpoints: etcd.clientUrl });
+  for (const name of ["root", "alice"]) {
+    await admin.auth.addUser(name, "secret");
+    await admin.auth.addRole(name);
+    await admin.auth.grantRole(name, name);
+  }
+  for (const key of ["space/inside", "outside"]) await admin.auth.grantPermission("alice", "read", key);
+  await admin.auth.enable();
+  const proxy = await startLocalProxy([etcd.clientUrl], { namespace: "space/" });
+  t.after(() => proxy.close());
+  const as = (username: string) =>
+    new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}`, auth: { username, password: "secret" } });
+  await using root = as("root");
+  await using alice = as("alice");
+  await alice.watch("inside").established;
+  // The cluster is not asked for a watch that joins another one.
+  await root.watch("outside").established;
+  await assert.rejects(alice.watch("outside", { startRevision: 1000 }).established, { kind: "PermissionDenied" });
+});
+
 test("without an advertised address the members are the cluster's, with one they are the proxies", async () => {
   await withProxy({}, async (client) => {
     assert.deepEqual(
@@ -229,6 +292,7 @@ test("registered proxies know each other; who goes away is forgotten with its le
   const settings = { resolverPrefix: "resolver", resolverTtlSeconds: 1 };
   // Nobody's entry.
   await direct.put("resolver/junk", "null");
+  await direct.put("resolver-of-others/127.0.0.1:10", '{"Addr":"127.0.0.1:10","Metadata":"{}"}');
   await withProxy({ ...settings, advertiseClientUrl: "127.0.0.1:11", hostName: "one" }, async (client) => {
     const names = async (): Promise<string[]> => (await client.cluster.members()).map(({ name }) => name).sort();
     await withProxy({ ...settings, advertiseClientUrl: "127.0.0.1:12", hostName: "two" }, async () => {

@@ -1,28 +1,61 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
-import { HandClock } from "../../test/support/fake-call.ts";
+import { type TestContext, test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
+import { FakeCall, HandClock } from "../../test/support/fake-call.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
 import { GrpcError } from "../net/transport/client/grpc-error.ts";
-import { KVService } from "../proto/generated/rpc.ts";
-import { ownScope } from "./call-scope.ts";
+import { KVService, Member } from "../proto/generated/rpc.ts";
+import { CallScope, ownScope } from "./call-scope.ts";
 import { Upstream } from "./upstream.ts";
 
-test("a write goes to the next endpoint only when it has certainly not been done", (t) => {
+const ENDPOINTS = ["127.0.0.1:1", "127.0.0.1:2"];
+
+function upstreamOf(t: TestContext, clock = new HandClock(), syncIntervalMs = 0): Upstream {
   const upstream = new Upstream({
-    clock: new HandClock(),
+    clock,
     logger: SILENT_LOGGER,
-    endpoints: ["127.0.0.1:1", "127.0.0.1:2"],
+    endpoints: ENDPOINTS,
     tls: undefined,
     keepalive: undefined,
     sendBytesMax: 1,
     receiveBytesMax: 1,
-    syncIntervalMs: 0,
+    syncIntervalMs,
   });
   t.after(() => upstream.close());
+  return upstream;
+}
+
+test("a write goes to the next endpoint only when it has certainly not been done", (t) => {
+  const upstream = upstreamOf(t);
   for (const unprocessed of [false, true]) {
     const error = new GrpcError({ code: GrpcCode.Unavailable, message: "gone", trailers: [], unprocessed });
     for (const { path } of [KVService.put, KVService.deleteRange, KVService.txn])
       assert.equal(upstream.goesToNext(path, error, 1, ownScope()), unprocessed, path);
   }
+});
+
+test("nothing is sent for a client that has gone", async (t) => {
+  const call = new FakeCall();
+  call.cancel();
+  const asked = upstreamOf(t).unary(KVService.put.path, new Uint8Array(0), CallScope.of(call));
+  await assert.rejects(asked, { code: GrpcCode.Canceled });
+});
+
+test("a sync takes the voters that have started, and keeps its endpoints when there is none", async (t) => {
+  const clock = new HandClock();
+  const upstream = upstreamOf(t, clock, 1000);
+  const members = [
+    Member.create({ name: "learner", isLearner: true, clientURLs: ["http://127.0.0.1:3"] }),
+    Member.create({ clientURLs: ["http://127.0.0.1:4"] }),
+  ];
+  t.mock.method(upstream, "call", async () => ({ members }));
+  const synced = async (): Promise<readonly string[]> => {
+    clock.advance(1000);
+    await turn();
+    return upstream.endpoints;
+  };
+  assert.deepEqual(await synced(), ENDPOINTS);
+  members.push(Member.create({ name: "voter", clientURLs: ["http://127.0.0.1:5"] }));
+  assert.deepEqual(await synced(), ["http://127.0.0.1:5"]);
 });

@@ -1,12 +1,19 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
 import { echoTransport } from "../../../test/support/echo-transport.ts";
+import { FakeCall } from "../../../test/support/fake-call.ts";
 import { startLocalProxy } from "../../../test/support/local-proxy.ts";
+import { until } from "../../../test/support/until.ts";
 import { etcdError } from "../../base/etcd-error.ts";
+import { settlement } from "../../base/settlement.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
+import type { CallListener } from "../../net/transport/client/grpc-client-call.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { ElectionService } from "../../proto/generated/election.ts";
+import type { Upstream } from "../upstream.ts";
+import { forwardAll, forwardUnary } from "./forwarding.ts";
 
 const { path } = ElectionService.observe;
 const REFUSAL = etcdError("NotSupportedForLearner");
@@ -65,4 +72,60 @@ test("a stream that has begun is not begun again", async (t) => {
     asLearner(call);
   };
   assert.deepEqual(await heardFrom(t, [late, late]), new Set([`1 ${REFUSAL.message}`]));
+});
+
+for (const { path, name, serverStreaming } of [ElectionService.campaign, ElectionService.observe])
+  test(`the member hears of ${name} what the client has said, until when it waits, and that it has gone`, async (t) => {
+    const { promise, resolve } = settlement<ServerCall>();
+    const method: GrpcMethod = serverStreaming ? { kind: "stream", open: resolve } : { kind: "unary", handle: resolve };
+    const clock = new NodeClock();
+    const member = await echoTransport({ clock, router: new Map([[path, method]]) });
+    const proxy = await startLocalProxy([`127.0.0.1:${member.port}`]);
+    const channel = await GrpcChannel.dial({ clock, address: { host: "127.0.0.1", port: proxy.port } });
+    t.after(async () => {
+      channel.close();
+      await proxy.close();
+      await member.transport.close(0);
+    });
+    const metadata = { token: "alice", hasleader: "true", "client-api-version": "3.6" };
+    const listener = { onMessage: () => undefined, onEnd: () => undefined };
+    const call = channel.open(path, listener, { metadata, timeoutMs: 600_000 });
+    call.sendLast(new Uint8Array(0));
+    const heard = await promise;
+    for (const [field, value] of Object.entries(metadata)) assert.equal(heard.metadata(field), value);
+    assert.equal(Math.round((heard.deadlineMs! - clock.now()) / 60_000), 10);
+    call.cancel();
+    await until(() => heard.cancelled);
+  });
+
+test("a stream of replies is read no faster than its client reads: a snapshot would not fit into memory", async () => {
+  const atMember = Object.assign(new FakeCall(), { sendLast: () => undefined });
+  const opened = settlement<CallListener>();
+  const open = async (_path: string, listener: CallListener) => {
+    opened.resolve(listener);
+    return atMember;
+  };
+  const method = forwardAll({ open } as unknown as Upstream, ElectionService).get(path);
+  assert.ok(method?.kind === "stream");
+  const call = Object.assign(new FakeCall(), { room: 2 });
+  method.open(call);
+  call.onMessage!(new Uint8Array(0));
+  await turn();
+  for (const isReadOn of [true, false]) {
+    (await opened.promise).onMessage(new Uint8Array(1));
+    assert.equal(atMember.receiving, isReadOn);
+  }
+  call.drain(2);
+  assert.equal(atMember.receiving, true);
+});
+
+test("a request that waits for the cluster is a copy of the socket's bytes, and counts as held for its client", (t) => {
+  const unary = t.mock.fn((_path: string, _request: Uint8Array) => settlement().promise);
+  const call = new FakeCall();
+  const charged = t.mock.method(call.charge, "set");
+  const message = new Uint8Array(100_000).fill(1);
+  forwardUnary({ unary } as unknown as Upstream, path).handle(call, message);
+  message.fill(2);
+  assert.equal(unary.mock.calls[0]!.arguments[1][0], 1);
+  assert.ok(charged.mock.calls[0]!.arguments[1] > message.length);
 });

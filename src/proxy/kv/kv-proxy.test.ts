@@ -10,6 +10,7 @@ import { EtcdClient } from "../../client/etcd-client.ts";
 import { compare, op } from "../../client/index.ts";
 import type { UnaryMethod } from "../../net/transport/grpc/server-call.ts";
 import {
+  CompactionRequest,
   DeleteRangeRequest,
   KVService,
   PutRequest,
@@ -166,4 +167,14 @@ test("a key that a transaction has compared is read anew: its client may have le
   await read()(5);
   await txn({ compare: [{ key }] })(6);
   assert.equal(isKept(), false);
+});
+
+test("what was read at a revision is not given from the cache once that is compacted", async (t) => {
+  const { send } = playedCluster();
+  const { mock } = t.mock.method(FakeCall.prototype, "fail");
+  const read = () => send(KVService.range, RangeRequest.encode({ key, revision: 3, serializable: true }));
+  await read()(5);
+  await send(KVService.compact, CompactionRequest.encode({ revision: 4 }))(5);
+  await read()(5);
+  assert.match(mock.calls[0]!.arguments[0].message, /compacted/);
 });

@@ -9,7 +9,7 @@ import type { Upstream } from "../upstream.ts";
 import { KeepAliveLink, type Renewer } from "./keep-alive-link.ts";
 
 /** A link, what the cluster was asked, and clients that count their answers. */
-function world(): {
+function world(endpoints = ["one"]): {
   link: KeepAliveLink;
   clock: HandClock;
   asked: () => number;
@@ -28,7 +28,7 @@ function world(): {
   };
   const scope = new CallScope({ token: "", requireLeader: false });
   const link = new KeepAliveLink(
-    { clock, open, hasOtherFor: () => false } as unknown as Upstream,
+    { clock, endpoints, open, hasOtherFor: () => false } as unknown as Upstream,
     scope,
     () => undefined,
   );
@@ -120,4 +120,29 @@ test("clients that leave look at no renewal of the others", async (t) => {
   const { mock } = t.mock.method(Map.prototype, "values");
   for (const each of clients) link.leave(each);
   assert.equal(mock.callCount(), 0);
+});
+
+test("renewals leave a silent endpoint ever more slowly, but neither one that answers nor the only one", async () => {
+  for (const [endpoints, isAnswered, expected] of [
+    [["one", "two"], false, [1, 3, 7, 15, 23]],
+    [["one", "two"], true, []],
+    [["one"], false, []],
+  ] as const) {
+    const { link, clock, asked, answer, client, settled } = world([...endpoints]);
+    const renewer = client();
+    const movedAtSeconds: number[] = [];
+    link.renew(1n, renewer);
+    await settled();
+    for (let second = 1; second <= 23; second++) {
+      if (isAnswered) {
+        answer();
+        link.renew(1n, renewer);
+      }
+      const before = asked();
+      clock.advance(1000);
+      await settled();
+      if (asked() > before) movedAtSeconds.push(second);
+    }
+    assert.deepEqual(movedAtSeconds, expected);
+  }
 });

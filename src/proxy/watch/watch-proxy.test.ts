@@ -6,6 +6,7 @@ import { etcdError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { settlement } from "../../base/settlement.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
+import { Charge } from "../../net/transport/socket/charge.ts";
 import {
   ResponseHeader,
   type WatchCreateRequest,
@@ -127,4 +128,27 @@ test("nothing stays at the cluster of a watch that is cancelled, or whose client
   checked.resolve();
   await turn();
   assert.deepEqual([upstream, ofGone], [[], []]);
+});
+
+test("a watch counts as held for its client until it is cancelled, and a request until it is answered", async (t) => {
+  const { mock } = t.mock.method(Charge.prototype, "set");
+  const heldBytes = (): number => mock.calls.at(-1)!.arguments[1];
+  const [call, upstream] = await watching({ key: new Uint8Array(10_000) });
+  upstream[0]!.onResponse(CREATED);
+  assert.ok(heldBytes() > 10_000);
+  await answersTo(call, { cancelRequest: { watchId: 0 } });
+  assert.equal(heldBytes(), 0);
+});
+
+test("a client that closes its side of the stream loses its watches, as with etcd's proxy", async () => {
+  const [call, upstream] = await watching({ key: KEY });
+  call.onHalfClose!();
+  await turn();
+  assert.deepEqual([call.error?.code, upstream], [GrpcCode.Canceled, []]);
+});
+
+test("a watch without a key is allowed by a read of all keys: a member would refuse the empty one", async () => {
+  const reads: number[][] = [];
+  await watching({}, async ({ key, rangeEnd }) => reads.push([...key, ...rangeEnd]));
+  assert.deepEqual(reads, [[0, 0]]);
 });
