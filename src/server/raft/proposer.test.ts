@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeCall } from "../../../test/support/fake-call.ts";
-import type { EtcdError } from "../../base/etcd-error.ts";
+import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
+import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
+import { newConfChange } from "../../core/raft/conf-change.ts";
+import { ConfChangeType } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
 import { memoryBudget } from "../memory-budget.ts";
 import { OutcomeHistograms } from "../monitoring/outcome-histograms.ts";
@@ -126,4 +128,57 @@ test("a large write that has no room to wait, and one that raft drops, are refus
   proposer.dropped(suffix);
   assert.deepEqual(ends, ["too many: etcdserver: too many requests", "proposed: raft proposal dropped"]);
   assert.equal(proposer.pending, 1);
+});
+
+/** A proposer with windows of 3200 bytes, and what it has given to raft. */
+function proposerWith(options: Partial<ConstructorParameters<typeof Proposer>[0]>) {
+  const proposed: number[] = [];
+  const propose = (_what: unknown, suffix: number): void => void proposed.push(suffix);
+  const pending = new PendingRequests(7000, new OutcomeHistograms<string>([1]));
+  const clock = new HandClock();
+  const proposer = new Proposer({
+    driver: { propose, proposeConfChange: propose } as unknown as RaftDriver,
+    pending,
+    ids: new RequestIdGenerator(1n, 0),
+    clock,
+    requestBytesMax: 1000,
+    windowLimits: { proposalWindowBytes: 3200, waitingProposalBytes: 1_000_000 },
+    priorityRequests: false,
+    applyLag: () => 0,
+    refusal: () => undefined,
+    ...options,
+  });
+  return { proposer, proposed, pending, clock };
+}
+
+test("writes that wait in either window go on when those before them are applied, or seem lost", () => {
+  for (const bytes of [50, 500])
+    for (const isLost of [false, true]) {
+      const { proposer, proposed, pending, clock } = proposerWith({});
+      for (let i = 0; i < 100; i++)
+        proposer.propose(RequestField.Put, new Uint8Array(bytes), undefined, { settle: () => undefined });
+      const first = proposed.splice(0);
+      if (isLost) {
+        clock.advance(2500);
+        proposer.tick(() => etcdError("Timeout"));
+      } else {
+        for (const suffix of first) pending.take(suffix);
+        proposer.applied();
+      }
+      assert.ok(proposed.length > 0, `${bytes} bytes, lost: ${isLost}`);
+    }
+});
+
+test("without the feature gate the end of a lease is refused as other requests are", async () => {
+  const { proposer, proposed } = proposerWith({ applyLag: () => 5001 });
+  const refused = proposer.request(RequestField.LeaseRevoke, new Uint8Array(1));
+  assert.deepEqual(proposed, []);
+  await assert.rejects(refused, { kind: "RequestTooManyRequests" });
+});
+
+test("a member that takes no writes takes no change of the membership either", async () => {
+  const { proposer, proposed } = proposerWith({ refusal: () => etcdError("Stopped") });
+  const refused = proposer.changeMembership(newConfChange(ConfChangeType.ConfChangeRemoveNode, 2n, new Uint8Array(0)));
+  assert.deepEqual(proposed, []);
+  await assert.rejects(refused, { kind: "Stopped" });
 });
