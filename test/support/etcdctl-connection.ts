@@ -1,5 +1,9 @@
-/** What etcdctl's connection needs beside its endpoints, for tests: no keepalives, no limits, nobody logged in. */
-import type { ConnectionConfig } from "../../src/cli/etcdctl/connection/connection.ts";
+/** What etcdctl's connection needs beside its endpoints, for tests: no keepalives, no limits, nobody logged in. And one whose streams are played by hand. */
+import { setImmediate as turn } from "node:timers/promises";
+import { GrpcCode } from "../../src/base/grpc-code.ts";
+import type { Connection, ConnectionConfig } from "../../src/cli/etcdctl/connection/connection.ts";
+import type { CallListener } from "../../src/net/transport/client/grpc-client-call.ts";
+import { FakeCall, HandClock } from "./fake-call.ts";
 
 export const PLAIN_CONNECTION: Omit<ConnectionConfig, "endpoints"> = {
   dialTimeoutMs: 2000,
@@ -14,3 +18,34 @@ export const PLAIN_CONNECTION: Omit<ConnectionConfig, "endpoints"> = {
   token: "",
   onNoAnswer: () => undefined,
 };
+
+export class PlayedConnection {
+  readonly clock: HandClock = new HandClock();
+  /** Of the newest stream; `call.sent` has its requests. */
+  call: FakeCall = new FakeCall();
+  listener: CallListener | undefined;
+  metadata: unknown;
+  /** The kinds of failures after which a new token was asked for. */
+  readonly renewedAfter: unknown[] = [];
+
+  get connection(): Connection {
+    return this as unknown as Connection;
+  }
+  async open(_path: string, listener: CallListener, _deadline: unknown, metadata: unknown): Promise<FakeCall> {
+    this.call = new FakeCall();
+    this.listener = listener;
+    this.metadata = metadata;
+    return this.call;
+  }
+  async renewToken({ kind }: { readonly kind: unknown }): Promise<boolean> {
+    this.renewedAfter.push(kind);
+    return true;
+  }
+  /** Ends the stream, and lets half a second pass for the next one. */
+  async breakOff(code: GrpcCode = GrpcCode.Unavailable, message = ""): Promise<void> {
+    this.listener!.onEnd({ code, message, trailers: [], unprocessed: false });
+    await turn();
+    this.clock.advance(500);
+    await turn();
+  }
+}

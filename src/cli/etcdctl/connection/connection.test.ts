@@ -1,20 +1,22 @@
 /** How etcdctl waits for a server that is away, and which calls it repeats when one gives up on them. */
+
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type ServerHttp2Session } from "node:http2";
 import { type AddressInfo, createServer as createTcpServer, type Socket } from "node:net";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { CutProxy } from "../../../../test/support/cut-proxy.ts";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { PLAIN_CONNECTION } from "../../../../test/support/etcdctl-connection.ts";
-import { ETCD_ERRORS, etcdError } from "../../../base/etcd-error.ts";
+import { ETCD_ERRORS, type EtcdErrorName, etcdError } from "../../../base/etcd-error.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { settlement } from "../../../base/settlement.ts";
 import type { Timer } from "../../../io/clock.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import type { GrpcMethod, ServerCall } from "../../../net/transport/grpc/server-call.ts";
-import { KVService } from "../../../proto/generated/rpc.ts";
-import { Connection } from "./connection.ts";
+import { AuthenticateResponse, AuthService, KVService } from "../../../proto/generated/rpc.ts";
+import type { MethodInfo } from "../../../proto/message-codec.ts";
+import { Connection, type ConnectionConfig } from "./connection.ts";
 
 /** A server that refuses the first call of each method. */
 async function withRefusals(
@@ -50,6 +52,75 @@ test("a call that a member without a leader has given up is repeated where that 
     await connection.call(KVService.range, {}, undefined);
     await assert.rejects(connection.call(KVService.put, {}, undefined), { code: GrpcCode.DeadlineExceeded });
   }));
+
+test("a write that a member could not confirm is not repeated: it may have been done", () =>
+  withRefusals({ "grpc-status": GrpcCode.Unavailable }, async (connection) => {
+    await connection.call(KVService.range, {}, undefined);
+    for (const method of [KVService.put, KVService.deleteRange, KVService.txn] as MethodInfo[])
+      await assert.rejects(connection.call(method, {}, undefined), { code: GrpcCode.Unavailable });
+  }));
+
+/** Without the pause between two attempts. */
+class ImpatientClock extends NodeClock {
+  override setTimer(delayMs: number, callback: () => void): Timer {
+    return super.setTimer(delayMs <= 25 ? 0 : delayMs, callback);
+  }
+}
+
+/** A member that answers logins with "1", "2" and so on, and puts as `refusal` says for their tokens. */
+async function loggedIn(
+  t: TestContext,
+  refusal: (what: "login" | "put", token: string | undefined) => EtcdErrorName | undefined,
+  login: Partial<ConnectionConfig> = { username: "ann", password: "secret" },
+): Promise<Connection> {
+  let logins = 0;
+  const method = (what: "login" | "put", answer: () => Uint8Array): GrpcMethod => ({
+    kind: "unary",
+    handle(call) {
+      const kind = refusal(what, call.metadata("token"));
+      if (kind === undefined) call.reply(answer());
+      else call.fail(etcdError(kind));
+    },
+  });
+  const router = new Map([
+    [AuthService.authenticate.path, method("login", () => AuthenticateResponse.encode({ token: String(++logins) }))],
+    [KVService.put.path, method("put", () => new Uint8Array(0))],
+  ]);
+  const { transport, port } = await echoTransport({ router });
+  t.after(() => transport.close(0));
+  const config = { ...PLAIN_CONNECTION, ...login, endpoints: [`127.0.0.1:${port}`] };
+  const connection = await Connection.open(config, new ImpatientClock());
+  t.after(() => connection.close());
+  return connection;
+}
+
+test("a call that is refused for its token is made again with a new one, which is asked for without the old", async (t) => {
+  for (const kind of ["UserEmpty", "InvalidAuthToken", "AuthOldRevision"] as const) {
+    const connection = await loggedIn(t, (_what, token) => (token === "1" ? kind : undefined));
+    await connection.call(KVService.put, {}, undefined);
+  }
+});
+
+test("a user may be named before authentication is on", async (t) => {
+  const connection = await loggedIn(t, (what) => (what === "login" ? "AuthNotEnabled" : undefined));
+  await connection.call(KVService.put, {}, undefined);
+});
+
+test("a call whose tokens are all refused ends: after a hundred attempts, or at once if the token was given", async (t) => {
+  for (const [login, expected] of [
+    [undefined, 100],
+    [{ token: "given" }, 1],
+  ] as const) {
+    let attempts = 0;
+    const connection = await loggedIn(
+      t,
+      (what) => (what === "put" && ++attempts <= 200 ? "AuthOldRevision" : undefined),
+      login,
+    );
+    await assert.rejects(connection.call(KVService.put, {}, undefined), { kind: "AuthOldRevision" });
+    assert.equal(attempts, expected);
+  }
+});
 
 test("a call of a user whom a certificate names is made again when users changed meanwhile", () => {
   const { code, message } = ETCD_ERRORS.AuthOldRevision;

@@ -1,17 +1,17 @@
 /** Leases that etcdctl keeps alive: `lease keep-alive`, `lock` and `elect`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout as delay, setImmediate as turn } from "node:timers/promises";
 import { CutProxy } from "../../../../test/support/cut-proxy.ts";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
-import { PLAIN_CONNECTION } from "../../../../test/support/etcdctl-connection.ts";
+import { PLAIN_CONNECTION, PlayedConnection } from "../../../../test/support/etcdctl-connection.ts";
 import { FastClock } from "../../../../test/support/fast-clock.ts";
 import { until } from "../../../../test/support/until.ts";
 import { etcdError } from "../../../base/etcd-error.ts";
 import { EtcdClient } from "../../../client/etcd-client.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import type { GrpcMethod } from "../../../net/transport/grpc/server-call.ts";
-import { LeaseService } from "../../../proto/generated/rpc.ts";
+import { LeaseKeepAliveResponse, LeaseService } from "../../../proto/generated/rpc.ts";
 import { startEtcd } from "../../../server/index.ts";
 import { Connection } from "./connection.ts";
 import { keepLease } from "./lease-keeper.ts";
@@ -71,4 +71,20 @@ test("a lease is kept through another endpoint when a learner refuses: a program
     await lease.revoke();
     await expired;
   }
+});
+
+test("a renewal is due after a third of the time, and is sent again with a new token until it is answered", async () => {
+  const played = new PlayedConnection();
+  const told: unknown[] = [];
+  void keepLease(played.connection, 1n, ({ ttl }) => told.push(ttl)).then(() => told.push("expired"));
+  await turn();
+  played.listener!.onMessage(LeaseKeepAliveResponse.encode({ id: 1n, ttl: 30 }));
+  played.clock.advance(10_000);
+  assert.equal(played.call.sent.length, 2);
+  const { code, message } = etcdError("InvalidAuthToken");
+  await played.breakOff(code, message);
+  assert.deepEqual([played.renewedAfter, played.call.sent.length], [["InvalidAuthToken"], 1]);
+  played.listener!.onMessage(LeaseKeepAliveResponse.encode({ id: 1n, ttl: 0 }));
+  await turn();
+  assert.deepEqual(told, [30, "expired"]);
 });

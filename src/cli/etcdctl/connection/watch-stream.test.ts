@@ -1,18 +1,21 @@
 /** Watches of etcdctl whose stream breaks: each event comes once. */
+
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout as delay, setImmediate as turn } from "node:timers/promises";
 import { CutProxy } from "../../../../test/support/cut-proxy.ts";
-import { PLAIN_CONNECTION } from "../../../../test/support/etcdctl-connection.ts";
+import { PLAIN_CONNECTION, PlayedConnection } from "../../../../test/support/etcdctl-connection.ts";
 import { freePort } from "../../../../test/support/free-port.ts";
 import { until } from "../../../../test/support/until.ts";
 import { utf8, utf8Text } from "../../../base/bytes.ts";
+import { ETCD_ERRORS } from "../../../base/etcd-error.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { EtcdClient } from "../../../client/etcd-client.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
+import { WatchRequest, WatchResponse } from "../../../proto/generated/rpc.ts";
 import { startEtcd } from "../../../server/index.ts";
 import type { WatchResult } from "../../print/results.ts";
 import { ClientError } from "./client-error.ts";
@@ -176,4 +179,47 @@ test("a watch that begins while another call logs in again is not refused for wa
   await Promise.all([renewed, until(() => told.length > 0)]);
   stream.close();
   assert.deepEqual(told, ["value"]);
+});
+
+/** A stream with one watch from now on, whose server is played by hand. */
+async function playedWatch() {
+  const played = new PlayedConnection();
+  const stream = new WatchStream(played.connection);
+  const end = stream.watch({ key: utf8("k") }, { onResult: () => undefined, onEnd: assert.fail });
+  await turn();
+  const tell = (response: Parameters<typeof WatchResponse.encode>[0]): void =>
+    played.listener!.onMessage(WatchResponse.encode({ watchId: 3, ...response }));
+  return { played, stream, end, tell, lastRequest: () => WatchRequest.decode(played.call.sent.at(-1)!) };
+}
+
+test("a watch begins again behind its creation or its last event, though the store was further then", async () => {
+  const { played, tell, lastRequest } = await playedWatch();
+  tell({ header: { revision: 5 }, created: true });
+  await played.breakOff();
+  assert.equal(lastRequest().createRequest?.startRevision, 6);
+  tell({ header: { revision: 9000 }, created: true });
+  tell({ header: { revision: 9000 }, events: [{ kv: { modRevision: 7 } }] });
+  await played.breakOff();
+  assert.equal(lastRequest().createRequest?.startRevision, 8);
+});
+
+test("a new stream asks for a leader, and is paused if the one before it was", async () => {
+  const { played, stream } = await playedWatch();
+  stream.pause();
+  await played.breakOff();
+  assert.deepEqual([played.metadata, played.call.receiving], [{ hasleader: "true" }, false]);
+});
+
+test("a watch that is ended is cancelled at the server", async () => {
+  const { end, tell, lastRequest } = await playedWatch();
+  tell({ created: true });
+  end();
+  assert.equal(lastRequest().cancelRequest?.watchId, 3);
+});
+
+test("a watch that is refused because users have changed begins again with a new token", async () => {
+  const { played, tell, lastRequest } = await playedWatch();
+  tell({ created: true, canceled: true, cancelReason: ETCD_ERRORS.AuthOldRevision.message });
+  await played.breakOff(GrpcCode.Canceled);
+  assert.deepEqual([played.renewedAfter, lastRequest().createRequest?.key], [["AuthOldRevision"], utf8("k")]);
 });

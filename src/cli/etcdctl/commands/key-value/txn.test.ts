@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CompareResult, CompareTarget } from "../../../../proto/generated/rpc.ts";
+import { Compare, CompareResult, CompareTarget } from "../../../../proto/generated/rpc.ts";
 import { parseCompare } from "./txn.ts";
 
 describe("parseCompare()", () => {
@@ -10,5 +10,20 @@ describe("parseCompare()", () => {
     assert.equal(compare.result, CompareResult.NOT_EQUAL);
     assert.equal(compare.modRevision, 12);
     assert.throws(() => parseCompare('mod("k") != 12'), /malformed comparison: mod\("k"\) != 12; got mod\("k"\) != ""/);
+  });
+
+  it("knows each target and each operator, and reads leases as hexadecimal", () => {
+    const key = Uint8Array.of(107);
+    for (const [line, expected] of [
+      ['ver("k") < "12"', { target: CompareTarget.VERSION, result: CompareResult.LESS, version: 12 }],
+      ['c("k") > "12"', { target: CompareTarget.CREATE, result: CompareResult.GREATER, createRevision: 12 }],
+      ['val("k") = "k"', { target: CompareTarget.VALUE, result: CompareResult.EQUAL, value: key }],
+      ['lease("k") = "12"', { target: CompareTarget.LEASE, result: CompareResult.EQUAL, lease: 0x12n }],
+    ] as const)
+      assert.deepEqual(Compare.encode(parseCompare(line)), Compare.encode({ key, ...expected }), line);
+  });
+
+  it("refuses an unknown operator, which a member would take for =", () => {
+    assert.throws(() => parseCompare('mod("k") >= "12"'), /unknown operator >=/);
   });
 });

@@ -1,0 +1,167 @@
+/** What `etcdctl` asks of members, where its output does not show that, and what it makes of answers that a healthy cluster of one never gives. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { type TestContext, test } from "node:test";
+import { utf8 } from "../src/base/bytes.ts";
+import { etcdError } from "../src/base/etcd-error.ts";
+import type { GrpcMethod } from "../src/net/transport/grpc/server-call.ts";
+import {
+  AlarmAction,
+  AlarmType,
+  AuthService,
+  ClusterService,
+  KVService,
+  LeaseService,
+  MaintenanceService,
+} from "../src/proto/generated/rpc.ts";
+import type { Init, MethodInfo } from "../src/proto/message-codec.ts";
+import { echoTransport } from "./support/echo-transport.ts";
+import { repository } from "./support/repository.ts";
+import { SKIP_WITHOUT_PROGRAM as skip } from "./support/server-program.ts";
+
+/** A method that gives these answers in turn, the last one from then on, and keeps its requests. */
+function played<Q extends object, R extends object>(info: MethodInfo<Q, R>, ...answers: (Init<R> | "timeout")[]) {
+  const requests: Q[] = [];
+  const method: GrpcMethod = {
+    kind: "unary",
+    handle(call, message) {
+      const answer = answers[requests.length] ?? answers.at(-1)!;
+      requests.push(info.request.decode(message.slice()));
+      if (answer === "timeout") call.fail(etcdError("Timeout"));
+      else call.reply(info.response.encode(answer));
+    },
+  };
+  return { path: info.path, method, requests };
+}
+
+/** The flag that names a member with these methods. */
+async function member(t: TestContext, ...methods: { path: string; method: GrpcMethod }[]): Promise<string> {
+  const { transport, port } = await echoTransport({ router: new Map(methods.map((m) => [m.path, m.method])) });
+  t.after(() => transport.close(0));
+  return `--endpoints=127.0.0.1:${port}`;
+}
+
+async function etcdctl(line: string, stdin = ""): Promise<{ stdout: string; stderr: string; code: unknown }> {
+  const program = [join(repository, "dist/cli/etcdctl.js"), ...line.split(" ")];
+  const child = spawn(process.execPath, program, { env: { PATH: process.env.PATH } });
+  child.stdin.on("error", () => undefined).end(stdin);
+  const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
+  return { stdout, stderr, code };
+}
+
+const header = { revision: 5 };
+
+test("txn refuses a wrong escape in the original's words", { skip }, async (t) => {
+  const { stderr, code } = await etcdctl(`${await member(t)} txn`, '\nput "C:\\dir" x\n\n\n');
+  assert.deepEqual([stderr, code], ["Error: invalid syntax\n", 3]);
+});
+
+test("a transaction that may have been done is sent again only if both its branches just read", { skip }, async (t) => {
+  for (const [stdin, times] of [
+    ["\nget a\n\nget b\n\n", 2],
+    ["\nput a 1\n\nget b\n\n", 1],
+    ["\nget a\n\ndel b\n\n", 1],
+  ] as const) {
+    const txn = played(KVService.txn, "timeout", { header });
+    await etcdctl(`${await member(t, txn)} txn`, stdin);
+    assert.equal(txn.requests.length, times, stdin);
+  }
+});
+
+test("a password may have colons, and a user without one is added as such", { skip }, async (t) => {
+  const [login, add] = [played(AuthService.authenticate, { token: "t" }), played(AuthService.userAdd, {})];
+  const at = await member(t, login, add);
+  await etcdctl(`${at} --user=root:a:b user add ann:c:d`);
+  await etcdctl(`${at} user add ben --no-password`);
+  const users = [...login.requests, ...add.requests].map(({ name, password }) => `${name} ${password}`);
+  assert.deepEqual(users, ["root a:b", "ann c:d", "ben "]);
+  assert.deepEqual([add.requests[0]!.options?.noPassword, add.requests[1]!.options?.noPassword], [false, true]);
+});
+
+test("compaction --physical asks for that, and member list for the members of now", { skip }, async (t) => {
+  const [compact, list] = [played(KVService.compact, { header }), played(ClusterService.memberList, { header })];
+  const at = await member(t, compact, list);
+  await etcdctl(`${at} compaction 3 --physical`);
+  await etcdctl(`${at} member list`);
+  assert.deepEqual([compact.requests[0]?.physical, list.requests[0]?.linearizable], [true, true]);
+});
+
+const ALARMS = [
+  { memberID: 1n, alarm: AlarmType.NOSPACE },
+  { memberID: 2n, alarm: AlarmType.CORRUPT },
+];
+
+test("endpoint health reads through the leader, and fails for alarms", { skip }, async (t) => {
+  const range = played(KVService.range, { header });
+  const at = await member(t, range, played(MaintenanceService.alarm, { alarms: ALARMS }));
+  const { stderr, code } = await etcdctl(`${at} endpoint health`);
+  assert.match(stderr, /is unhealthy: .*Active Alarm\(s\): NOSPACE CORRUPT/);
+  assert.deepEqual([code, range.requests[0]?.serializable], [1, false]);
+});
+
+test("alarm disarm takes back each alarm of each member", { skip }, async (t) => {
+  const alarm = played(MaintenanceService.alarm, { alarms: ALARMS }, {});
+  await etcdctl(`${await member(t, alarm)} alarm disarm`);
+  assert.deepEqual(
+    alarm.requests.slice(1).map((request) => ({ ...request })),
+    ALARMS.map((each) => ({ action: AlarmAction.DEACTIVATE, ...each })),
+  );
+});
+
+test("move-leader looks for the leader among its endpoints", { skip }, async (t) => {
+  const status = (memberId: bigint) => played(MaintenanceService.status, { header: { memberId }, leader: 2n });
+  const move = played(MaintenanceService.moveLeader, {});
+  const { code } = await etcdctl(`${await member(t, status(1n))} ${await member(t, status(2n), move)} move-leader a`);
+  assert.deepEqual([code, move.requests[0]?.targetID], [0, 10n]);
+});
+
+test("lock runs its program at the revision of its turn, and not if its place has gone meanwhile", {
+  skip,
+}, async (t) => {
+  const kv = { key: utf8("door/1"), createRevision: 2 };
+  const behindAnother = { header, succeeded: true, responses: [{}, { responseRange: { kvs: [kv] } }] };
+  for (const [own, expected] of [
+    [[kv], { stdout: "9\n", stderr: "", code: 0 }],
+    [[], { stdout: "", stderr: "Error: mutex: session is expired\n", code: 1 }],
+  ] as const) {
+    const at = await member(
+      t,
+      played(LeaseService.leaseGrant, { id: 7n, ttl: 60 }),
+      // Joining twice does no harm.
+      played(KVService.txn, "timeout", behindAnother),
+      played(KVService.range, { header }, { header: { revision: 9 }, kvs: [...own] }),
+      played(KVService.deleteRange, { header }),
+    );
+    assert.deepEqual(await etcdctl(`${at} lock door printenv ETCD_LOCK_REV`), expected);
+  }
+});
+
+test("lock and elect tell of nothing while somebody is before them", { skip }, async (t) => {
+  const kvs = [{ key: utf8("door/1"), createRevision: 2 }];
+  for (const command of ["lock door", "elect door me"]) {
+    const at = await member(
+      t,
+      played(LeaseService.leaseGrant, { id: 7n, ttl: 60 }),
+      played(KVService.txn, { header, succeeded: true, responses: [{}, { responseRange: { kvs } }] }),
+      played(KVService.range, { header, kvs }),
+    );
+    // The wait ends there: this member has no watches.
+    const { stdout, stderr } = await etcdctl(`${at} ${command}`);
+    assert.equal(stdout, "");
+    assert.match(stderr, /Unimplemented.*Watch/);
+  }
+});
+
+test("make-mirror copies all pages at one revision", { skip }, async (t) => {
+  const page = (key: string, more: boolean) => ({ header: { revision: 9 }, kvs: [{ key: utf8(key) }], more });
+  const range = played(KVService.range, { header }, page("a", true), page("b", false));
+  const destination = (await member(t, played(KVService.put, {}))).replace("--endpoints=", "");
+  await etcdctl(`${await member(t, range)} make-mirror ${destination}`);
+  assert.deepEqual(
+    range.requests.slice(1).map(({ revision }) => revision),
+    [5, 5],
+  );
+});
