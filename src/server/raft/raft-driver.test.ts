@@ -328,3 +328,29 @@ test("a backlog is applied over several turns, however quick each of its batches
     assert.equal(waiting.length, left);
   }
 });
+
+test("an acknowledgement that says nothing new leaves with the next tick", () => {
+  const responses = [{ ...newMessage(MessageType.MsgAppResp, 9n), term: 2, index: 6 }];
+  const { node } = follower();
+  const { node: source, waiting } = nodeWith([]);
+  Object.assign(node, { hasReady: source.hasReady, ready: source.ready });
+  const done: string[] = [];
+  const log: RaftLogWriter = { append: () => undefined, saveSnapshot: () => assert.fail("no snapshot") };
+  const { driver, turn } = driverOf(node, log, done);
+  for (const commit of [5, 6]) {
+    waiting.push(append({ commit, responses }));
+    driver.schedule();
+    turn();
+  }
+  assert.deepEqual(done, ["send 1"]);
+  driver.tick();
+  turn();
+  assert.deepEqual(done, ["send 1", "send 1"]);
+});
+
+test("raft hears of a member that its messages do not reach", (t) => {
+  const reportUnreachable = t.mock.fn();
+  const { driver } = driverOf(Object.assign(nodeWith([]).node, { reportUnreachable }), {} as RaftLogWriter, []);
+  driver.reportUnreachable(2n);
+  assert.deepEqual(reportUnreachable.mock.calls[0]?.arguments, [2n]);
+});

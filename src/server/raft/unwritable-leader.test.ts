@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ProgressState } from "../../core/raft/tracker/progress.ts";
+import { NONE } from "../../core/raft/types.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import type { MemberHost } from "../member-host.ts";
+import { UnwritableLeader } from "./unwritable-leader.ts";
+
+/** Whom member 1 has asked to take over after three ticks with a log that stands still at entry 5. The others have written all up to `written`. */
+function askedWhen(written: number): bigint[] {
+  const members = [1n, 2n, 3n].map((id) => ({
+    id,
+    match: id === 1n ? 5 : written,
+    next: written + 1,
+    state: ProgressState.StateReplicate,
+  }));
+  const asked: bigint[] = [];
+  const member = {
+    memberId: 1n,
+    isLeader: true,
+    config: { heartbeatIntervalMs: 100, electionTicks: 10 },
+    logger: SILENT_LOGGER,
+    node: {
+      basicStatus: () => ({ hardState: { commit: written }, leadTransferee: asked.at(-1) ?? NONE }),
+      withProgress: members.forEach.bind(members),
+    },
+    state: { backend: { stallMs: () => 0 }, cluster: { votingMembers: () => members } },
+    peers: { activeSinceMs: () => 0 },
+    transferLeader: (id: bigint) => void asked.push(id),
+  };
+  const leader = new UnwritableLeader(member as unknown as MemberHost);
+  for (const stallMs of [1000, 1100, 1200]) leader.tick(stallMs, false);
+  return asked;
+}
+
+test("a leader whose log stands still asks one member at a time, and none that has written no more than itself", () => {
+  assert.deepEqual([askedWhen(6), askedWhen(5)], [[2n], []]);
+});
