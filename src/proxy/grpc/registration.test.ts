@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
+import { HandClock } from "../../../test/support/fake-call.ts";
+import { utf8 } from "../../base/bytes.ts";
+import type { EtcdClient } from "../../client/etcd-client.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { keepRegistered, RegisteredProxies } from "./registration.ts";
+
+const outside = (client: object) => ({
+  client: client as EtcdClient,
+  clock: new HandClock(),
+  logger: SILENT_LOGGER,
+  prefix: "proxies",
+});
+
+test("a proxy that went while the watch was away is forgotten", async () => {
+  const kvs = ["a", "b"].map((Addr) => ({ keyBytes: utf8(`proxies/${Addr}`), value: JSON.stringify({ Addr }) }));
+  const options = outside({ range: async () => ({ kvs, header: { revision: 1 } }), watch: () => [] });
+  const proxies = new RegisteredProxies(options);
+  const addresses = (): string => proxies.all.map(({ address }) => address).join();
+  void proxies.follow();
+  await turn();
+  assert.equal(addresses(), "a,b");
+  kvs.shift();
+  options.clock.advance(1000);
+  await turn();
+  assert.equal(addresses(), "b");
+});
+
+test("the lease of a registration that is refused is not kept alive: each attempt would leave one", async (t) => {
+  const release = t.mock.fn();
+  const client = { lease: async () => ({ release }), put: () => Promise.reject(new Error("refused")) };
+  void keepRegistered({ ...outside(client), address: "a", ttlSeconds: 5, hostName: "host" });
+  await turn();
+  assert.equal(release.mock.callCount(), 1);
+});
