@@ -1,4 +1,5 @@
 /** What `etcdctl` asks of members, where its output does not show that, and what it makes of answers that a healthy cluster of one never gives. */
+
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -6,16 +7,21 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { utf8 } from "../src/base/bytes.ts";
-import { etcdError } from "../src/base/etcd-error.ts";
-import type { GrpcMethod } from "../src/net/transport/grpc/server-call.ts";
+import { type EtcdErrorName, etcdError } from "../src/base/etcd-error.ts";
+import type { GrpcMethod, ServerCall } from "../src/net/transport/grpc/server-call.ts";
+import type { Event } from "../src/proto/generated/kv.ts";
 import {
   AlarmAction,
   AlarmType,
   AuthService,
   ClusterService,
   KVService,
+  LeaseKeepAliveResponse,
   LeaseService,
   MaintenanceService,
+  WatchRequest,
+  WatchResponse,
+  WatchService,
 } from "../src/proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../src/proto/message-codec.ts";
 import { echoTransport } from "./support/echo-transport.ts";
@@ -37,6 +43,25 @@ function played<Q extends object, R extends object>(info: MethodInfo<Q, R>, ...a
   return { path: info.path, method, requests };
 }
 
+/** A watch that is created, tells of these changes in a message each, and ends for want of a leader or of permission. */
+function playedWatch(end: EtcdErrorName, messages: readonly Init<Event>[][] = []) {
+  const requests: WatchRequest[] = [];
+  const method: GrpcMethod = {
+    kind: "stream",
+    clientStreams: true,
+    open(call) {
+      call.onMessage = (message) => {
+        // A second stream is one too many, and must not be followed by more.
+        const isFirst = requests.push(WatchRequest.decode(message.slice())) === 1;
+        call.send(WatchResponse.encode({ created: true }));
+        for (const events of messages) call.send(WatchResponse.encode({ events }));
+        call.fail(etcdError(isFirst ? end : "PermissionDenied"));
+      };
+    },
+  };
+  return { path: WatchService.watch.path, method, requests };
+}
+
 /** The flag that names a member with these methods. */
 async function member(t: TestContext, ...methods: { path: string; method: GrpcMethod }[]): Promise<string> {
   const { transport, port } = await echoTransport({ router: new Map(methods.map((m) => [m.path, m.method])) });
@@ -46,7 +71,11 @@ async function member(t: TestContext, ...methods: { path: string; method: GrpcMe
 
 async function etcdctl(line: string, stdin = ""): Promise<{ stdout: string; stderr: string; code: unknown }> {
   const program = [join(repository, "dist/cli/etcdctl.js"), ...line.split(" ")];
-  const child = spawn(process.execPath, program, { env: { PATH: process.env.PATH } });
+  const child = spawn(process.execPath, program, {
+    env: { PATH: process.env.PATH },
+    timeout: 60_000,
+    killSignal: "SIGKILL",
+  });
   child.stdin.on("error", () => undefined).end(stdin);
   const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
   return { stdout, stderr, code };
@@ -164,4 +193,46 @@ test("make-mirror copies all pages at one revision", { skip }, async (t) => {
     range.requests.slice(1).map(({ revision }) => revision),
     [5, 5],
   );
+});
+
+test("make-mirror writes each revision in a transaction of its own, and reads on when its destination has caught up", {
+  skip,
+}, async (t) => {
+  const value = new Uint8Array(300_000);
+  const change = (modRevision: number) => ({ kv: { key: utf8("k"), value, modRevision } });
+  const messages = Array.from({ length: 30 }, (_, i) => [change(2 * i + 2), change(2 * i + 3)]);
+  const [watch, txn] = [playedWatch("PermissionDenied", messages), played(KVService.txn, {})];
+  const destination = (await member(t, txn)).replace("--endpoints=", "");
+  await etcdctl(`${await member(t, watch)} make-mirror --rev=2 ${destination}`);
+  assert.deepEqual([watch.requests[0]?.createRequest?.startRevision, txn.requests.length], [2, 60]);
+});
+
+test("watch asks for progress if it is told to, and ends without a leader", { skip }, async (t) => {
+  const watch = playedWatch("NoLeader");
+  const { stderr } = await etcdctl(`${await member(t, watch)} watch k --progress-notify`);
+  assert.match(stderr, /no leader/);
+  assert.equal(watch.requests[0]?.createRequest?.progressNotify, true);
+});
+
+test("lock does not claim a lock whose key has gone at once", { skip }, async (t) => {
+  const at = await member(
+    t,
+    played(LeaseService.leaseGrant, { id: 7n, ttl: 60 }),
+    played(KVService.txn, { header, succeeded: true }),
+    played(KVService.range, { header }),
+  );
+  assert.deepEqual(await etcdctl(`${at} lock door`), { stdout: "", stderr: "Error: lock lost on init\n", code: 1 });
+});
+
+test("elect ends with an error when its lease has gone", { skip }, async (t) => {
+  const open = (call: ServerCall): void => void call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: 0 }));
+  const at = await member(
+    t,
+    { path: LeaseService.leaseKeepAlive.path, method: { kind: "stream", clientStreams: true, open } },
+    played(LeaseService.leaseGrant, { id: 7n, ttl: 60 }),
+    played(KVService.txn, { header, succeeded: true }),
+    played(KVService.range, { header }),
+  );
+  const { stderr, code } = await etcdctl(`${at} elect office me`);
+  assert.deepEqual([stderr, code], ["Error: elect: session expired\n", 1]);
 });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { createServer, type ServerHttp2Session } from "node:http2";
+import { constants, createServer, type ServerHttp2Session } from "node:http2";
 import { type AddressInfo, createServer as createTcpServer, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { CutProxy } from "../../../../test/support/cut-proxy.ts";
@@ -20,7 +20,7 @@ import { Connection, type ConnectionConfig } from "./connection.ts";
 
 /** A server that refuses the first call of each method. */
 async function withRefusals(
-  refusal: Readonly<Record<string, string | number>>,
+  refusal: Readonly<Record<string, string | number>> | "unseen",
   use: (connection: Connection) => Promise<void>,
 ): Promise<void> {
   const refused = new Set<string>();
@@ -29,7 +29,8 @@ async function withRefusals(
     const headers = { ":status": 200, "content-type": "application/grpc" };
     if (!refused.has(path)) {
       refused.add(path);
-      stream.respond({ ...headers, ...refusal }, { endStream: true });
+      if (refusal === "unseen") stream.on("error", () => undefined).close(constants.NGHTTP2_REFUSED_STREAM);
+      else stream.respond({ ...headers, ...refusal }, { endStream: true });
       return;
     }
     stream.respond(headers, { waitForTrailers: true });
@@ -58,6 +59,11 @@ test("a write that a member could not confirm is not repeated: it may have been 
     await connection.call(KVService.range, {}, undefined);
     for (const method of [KVService.put, KVService.deleteRange, KVService.txn] as MethodInfo[])
       await assert.rejects(connection.call(method, {}, undefined), { code: GrpcCode.Unavailable });
+  }));
+
+test("a write that a member has certainly not seen is sent again", () =>
+  withRefusals("unseen", async (connection) => {
+    await connection.call(KVService.put, {}, undefined);
   }));
 
 /** Without the pause between two attempts. */
