@@ -8,6 +8,7 @@
  */
 
 import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
+import { uint64Bytes } from "../../base/uint64.ts";
 import type { AskingCall } from "./pending-requests.ts";
 
 /** Called once: undefined when the read may be served from the applied state now, or when its call is cancelled. */
@@ -165,12 +166,18 @@ export class ReadIndexRounds {
  * these bytes alone: of two equal ones it drops the second, or confirms it by late answers to the heartbeats for the first.
  */
 export function readContext(id: bigint): Uint8Array {
-  const context = new Uint8Array(8);
-  new DataView(context.buffer).setBigUint64(0, id);
+  // No DataView or subarray, here and below: they move so small an array off the heap, at ten times the cost.
+  const context = uint64Bytes(Number(BigInt.asUintN(48, id)));
+  const memberPart = Number(id >> 48n);
+  context[0] = memberPart >>> 8;
+  context[1] = memberPart;
   return context;
 }
 
 /** The suffix of the ID in a context; -1 when it holds no ID. */
 export function readContextId(context: Uint8Array): number {
-  return context.length === 8 ? context.subarray(2).reduce((suffix, byte) => suffix * 256 + byte, 0) : -1;
+  if (context.length !== 8) return -1;
+  let suffix = 0;
+  for (let at = 2; at < 8; at++) suffix = suffix * 256 + context[at]!;
+  return suffix;
 }
