@@ -14,7 +14,7 @@ import { FakeCall } from "../support/fake-call.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { runScenario } from "./scenario.ts";
-import { clusterOf, compact, put, requestPut } from "./serving-cluster.ts";
+import { clusterOf, compact, grant, put, requestPut } from "./serving-cluster.ts";
 
 test("a leader whose disk stands still hands over, and those who can write go on", async () => {
   for (let seed = 1; seed <= 5; seed++) {
@@ -122,6 +122,35 @@ test("busy members whose disks stand still together keep their leader, though th
     await cluster.await(Promise.all(writers), 10_000, "the last puts");
     assert.deepEqual([cluster.leader?.name, member.header.raftTerm], [leader.name, term], `seed ${seed}`);
   }
+});
+
+/** Each sync of that file takes about so long from now on. */
+function slowDown(cluster: SimulatedCluster, node: SimulatedNode, path: string, aboutMs: number): void {
+  node.disk.inject({
+    operations: ["datasync"],
+    path,
+    times: Number.POSITIVE_INFINITY,
+    get stallMs() {
+      return aboutMs * (0.7 + cluster.random.integer(600) / 1000);
+    },
+  });
+  cluster.blameDisk(node);
+}
+
+test("members whose logs are all slow keep their leader, so leases expire, until its disk stands still", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, { snapshotCatchupEntries: 5000 }, { busy: false });
+  const { member } = leader.running!;
+  const term = member.header.raftTerm;
+  await grant(cluster, leader, 77n, 5);
+  for (const node of cluster.nodes) slowDown(cluster, node, ".wal", 600);
+  const writes = cluster.world.setRepeating(400, () => void requestPut(leader, "key").catch(() => undefined));
+  await cluster.run(10_000);
+  assert.deepEqual([member.header.raftTerm, member.state.lessor.has(77n)], [term, false]);
+  leader.disk.clearFaults();
+  leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 60_000 });
+  await cluster.run(1000);
+  writes.cancel();
+  assert.ok(await cluster.runUntil(() => !member.isLeader, 10_000));
 });
 
 test("a leader is elected though each write of the log takes longer than an election timeout", async () => {
@@ -406,6 +435,22 @@ test("a leader whose database stands still hands over before the proposals that 
   cluster.blameDisk(leader);
   for (let i = 0; i < 90; i++) await cluster.await(requestPut(follower, "key", 10_000), 2000, "a put");
   assert.notEqual(cluster.leader, leader);
+});
+
+test("members whose databases are all too slow do not pass the leadership round for ever", async () => {
+  const { cluster } = await clusterOf(3, 1, { catchupBytes: 20_000, backendBatchBytes: 2000 }, { busy: false });
+  for (const node of cluster.nodes) slowDown(cluster, node, "snap/db", 800);
+  cluster.world.setRepeating(200, () => {
+    for (const node of cluster.nodes) requestPut(node, "key", 2000).catch(() => undefined);
+  });
+  const term = (): number => cluster.nodes[0]!.running!.member.header.raftTerm;
+  const first = term();
+  await cluster.run(15_000);
+  assert.ok(term() - first <= 6, `${term() - first} elections, though each has only two others to ask`);
+  const { disk, running } = cluster.leader!;
+  disk.clearFaults();
+  disk.inject({ operations: ["datasync"], path: "snap/db", stallMs: 60_000 });
+  assert.ok(await cluster.runUntil(() => !running!.member.isLeader, 10_000), "one whose disk stands still asks again");
 });
 
 test("a write that is found beyond the quota only when it is applied is answered once the alarm is raised", async () => {
