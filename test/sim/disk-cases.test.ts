@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
 import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
-import { NONE } from "../../src/core/raft/types.ts";
+import { MessageType, NONE, newMessage } from "../../src/core/raft/types.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { AlarmRequest, AlarmType, PutRequest } from "../../src/proto/generated/rpc.ts";
 import { handOverLeadership } from "../../src/server/raft/leadership-transfer.ts";
@@ -14,7 +14,7 @@ import { FakeCall } from "../support/fake-call.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { runScenario } from "./scenario.ts";
-import { clusterOf, compact, grant, put, requestPut } from "./serving-cluster.ts";
+import { clusterOf, compact, grant, put, requestPut, settled } from "./serving-cluster.ts";
 
 test("a leader whose disk stands still hands over, and those who can write go on", async () => {
   for (let seed = 1; seed <= 5; seed++) {
@@ -167,6 +167,21 @@ test("a leader is elected though each write of the log takes longer than an elec
     cluster.startAll();
     const serves = (): boolean => cluster.leader?.running?.member.isPublished === true;
     assert.ok(await cluster.runUntil(serves, 20_000), `${members} members`);
+  }
+});
+
+test("of two candidates on slow disks, the one that gets the third vote waits for it", async () => {
+  for (let seed = 1; seed <= 3; seed++) {
+    const { cluster, leader } = await clusterOf(3, seed, {}, { busy: false });
+    await settled(cluster);
+    const term = leader.running!.member.header.raftTerm;
+    for (const node of cluster.nodes) slowDown(cluster, node, ".wal", 300);
+    // As if each had been asked to take over: they stand at once, and the leader votes.
+    const { memberId: from } = leader.running!.member;
+    for (const { member } of cluster.nodes.filter((node) => node !== leader).map(({ running }) => running!))
+      member.raft.driver.step({ ...newMessage(MessageType.MsgTimeoutNow, member.memberId), from, term });
+    assert.ok(await cluster.runUntil(() => cluster.leader !== undefined && cluster.leader !== leader, 5000));
+    assert.equal(cluster.leader!.running!.member.node.basicStatus().hardState.term, term + 1, `seed ${seed}`);
   }
 });
 

@@ -386,13 +386,13 @@ export class RawNode {
     return ownReadIndex(this.#raft);
   }
 
-  /** Makes a candidate campaign again within half an election timeout, instead of one to two. False when this node is no candidate. */
-  standAgainSoon(): boolean {
+  /** Makes a candidate campaign again within half an election timeout after `graceTicks`, if that is sooner. False when this node is no candidate. */
+  standAgainSoon(graceTicks = 0): boolean {
     const raft = this.#raft;
     if (raft.state !== StateType.StateCandidate) return false;
-    const ticks = 1 + raft.config.randomInt(Math.max(1, raft.config.electionTick >> 1));
+    const ticks = graceTicks + 1 + raft.config.randomInt(Math.max(1, raft.config.electionTick >> 1));
     // Not by a shorter timeout, which a pre-candidate would keep.
-    raft.electionElapsed += raft.randomizedElectionTimeout - ticks;
+    raft.electionElapsed += Math.max(0, raft.randomizedElectionTimeout - ticks);
     return true;
   }
 

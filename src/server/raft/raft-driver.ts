@@ -182,6 +182,7 @@ export class RaftDriver {
     this.#lastTickMs = this.#clock.now();
     // The time for an election does not run while our own disk writes: on a slow one, each would be given up before its votes are durable.
     if (this.#node.leader !== NONE || !this.#writes.isWriting) this.#node.tick();
+    else this.#splitVote.waitedForDisk();
     this.#outbox.tick();
     this.#proposals.tick(this.#lastTickMs);
     this.schedule();
