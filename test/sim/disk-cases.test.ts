@@ -185,6 +185,16 @@ test("of two candidates on slow disks, the one that gets the third vote waits fo
   }
 });
 
+test("snapshots that come faster than the disk saves them do not pile up for the stop to wait for", async () => {
+  const { cluster, leader } = await clusterOf(1, 1, { snapshotCount: 1 });
+  slowDown(cluster, leader, "snap/", 300);
+  for (let i = 0; i < 40; i++) await put(cluster, leader, "key", "value");
+  const { appliedIndex } = leader.running!.member;
+  await cluster.await(cluster.stop(leader), 6000, "the stop");
+  const saved = cluster.log.lines.findLast(({ message }) => message === "saved snapshot to disk")!;
+  assert.ok(Number(saved.fields["snapshot-index"]) >= appliedIndex - 1, "the newest one is saved");
+});
+
 test("a follower whose disk stands still notices that its leader is gone", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const [stalled, other] = cluster.nodes.filter((node) => node !== leader);

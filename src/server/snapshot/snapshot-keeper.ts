@@ -43,6 +43,8 @@ export class SnapshotKeeper {
   #keptUntilMs: number;
   #force: boolean;
   #saving: Promise<void>;
+  /** The snapshot that is being saved, and the next. A newer one takes the place of that: on a slow disk they would pile up, and a stop waits for all. */
+  readonly #unsaved: Snapshot[];
 
   constructor(member: MemberHost, storage: MemoryStorage) {
     this.#member = member;
@@ -57,6 +59,7 @@ export class SnapshotKeeper {
     this.#keptUntilMs = Number.NEGATIVE_INFINITY;
     this.#force = false;
     this.#saving = Promise.resolve();
+    this.#unsaved = [];
     this.#bytesBehind = 0;
   }
 
@@ -123,12 +126,15 @@ export class SnapshotKeeper {
       this.#force = false;
       this.#diskIndex = applied;
       this.#bytesBehind = 0;
-      this.#saving = this.#saving.then(() => this.#save(snapshot));
+      if (this.#unsaved.length === 2) this.#unsaved.pop();
+      else this.#saving = this.#saving.then(() => this.#save());
+      this.#unsaved.push(snapshot);
     }
     this.#compact(applied);
   }
 
-  async #save(snapshot: Snapshot): Promise<void> {
+  async #save(): Promise<void> {
+    const snapshot = this.#unsaved[0]!;
     const { state, snapshotFiles, logger } = this.#member;
     try {
       await state.backend.commit({ bothMetaPages: true });
@@ -138,6 +144,8 @@ export class SnapshotKeeper {
       if (this.#member.isStopping) return;
       // No room, or no folder: nothing was let go, and the next one comes. Failed writes of the log end the member through its own saves.
       logger.warn("failed to save snapshot", { error: String(error) });
+    } finally {
+      this.#unsaved.shift();
     }
   }
 
