@@ -214,6 +214,45 @@ test("HPACK bomb: lists that stay within the limit, but repeat a large field, co
   assert.equal(await send(1000, 4), Http2ErrorCode.ProtocolError);
 });
 
+test("HPACK bomb: trailers that repeat a large field count too", async () => {
+  const own = await startOwn({ clock: stoppedClock });
+  const raw = await RawHttp2.connect(own.port);
+  const fields = Array.from({ length: 1000 }, () => ["x-big", "v".repeat(900)]).flat();
+  for (let id = 1; id < 20; id += 2) {
+    raw.send(raw.callHeaders(id, "/test.Echo/Unary"), raw.message(id, HELLO, false));
+    raw.send(frame(FrameType.Headers, FrameFlag.EndHeaders | FrameFlag.EndStream, id, raw.encoder.encode(fields)));
+  }
+  raw.send(windowUpdateFrame(0, 0));
+  assert.equal(await raw.goAwayCode(), Http2ErrorCode.EnhanceYourCalm);
+});
+
+test("HPACK bomb: a long field that answers quote counts each time it is repeated, and a long token does not", async () => {
+  const own = await startOwn({ clock: stoppedClock });
+  const send = async (name: string, isRepeated = true): Promise<number> => {
+    const raw = await RawHttp2.connect(own.port);
+    const value = `application/grpc+${"~".repeat(3000)}`;
+    const usual = { ":method": "POST", ":scheme": "http", ":path": "/test.Echo/Unary", ":authority": "test" };
+    const fields = Object.entries({ ...usual, "content-type": "application/grpc", [name]: value });
+    // By hand: our encoder puts no field of this size into the table. Later blocks name the entries of the first.
+    const literals = Buffer.concat(
+      fields.map(([each, text]) => {
+        const length =
+          text === value ? [127, ((text.length - 127) & 127) | 128, (text.length - 127) >> 7] : [text.length];
+        return Buffer.from([0x40, each.length, ...Buffer.from(each), ...length, ...Buffer.from(text)]);
+      }),
+    );
+    const indexes = Uint8Array.from(fields, (_, at) => 0x80 + 61 + fields.length - at);
+    for (let id = 1; id < 300; id += 2)
+      raw.send(frame(FrameType.Headers, FrameFlag.EndHeaders, id, isRepeated && id > 1 ? indexes : literals));
+    raw.send(windowUpdateFrame(0, 0));
+    return await raw.goAwayCode();
+  };
+  for (const name of [":method", ":path", ":authority", "content-type", "grpc-encoding", "grpc-timeout", "x-bin"])
+    assert.equal(await send(name), Http2ErrorCode.EnhanceYourCalm, name);
+  assert.equal(await send("token"), Http2ErrorCode.ProtocolError);
+  assert.equal(await send("x-bin", false), Http2ErrorCode.ProtocolError);
+});
+
 test("of two table sizes in one SETTINGS frame the smaller is announced too (RFC 7541 section 4.2)", async () => {
   const sizes = [0, 4096].map((bytes) => [SettingId.HeaderTableSize, bytes] as const);
   const raw = await RawHttp2.connect(server.port, sizes);

@@ -16,6 +16,8 @@ export class RequestHead {
   readonly countedBytes: number;
   /** Size of an ordinary list; 0 for large ones. */
   readonly ordinaryBytes: number;
+  /** Size of the values that a refusal or a redirection may quote. */
+  readonly quotedBytes: number;
   /** The list breaks the rules of HTTP/2: the stream deserves PROTOCOL_ERROR. */
   readonly malformed: boolean;
   readonly method: string;
@@ -56,6 +58,7 @@ export class RequestHead {
     let contentLength = -1;
     let regular = false;
     let listBytes = 0;
+    let badBinaryBytes = 0;
     for (let i = 0; i < fields.length; i += 2) {
       const name = fields[i]!;
       const value = fields[i + 1]!;
@@ -109,7 +112,9 @@ export class RequestHead {
           break;
         }
         default:
-          if (name.endsWith("-bin")) binaryError ??= binaryHeaderFault(name, value);
+          if (binaryError !== undefined || !name.endsWith("-bin")) break;
+          binaryError = binaryHeaderFault(name, value);
+          if (binaryError !== undefined) badBinaryBytes = name.length + value.length;
       }
     }
     if (method === "") malformed = true;
@@ -117,6 +122,9 @@ export class RequestHead {
     const parsed = timeout === undefined ? undefined : parseTimeout(timeout);
     this.countedBytes = listBytes > COUNTED_BYTES_MIN ? listBytes : 0;
     this.ordinaryBytes = listBytes - this.countedBytes;
+    const targetBytes = method.length + path.length + (authority?.length ?? 0) + (host?.length ?? 0);
+    this.quotedBytes =
+      targetBytes + (contentType?.length ?? 0) + encoding.length + (timeout?.length ?? 0) + badBinaryBytes;
     this.malformed = malformed;
     this.method = method;
     this.path = path;

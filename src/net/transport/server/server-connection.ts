@@ -29,7 +29,7 @@ import { HeldMemory } from "./held-memory.ts";
 import { Http2Exchange } from "./http2-exchange.ts";
 import { PingReplies } from "./ping-replies.ts";
 import { limitsStreams } from "./preface.ts";
-import { repetitionCost } from "./repetition-cost.ts";
+import { repetitionCost, trailersCost } from "./repetition-cost.ts";
 import { areValidTrailers, type RequestHead } from "./request-head.ts";
 import type { TransportMetrics } from "./transport-metrics.ts";
 
@@ -197,6 +197,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     const fields: string[] = [];
     const result = this.decoder.decode(bytes, start, end, this.limits.headerListBytesMax, fields);
     if (result === HpackResult.Malformed) return this.connectionError(Http2ErrorCode.CompressionError, "header block");
+    if (!this.spend(trailersCost(fields, end - start))) return false;
     if (stream.remoteEnded) {
       this.resetStream(stream, Http2ErrorCode.StreamClosed);
       return this.spend(10);
