@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { until } from "../../../../test/support/until.ts";
@@ -16,4 +17,14 @@ test("only a few large messages are inflated at a time, and those that are cance
     inflated.sort((a, b) => a - b),
     [0, 1, 2, 3, 4, 5, 6, 7, 99],
   );
+});
+
+test("a small message is inflated at once, unless it stands for many times its size", async () => {
+  const inflater = new Inflater(1 << 20);
+  const sizes: number[] = [];
+  for (const message of [new Uint8Array(60_000), new Uint8Array(1000), randomBytes(8000)])
+    inflater.inflate(gzipSync(message), (result) => void sizes.push(result.ok ? result.message.length : -1));
+  assert.deepEqual(sizes, [1000, 8000]);
+  await until(() => sizes.length === 3);
+  assert.equal(sizes[2], 60_000);
 });

@@ -8,6 +8,9 @@ import { TransientMap } from "../../../base/transient-map.ts";
 const SYNC_BYTES_MAX = 8192;
 /** A small message may still inflate a thousandfold: beyond this it is done off the main thread. */
 const SYNC_OUTPUT_BYTES_MAX = 65536;
+/** Nor beyond this many times its size, or the least: one read holds hundreds of messages, and to decode 64 KiB may take milliseconds. */
+const SYNC_GROWTH_MAX = 16;
+const SYNC_OUTPUT_BYTES_MIN = 1024;
 /** Each may take a whole message of memory. An inflation goes to the thread pool and back for every 16 KiB, so several keep the pool busy. */
 const RUNNING_MAX = 8;
 
@@ -48,7 +51,8 @@ export class Inflater {
 
   /** Undefined when it inflates to too much for the loop. */
   #inflateSmall(bytes: Uint8Array): InflateResult | undefined {
-    const maxOutputLength = Math.min(SYNC_OUTPUT_BYTES_MAX, this.#messageBytesMax);
+    const inProportion = Math.max(SYNC_GROWTH_MAX * bytes.length, SYNC_OUTPUT_BYTES_MIN);
+    const maxOutputLength = Math.min(inProportion, SYNC_OUTPUT_BYTES_MAX, this.#messageBytesMax);
     try {
       return { ok: true, message: gunzipSync(bytes, { maxOutputLength }) };
     } catch (error) {
