@@ -6,6 +6,7 @@ import { decodeJwt, decodeProtectedHeader, SignJWT } from "jose";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import type { Cancellable } from "../../base/cancellation.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
+import { withTurns } from "../../io/clock.ts";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import type { SimpleTokens } from "./simple-tokens.ts";
 import { createTokenProvider } from "./token-options.ts";
@@ -39,7 +40,7 @@ function provider(text: string, logger: Logger = SILENT_LOGGER): Promise<TokenPr
   return createTokenProvider({
     text,
     simpleTtlMs: 0,
-    clock,
+    clock: withTurns(clock, setImmediate),
     random: { integer: () => 0, u64: () => 0n, bytes: (length) => new Uint8Array(length) },
     logger,
     appliedIndex: { applied: 0, whenApplied: () => () => undefined },
@@ -216,6 +217,15 @@ test("few signatures are checked at a time, and none for a call that was cancell
   assert.deepEqual(new Set(await Promise.all(answers)), new Set([undefined]));
   assert.deepEqual(await behind, { username: "abc", revision: 9 });
   assert.equal(refusals, 8);
+});
+
+test("tokens that are refused before their signature is checked are refused a few in a turn", async () => {
+  const tokens = await provider("jwt,sign-method=HS256,priv-key=secret");
+  let refused = 0;
+  const all = Array.from({ length: 100 }, () => identify(tokens, "e30.e30.e30").then(() => refused++));
+  await new Promise(setImmediate);
+  assert.ok(refused <= 8, `${refused} in one turn`);
+  await Promise.all(all);
 });
 
 test("calls that waited with the same token share the outcome of its verification", async () => {

@@ -14,7 +14,7 @@ import { reasonOf } from "../../base/failure-reason.ts";
 import { nsToMs, parseGoDuration } from "../../base/go-duration.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
-import type { Clock } from "../../io/clock.ts";
+import { type Clock, yieldTurn } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { Semaphore } from "../../io/semaphore.ts";
 import { plainPem } from "../tls/pem-blocks.ts";
@@ -164,10 +164,12 @@ export class JwtTokens implements TokenProvider {
     }
     // Another call may have brought the same token meanwhile.
     const verify = async (): Promise<AuthInfo | undefined> => this.#known(token) ?? this.#verify(token).catch(refuse);
-    const refuse = (error: unknown): undefined => {
+    const refuse = async (error: unknown): Promise<undefined> => {
       // Not the token itself: jose's messages name claims and codes only.
       const fingerprint = tokenFingerprint(token);
       this.#logger.warn("failed to parse a JWT token", { error: reasonOf(error), "token-fingerprint": fingerprint });
+      // What fails before the thread pool would hand its place on at once: thousands from one read, most of a millisecond each.
+      await yieldTurn(this.#clock);
     };
     this.#verifications.run(verify, asker).then(settle, () => settle(undefined));
   }

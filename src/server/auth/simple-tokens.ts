@@ -198,7 +198,7 @@ export class SimpleTokens implements TokenProvider {
 
 /** The index in a well-formed token. */
 function indexOf(text: string): number | undefined {
-  const parts = text.split(".");
+  const parts = text.split(".", 3);
   if (parts.length !== 2 || !/^[0-9]{1,20}$/.test(parts[1]!)) return undefined;
   return Number(parts[1]);
 }
