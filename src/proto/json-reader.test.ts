@@ -97,3 +97,16 @@ test("a number with fifty thousand zeros in it is read at once", () => {
   assert.throws(() => read(RangeRequest, `{"limit":7.${zeros}1}`), { name: "ProtoError" });
   assert.ok(cpuMs() - startMs < 1000, "quadratic work");
 });
+
+test("the place of a fault behind megabytes of letters that are not ASCII is told at once", () => {
+  const json = utf8(`{\n\n"x":"${"é".repeat(3_000_000)}","key":1}`);
+  const startMs = cpuMs();
+  refused(RangeRequest, json, "proto: (line 3:3000014): invalid value for bytes field key: 1");
+  assert.ok(cpuMs() - startMs < 800, "a replacement for each letter");
+});
+
+test("an escaped backslash begins no surrogate, and a pair ends where the next one may begin", () => {
+  const name = (text: string): string => read(AuthUserAddRequest, `{"name":"${text}"}`).name;
+  assert.equal(name(String.raw`\\ud800\ud7ff\uD83D\uDE00\ud83d\ude00\ue000`), "\\ud800\ud7ff😀😀\ue000");
+  assert.throws(() => name(String.raw`\ud83d\ude00\ude00 and more`), /invalid escape code/);
+});

@@ -182,16 +182,16 @@ class JsonReader {
 
   /** Half of a surrogate pair has no UTF-8. protojson wants six bytes behind each first half, wherever they belong. */
   #checkSurrogates(token: Token, raw: string): void {
-    let pairEnd = -1;
-    for (const match of raw.matchAll(/\\(?:u([0-9a-fA-F]{4})|.)/gs)) {
-      const unit = match[1] === undefined ? 0 : Number.parseInt(match[1], 16);
-      if (unit < 0xd800 || unit > 0xdfff || match.index === pairEnd) continue;
-      const behind = match.index + match[0].length;
+    for (let at = 0; at < raw.length; at++) {
+      if (raw[at] !== "\\" || raw[++at] !== "u" || (raw[at + 1] !== "d" && raw[at + 1] !== "D")) continue;
+      const behind = at + 5;
+      const unit = Number.parseInt(raw.slice(at + 1, behind), 16);
+      if (unit < 0xd800) continue;
       const next = this.#text.slice(token.start + 1 + behind, token.start + 7 + behind);
       if (next.length < 6) throw new ProtoError("proto: unexpected EOF");
       if (unit >= 0xdc00 || !/^\\u[dD][c-fC-F][0-9a-fA-F]{2}$/.test(next))
         throw this.#syntaxError(token, `invalid escape code ${goQuote(utf8Text(latin1Bytes(next)))} in string`);
-      pairEnd = behind;
+      at = behind + 5;
     }
   }
 
@@ -209,9 +209,15 @@ class JsonReader {
 
   /** Lines and columns count from 1. */
   #position({ start }: Token): string {
-    const before = this.#text.slice(0, start);
-    const line = before.split("\n").length;
-    const column = before.slice(before.lastIndexOf("\n") + 1).replace(/[\x80-\xbf]/g, "").length + 1;
+    let line = 1;
+    let column = 1;
+    for (let at = 0; at < start; at++) {
+      const byte = this.#text.charCodeAt(at);
+      if (byte === 0x0a) {
+        line++;
+        column = 1;
+      } else if (byte < 0x80 || byte > 0xbf) column++;
+    }
     return `(line ${line}:${column})`;
   }
 }
