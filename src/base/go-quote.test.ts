@@ -20,3 +20,8 @@ test("bytes are quoted as their text is", () => {
   const mixed = fc.array(fc.oneof(characters, fc.uint8Array())).map(concatBytes);
   fc.assert(fc.property(mixed, (bytes) => assert.equal(goQuoteBytes(bytes), goQuote(rawText(bytes)))));
 });
+
+test("a text of one character per byte is quoted as it is beside other letters", () => {
+  const all = String.fromCharCode(...Array.from({ length: 512 }, (_, at) => at % 256));
+  assert.equal(goQuote(all), goQuote(`${all}λ`).replace("λ", ""));
+});

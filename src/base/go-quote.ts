@@ -1,5 +1,5 @@
 /** Text in double quotes as Go's strconv.Quote writes it: etcd's messages show values so (`%q`). */
-import { utf8, utf8Text } from "./bytes.ts";
+import { latin1, latin1Bytes, utf8, utf8Text } from "./bytes.ts";
 import { sizeOfCharacter } from "./raw-text.ts";
 
 const BELL = 7;
@@ -9,14 +9,31 @@ const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const LOWER_X = 0x78;
 const HEX_DIGITS = "0123456789abcdef";
+/** `\u0080`. */
+const LATIN1_FORM_BYTES_MAX = 6;
 
 /** Quotes the text; control characters and what has no glyph become escapes. */
 export function goQuote(text: string): string {
   // A name of a megabyte put together character by character takes a tenth of a second.
   if (/^[ !#-[\]-~]*$/.test(text)) return `"${text}"`;
+  if (!/[\u0100-\uffff]/.test(text)) return `"${escapedLatin1(text)}"`;
   let out = '"';
   for (const character of text) out += escaped(character);
   return `${out}"`;
+}
+
+/** Headers come as one character per byte, a megabyte from anybody: the form of each is worked out once, and copied. */
+function escapedLatin1(text: string): string {
+  const forms: Uint8Array[] = [];
+  const out = new Uint8Array(LATIN1_FORM_BYTES_MAX * text.length);
+  let end = 0;
+  for (let at = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at);
+    const form = forms[unit] ?? latin1Bytes(escaped(text[at]!));
+    forms[unit] = form;
+    for (let i = 0; i < form.length; i++) out[end++] = form[i]!;
+  }
+  return latin1(out.subarray(0, end));
 }
 
 function escaped(character: string): string {

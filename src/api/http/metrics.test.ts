@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { cpuMs } from "../../../test/support/cpu-time.ts";
 import { echoTransport } from "../../../test/support/echo-transport.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
@@ -49,4 +50,21 @@ test("a script that closes its half of the connection behind the request gets th
     answers.push((await connect(port, "127.0.0.1").end("GET /metrics HTTP/1.0\r\n\r\n").toArray()).join(""));
   await transport.close(100);
   for (const answer of answers) assert.match(answer, /^HTTP\S+ 200/);
+});
+
+test("the page is compressed for those who list gzip without a weight of zero, in a list of any length", async () => {
+  const handle = metricsHandler(new MetricFamilies(), newScrapeCounters(), new NodeClock());
+  const isCompressed = (accepted: string): Promise<boolean> =>
+    new Promise((resolve) => {
+      const respond = (_status: number, headers: object): void => resolve("content-encoding" in headers);
+      handle({ header: () => accepted, respond } as unknown as HttpExchange);
+    });
+  for (const accepted of ["gzip", "br, GZip ,x", "gzip;q=0.5", "gzip, br;q=0", "gzip;q=0,gzip", "gzip ; q=0.01"])
+    assert.equal(await isCompressed(accepted), true, accepted);
+  for (const accepted of ["", "x-gzip", "gzip2", "br;gzip", "gzip;q=0", "gzip ; a; Q=0.00 ;b, br"])
+    assert.equal(await isCompressed(accepted), false, accepted);
+  const startMs = cpuMs();
+  for (const filler of [",", ";", " ", "gzip;q=0,"])
+    assert.equal(await isCompressed(`gzip;q=0;${filler.repeat(4_000_000 / filler.length)}x`), false);
+  assert.ok(cpuMs() - startMs < 1000, "lists for each comma");
 });

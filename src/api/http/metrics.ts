@@ -8,6 +8,8 @@ import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-ex
 import type { MetricFamilies } from "./metric-families.ts";
 
 const compress = promisify(gzip);
+/** An element `gzip` that has no parameter `q=0` before the next comma. Not by splitting: a megabyte of commas would take half a second. */
+const ACCEPTS_GZIP = /(?:^|,)\s*gzip\s*(?=[;,]|$)(?![^,]*;\s*q=0(?:\.0*)?\s*(?:[;,]|$))/i;
 
 /** What promhttp counts of itself. */
 export interface ScrapeCounters {
@@ -55,17 +57,10 @@ export function metricsHandler(families: MetricFamilies, counters: ScrapeCounter
 async function serve(exchange: HttpExchange, nextPage: Promise<Page>): Promise<void> {
   const headers = { "content-type": "text/plain; version=0.0.4; charset=utf-8; escaping=underscores" };
   const page = await nextPage;
-  if (!acceptsGzip(exchange.header("accept-encoding") ?? "")) {
+  if (!ACCEPTS_GZIP.test(exchange.header("accept-encoding") ?? "")) {
     exchange.respond(200, headers, page.text);
     return;
   }
   page.compressed ??= compress(page.text);
   exchange.respond(200, { ...headers, "content-encoding": "gzip" }, await page.compressed);
-}
-
-function acceptsGzip(accepted: string): boolean {
-  return accepted.split(",").some((each) => {
-    const [name, ...parameters] = each.split(";").map((part) => part.trim().toLowerCase());
-    return name === "gzip" && !parameters.some((parameter) => /^q=0(\.0*)?$/.test(parameter));
-  });
 }

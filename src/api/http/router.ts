@@ -2,8 +2,11 @@
  * Plain HTTP on a listener: exact paths and path prefixes to handlers, with the answers of Go's ServeMux for what is not there and for
  * paths that are not clean.
  */
+import { percentEncoder } from "../../base/percent-encoding.ts";
 import { httpError } from "../../net/transport/http/http-answer.ts";
 import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-exchange.ts";
+
+const escapePath = percentEncoder(/[-$&+,./:;=@\w~!'()*]/);
 
 export class HttpRouter {
   readonly #exact = new Map<string, HttpHandler>();
@@ -45,7 +48,7 @@ function cleanPath(path: string): string {
 }
 
 function redirect(exchange: HttpExchange, path: string): void {
-  const escaped = path.replace(/[^-$&+,./:;=@\w~]/gu, encodeURIComponent);
+  const escaped = escapePath(path);
   const location = exchange.query === "" ? escaped : `${escaped}?${exchange.query}`;
   const body =
     exchange.method === "GET" || exchange.method === "HEAD"
@@ -57,12 +60,10 @@ function redirect(exchange: HttpExchange, path: string): void {
 }
 
 function escapeHtml(text: string): string {
-  const named: Readonly<Record<string, string>> = {
-    "&": "&amp;",
-    "<": "&lt;",
-    ">": "&gt;",
-    '"': "&#34;",
-    "'": "&#39;",
-  };
-  return text.replace(/[&<>"']/g, (c) => named[c]!);
+  return text
+    .replaceAll("&", "&amp;")
+    .replaceAll("<", "&lt;")
+    .replaceAll(">", "&gt;")
+    .replaceAll('"', "&#34;")
+    .replaceAll("'", "&#39;");
 }

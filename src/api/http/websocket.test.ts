@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { cpuMs } from "../../../test/support/cpu-time.ts";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { utf8 } from "../../base/bytes.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -161,4 +162,13 @@ test("a client that does not close when all was sent loses its connection", asyn
 test("the quotes around a cookie are not part of the token (RFC 6265 section 4.1.1)", () => {
   for (const cookie of ["a=b; token=abc.7", 'token="abc.7"; a=b'])
     assert.equal(opened("13", new NodeClock(), cookie).exchange.header("authorization"), "Bearer abc.7");
+});
+
+test("the first cookie called token counts, among any number of others", () => {
+  const tokenOf = (cookie: string) => opened("13", new NodeClock(), cookie).exchange.header("authorization");
+  assert.equal(tokenOf("xtoken=a; b=token=c; token2=d; token =e"), undefined);
+  assert.equal(tokenOf("a;token=b=c ; token=d"), "Bearer b=c");
+  const startMs = cpuMs();
+  assert.equal(tokenOf(`${";".repeat(4_000_000)}token=a`), "Bearer a");
+  assert.ok(cpuMs() - startMs < 500, "lists for each cookie");
 });

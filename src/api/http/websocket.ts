@@ -77,10 +77,9 @@ function handshake(key: string, protocol: string): string {
 
 /** The token of a handshake as an Authorization header. */
 function authorizationOf(request: UpgradeRequest): string | undefined {
-  for (const cookie of (request.header("cookie") ?? "").split(";")) {
-    const [name, ...value] = cookie.trim().split("=");
-    if (name === "token") return `Bearer ${value.join("=").replace(/^"(.*)"$/, "$1")}`;
-  }
+  // Not by splitting: a megabyte of semicolons would take half a second.
+  const cookie = /(?:^|;)\s*token(?:=([^;]*)|\s*(?:;|$))/.exec(request.header("cookie") ?? "");
+  if (cookie !== null) return `Bearer ${(cookie[1] ?? "").trimEnd().replace(/^"(.*)"$/, "$1")}`;
   const protocol = request.header("sec-websocket-protocol");
   const token = protocol === undefined ? undefined : /Bearer,(.*)$/s.exec(protocol)?.[1];
   return token === undefined ? undefined : `Bearer ${token.trim()}`;

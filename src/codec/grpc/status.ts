@@ -1,31 +1,22 @@
 /** gRPC status on the wire: percent-encoding of grpc-message, and the codes that HTTP/2 errors and HTTP statuses stand for. */
-import { latin1, latin1Bytes, utf8, utf8Text } from "../../base/bytes.ts";
+import { latin1, utf8 } from "../../base/bytes.ts";
 import { goQuote } from "../../base/go-quote.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
+import { percentDecoded, percentEncoder } from "../../base/percent-encoding.ts";
 import { trimEnd } from "../../base/trim-end.ts";
 import { Http2ErrorCode } from "../http2/frame.ts";
 
 const PLAIN = /^[ -$&-~]*$/;
-const HEX = "0123456789ABCDEF";
+const percentEncoded = percentEncoder(PLAIN);
 
 /** UTF-8, with everything but printable ASCII and "%" itself percent-encoded. */
 export function encodeStatusMessage(message: string): string {
-  if (PLAIN.test(message)) return message;
-  let out = "";
-  for (const byte of utf8(message)) {
-    out +=
-      byte >= 0x20 && byte <= 0x7e && byte !== 0x25
-        ? String.fromCharCode(byte)
-        : `%${HEX[byte >>> 4]}${HEX[byte & 15]}`;
-  }
-  return out;
+  return PLAIN.test(message) ? message : percentEncoded(message);
 }
 
 /** Inverse of {@link encodeStatusMessage}; malformed escapes stay as they are. */
 export function decodeStatusMessage(value: string): string {
-  if (!value.includes("%")) return utf8Text(latin1Bytes(value));
-  const raw = value.replace(/%([0-9a-fA-F]{2})/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
-  return utf8Text(latin1Bytes(raw));
+  return percentDecoded(value);
 }
 
 /** A text as a header value carries it: UTF-8, one code unit per byte. */

@@ -52,7 +52,9 @@ async function promote(exchange: HttpExchange, { local, server, logger }: Member
   if (!isMethod(exchange, "POST")) return;
   const headers = clusterHeader(local);
   const text = exchange.path.slice(PROMOTE_PREFIX.length);
-  const id = /^[0-9]+$/.test(text) ? BigInt(text) : undefined;
+  // To read a million digits as a BigInt takes a third of a second.
+  const digits = /^0*([0-9]{1,20})$/.exec(text)?.[1];
+  const id = digits === undefined ? undefined : BigInt(digits);
   if (id === undefined || id >= 1n << 64n) {
     httpError(exchange, 404, `member ${text} not found in cluster`, headers);
     return;

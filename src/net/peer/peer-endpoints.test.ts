@@ -74,6 +74,7 @@ test("requests that carry raft are refused with etcd's status and words", async 
     ["GET", "/raft", PEER, "", 405, "Method Not Allowed\n"],
     ["GET", "/raft/snapshot", PEER, "", 405, "Method Not Allowed\n"],
     ["GET", "/members/promote/5", PEER, "", 405, "Method Not Allowed\n"],
+    ["POST", `/members/promote/${10n ** 20n}`, PEER, "", 404, `member ${10n ** 20n} not found in cluster\n`],
     ["POST", "/raft/stream/message/5", PEER, "", 405, "Method Not Allowed\n"],
     ["POST", "/raft", { ...PEER, "X-Etcd-Cluster-ID": "abd" }, raft, 412, "cluster ID mismatch\n"],
     ["POST", "/raft", {}, raft, 412, "incompatible version\n"],

@@ -3,7 +3,8 @@
  * The HTTP router sees only this.
  */
 import type { IncomingMessage } from "node:http";
-import { concatBytes, latin1Bytes, utf8Text } from "../../../base/bytes.ts";
+import { concatBytes } from "../../../base/bytes.ts";
+import { percentDecoded } from "../../../base/percent-encoding.ts";
 import type { Logger } from "../../../io/logger.ts";
 import type { Charge } from "../socket/charge.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
@@ -63,12 +64,7 @@ export function splitTarget(target: string): { readonly path: string; readonly q
   const local = target.startsWith("/") ? target : target.replace(/^[a-z][-+.a-z0-9]*:\/\/[^/?]*/i, "");
   const mark = local.indexOf("?");
   const path = mark < 0 ? local : local.slice(0, mark);
-  return { path: path.includes("%") ? decoded(path) : path, query: mark < 0 ? "" : local.slice(mark + 1) };
-}
-
-function decoded(path: string): string {
-  const bytes = path.replace(/%([0-9a-f]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
-  return utf8Text(latin1Bytes(bytes));
+  return { path: path.includes("%") ? percentDecoded(path) : path, query: mark < 0 ? "" : local.slice(mark + 1) };
 }
 
 export type HttpHandler = (exchange: HttpExchange) => void;
