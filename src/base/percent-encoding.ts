@@ -1,5 +1,6 @@
 /** `%NN` in paths and in gRPC's status messages. Strangers may send a megabyte of them: no string is made and no function called for each. */
 import { latin1, latin1Bytes, utf8, utf8Text } from "./bytes.ts";
+import { hexValue } from "./hex-value.ts";
 
 const PERCENT = 0x25;
 const HEX_DIGITS = "0123456789ABCDEF";
@@ -36,11 +37,4 @@ export function percentDecoded(value: string): string {
     if (byte >= 0) at += 2;
   }
   return utf8Text(bytes.subarray(0, end));
-}
-
-/** -1 for what is no hexadecimal digit. */
-function hexValue(code: number): number {
-  if (code >= 0x30 && code <= 0x39) return code - 0x30;
-  const letter = code | 0x20;
-  return letter >= 0x61 && letter <= 0x66 ? letter - 0x61 + 10 : -1;
 }

@@ -7,7 +7,9 @@
  *
  * Heads of 1xx are skipped. Without chunks the body has the length that the head says, or ends with the connection.
  */
+
 import { concatBytes, EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
+import { hexValue } from "../../base/hex-value.ts";
 
 const HEAD_BYTES_MAX = 65536;
 /** A size line or trailer beyond this is no honest one. */
@@ -175,7 +177,7 @@ function chunkSize(bytes: Uint8Array, at: number, end: number): number {
   let size = 0;
   let i = at;
   for (; i < end; i++) {
-    const digit = hexDigit(bytes[i]!);
+    const digit = hexValue(bytes[i]!);
     if (digit < 0) break;
     size = size * 16 + digit;
   }
@@ -183,10 +185,4 @@ function chunkSize(bytes: Uint8Array, at: number, end: number): number {
   const next = bytes[i]!;
   const endsWell = next === LF || next === CR || next === 0x3b || next === 0x20 || next === 0x09;
   return endsWell ? size : -1;
-}
-
-function hexDigit(byte: number): number {
-  if (byte >= 0x30 && byte <= 0x39) return byte - 0x30;
-  const letter = byte | 0x20;
-  return letter >= 0x61 && letter <= 0x66 ? letter - 0x57 : -1;
 }
