@@ -23,6 +23,7 @@ import type { Tracer } from "../net/tracing/tracer.ts";
 import { BackendOutOfSpaceError } from "../storage/bolt/errors.ts";
 import { MemberEffects } from "./apply/apply-effects.ts";
 import { ApplyLoop } from "./apply/apply-loop.ts";
+import { ClaimedEntries } from "./apply/claimed-entries.ts";
 import { connectMembers } from "./apply/membership-effects.ts";
 import { StoreEvents } from "./apply/store-events.ts";
 import type { BootstrappedRaft } from "./bootstrap/bootstrap.ts";
@@ -145,6 +146,12 @@ export class Member implements MemberHost {
       state: this.#state,
       applied: { index, term, confState: storage.initialState().confState },
       consistentIndex: database.consistent.index,
+      claimed: new ClaimedEntries({
+        databasePath: parts.dirs.db,
+        consistent: database.consistent,
+        clusterVersion: this.#state.cluster.version,
+        lastLogIndex: storage.lastIndex(),
+      }),
     });
     this.#snapshots = snapshots;
     this.#effects = effects;

@@ -106,6 +106,10 @@ export class MemberEffects implements ApplyEffects {
     raiseNoSpace(this.#member, then);
   }
 
+  failed(error: Error): void {
+    this.#member.fail(error);
+  }
+
   snapshotForced(): void {
     this.#snapshots.force();
   }

@@ -21,6 +21,7 @@ import { ConfChange } from "../../proto/generated/raft.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
 import type { MemberState } from "../member-state.ts";
 import type { PendingRequests, PendingSlot } from "../raft/pending-requests.ts";
+import type { ClaimedEntries } from "./claimed-entries.ts";
 import { type ConfChangeEffects, ConfChanges } from "./conf-changes.ts";
 import { loadConsistentIndex, saveConsistentIndex } from "./consistent-index.ts";
 
@@ -40,6 +41,8 @@ export interface ApplyEffects extends ConfChangeEffects {
   /** A write was beyond the quota: raises the alarm, then calls back. */
   raiseNoSpace(then: () => void): void;
   snapshotForced(): void;
+  /** Nothing more is applied. */
+  failed(error: Error): void;
   /** A slice ended; everything up to `index` is applied. */
   advanced(index: number): void;
   /** A request was applied, whoever proposed it; `payload` is the entry's. */
@@ -84,6 +87,8 @@ export class ApplyLoop {
   #appliedIndex: number;
   #appliedTerm: number;
   #consistentIndex: number;
+  /** Undefined for a database of the leader, which may hold what was proposed here. */
+  #claimed: ClaimedEntries | undefined;
   /** The log holds requests of etcd 2, at which etcd 3.7 panics: a snapshot is to pass them. */
   #sawV2: boolean;
   /** When the last request was done. */
@@ -103,6 +108,7 @@ export class ApplyLoop {
     state: MemberState;
     applied: AppliedPosition;
     consistentIndex: number;
+    claimed?: ClaimedEntries;
     /** See `MemberConfig`. */
     writeStepsMs: number;
   }) {
@@ -120,6 +126,7 @@ export class ApplyLoop {
     this.#appliedIndex = options.applied.index;
     this.#appliedTerm = options.applied.term;
     this.#consistentIndex = options.consistentIndex;
+    this.#claimed = options.claimed;
     this.#sawV2 = false;
     this.#appliedMs = 0;
     this.#begunMs = undefined;
@@ -153,6 +160,7 @@ export class ApplyLoop {
     this.#appliedIndex = index;
     this.#appliedTerm = term;
     this.#consistentIndex = Math.max(index, loadConsistentIndex(state.backend).index);
+    this.#claimed = undefined;
   }
 
   stop(): void {
@@ -213,6 +221,7 @@ export class ApplyLoop {
     if (index <= this.#appliedIndex) return true;
     assert(index === this.#appliedIndex + 1, "committed entries follow each other");
     const isNew = index > this.#consistentIndex;
+    if (!isNew && !this.#mayPassOver(entry)) return false;
     if (term !== this.#state.header.raftTerm) this.#state.header.raftTerm = term;
     if (entry.type === EntryType.EntryConfChange) {
       if (isNew) this.#applyConfChange(entry, job);
@@ -232,6 +241,21 @@ export class ApplyLoop {
     this.#appliedIndex = index;
     this.#appliedTerm = term;
     return true;
+  }
+
+  /** Otherwise the loop has stopped. */
+  #mayPassOver(entry: Entry): boolean {
+    const refusal = this.#claimed?.refusal(entry, () => this.#isAwaited(entry));
+    if (refusal === undefined) return true;
+    this.stop();
+    this.#effects.failed(new Error(refusal));
+    return false;
+  }
+
+  #isAwaited({ type, data }: Entry): boolean {
+    if (type !== EntryType.EntryNormal || data.length === 0) return false;
+    this.#reader.read(data);
+    return this.#reader.idPrefix === this.#requestPrefix && this.#pending.has(this.#reader.idSuffix);
   }
 
   /** The reader has read the entry. False: there is more to do for it. */
