@@ -1,4 +1,4 @@
-/** Cleaning up behind a temporary file that could not be finished. */
+/** Cleaning up behind temporary files that could not be finished. */
 import { type File, FileError, type FileSystem } from "./file-system.ts";
 
 /**
@@ -12,4 +12,16 @@ export async function discard(fileSystem: FileSystem, file: File, path: string):
 
 function passFileError(error: unknown): void {
   if (!(error instanceof FileError)) throw error;
+}
+
+/** Removes the files of a folder that have such a name. A folder among them is somebody else's, and stays. Rejects with FileError. */
+export async function removeFilesNamed(
+  fileSystem: FileSystem,
+  directory: string,
+  matches: (name: string) => boolean,
+): Promise<void> {
+  for (const name of (await fileSystem.list(directory)).filter(matches)) {
+    const path = `${directory}/${name}`;
+    if ((await fileSystem.stat(path))?.isDirectory !== true) await fileSystem.remove(path);
+  }
 }

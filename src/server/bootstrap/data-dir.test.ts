@@ -4,7 +4,8 @@ import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { SimulatedDisk } from "../../../test/sim/disk.ts";
 import { SeededRandom } from "../../../test/sim/random.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
-import { dataDir, prepareDataDir, RESTORE_MARK } from "./data-dir.ts";
+import { removeLeftovers } from "../../storage/bolt/database-path.ts";
+import { dataDir, prepareDataDir, RESTORE_MARK, removeUnfinished } from "./data-dir.ts";
 
 test("the folders of a new member outlast a power loss, those that --wal-dir is in too", async () => {
   const dirs = dataDir("/disks/one/etcd", "/disks/two/etcd/wal");
@@ -48,4 +49,15 @@ test("the mark of a restore refuses a start only where there is no log", async (
   await assert.rejects(prepare(), /a restore has failed here/);
   await create(`${dirs.wal}/0000000000000000-0000000000000000.wal`);
   assert.equal(await prepare(), true);
+});
+
+test("folders that an operator has named like temporary files stay, and are no reason not to start", async () => {
+  const dirs = dataDir("/etcd", "");
+  const clock = new SimulatedClock();
+  const disk = new SimulatedDisk({ clock, random: new SeededRandom(1) });
+  for (const name of ["db.tmp.old", "tmp"]) await clock.runUntil(disk.makeDirectory(`${dirs.snap}/${name}`));
+  for (const name of ["db.tmp.1", "tmp1"]) await clock.runUntil(disk.open(`${dirs.snap}/${name}`, "create"));
+  await clock.runUntil(removeLeftovers(disk, dirs.db));
+  await clock.runUntil(removeUnfinished(disk, dirs));
+  assert.deepEqual(await clock.runUntil(disk.list(dirs.snap)), ["db.tmp.old", "tmp"]);
 });

@@ -10,6 +10,7 @@
  */
 import { goQuote } from "../../base/go-quote.ts";
 import { parentOf } from "../../base/parent-path.ts";
+import { removeFilesNamed } from "../../io/discard.ts";
 import { FileError, type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import { walExists } from "../../storage/wal/wal-reader.ts";
@@ -71,8 +72,7 @@ export async function prepareDataDir(fileSystem: FileSystem, dirs: DataDir, logg
  * other one those files may still be in use.
  */
 export async function removeUnfinished(fileSystem: FileSystem, dirs: DataDir): Promise<void> {
-  for (const name of await fileSystem.list(dirs.snap))
-    if (name.startsWith("tmp") || name.endsWith(".snap.tmp")) await fileSystem.remove(`${dirs.snap}/${name}`);
+  await removeFilesNamed(fileSystem, dirs.snap, (name) => name.startsWith("tmp") || name.endsWith(".snap.tmp"));
 }
 
 /**

@@ -1,15 +1,14 @@
 /** The folder around a database file: leftovers of crashes in it. */
 import { parentOf } from "../../base/parent-path.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
+import { removeFilesNamed } from "../../io/discard.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { DEFAULT_PAGE_BYTES, emptyDatabase } from "./empty-database.ts";
 
 /** Removes the copy that a defragmentation left when a crash cut it short. Only for the process that has locked the database: else the defragmentation may still run. */
 export async function removeLeftovers(fileSystem: FileSystem, path: string): Promise<void> {
-  const directory = parentOf(path);
   const prefix = `${path.slice(path.lastIndexOf("/") + 1)}.tmp.`;
-  for (const name of await fileSystem.list(directory))
-    if (name.startsWith(prefix)) await fileSystem.remove(`${directory}/${name}`);
+  await removeFilesNamed(fileSystem, parentOf(path), (name) => name.startsWith(prefix));
 }
 
 /**
