@@ -128,6 +128,8 @@ export class SegmentPipeline {
     if (this.#count === 0 && this.outOfSpace) await fileSystem.remove(`${directory}/1.tmp`);
     // Not the name that was published last: its file may not be renamed yet.
     const path = `${directory}/${this.#count % 2}.tmp`;
+    // A process of another user has left it: somebody has started this member as root.
+    if (this.#failure?.code === "EACCES") await fileSystem.remove(path);
     // Emptied, because a crash may have left an old one with records in it.
     const file = await fileSystem.open(path, "truncate");
     try {

@@ -171,6 +171,17 @@ describe("Wal", () => {
     await wal.close();
   });
 
+  simulated("replaces a next segment that it may not open, as a killed process of root leaves it", async (s) => {
+    await s.disk.makeDirectory(DIRECTORY);
+    const left = await s.disk.open(`${DIRECTORY}/0.tmp`, "create");
+    s.disk.inject({ operations: ["open"], path: "/0.tmp", code: "EACCES" });
+    const wal = await Wal.create(optionsOf(s), METADATA);
+    await sleep(s.clock, 2000);
+    assert.equal(await left.isAtPath(), false);
+    assert.ok((await s.disk.list(DIRECTORY)).includes("0.tmp"));
+    await wal.close();
+  });
+
   simulated("says every minute that no next segment can be prepared, and goes on in the present one", async (s) => {
     const lines: string[] = [];
     const log = { ...SILENT_LOGGER, error: (message: string) => void lines.push(message) };
