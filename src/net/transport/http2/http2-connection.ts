@@ -35,6 +35,9 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   #isLaborious: boolean;
   /** Pieces that wait for their turn. Later bytes must not overtake them. */
   #unread: Fifo<Uint8Array> | undefined;
+  /** Both as of the last sweep. */
+  #sweptReceivedBytes: number;
+  #sweptSentBytes: number;
 
   constructor(options: Http2ConnectionOptions) {
     super(options);
@@ -44,6 +47,8 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     this.#reads = options.reads;
     this.#isLaborious = false;
     this.#unread = undefined;
+    this.#sweptReceivedBytes = 0;
+    this.#sweptSentBytes = 0;
   }
 
   /** The socket is closed; the streams have not been told yet. */
@@ -245,5 +250,20 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
         this.resetStream(stream, Http2ErrorCode.EnhanceYourCalm);
       }
     }
+    this.#showLife();
+  }
+
+  /**
+   * A peer that sends much over a slow way and hears nothing takes us for dead: its keepalive PING waits behind its own DATA. grpc-go's windows are small,
+   * so it answers with updates all the time. Ours are large, so one is sent for its own sake.
+   */
+  #showLife(): void {
+    const isOneWay = this.receivedBytes > this.#sweptReceivedBytes && this.output.sentBytes === this.#sweptSentBytes;
+    if (isOneWay && !this.ended) {
+      this.creditConnection();
+      this.flush();
+    }
+    this.#sweptReceivedBytes = this.receivedBytes;
+    this.#sweptSentBytes = this.output.sentBytes;
   }
 }

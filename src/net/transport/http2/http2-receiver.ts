@@ -161,11 +161,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     this.#receiveWindow -= frameBytes;
     if (this.#receiveWindow < 0) return this.connectionError(Http2ErrorCode.FlowControlError, "connection window");
     this.#uncreditedBytes += frameBytes;
-    if (this.#uncreditedBytes * 2 >= this.limits.connectionWindowBytes) {
-      this.#receiveWindow += this.#uncreditedBytes;
-      this.writeWindowUpdate(0, this.#uncreditedBytes);
-      this.#uncreditedBytes = 0;
-    }
+    if (this.#uncreditedBytes * 2 >= this.limits.connectionWindowBytes) this.creditConnection();
     const last = (flags & FrameFlag.EndStream) !== 0;
     const stream = this.streams.get(streamId);
     if (stream === undefined || stream.remoteEnded) return this.#onDataWithoutStream(stream, streamId, frameBytes);
@@ -183,6 +179,14 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     if (frameBytes > to - from) stream.credit(frameBytes - (to - from));
     if (last) this.endRemote(stream);
     return !this.ended;
+  }
+
+  /** Gives the DATA that has arrived, if any, back as window of the connection. */
+  protected creditConnection(): void {
+    if (this.#uncreditedBytes === 0) return;
+    this.#receiveWindow += this.#uncreditedBytes;
+    this.writeWindowUpdate(0, this.#uncreditedBytes);
+    this.#uncreditedBytes = 0;
   }
 
   #onDataWithoutStream(stream: Http2Stream | undefined, streamId: number, frameBytes: number): boolean {

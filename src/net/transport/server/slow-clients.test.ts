@@ -15,6 +15,7 @@ import {
 } from "../../../codec/http2/frame.ts";
 import { SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
+import { ServerConnection } from "./server-connection.ts";
 
 const { startOwn } = await abusedTransports();
 
@@ -51,6 +52,43 @@ test("a client that takes its replies slowly is not taken for a stalled one", as
   sweepLater();
   sweepLater();
   assert.equal(own.open.size, 0);
+  raw.destroy();
+});
+
+test("a client whose request arrives slowly hears from the server meanwhile: its ping waits behind the request", async (t) => {
+  const ownClock = new NodeClock();
+  const repeated = t.mock.method(ownClock, "setRepeating", () => ({ cancel: () => undefined })).mock;
+  const sweeps = t.mock.method(ServerConnection.prototype, "sweep").mock;
+  const own = await startOwn({ clock: ownClock });
+  const sweep = (): void => {
+    for (const call of repeated.calls) call.arguments[1]!();
+  };
+  const raw = await RawHttp2.connect(own.port);
+  raw.send(raw.callHeaders(1, "/test.Echo/Hang"), frame(FrameType.Data, 0, 1, Uint8Array.of(0, 0, 1, 0, 0)));
+  await raw.settle();
+  raw.frames.length = 0;
+  sweep();
+  const connection = sweeps.calls.at(-1)!.this as ServerConnection;
+  const arrive = async (bytes: number): Promise<void> => {
+    const before = connection.receivedBytes;
+    raw.send(frame(FrameType.Data, 0, 1, new Uint8Array(bytes)));
+    await until(() => connection.receivedBytes === before + FRAME_HEADER_BYTES + bytes);
+  };
+  for (const bytes of [1000, 2000]) {
+    await arrive(bytes);
+    sweep();
+  }
+  // Nothing for a client that has just heard something else, or that is silent itself.
+  await arrive(3000);
+  await raw.settle();
+  sweep();
+  sweep();
+  await raw.settle();
+  const updates = raw.frames.filter(({ type }) => type === FrameType.WindowUpdate);
+  assert.deepEqual(
+    updates.map(({ payload }) => payload.readUInt32BE()),
+    [1005, 2000],
+  );
   raw.destroy();
 });
 
