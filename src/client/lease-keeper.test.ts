@@ -266,6 +266,23 @@ test("a member that renews one lease after the other catches up after it stood s
   assert.ok(unanswered.length <= leases.length, `${unanswered.length} requests wait`);
 });
 
+test("renewals go on while their answers wait behind a long reply, and each answer counts from its own request", async () => {
+  const { grant, goTo, answer, unanswered } = playedMember();
+  const lease = await grant();
+  const askedAtSeconds: number[] = [];
+  for (let second = 2; second <= 140; second++) {
+    await goTo(1000 * second);
+    if (unanswered.length > askedAtSeconds.length) askedAtSeconds.push(second);
+  }
+  assert.deepEqual(askedAtSeconds, [10, 25, 40, 55, 70, 85, 100, 115]);
+  for (let i = 0; i < 7; i++) answer(30);
+  assert.equal(lease.isCertain, false);
+  answer(30);
+  assert.equal(lease.isCertain, true);
+  await goTo(145_000);
+  assert.equal(lease.isCertain, false);
+});
+
 test("a suspend of the machine counts against a lease, and a wall clock that is set back gives it no more time", async () => {
   const { clock, grant, goTo, answer, unanswered } = playedMember();
   let wallAheadMs = 1e12;

@@ -2,8 +2,9 @@
  * Keeps the leases of a client alive, all on one stream: each is renewed when a third of its time has passed (as clientv3). Only the server's word
  * ends a lease: after a restart of the server it has its full time again, whatever our clock says.
  *
- * A lease has one renewal under way on the stream; clientv3 asks again every half second. A stream loses nothing, and a follower of etcd makes a round trip to
- * its leader for each request in turn: copies would make the answers late, and late answers more copies.
+ * A renewal without an answer is repeated only after half of the lease's time; clientv3 asks again every half second. A stream loses nothing, and a follower of
+ * etcd makes a round trip to its leader for each request in turn: copies would make the answers late, and late answers more copies. But on a slow connection
+ * the answer may wait behind a long reply for longer than the lease lives.
  *
  * A member that is paused or switched off ends no stream, and a ping takes longer to find that out than many a lease lives. So an overdue renewal is also
  * asked of another endpoint, and the stream moves there if that one answers first.
@@ -26,6 +27,8 @@ import { isStaleToken } from "./token-keeper.ts";
 const TICK_MS = 500;
 /** A renewal is overdue after this share of its lease's time, which leaves half of it. */
 const OVERDUE_SHARE = 1 / 6;
+/** Renewals of one lease that may be under way: a member that is too slow for them gets no endless queue. */
+const ASKS_MAX = 8;
 /** For the answer of another endpoint; then the next one is asked. */
 const PROBE_TIMEOUT_MS = 2000;
 /** A member that has lost its leader would keep the renewals for as long as many a lease lives; with this it ends the stream. */
@@ -152,7 +155,13 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     if (lease.renewAtMs > now) return;
     if (this.#call === undefined) this.#open();
     else if (lease.askedAtMs === undefined) this.#renew(lease, now);
-    else if (now - lease.askedAtMs > lease.ttlSeconds * 1000 * OVERDUE_SHARE) this.#askElsewhere(lease);
+    else if (now - lease.askedAtMs > lease.ttlSeconds * 1000 * OVERDUE_SHARE) this.#onOverdue(lease, now);
+  }
+
+  #onOverdue(lease: Lease, now: number): void {
+    const { asksMs, ttlSeconds } = lease;
+    if (asksMs.length < ASKS_MAX && now - asksMs.at(-1)! >= (ttlSeconds * 1000) / 2) this.#renew(lease, now);
+    this.#askElsewhere(lease);
   }
 
   #askElsewhere(lease: Lease): void {
@@ -187,7 +196,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   #renew(lease: Lease, now: number): void {
     // It is due until an answer comes.
     lease.renewAtMs = now;
-    lease.askedAtMs = now;
+    lease.asksMs.push(now);
     this.#call?.send(LeaseKeepAliveRequest.encode({ id: lease.id }));
   }
 
@@ -218,7 +227,10 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#probed = channel;
     this.#call = channel.open(LeaseService.leaseKeepAlive.path, this, { metadata: METADATA });
     const now = this.nowMs();
-    for (const lease of this.#leases.values()) this.#renew(lease, now);
+    for (const lease of this.#leases.values()) {
+      lease.asksMs = [];
+      this.#renew(lease, now);
+    }
   }
 
   onMessage(message: Uint8Array): void {
@@ -229,9 +241,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     }
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
-    const { askedAtMs = this.nowMs() } = lease;
-    lease.askedAtMs = undefined;
-    lease.onRenewed(ttl, askedAtMs);
+    lease.onRenewed(ttl, lease.asksMs.shift() ?? this.nowMs());
   }
 
   #ended(id: bigint): void {

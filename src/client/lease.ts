@@ -46,8 +46,8 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   #toldUncertain: boolean;
   /** @internal When the next renewal is due, of the clock. */
   renewAtMs: number;
-  /** @internal When the renewal was asked for that has no answer yet, of the clock. */
-  askedAtMs: number | undefined;
+  /** @internal When the renewals were asked for that have no answer yet, of the clock; the oldest first. */
+  asksMs: number[];
   /** @internal Its places in queues, by their keys as the server knows them: a lease may be used in several namespaces. */
   readonly places: Map<string, Place>;
   /** @internal Places in queues on this lease that are being given up: who joins with it again would find such a place, and lose it. */
@@ -72,10 +72,15 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     this.#error = undefined;
     this.#toldUncertain = startMs === undefined;
     this.renewAtMs = startMs === undefined ? Number.NEGATIVE_INFINITY : startMs + (ttlSeconds * 1000) / 3;
-    this.askedAtMs = undefined;
+    this.asksMs = [];
     this.places = new Map();
     this.leaving = undefined;
     this.isReleased = false;
+  }
+
+  /** @internal Of the oldest renewal without an answer. */
+  get askedAtMs(): number | undefined {
+    return this.asksMs[0];
   }
 
   /** Aborts when the lease is gone: for whatever must not go on without it. */
