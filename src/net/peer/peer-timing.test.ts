@@ -5,7 +5,7 @@ import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { peerLink } from "../../../test/support/peer-link.ts";
 import { MessageStreamEncoder } from "../../codec/raft-stream/message-stream.ts";
 import { isLinkHeartbeat, LINK_HEARTBEAT } from "../../codec/raft-stream/peer-message.ts";
-import { Message, MessageType } from "../../core/raft/types.ts";
+import { Entry, Message, MessageType } from "../../core/raft/types.ts";
 import type { Timer } from "../../io/clock.ts";
 import { type LogFields, type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import type { HttpExchange } from "../transport/http/http-exchange.ts";
@@ -243,6 +243,18 @@ test("a request that fails late does not make a peer inactive whose streams work
   peer.stop();
   for (const feed of feeds) feed.cancel();
   await clock.run(6000);
+});
+
+test("a posted message has ten seconds, and a long one the time that a slow way takes for it too", async () => {
+  const clock = new SimulatedClock();
+  const lostAtSeconds: number[] = [];
+  const dialer = new ScriptedDialer(clock, () => undefined);
+  const onUnreachable = (): void => void lostAtSeconds.push(Math.round(clock.now() / 1000));
+  const pipeline = new Pipeline(peerLink(clock, { dialer, onUnreachable }));
+  pipeline.send(Message.create({ ...beat(1), entries: [Entry.create({ data: new Uint8Array(1_000_000) })] }));
+  pipeline.send(beat(2));
+  await clock.run(200_000);
+  assert.deepEqual(lostAtSeconds, [10, 135]);
 });
 
 test("probes measure the round trip, complain about clocks that differ and move on from a dead URL", async () => {

@@ -16,6 +16,11 @@ const CONNECTIONS_MAX = 4;
 const PIPELINE_QUEUE_MAX = 64;
 /** A request that takes longer has lost its connection: it must not hold one of the four for minutes. */
 const POST_TIMEOUT_MS = 10_000;
+/**
+ * Besides, its body may travel as slowly as this: a quarter of 256 kbit/s. A member that has yet to learn of its leader opens no streams to it, and gets its
+ * entries only this way, a megabyte at a time.
+ */
+const BYTES_PER_MS_MIN = 8;
 
 export interface PipelineLink extends PeerLink {
   /** Of the peer's streams; a member that is not known yet has none. */
@@ -77,7 +82,8 @@ export class Pipeline {
       body,
     });
     this.#posts.add(dialed);
-    const timer = clock.setTimer(POST_TIMEOUT_MS, () => dialed.abort("request timed out"));
+    const timeoutMs = POST_TIMEOUT_MS + Math.floor(body.length / BYTES_PER_MS_MIN);
+    const timer = clock.setTimer(timeoutMs, () => dialed.abort("request timed out"));
     try {
       const failure = await postFailure(await dialed.response, this.#link);
       if (failure !== undefined) throw failure;
