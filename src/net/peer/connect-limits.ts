@@ -7,12 +7,12 @@ const LOOKUP_TIMEOUT_MS = 10_000;
 /** As in Go: on a machine with too much to do a handshake takes seconds, and one that is given up was work for nothing on both sides. */
 const TLS_HANDSHAKE_TIMEOUT_MS = 10_000;
 
-/** Calls `onTimeout` with the reason when a step of a socket that has just begun to connect to `host` takes too long. */
+/** Calls `onTimeout` with the reason when a step of a socket that has just begun to connect to `host` takes too long, and `onStep` when one is done. */
 export function limitConnecting(
   socket: Socket,
   host: string,
   { clock, dialTimeoutMs }: { readonly clock: Clock; readonly dialTimeoutMs: number },
-  onTimeout: (reason: string) => void,
+  { onTimeout, onStep }: { readonly onTimeout: (reason: string) => void; readonly onStep: (() => void) | undefined },
 ): void {
   // A socket from the pool is connected.
   if (!socket.connecting) return;
@@ -31,4 +31,5 @@ export function limitConnecting(
   });
   socket.once("secureConnect", stop);
   socket.once("close", stop);
+  if (onStep !== undefined) for (const step of ["lookup", "connect", "secureConnect"]) socket.once(step, onStep);
 }

@@ -15,6 +15,11 @@ export interface DialRequest {
   readonly body: Uint8Array | AsyncIterable<Uint8Array> | undefined;
   /** The response goes on for as long as both sides live. Without a body only. */
   readonly isStream?: boolean;
+  /**
+   * Called when the name is found, the connection made, the TLS handshake done. A deadline that is meant for one round trip begins anew then: with TLS the
+   * answer comes after three.
+   */
+  readonly onStep?: () => void;
 }
 
 export interface Dialed {

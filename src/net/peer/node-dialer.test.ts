@@ -92,6 +92,25 @@ for (const isStream of [false, true])
     });
   });
 
+for (const isSecure of [false, true])
+  it(`a stream ${isSecure ? "with" : "without"} TLS tells of each step towards its connection`, async (t) => {
+    const server = isSecure ? createSecureServer({ cert: SERVER_CERTIFICATE, key: SERVER_KEY }) : createHttpServer();
+    server.on("request", (_, response) => response.end());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const clock = new HandClock();
+    const dialer = new NodeDialer({ clock, dialTimeoutMs: DIAL_TIMEOUT_MS, tls: () => ({ ca: CA_CERTIFICATE }) });
+    t.after(() => {
+      dialer.close();
+      server.close();
+    });
+    const url = `${isSecure ? "https" : "http"}://127.0.0.1:${(server.address() as AddressInfo).port}/raft`;
+    const onStep = t.mock.fn();
+    const dialed = dialer.dial({ method: "GET", url, headers: {}, body: undefined, isStream: true, onStep });
+    await dialed.response;
+    dialed.abort("done");
+    assert.equal(onStep.mock.callCount(), isSecure ? 2 : 1);
+  });
+
 for (const isStream of [false, true])
   it(`from a local address, ${isStream ? "a stream" : "a request"} goes to the peer's address of the same family`, async (t) => {
     const server = createHttpServer((_, response) => response.end());

@@ -84,7 +84,7 @@ export class NodeDialer implements PeerDialer {
   }
 
   /** Undefined for a URL that makes no sense: the usual way says why. */
-  #dialStream({ url, method, headers }: DialRequest): Dialed | undefined {
+  #dialStream({ url, method, headers, onStep }: DialRequest): Dialed | undefined {
     const parsed = parseGoUrl(url);
     if (!parsed.ok || Number(parsed.url.port) > 0xffff) return undefined;
     const { host, hostname, port, path } = parsed.url;
@@ -94,6 +94,7 @@ export class NodeDialer implements PeerDialer {
       port: port === "" ? 80 : Number(port),
       source: this.#source,
       head: `${method} ${path === "" ? "/" : path} HTTP/1.1\r\n${fields.join("")}\r\n`,
+      onStep,
     };
     return new StreamExchange(target, { ...this.#options, input: this.#input });
   }
@@ -179,10 +180,10 @@ class NodeExchange implements Dialed {
       opened.on("close", () => {
         if (!answered) fail(new DialError("the connection ended without a response"));
       });
+      const { body, onStep } = request;
       opened.on("socket", (socket: Socket) =>
-        limitConnecting(socket, opened.host, options, (reason) => this.abort(reason)),
+        limitConnecting(socket, opened.host, options, { onTimeout: (reason) => this.abort(reason), onStep }),
       );
-      const { body } = request;
       if (body === undefined) opened.end();
       else if (body instanceof Uint8Array) opened.end(body);
       else {

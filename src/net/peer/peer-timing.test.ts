@@ -3,6 +3,7 @@ import { PassThrough } from "node:stream";
 import { test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { peerLink } from "../../../test/support/peer-link.ts";
+import { settlement } from "../../base/settlement.ts";
 import { MessageStreamEncoder } from "../../codec/raft-stream/message-stream.ts";
 import { isLinkHeartbeat, LINK_HEARTBEAT } from "../../codec/raft-stream/peer-message.ts";
 import { Entry, Message, MessageType } from "../../core/raft/types.ts";
@@ -158,6 +159,36 @@ test("a dial without an answer, and a stream without a byte, end after five seco
   assert.ok(dialer.asked.length >= 3, "dialled again");
   reader.stop();
   await clock.run(200);
+});
+
+test("far away, each step towards a connection has the time anew: for a stream, a post and a probe", async () => {
+  const clock = new SimulatedClock();
+  const givenUpAfterMs = new Map<string, number>();
+  const dialer: PeerDialer = {
+    dial({ url, onStep }) {
+      const startMs = clock.now();
+      // The connection, then the TLS handshake.
+      for (const ms of [4000, 8000]) clock.setTimer(ms, () => onStep?.());
+      const { promise, reject } = settlement<DialResponse>();
+      const abort = (reason: string): void => {
+        if (!givenUpAfterMs.has(url)) givenUpAfterMs.set(url, clock.now() - startMs);
+        reject(new DialError(reason));
+      };
+      return { response: promise, abort };
+    },
+    close: () => undefined,
+  };
+  const link = peerLink(clock, { dialer });
+  const peer = new Peer(2n, ["https://far"], link.counters, { ...link, onMessage: () => undefined });
+  peer.queue(beat(1));
+  await clock.run(20_000);
+  peer.stop();
+  assert.deepEqual(
+    ["/stream/message/1", "/probing", ""].map((path) =>
+      Math.round(givenUpAfterMs.get(`https://far/raft${path}`)! / 1000),
+    ),
+    [13, 13, 18],
+  );
 });
 
 test("a stream that is none is given up and dialled again; one of an old version is not used", async () => {

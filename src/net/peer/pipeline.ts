@@ -11,6 +11,7 @@ import { requestHeaders } from "./peer-headers.ts";
 import type { PeerLink } from "./peer-link.ts";
 import type { PeerSearch } from "./peer-search.ts";
 import { postFailure } from "./post-response.ts";
+import { StallWatch } from "./stall-watch.ts";
 
 const CONNECTIONS_MAX = 4;
 const PIPELINE_QUEUE_MAX = 64;
@@ -80,10 +81,11 @@ export class Pipeline {
       url: `${base}/raft`,
       headers: { "Content-Type": "application/protobuf", ...requestHeaders(local) },
       body,
+      onStep: () => watch.touch(),
     });
     this.#posts.add(dialed);
     const timeoutMs = POST_TIMEOUT_MS + Math.floor(body.length / BYTES_PER_MS_MIN);
-    const timer = clock.setTimer(timeoutMs, () => dialed.abort("request timed out"));
+    const watch = new StallWatch(clock, timeoutMs, () => dialed.abort("request timed out"));
     try {
       const failure = await postFailure(await dialed.response, this.#link);
       if (failure !== undefined) throw failure;
@@ -97,7 +99,7 @@ export class Pipeline {
         this.#lost(reasonOf(error));
       }
     } finally {
-      timer.cancel();
+      watch.stop();
       this.#posts.delete(dialed);
     }
     this.#pump();

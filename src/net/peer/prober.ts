@@ -8,7 +8,7 @@ import type { Clock, Timer } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { type Dialed, IDLE_CONNECTION_MS, type PeerDialer } from "./dialer.ts";
 import type { PeerCounters } from "./peer-metrics.ts";
-import { CONNECTION_TIMEOUT_MS } from "./stall-watch.ts";
+import { CONNECTION_TIMEOUT_MS, StallWatch } from "./stall-watch.ts";
 
 /** The connection of the last probe is still there: with a handshake before it a probe takes two or three round trips. */
 const PROBE_INTERVAL_MS = IDLE_CONNECTION_MS - 500;
@@ -72,9 +72,10 @@ export class Prober {
       url: `${urls[this.#pinned]}/raft/probing`,
       headers: {},
       body: undefined,
+      onStep: () => watch.touch(),
     });
     this.#dialed = dialed;
-    const timer = clock.setTimer(CONNECTION_TIMEOUT_MS, () => dialed.abort("probe timed out"));
+    const watch = new StallWatch(clock, CONNECTION_TIMEOUT_MS, () => dialed.abort("probe timed out"));
     try {
       const response = await dialed.response;
       const body = await response.body(ANSWER_BYTES_MAX);
@@ -84,7 +85,7 @@ export class Prober {
     } catch (error) {
       this.#failed(reasonOf(error));
     } finally {
-      timer.cancel();
+      watch.stop();
       this.#dialed = undefined;
     }
   }

@@ -24,6 +24,8 @@ export interface StreamTarget {
   readonly source?: DialSource | undefined;
   /** The whole request. */
   readonly head: string;
+  /** As in a `DialRequest`. */
+  readonly onStep?: (() => void) | undefined;
 }
 
 export interface StreamExchangeParts {
@@ -66,10 +68,10 @@ export class StreamExchange implements Dialed, DialResponse {
         else this.#onChunk(bytes);
       },
     });
-    const { host, port, source, head } = target;
+    const { host, port, source, head, onStep } = target;
     const socket = withHostLookup((byName) => connect({ host, port, ...byName, noDelay: true, ...source }));
     this.#socket = socket;
-    limitConnecting(socket, host, { clock, dialTimeoutMs }, (reason) => this.abort(reason));
+    limitConnecting(socket, host, { clock, dialTimeoutMs }, { onTimeout: (reason) => this.abort(reason), onStep });
     socket.on("connect", () => {
       input.attach(socket, (chunk) => this.#receive(chunk));
       socket.write(head, "latin1");

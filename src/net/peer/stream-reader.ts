@@ -98,6 +98,7 @@ export class StreamReader {
       headers: { ...requestHeaders(local), "X-Raft-To": idHex(peerId) },
       body: undefined,
       isStream: true,
+      onStep: () => watch.touch(),
     });
     this.#dialed = dialed;
     const watch = new StallWatch(clock, timeouts.readMs, () => dialed.abort("read deadline exceeded"));
