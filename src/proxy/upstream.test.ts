@@ -4,6 +4,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { FakeCall, HandClock } from "../../test/support/fake-call.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
+import { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../net/transport/client/grpc-error.ts";
 import { KVService, Member } from "../proto/generated/rpc.ts";
 import { CallScope, ownScope } from "./call-scope.ts";
@@ -40,6 +41,13 @@ test("nothing is sent for a client that has gone", async (t) => {
   call.cancel();
   const asked = upstreamOf(t).unary(KVService.put.path, new Uint8Array(0), CallScope.of(call));
   await assert.rejects(asked, { code: GrpcCode.Canceled });
+});
+
+test("a member far away has twenty seconds for its connection, as grpc-go gives it", async (t) => {
+  const clock = new HandClock();
+  const dials = t.mock.method(GrpcChannel, "startDialling").mock;
+  await assert.rejects(upstreamOf(t, clock).unary(KVService.put.path, new Uint8Array(0), ownScope()));
+  assert.equal(dials.calls[0]!.arguments[0].dialTimeoutMs, 20_000);
 });
 
 test("a sync takes the voters that have started, and keeps its endpoints when there is none", async (t) => {

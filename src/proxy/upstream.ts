@@ -33,7 +33,8 @@ export interface UpstreamOptions {
   readonly onEndpoints?: (endpoints: readonly string[]) => void;
 }
 
-const DIAL_TIMEOUT_MS = 5000;
+/** As grpc-go's. No flag sets it, and a connection with TLS takes three round trips. */
+const DIAL_TIMEOUT_MS = 20_000;
 
 export class Upstream {
   readonly clock: Clock;
