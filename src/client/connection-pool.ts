@@ -90,6 +90,10 @@ export class ConnectionPool {
     return this.#connections.map(({ endpoint }) => endpoint);
   }
 
+  get dialTimeoutMs(): number {
+    return this.#options.dialTimeoutMs;
+  }
+
   /** Why an endpoint was not reached when it was last tried; undefined when all were. */
   get failure(): EtcdError | undefined {
     return this.#connections.find(({ failure }) => failure !== undefined)?.failure;

@@ -37,7 +37,7 @@ export interface EtcdClientOptions {
   /** As node:tls takes it: `ca`, `cert`, `key`, `servername`, `rejectUnauthorized`. Set: TLS for every endpoint but `http://`. */
   readonly tls?: ConnectionOptions | undefined;
   readonly auth?: Credentials | undefined;
-  /** For a connection to be made, in milliseconds; default 5000. */
+  /** For a connection to be made, in milliseconds; default 5000. A longer one also holds for a login. */
   readonly dialTimeoutMs?: number | undefined;
   /** For each call with its retries; default: none. */
   readonly timeoutMs?: number | undefined;

@@ -15,7 +15,7 @@ import { GrpcCode } from "../base/grpc-code.ts";
 import { setCallbacks } from "../base/set-callbacks.ts";
 import { settlement } from "../base/settlement.ts";
 import { NodeClock } from "../io/node/clock.ts";
-import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
+import { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../net/transport/client/grpc-error.ts";
 import type { GrpcMethod, ServerCall } from "../net/transport/grpc/server-call.ts";
 import {
@@ -194,6 +194,19 @@ async function played(t: TestContext, methods: Record<string, GrpcMethod>): Prom
   t.after(() => transport.close(0));
   return `127.0.0.1:${port}`;
 }
+
+test("a login has as long as a connection may take, and five seconds at least", async (t) => {
+  const endpoints = await played(t, {});
+  const { mock } = t.mock.method(GrpcChannel.prototype, "unary");
+  for (const dialTimeoutMs of [4000, 30_000]) {
+    await using client = new EtcdClient({ endpoints, auth, dialTimeoutMs });
+    await assert.rejects(client.get("a"), { code: GrpcCode.Unimplemented });
+  }
+  assert.deepEqual(
+    mock.calls.map((call) => call.arguments[2]?.timeoutMs),
+    [5000, 30_000],
+  );
+});
 
 test("a new token is first shown to the member that gave it, not always to the one that cannot know it", async (t) => {
   // It is cut off from the others, and hears of no login.

@@ -14,7 +14,8 @@ export interface Credentials {
   readonly password: string;
 }
 
-const TIMEOUT_MS = 5000;
+/** A login has as long as a connection may take, which is set to fit the way to the cluster, and at least this. */
+const TIMEOUT_MS_MIN = 5000;
 /** New tokens for one call. */
 export const RENEWALS_MAX = 2;
 
@@ -74,7 +75,8 @@ export class TokenKeeper {
     const { username, password } = this.#credentials;
     try {
       const request = AuthenticateRequest.encode({ name: username, password });
-      const reply = await channel.unary(AuthService.authenticate.path, request, { timeoutMs: TIMEOUT_MS });
+      const timeoutMs = Math.max(TIMEOUT_MS_MIN, this.#pool.dialTimeoutMs);
+      const reply = await channel.unary(AuthService.authenticate.path, request, { timeoutMs });
       const response = decodedReply(AuthenticateResponse, reply);
       if (response instanceof EtcdError) throw response;
       const { token } = response;
