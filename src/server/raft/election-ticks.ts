@@ -88,6 +88,6 @@ export function electionTicksOf(member: MemberHost, driver: RaftDriver): Electio
     memberCount: () => member.state.cluster.members().length || config.initialCluster.size,
     activePeers: () =>
       member.state.cluster.members().filter(({ id }) => member.peers.activeSinceMs(id) !== undefined).length,
-    tick: () => driver.tick(),
+    tick: () => driver.skipTick(),
   });
 }

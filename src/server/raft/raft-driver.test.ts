@@ -348,6 +348,19 @@ test("an acknowledgement that says nothing new leaves with the next tick", () =>
   assert.deepEqual(done, ["send 1", "send 1"]);
 });
 
+test("without a leader no tick counts while the log is written, but those that a starting member skips do", (t) => {
+  const tick = t.mock.fn();
+  const node = Object.assign(nodeWith([append({ entries: [ENTRY] })]).node, { leader: NONE, tick });
+  const log: RaftLogWriter = { append: () => settlement().promise, saveSnapshot: () => assert.fail("no snapshot") };
+  const { driver, turn } = driverOf(node, log, []);
+  driver.schedule();
+  turn();
+  driver.tick();
+  assert.equal(tick.mock.callCount(), 0);
+  driver.skipTick();
+  assert.equal(tick.mock.callCount(), 1);
+});
+
 test("raft hears of a member that its messages do not reach", (t) => {
   const reportUnreachable = t.mock.fn();
   const { driver } = driverOf(Object.assign(nodeWith([]).node, { reportUnreachable }), {} as RaftLogWriter, []);

@@ -188,6 +188,12 @@ export class RaftDriver {
     this.schedule();
   }
 
+  /** A tick for which no time has passed (`election-ticks.ts`). It counts also while the log is written, as it often is at a start. */
+  skipTick(): void {
+    this.#node.tick();
+    this.schedule();
+  }
+
   applyConfChange(change: ConfChange): ConfState {
     return this.#node.applyConfChange(change);
   }
