@@ -21,6 +21,7 @@ export const PLAIN_CONNECTION: Omit<ConnectionConfig, "endpoints"> = {
 
 export class PlayedConnection {
   readonly clock: HandClock = new HandClock();
+  config: Omit<ConnectionConfig, "endpoints"> = PLAIN_CONNECTION;
   /** Of the newest stream; `call.sent` has its requests. */
   call: FakeCall = new FakeCall();
   listener: CallListener | undefined;

@@ -88,3 +88,22 @@ test("a renewal is due after a third of the time, and is sent again with a new t
   await turn();
   assert.deepEqual(told, [30, "expired"]);
 });
+
+test("the first answer has five seconds, or one more than a longer --dial-timeout", async () => {
+  for (const [dialTimeoutMs, waitMs] of [
+    [2000, 5000],
+    [20_000, 21_000],
+  ] as const) {
+    const played = new PlayedConnection();
+    played.config = { ...PLAIN_CONNECTION, dialTimeoutMs };
+    let isOver = false;
+    void keepLease(played.connection, 1n, () => undefined).then(() => {
+      isOver = true;
+    });
+    for (const ms of [waitMs - 1, 1]) {
+      played.clock.advance(ms);
+      await turn();
+      assert.equal(isOver, ms === 1);
+    }
+  }
+});

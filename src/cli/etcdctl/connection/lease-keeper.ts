@@ -9,8 +9,8 @@ import { ClientError, clientError } from "./client-error.ts";
 import type { Connection } from "./connection.ts";
 
 const RETRY_MS = 500;
-/** Assumed until the server has said otherwise. */
-const FIRST_TTL_MS = 5000;
+/** Assumed until the server has said otherwise. As in Go's client, a long --dial-timeout makes it longer: the cluster is far away then. */
+const FIRST_TTL_MS_MIN = 5000;
 
 /** Resolves when the lease is gone. */
 export function keepLease(
@@ -44,7 +44,8 @@ class LeaseKeeper {
     this.#id = id;
     this.#onReply = onReply;
     this.#expire = resolve;
-    this.#expiry = connection.clock.setTimer(FIRST_TTL_MS, () => this.#end());
+    const firstTtlMs = Math.max(FIRST_TTL_MS_MIN, connection.config.dialTimeoutMs + 1000);
+    this.#expiry = connection.clock.setTimer(firstTtlMs, () => this.#end());
     this.#call = undefined;
     this.#timer = undefined;
     this.#isDue = true;
