@@ -2,6 +2,7 @@
  * One watch stream to each of two members, given the same requests. What comes is compared watch by watch, with the events of messages joined: how many
  * revisions share a message is a matter of timing.
  */
+import { setTimeout as pause } from "node:timers/promises";
 import { EventType } from "../../../src/proto/generated/kv.ts";
 import { WatchRequest, WatchResponse } from "../../../src/proto/generated/rpc.ts";
 import type { GrpcAnswer, GrpcStream, Headers } from "./grpc-wire.ts";
@@ -9,6 +10,7 @@ import type { Twin, Twins } from "./twins.ts";
 import { unequalParts } from "./unequal-parts.ts";
 
 const PATIENCE_MS = 3000;
+const PAUSE_MS = 5;
 
 /** Watch ID -> what was told, in order. */
 function told(messages: readonly Uint8Array[]): Record<string, string[]> {
@@ -63,11 +65,18 @@ export class WatchPair {
 
   /** Waits until both have told the same; the differences when they do not come to that. */
   async differences(): Promise<readonly string[]> {
-    for (const deadline = Date.now() + PATIENCE_MS; ; ) {
+    for (;;) {
       const parts = unequalParts(told(this.#real.messages), told(this.#ours.messages));
-      if (parts.length === 0 || Date.now() > deadline) return parts;
-      await new Promise((resolve) => setTimeout(resolve, 5));
+      if (parts.length === 0 || !(await this.#hearsMore())) return parts;
     }
+  }
+
+  /** Only waiting uses up the patience: to compare megabytes may take longer than all of it. */
+  async #hearsMore(): Promise<boolean> {
+    const heard = (): number => this.#real.messages.length + this.#ours.messages.length;
+    const before = heard();
+    for (let waitedMs = 0; waitedMs < PATIENCE_MS && heard() === before; waitedMs += PAUSE_MS) await pause(PAUSE_MS);
+    return heard() > before;
   }
 
   /** Ends the client's side and compares how the calls end. */
