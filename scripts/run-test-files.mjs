@@ -22,17 +22,28 @@ export function testFiles(root, folder, parts, except) {
 
 /**
  * Prints what failed and what was skipped, then "N passed, N failed" on a line of its own, and sets the exit code.
- * `files` are paths relative to `root`.
+ * `files` are paths relative to `root`. They run two at a time, and then one by one those whose path contains a part in `alone`.
  */
-export async function runTestFiles(root, files, concurrency) {
-  const { code, tap } = await run(root, files, concurrency);
-  const count = (name) => Number([...tap.matchAll(new RegExp(`^# ${name} (\\d+)$`, "gm"))].at(-1)?.[1] ?? 0);
+export async function runTestFiles(root, files, alone = []) {
+  const runsAlone = (file) => alone.some((part) => file.includes(part));
+  const [single, paired] = [files.filter(runsAlone), files.filter((file) => !runsAlone(file))];
+  const runs = [];
+  if (paired.length > 0) runs.push(await run(root, paired, 2));
+  if (single.length > 0) runs.push(await run(root, single, 1));
+  const tap = runs.map((each) => each.tap).join("");
+  const count = (name) => runs.reduce((sum, each) => sum + countOf(each.tap, name), 0);
   const [passed, failed, skipped] = [count("pass"), count("fail") + count("cancelled"), count("skipped")];
-  if (code !== 0 || failed > 0) process.stdout.write(failures(tap) || tap);
+  const hasFailed = failed > 0 || runs.some(({ code }) => code !== 0);
+  if (hasFailed) process.stdout.write(failures(tap) || tap);
   for (const [, name, why] of tap.matchAll(/^\s*ok \d+ - (.*) # SKIP(.*)$/gm)) console.log(`skipped: ${name}:${why}`);
   for (const [, name] of tap.matchAll(/^\s*not ok \d+ - (.*)$/gm)) console.log(`failed: ${name}`);
   console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`);
-  process.exitCode = code === 0 && failed === 0 && passed > 0 ? 0 : 1;
+  process.exitCode = hasFailed || passed === 0 ? 1 : 0;
+}
+
+/** A number of the summary at the end of a run. */
+function countOf(tap, name) {
+  return Number([...tap.matchAll(new RegExp(`^# ${name} (\\d+)$`, "gm"))].at(-1)?.[1] ?? 0);
 }
 
 function run(root, files, concurrency) {

@@ -20,4 +20,4 @@ for (const folder of ["src", "test"]) {
 
 const files = testFiles(root, "build", parts, join("test", "real"));
 console.log(`${files.length} test files under ${relative(process.cwd(), join(root, "build")) || "build"}`);
-await runTestFiles(root, files, 2);
+await runTestFiles(root, files);

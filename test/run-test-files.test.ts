@@ -15,20 +15,20 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-/** Runs test files with these bodies; gives the last line and the exit code. */
+/** Runs test files with these bodies, those that say "alone" by themselves; gives the last line and the exit code. */
 function run(...bodies: readonly string[]): {
   readonly last: string;
   readonly out: string;
   readonly code: number | null;
 } {
   const files = bodies.map((body, i) => {
-    const file = `build/${i}.test.mjs`;
+    const file = `build/${i}${body.includes("alone") ? "-alone" : ""}.test.mjs`;
     const head = 'import { describe, it, test } from "node:test";\n';
     writeFileSync(join(root, file), head + body);
     return file;
   });
   const script = `import { runTestFiles } from ${JSON.stringify(runner)};
-await runTestFiles(${JSON.stringify(root)}, ${JSON.stringify(files)}, 2);`;
+await runTestFiles(${JSON.stringify(root)}, ${JSON.stringify(files)}, ["alone"]);`;
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   const ran = spawnSync(process.execPath, ["--input-type=module", "--eval", script], { encoding: "utf8", env });
   return { last: ran.stdout.trimEnd().split("\n").at(-1)!, out: ran.stdout, code: ran.status };
@@ -64,6 +64,15 @@ test("what a failed test said of itself, such as its seed, is printed with it", 
 test("the names of what failed stand right above the closing line, where the end of a log still has them", () => {
   const { out } = run('test("bad", () => { throw new Error("not today"); });', 'test("worse", () => { throw 1; });');
   assert.deepEqual(out.trimEnd().split("\n").slice(-3), ["failed: bad", "failed: worse", "0 passed, 2 failed"]);
+});
+
+test("a file that runs alone comes after the others, and the results of all count", () => {
+  const files = 'import { accessSync, writeFileSync } from "node:fs";\n';
+  const { last, code } = run(
+    `${files}test("alone", () => accessSync("done"));`,
+    `${files}test("a", () => {});\ntest("bad", () => { throw 1; });\nsetTimeout(() => writeFileSync("done", ""), 200);`,
+  );
+  assert.deepEqual([last, code], ["2 passed, 1 failed", 1]);
 });
 
 test("a file that ends its process has failed", () => {
