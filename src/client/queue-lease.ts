@@ -91,8 +91,21 @@ export class QueueLease {
     this.#isRevoking = this.#isOwn;
     // Revoking the lease deletes the key.
     if (this.#isOwn) await this.lease.revoke();
-    else if (last !== undefined) await this.#announced(this.#queue.leave(last));
+    else if (last !== undefined) await this.#leaveOrGoOn(last);
     this.#hasLeft = true;
+  }
+
+  /**
+   * The caller hears of a failure, but the place goes all the same. The request that failed may yet arrive: a call that joined with the lease
+   * meanwhile would hold the lock by the very key that it deletes.
+   */
+  #leaveOrGoOn(key: LeftKey): Promise<void> {
+    const leaving = this.#queue.leave(key);
+    const goOn = async (error: unknown): Promise<void> => {
+      if (isAway(error) || isBusy(error)) await this.#orRelease(this.#leaveAtLast(key));
+    };
+    void this.#announced(leaving.catch(goOn));
+    return leaving;
   }
 
   /**

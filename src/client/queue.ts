@@ -140,10 +140,13 @@ export class Queue {
   /** Gives the place up. Whoever comes next moves up. */
   async leave(key: LeftKey, signal?: AbortSignal): Promise<void> {
     const { space } = this;
-    const { keyBytes, revision } = key;
+    const { keyBytes } = key;
+    // Never a deletion of whatever is there: it may arrive late, and find the key of a later holder.
+    const revision = key.revision ?? (await space.get(keyBytes, { signal }))?.createRevision;
+    if (revision === undefined) return;
     const transaction = space
       .txn()
-      .if(revision === undefined ? compare.exists(keyBytes) : compare.createRevision(keyBytes, "=", revision))
+      .if(compare.createRevision(keyBytes, "=", revision))
       .then(op.delete(keyBytes));
     await repeated(space, () => transaction.commit({ signal }), signal);
   }

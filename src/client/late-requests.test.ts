@@ -1,0 +1,60 @@
+/** Requests of locks and elections that got no answer, and take effect long after their caller has gone on. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { servedClient } from "../../test/support/served-client.ts";
+import { until } from "../../test/support/until.ts";
+import { GrpcCode } from "../base/grpc-code.ts";
+import { EtcdError, timeoutError } from "./errors.ts";
+import { Transaction } from "./transaction.ts";
+
+const { commit } = Transaction.prototype;
+const LOST = new EtcdError("ConnectionLost", GrpcCode.Unavailable, "cut");
+
+const { client } = await servedClient();
+
+/** The next transaction fails without having arrived. It arrives when the result is called. */
+function heldBack(t: TestContext, error: EtcdError): () => Promise<unknown> {
+  let arrive: (() => Promise<unknown>) | undefined;
+  const { mock } = t.mock.method(Transaction.prototype, "commit");
+  mock.mockImplementationOnce(function (this: Transaction) {
+    arrive = () => commit.call(this);
+    mock.restore();
+    return Promise.reject(error);
+  });
+  return () => arrive!();
+}
+
+test("a late request to take back a place that was in doubt leaves a later holder its lock", async (t) => {
+  await using lease = await client.lease(60);
+  const { mock } = t.mock.method(Transaction.prototype, "commit");
+  let arrive: (() => Promise<unknown>) | undefined;
+  mock.mockImplementationOnce(async function (this: Transaction) {
+    await commit.call(this);
+    mock.restore();
+    arrive = heldBack(t, LOST);
+    throw timeoutError();
+  });
+  await assert.rejects(client.lock("door", { lease }), { kind: "CallTimeout" });
+  await client.lock("door", { lease });
+  await arrive!();
+  await assert.rejects(client.lock("door", { wait: false }), { kind: "Locked" });
+});
+
+test("a release that has failed and arrives late leaves a later holder its lock", async (t) => {
+  await using lease = await client.lease(60);
+  const first = await client.lock("gate", { lease });
+  const arrive = heldBack(t, timeoutError());
+  const releasing = assert.rejects(first.release(), { kind: "CallTimeout" });
+  await Promise.all([releasing, client.lock("gate", { lease })]);
+  await arrive();
+  await assert.rejects(client.lock("gate", { wait: false }), { kind: "Locked" });
+});
+
+test("a release that has failed goes on by itself: the caller's lease would keep the lock for ever", async (t) => {
+  await using lease = await client.lease(60);
+  const lock = await client.lock("hatch", { lease });
+  heldBack(t, timeoutError());
+  await assert.rejects(lock.release(), { kind: "CallTimeout" });
+  await until(async () => (await client.count({ prefix: "hatch/" })) === 0);
+  assert.equal(lease.isEnded, false);
+});
