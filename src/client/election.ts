@@ -7,7 +7,7 @@ import type { KeyAccess } from "./key-access.ts";
 import { type Bytes, type KeyValue, kept, toBytes } from "./key-value.ts";
 import type { Lease } from "./lease.ts";
 import { op } from "./operation.ts";
-import { repeated, withTimeout } from "./patience.ts";
+import { repeated, settledOrAborted, withTimeout } from "./patience.ts";
 import { Queue, type QueueKey } from "./queue.ts";
 import { QueueLease } from "./queue-lease.ts";
 import { compare } from "./transaction.ts";
@@ -95,6 +95,10 @@ export class Leadership {
   readonly #space: KeyAccess;
   readonly #key: QueueKey;
   readonly #queueLease: QueueLease;
+  /** Of its key, as far as is known here. */
+  #modRevision: number;
+  /** Resolves when the proclamations that were asked for have ended. */
+  #proclaimed: Promise<void>;
 
   /** @internal */
   constructor(space: KeyAccess, key: QueueKey, queueLease: QueueLease) {
@@ -104,6 +108,8 @@ export class Leadership {
     this.#space = space;
     this.#key = key;
     this.#queueLease = queueLease;
+    this.#modRevision = key.revision;
+    this.#proclaimed = Promise.resolve();
   }
 
   /** Aborts when the leadership is lost because its lease ended. */
@@ -111,16 +117,37 @@ export class Leadership {
     return this.lease.signal;
   }
 
-  /** Says something else without another election. Rejects with LeaseLost when this one does not lead any more. */
+  /** Says something else without another election, in the order of the calls. Rejects with LeaseLost when this one does not lead any more. */
   async proclaim(value: Bytes, options: CallOptions = {}): Promise<void> {
+    const said = kept(value);
+    const earlier = this.#proclaimed;
+    const writing = withTimeout(options, async (signal) => {
+      await settledOrAborted(earlier, signal);
+      await this.#write(said, { ...options, signal });
+    });
+    this.#proclaimed = Promise.allSettled([writing]).then(() => earlier);
+    await writing;
+  }
+
+  /** Each request holds for one state of the key: one that got no answer may arrive after the next proclamation. */
+  async #write(value: Bytes, options: CallOptions): Promise<void> {
     const { keyBytes, lease, revision } = this;
-    const transaction = this.#space
-      .txn()
-      .if(compare.createRevision(keyBytes, "=", revision))
-      .then(op.put(keyBytes, value, { lease }));
-    const result = await repeated(this.#space, () => transaction.commit(options), options.signal);
-    if (!result.succeeded)
-      throw new EtcdError("LeaseLost", GrpcCode.FailedPrecondition, "this candidate does not lead any more");
+    for (;;) {
+      const transaction = this.#space
+        .txn()
+        .if(compare.createRevision(keyBytes, "=", revision), compare.modRevision(keyBytes, "=", this.#modRevision))
+        .then(op.put(keyBytes, value, { lease }))
+        .else(op.get(keyBytes));
+      const result = await repeated(this.#space, () => transaction.commit(options), options.signal);
+      if (result.succeeded) {
+        this.#modRevision = result.header.revision;
+        return;
+      }
+      const [own] = result.results;
+      if (own?.createRevision !== revision)
+        throw new EtcdError("LeaseLost", GrpcCode.FailedPrecondition, "this candidate does not lead any more");
+      this.#modRevision = own.modRevision;
+    }
   }
 
   /** Lets the next candidate lead. May be called more than once, also after a call that was rejected. */

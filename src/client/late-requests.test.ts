@@ -58,3 +58,20 @@ test("a release that has failed goes on by itself: the caller's lease would keep
   await until(async () => (await client.count({ prefix: "hatch/" })) === 0);
   assert.equal(lease.isEnded, false);
 });
+
+test("a proclamation that arrives late does not replace a later one, and those of one leader keep their order", async (t) => {
+  const election = client.election("chair");
+  await using leadership = await election.campaign("one");
+  const arrive = heldBack(t, LOST);
+  await Promise.all([leadership.proclaim("two"), leadership.proclaim("three")]);
+  await arrive();
+  assert.equal((await election.leader())?.value, "three");
+});
+
+test("a leader proclaims also after somebody else has written to its key", async () => {
+  const election = client.election("throne");
+  await using leadership = await election.campaign("one");
+  await client.put(leadership.keyBytes, "other", { ignoreLease: true });
+  await leadership.proclaim("two");
+  assert.equal((await election.leader())?.value, "two");
+});
