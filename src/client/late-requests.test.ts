@@ -4,13 +4,16 @@ import { type TestContext, test } from "node:test";
 import { servedClient } from "../../test/support/served-client.ts";
 import { until } from "../../test/support/until.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
+import { NodeClock } from "../io/node/clock.ts";
 import { EtcdError, timeoutError } from "./errors.ts";
+import { EtcdClient } from "./etcd-client.ts";
+import { Queue } from "./queue.ts";
 import { Transaction } from "./transaction.ts";
 
 const { commit } = Transaction.prototype;
 const LOST = new EtcdError("ConnectionLost", GrpcCode.Unavailable, "cut");
 
-const { client } = await servedClient();
+const { etcd, client } = await servedClient();
 
 /** The next transaction fails without having arrived. It arrives when the result is called. */
 function heldBack(t: TestContext, error: EtcdError): () => Promise<unknown> {
@@ -74,4 +77,34 @@ test("a leader proclaims also after somebody else has written to its key", async
   await client.put(leadership.keyBytes, "other", { ignoreLease: true });
   await leadership.proclaim("two");
   assert.equal((await election.leader())?.value, "two");
+});
+
+test("a place that a late request makes after the release goes at the next renewal, and that of a holder stays", async (t) => {
+  await using lease = await client.lease(60);
+  const arrive = heldBack(t, LOST);
+  const lock = await client.lock("lid", { lease });
+  await lease.keepAliveOnce();
+  await lease.leaving;
+  assert.equal(await client.count({ prefix: "lid/" }), 1);
+  await lock.release();
+  await arrive();
+  await lease.keepAliveOnce();
+  await lease.leaving;
+  assert.equal(await client.count({ prefix: "lid/" }), 0);
+});
+
+test("a late place is looked for only after a request without an answer, and not for ever", async (t) => {
+  const clock = new NodeClock();
+  const now = t.mock.method(clock, "now", () => 0);
+  await using own = new EtcdClient({ endpoints: etcd.clientUrl, clock });
+  await using lease = await own.lease(600);
+  await (await own.lock("flap", { lease })).release();
+  heldBack(t, LOST);
+  await (await own.lock("shutter", { lease })).release();
+  const { mock } = t.mock.method(Queue.prototype, "leave");
+  for (const ms of [0, 70_000, 80_000]) {
+    now.mock.mockImplementation(() => ms);
+    await lease.keepAliveOnce();
+  }
+  assert.equal(mock.callCount(), 2);
 });

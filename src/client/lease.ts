@@ -52,6 +52,8 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   readonly places: Map<string, Place>;
   /** @internal Places in queues on this lease that are being given up: who joins with it again would find such a place, and lose it. */
   leaving: Promise<void> | undefined;
+  /** What is done after each renewal, by the name of a place, and until when on the clock. */
+  readonly #lookouts: Map<string, { readonly look: () => void; readonly untilMs: number }>;
   /** @internal It has ended here only: the cluster has it, and its keys, until its time has passed. */
   isReleased: boolean;
 
@@ -75,6 +77,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     this.asksMs = [];
     this.places = new Map();
     this.leaving = undefined;
+    this.#lookouts = new Map();
     this.isReleased = false;
   }
 
@@ -125,11 +128,20 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     if (!this.isEnded) await this.revoke();
   }
 
+  /** @internal Calls back after each renewal, up to the first one that is asked for when so much time has passed. */
+  lookOut(placeName: string, durationMs: number, look: () => void): void {
+    this.#lookouts.set(placeName, { look, untilMs: this.#keeper.nowMs() + durationMs });
+  }
+
   /** @internal Its time counts from when the renewal was asked for: the answer may have been under way for long. */
   onRenewed(ttlSeconds: number, askedAtMs: number): void {
     this.#certainUntilMs = askedAtMs + ttlSeconds * 1000;
     this.#toldUncertain = false;
     this.renewAtMs = askedAtMs + (ttlSeconds * 1000) / 3;
+    for (const [placeName, { look, untilMs }] of this.#lookouts) {
+      if (askedAtMs >= untilMs) this.#lookouts.delete(placeName);
+      look();
+    }
     tell(this, "renewed", ttlSeconds);
   }
 

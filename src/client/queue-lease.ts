@@ -12,6 +12,8 @@ import type { LeftKey, Queue, QueueKey } from "./queue.ts";
 
 const TTL_SECONDS = 60;
 const ABANDON_TIMEOUT_MS = 2000;
+/** How late a request without an answer is expected to take effect. */
+const LATE_MS_MAX = 60_000;
 
 export class QueueLease {
   readonly lease: Lease;
@@ -66,7 +68,7 @@ export class QueueLease {
     let mayHaveJoined = false;
     try {
       key = await this.#queue.join(lease, value, signal, (error) => {
-        mayHaveJoined ||= isAway(error) && !error.unprocessed;
+        mayHaveJoined ||= isUnanswered(error);
       });
       if (isGivenUp()) throw abortedError(signal!);
       this.#stand(place, key);
@@ -75,7 +77,18 @@ export class QueueLease {
       const isInDoubt = mayHaveJoined || isAway(error) || isGivenUp();
       if (isInDoubt && key?.isShared !== true) place.key = {};
       throw error;
+    } finally {
+      if (mayHaveJoined && !this.#isOwn) lease.lookOut(this.#placeName, LATE_MS_MAX, () => this.#removeStray());
     }
+  }
+
+  /**
+   * A request to join may arrive when the place has been given up, and make it again. No condition prevents that: a key that was deleted looks like one
+   * that never was.
+   */
+  #removeStray(): void {
+    if (this.lease.places.has(this.#placeName)) return;
+    void this.#announced(this.#leaveAtLast({ keyBytes: this.#queue.keyOf(this.lease) }));
   }
 
   /**
@@ -186,6 +199,11 @@ function isAway(error: unknown): error is EtcdError {
   return (
     error instanceof EtcdError && (error.code === GrpcCode.Unavailable || error.code === GrpcCode.DeadlineExceeded)
   );
+}
+
+/** It may take effect yet. */
+function isUnanswered(error: unknown): boolean {
+  return error instanceof EtcdError && (error.kind === "Aborted" || isAway(error)) && !error.unprocessed;
 }
 
 /** It was not done, but may be in a moment. */

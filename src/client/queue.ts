@@ -2,7 +2,8 @@
  * The queue behind locks and elections, with the keys of clientv3's concurrency package, so that all clients of etcd stand in one line: each
  * waits with a key `<name>/<lease in hex>` on its lease; the oldest key is at the head.
  *
- * Every step may be repeated: the key is made only if it is not there, so an answer that was lost does no harm.
+ * Every step may be repeated: the key is made only if it is not there, so an answer that was lost does no harm. For a request that arrives
+ * late, see queue-lease.ts.
  */
 
 import { concatBytes, utf8 } from "../base/bytes.ts";
