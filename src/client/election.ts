@@ -43,7 +43,7 @@ export class Election {
       const leadership = new Leadership(this.#queue.space, key, queueLease);
       // The lease was a candidate before, with another value.
       if (!equalBytes(key.valueBytes, toBytes(value))) await leadership.proclaim(value, { signal });
-      await this.#queue.waitForHead(key, queueLease.lease, signal);
+      await queueLease.hold(key, false, signal);
       return leadership;
     } catch (error) {
       await queueLease.abandon();
@@ -112,9 +112,9 @@ export class Leadership {
     this.#proclaimed = Promise.resolve();
   }
 
-  /** Aborts when the leadership is lost because its lease ended. */
+  /** Aborts when the leader resigns, when its lease ends, and when the time of that passes without a renewal: then the leadership is given up. */
   get signal(): AbortSignal {
-    return this.lease.signal;
+    return this.#queueLease.signal;
   }
 
   /** Says something else without another election, in the order of the calls. Rejects with LeaseLost when this one does not lead any more. */

@@ -34,8 +34,10 @@ after(async () => {
   await etcd.close();
 });
 
-test("a renewal whose answer comes after the time of the lease leaves it uncertain", async () => {
+test("a renewal whose answer comes after the time of the lease leaves it uncertain", async (t) => {
   const clock = new JumpingClock();
+  // A look at the lease between the two renewals would end the lock.
+  t.mock.method(clock, "setRepeating", () => ({ cancel: () => undefined }));
   await using client = new EtcdClient({ endpoints: etcd.clientUrl, clock });
   const lock = await client.lock("door", { ttlSeconds: 4 });
   const renewing = lock.lease.keepAliveOnce();
@@ -204,7 +206,8 @@ function playedMember() {
     clock.advance(1000);
     return { id: 1n, ttl: 30, error: "" };
   };
-  const keeper = new LeaseKeeper({ clock, pool, unary, register: () => undefined } as unknown as Caller);
+  const setPause = clock.setTimer.bind(clock);
+  const keeper = new LeaseKeeper({ clock, pool, unary, setPause, register: () => undefined } as unknown as Caller);
   return {
     clock,
     keeper,
@@ -305,4 +308,24 @@ test("a suspend of the machine counts against a lease, and a wall clock that is 
   assert.equal(lease.isCertain, true);
   wallAheadMs += 30_000;
   assert.equal(lease.isCertain, false);
+});
+
+test("a lease is told to be uncertain when its time has passed, not at the next look: by then another may hold its lock", async () => {
+  const { keeper, goTo } = playedMember();
+  const lease = keeper.keep(1n, 30, 100);
+  let warnings = 0;
+  lease.on("uncertain", () => warnings++);
+  for (let ms = 500; ms <= 30_000; ms += 500) await goTo(ms);
+  assert.equal(warnings, 0);
+  await goTo(30_101);
+  assert.equal(warnings, 1);
+});
+
+test("the late answer to an earlier renewal takes no time away from a lease", async () => {
+  const { grant, goTo } = playedMember();
+  const lease = await grant();
+  lease.onRenewed(30, 20_000);
+  lease.onRenewed(30, 10_000);
+  await goTo(49_999);
+  assert.equal(lease.isCertain, true);
 });

@@ -152,7 +152,10 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
 
   #look(lease: Lease, now: number): void {
     lease.checkTime(now);
-    if (lease.renewAtMs > now) return;
+    if (lease.isEnded || lease.renewAtMs > now) return;
+    const leftMs = lease.certainUntilMs - now;
+    // By the next tick another may hold its locks. A millisecond more, since timers may be that early.
+    if (leftMs > 0 && leftMs < TICK_MS) this.#caller.setPause(leftMs + 1, () => lease.checkTime(this.nowMs()));
     if (this.#call === undefined) this.#open();
     else if (lease.askedAtMs === undefined) this.#renew(lease, now);
     else if (now - lease.askedAtMs > lease.ttlSeconds * 1000 * OVERDUE_SHARE) this.#onOverdue(lease, now);

@@ -52,6 +52,8 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   readonly places: Map<string, Place>;
   /** @internal Places in queues on this lease that are being given up: who joins with it again would find such a place, and lose it. */
   leaving: Promise<void> | undefined;
+  /** @internal Those who hold a lock or an office on it: they are told when it becomes uncertain, and when it ends. */
+  readonly holders: Set<() => void>;
   /** What is done after each renewal, by the name of a place, and until when on the clock. */
   readonly #lookouts: Map<string, { readonly look: () => void; readonly untilMs: number }>;
   /** @internal It has ended here only: the cluster has it, and its keys, until its time has passed. */
@@ -77,6 +79,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     this.asksMs = [];
     this.places = new Map();
     this.leaving = undefined;
+    this.holders = new Set();
     this.#lookouts = new Map();
     this.isReleased = false;
   }
@@ -135,7 +138,8 @@ export class Lease extends EventEmitter<LeaseEventMap> {
 
   /** @internal Its time counts from when the renewal was asked for: the answer may have been under way for long. */
   onRenewed(ttlSeconds: number, askedAtMs: number): void {
-    this.#certainUntilMs = askedAtMs + ttlSeconds * 1000;
+    // Answers over different connections come in any order.
+    this.#certainUntilMs = Math.max(this.#certainUntilMs, askedAtMs + ttlSeconds * 1000);
     this.#toldUncertain = false;
     this.renewAtMs = askedAtMs + (ttlSeconds * 1000) / 3;
     for (const [placeName, { look, untilMs }] of this.#lookouts) {
@@ -145,11 +149,17 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     tell(this, "renewed", ttlSeconds);
   }
 
+  /** @internal Of the clock. */
+  get certainUntilMs(): number {
+    return this.#certainUntilMs;
+  }
+
   /** @internal */
   checkTime(nowMs: number): void {
-    if (this.#toldUncertain || nowMs < this.#certainUntilMs) return;
+    if (this.#toldUncertain || this.isEnded || nowMs < this.#certainUntilMs) return;
     this.#toldUncertain = true;
     tell(this, "uncertain");
+    for (const lose of this.holders) lose();
   }
 
   /** @internal */
@@ -157,6 +167,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     if (this.#error !== undefined) return;
     this.#error = error;
     this.#lost.abort(error);
+    for (const lose of this.holders) lose();
     tell(this, "lost", error);
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Locks that end with their holder: the key is on a lease, and `signal` aborts when the lease is gone. `revision` grows from one holder to the
+ * Locks that end with their holder: the key is on a lease, and `signal` aborts when that is gone, or may be. `revision` grows from one holder to the
  * next: pass it on to what the lock protects, so that it can refuse the one who lost the lock and has not noticed yet.
  */
 import { GrpcCode } from "../base/grpc-code.ts";
@@ -31,7 +31,6 @@ export class Lock {
   readonly lease: Lease;
   readonly #key: QueueKey;
   readonly #queueLease: QueueLease;
-  #released: boolean;
 
   private constructor(key: QueueKey, queueLease: QueueLease) {
     this.keyBytes = key.keyBytes;
@@ -39,7 +38,6 @@ export class Lock {
     this.lease = queueLease.lease;
     this.#key = key;
     this.#queueLease = queueLease;
-    this.#released = false;
   }
 
   /** Use `client.lock()`. */
@@ -56,8 +54,7 @@ export class Lock {
       const isHead = key.head === undefined || key.head.createRevision === key.revision;
       if (!isHead && options.wait === false)
         throw new EtcdError("Locked", GrpcCode.FailedPrecondition, "the lock is held by somebody else");
-      // With a lease that has ended since, that rejects at once: the holder would wait for a signal that has fired already.
-      if (!isHead || queueLease.lease.isEnded) await queue.waitForHead(key, queueLease.lease, signal);
+      await queueLease.hold(key, isHead, signal);
       return new Lock(key, queueLease);
     } catch (error) {
       await queueLease.abandon();
@@ -65,19 +62,18 @@ export class Lock {
     }
   }
 
-  /** Aborts when the lock is lost because its lease ended. Also after {@link release} of a lock with a lease of its own. */
+  /** Aborts when the lock is released, when its lease ends, and when the time of that passes without a renewal: then the lock is given up. */
   get signal(): AbortSignal {
-    return this.lease.signal;
+    return this.#queueLease.signal;
   }
 
   /** By the last renewal of the lease it certainly is held. */
   get isHeld(): boolean {
-    return !this.#released && this.lease.isCertain;
+    return !this.signal.aborted && this.lease.isCertain;
   }
 
   /** Gives it to whoever waits next. May be called more than once, also after a call that was rejected. */
   async release(): Promise<void> {
-    this.#released = true;
     await this.#queueLease.leave(this.#key);
   }
 

@@ -2,6 +2,7 @@
  * The lease that a place in the queue of a lock or an election stands on: one of its own, revoked together with the place, or the caller's, which
  * stays.
  */
+import { setMaxListeners } from "node:events";
 import { latin1 } from "../base/bytes.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import { abortedError, EtcdError } from "./errors.ts";
@@ -21,6 +22,7 @@ export class QueueLease {
   readonly #isOwn: boolean;
   /** Among the places of the lease. */
   readonly #placeName: string;
+  readonly #held: AbortController;
   /** While this call is counted there. */
   #place: Place | undefined;
   /** A lease of its own has ended here once it is to be revoked, also when the cluster has yet to hear of that. */
@@ -32,9 +34,17 @@ export class QueueLease {
     this.lease = lease;
     this.#isOwn = isOwn;
     this.#placeName = latin1(queue.space.wholeKey(queue.keyOf(lease)));
+    this.#held = new AbortController();
+    // As many calls as there are may stand on one lock: Node would warn of a leak from the eleventh on.
+    setMaxListeners(0, this.#held.signal);
     this.#place = undefined;
     this.#isRevoking = false;
     this.#hasLeft = false;
+  }
+
+  /** Aborts when the head of the line is given up, lost, or may be lost. */
+  get signal(): AbortSignal {
+    return this.#held.signal;
   }
 
   /** The caller's lease, or a new one. */
@@ -91,11 +101,39 @@ export class QueueLease {
     void this.#announced(this.#leaveAtLast({ keyBytes: this.#queue.keyOf(this.lease) }));
   }
 
+  /** Waits for the head of the line, unless it is known to be there, and holds it from then on. */
+  async hold(key: QueueKey, isHead: boolean, signal: AbortSignal | undefined): Promise<void> {
+    const { lease } = this;
+    if (!isHead || !lease.isCertain) await this.#queue.waitForHead(key, lease, signal);
+    // It may have ended since, and would not say so again.
+    if (lease.isEnded) this.#lose();
+    else lease.holders.add(this.#lose);
+  }
+
+  /**
+   * As in clientv3, a lease whose time has passed without a renewal counts as lost. The cluster may still have it, and a holder who was told of the
+   * loss will not give the place up: that is done here.
+   */
+  readonly #lose = (): void => {
+    const { lease } = this;
+    const isUncertain = !lease.isEnded;
+    this.#endHolding(lease.error ?? lostError("the lease was not renewed in time"));
+    if (!isUncertain) return;
+    if (this.#isOwn) lease.release();
+    else void this.abandon();
+  };
+
+  #endHolding(reason: EtcdError): void {
+    this.lease.holders.delete(this.#lose);
+    this.#held.abort(reason);
+  }
+
   /**
    * Gives the place up, unless another call stands there with the same lease: whoever waits next moves up. May be called more than once, also after it
    * has failed.
    */
   async leave(key: QueueKey): Promise<void> {
+    this.#endHolding(lostError("the place in the queue was given up"));
     const isGone = this.lease.isEnded && !this.lease.isReleased && !this.#isRevoking;
     if (this.#hasLeft || isGone) return;
     // After a failure others may have come to the place since.
@@ -192,6 +230,10 @@ export class QueueLease {
       this.lease.release();
     }
   }
+}
+
+function lostError(message: string): EtcdError {
+  return new EtcdError("LeaseLost", GrpcCode.FailedPrecondition, message);
 }
 
 /** Nobody has said whether it was done. */

@@ -94,11 +94,16 @@ export class Queue {
     return { keyBytes, revision: result.header.revision, head, valueBytes: toBytes(value), isShared: false };
   }
 
-  /** Resolves when no key before `revision` is left. Rejects with Aborted, or LeaseLost when the lease ends first. */
+  /** Resolves when no key before `revision` is left, and the lease certainly lives. Rejects with Aborted, or LeaseLost when the lease ends first. */
   async waitForHead(key: QueueKey, lease: Lease, signal: AbortSignal | undefined): Promise<void> {
     try {
       const isStanding = await withAnyOf([signal, lease.signal], (stop) => this.#moveUp(key, stop));
       if (!isStanding) throw lost(lease);
+      // A holder is told when its lease becomes uncertain, not when it was so before.
+      while (!lease.isCertain) {
+        if (lease.isEnded) throw lost(lease);
+        await lease.keepAliveOnce({ signal });
+      }
     } catch (error) {
       if (signal?.aborted !== true && lease.isEnded) throw lost(lease);
       throw error;
