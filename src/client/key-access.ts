@@ -95,6 +95,8 @@ export class KeyAccess {
   watch(selector: KeySelector, options: WatchOptions = {}): Watcher {
     const watcher = new Watcher(this.#parts.watches, this.#prefix, selector, options);
     if (!watcher.isEnded) this.#parts.watches.add(watcher);
+    // Nobody could listen yet. Not as a microtask: a listener that begins its watch anew would hang the process.
+    if (watcher.isEnded) this.#parts.caller.clock.nextTurn(() => watcher.tellEnd());
     return watcher;
   }
 

@@ -196,6 +196,20 @@ test("a watch ends by its signal and by the end of the client", async () => {
   await assert.rejects(own.watch("x").next(), { kind: "ClientClosed" });
 });
 
+test("a watch that has ended before it began tells those who listen at once, in a later turn: they may begin another", async () => {
+  const closed = new EtcdClient({ endpoints: etcd.clientUrl });
+  await closed.close();
+  const told: string[] = [];
+  for (const watcher of [closed.watch("x"), client.watch("x", { signal: AbortSignal.abort() })])
+    watcher.on("error", ({ kind }) => told.push(kind)).on("end", () => told.push("end"));
+  // Without a listener nothing is thrown.
+  closed.watch("x").on("put", () => undefined);
+  await new Promise((resolve) => process.nextTick(resolve));
+  assert.equal(told.length, 0);
+  await new Promise(setImmediate);
+  assert.deepEqual(told, ["ClientClosed", "end", "Aborted", "end"]);
+});
+
 test("events of one transaction are told together", async () => {
   const watcher = client.watch({ prefix: "t/" });
   await watcher.established;

@@ -52,6 +52,8 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   #established: Settlement<number>;
   /** Somebody has asked for {@link established}. */
   #isAwaited: boolean;
+  /** What it has ended with. */
+  #error: EtcdError | undefined;
 
   /**
    * Use `client.watch()`.
@@ -75,6 +77,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     this.#fragments = undefined;
     this.#established = settlement();
     this.#isAwaited = false;
+    this.#error = undefined;
     // Nobody has to wait for it.
     this.#established.promise.catch(() => undefined);
     const { signal } = options;
@@ -277,6 +280,13 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     this.#established.reject(error ?? errorOfText("etcdserver: watch canceled"));
     this.#queue.end(error);
     if (this.#onAbort !== undefined) forgetAborted(this.#options.signal, this.#onAbort);
+    this.#error = error;
+    this.tellEnd();
+  }
+
+  /** @internal */
+  tellEnd(): void {
+    const error = this.#error;
     // Without a listener the emitter throws.
     if (error !== undefined && (this.listenerCount("error") > 0 || this.#isUnheard(error)))
       tell(this, "error", asEtcdError(error));
