@@ -1,5 +1,6 @@
 /** What a server sends may be no message. The caller gets an EtcdError for that too. */
 import { GrpcCode } from "../base/grpc-code.ts";
+import { malformedReply } from "../net/transport/client/grpc-client-call.ts";
 import { EtcdError } from "./errors.ts";
 
 /** The message, or what its call ends with: Internal, as in other gRPC clients. */
@@ -7,6 +8,6 @@ export function decodedReply<R>(codec: { decode(bytes: Uint8Array): R }, bytes: 
   try {
     return codec.decode(bytes);
   } catch (error) {
-    return new EtcdError("Other", GrpcCode.Internal, `malformed reply: ${String(error)}`);
+    return new EtcdError("Other", GrpcCode.Internal, malformedReply(error));
   }
 }

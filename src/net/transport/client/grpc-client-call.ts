@@ -24,6 +24,11 @@ export interface CallStatus {
   readonly unprocessed: boolean;
 }
 
+/** The message of the status Internal, for a reply that its codec has refused with `error`. */
+export function malformedReply(error: unknown): string {
+  return `malformed reply: ${String(error)}`;
+}
+
 export interface CallListener {
   /** Names and values in turn of the reply's headers, before the first message. */
   onHeaders?(fields: readonly string[]): void;
@@ -247,7 +252,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
       this.#listener.onMessage(isGathered(message) ? message : this.#client.messageMemory.copy(message));
     } catch (error) {
       if (!(error instanceof ProtoError)) throw error;
-      if (!this.#finished) this.#refuse(GrpcCode.Internal, `malformed reply: ${String(error)}`);
+      if (!this.#finished) this.#refuse(GrpcCode.Internal, malformedReply(error));
     }
     return !this.#finished;
   }
