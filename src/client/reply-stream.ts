@@ -17,6 +17,8 @@ import { isStaleToken, RENEWALS_MAX } from "./token-keeper.ts";
 
 /** Replies that may wait before the server is held back. */
 const QUEUE_MAX = 4;
+/** For a login that is only a precaution. A member without a leader would keep it for longer than many a lease lives. */
+const REFRESH_WAIT_MS = 1000;
 
 /** Waits for a connection, another than `failed` if there is one. Rejects with EtcdError. */
 export function channelFor(
@@ -46,12 +48,18 @@ export function channelFor(
   });
 }
 
-/** The same for a stream that is opened again and again: logs in first, if the token is missing. */
+/** The same for a stream that is opened again and again: logs in first, if the token is missing or in doubt. */
 export async function channelAfterLogin(caller: Caller, failed: GrpcChannel | undefined): Promise<GrpcChannel> {
-  if (caller.tokens?.isMissing !== true) return await channelFor(caller, undefined, failed);
-  await caller.tokens.renew();
-  // The turn is now with the member that knows the token, whichever that is.
-  return await channelFor(caller, undefined);
+  const { tokens } = caller;
+  if (tokens?.isMissing === true) {
+    await tokens.renew();
+    // The turn is now with the member that knows the token, whichever that is.
+    return await channelFor(caller, undefined);
+  }
+  const channel = await channelFor(caller, undefined, failed);
+  const login = tokens?.refresh(channel);
+  if (login !== undefined) await settledOrAborted(login, AbortSignal.timeout(REFRESH_WAIT_MS));
+  return channel;
 }
 
 export interface ReplyOptions extends CallOptions {

@@ -9,6 +9,7 @@ import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { echoTransport } from "../../test/support/echo-transport.ts";
 import { freePort } from "../../test/support/free-port.ts";
+import { until } from "../../test/support/until.ts";
 import { utf8 } from "../base/bytes.ts";
 import { etcdError, textError } from "../base/etcd-error.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
@@ -135,6 +136,36 @@ test("the timeout of a call holds while its token is fetched", async () => {
   assert.ok(Date.now() - startMs < 1500);
   await client.close();
   silent.close();
+});
+
+/** A client with a token from further on in the log than its server is now, as after a restore from a snapshot. */
+async function clientAfterRestore(t: TestContext): Promise<EtcdClient> {
+  const old = await startEtcd({ port: await freePort() });
+  const client = new EtcdClient({ endpoints: old.clientUrl, auth });
+  t.after(() => client.close());
+  await using writer = new EtcdClient({ endpoints: old.clientUrl });
+  await Promise.all(Array.from({ length: 50 }, () => writer.put("key", "")));
+  await enableAuth(old);
+  await client.get("key");
+  await old.close();
+  const restored = await startEtcd({ port: old.port });
+  t.after(() => restored.close());
+  await enableAuth(restored);
+  return client;
+}
+
+test("calls that time out while a restored member waits for their login get a new token", async (t) => {
+  const client = await clientAfterRestore(t);
+  await until(async () => (await client.count("key", { timeoutMs: 200 }).catch(() => undefined)) === 0);
+});
+
+test("a watch does not show its old token to a restored member: etcd would never answer", async (t) => {
+  const client = await clientAfterRestore(t);
+  // The login may take as long as this machine needs.
+  t.mock.method(AbortSignal, "timeout", () => new AbortController().signal);
+  const refusals = t.mock.method(TokenKeeper.prototype, "forget");
+  await client.watch("key").established;
+  assert.equal(refusals.mock.callCount(), 0);
 });
 
 test("a late refusal of an old token leaves the new one", async () => {

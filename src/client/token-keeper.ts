@@ -57,7 +57,19 @@ export class TokenKeeper {
 
   /** One exchange at a time, however many ask. Without `at`, with the next endpoint in turn. Rejects with EtcdError. */
   renew(at?: GrpcChannel): Promise<void> {
-    if (this.#token !== undefined) return Promise.resolve();
+    return this.#token === undefined ? this.#exchange(at) : Promise.resolve();
+  }
+
+  /**
+   * Replaces a token whose connection has broken since; undefined for any other. A member does not refuse a simple token whose login it has yet to apply,
+   * it waits: after a restore from a snapshot, in vain. Never rejects, and the old token serves meanwhile: without a quorum there is no other.
+   */
+  refresh(at?: GrpcChannel): Promise<void> | undefined {
+    if (this.#issuer?.usable !== false || this.#token === "") return undefined;
+    return this.#exchange(at).catch(() => undefined);
+  }
+
+  #exchange(at: GrpcChannel | undefined): Promise<void> {
     this.#renewing ??= this.#renew(at).finally(() => {
       this.#renewing = undefined;
     });

@@ -208,6 +208,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
       return;
     }
     const { tokens } = caller;
+    if (error.code === GrpcCode.DeadlineExceeded) void tokens?.refresh();
     if (tokens !== undefined && isStaleToken(error) && this.#renewals < RENEWALS_MAX) {
       this.#renewals++;
       this.#isTokenRefused = true;
