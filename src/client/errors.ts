@@ -86,9 +86,10 @@ export function errorOfStatus(status: CallStatus): EtcdError {
   if (known === "AuthOldRevision") return new EtcdError(known, code, message, { unprocessed: true });
   if (known !== undefined) return new EtcdError(known, code, message, options);
   if (message === PROPOSAL_DROPPED) return new EtcdError("ProposalDropped", code, message, { unprocessed: true });
+  // The server knows the timeout too, and may be the first to say that it has passed.
+  if (code === GrpcCode.DeadlineExceeded) return new EtcdError("CallTimeout", code, message, options);
   // Without trailers it was not the server who ended the call.
   const isLocal = status.trailers.length === 0;
-  if (code === GrpcCode.DeadlineExceeded && isLocal) return new EtcdError("CallTimeout", code, message, options);
   if (code === GrpcCode.Unavailable && isLocal)
     return new EtcdError(unprocessed ? "NotConnected" : "ConnectionLost", code, message, options);
   return new EtcdError("Other", code, message, options);
