@@ -22,6 +22,7 @@ test("what a window holds of empty messages behind a compressed one is handed ov
     const owner: InflateOwner = {
       finished: false,
       receivingPaused: false,
+      inTurn: (_bytes, handOver) => handOver(),
       takeInflated: (message) => {
         if (taken === 0) inflatedMs = cpuMs();
         assert.equal(message.length, taken++ === 0 ? large.length : 0);
@@ -47,6 +48,7 @@ test("a stream whose next message is always there before the last one is inflate
     const owner: InflateOwner = {
       finished: false,
       receivingPaused: false,
+      inTurn: (_bytes, handOver) => handOver(),
       takeInflated: () => {
         if (left-- > 0) queue.push(1, compressed);
       },
@@ -104,6 +106,7 @@ test("messages stay compressed while their call takes none", () => {
   const owner = {
     finished: false,
     receivingPaused: false,
+    inTurn: (_bytes: number, handOver: () => void) => handOver(),
     takeInflated(message: Uint8Array) {
       seen.push(Buffer.from(message).toString());
       owner.receivingPaused = true;

@@ -1,4 +1,4 @@
-/** Request messages of one call that are compressed, or wait behind one that is: they come out in order, whether inflated at once or off the main thread. */
+/** Request messages of one call that are compressed or wait for a turn, and those behind them: they come out in order, whether inflated at once or off the main thread. */
 import { Fifo } from "../../../base/fifo.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import type { InflateResult, Inflater } from "./inflater.ts";
@@ -8,11 +8,13 @@ export interface InflateOwner {
   readonly finished: boolean;
   /** Until {@link InflateQueue.resume}. What its window still lets in could inflate to a gigabyte. */
   readonly receivingPaused: boolean;
+  /** Calls `handOver` for a message of so many bytes: at once, or later unless the call ends before. */
+  inTurn(bytes: number, handOver: () => void): void;
   takeInflated(message: Uint8Array): void;
   refuse(code: GrpcCode, message: string): void;
   /** So many bytes more are held for the call, or fewer. */
   gather(bytes: number): void;
-  /** An inflation begins: nothing more should come until everything has been handed over. */
+  /** An inflation or a wait begins: nothing more should come until everything has been handed over. */
   onInflating(): void;
   /** Everything has been handed over. */
   onInflatedAll(): void;
@@ -32,6 +34,7 @@ export class InflateQueue {
   readonly #inflater: Inflater;
   readonly #waiting: Fifo<WaitingMessage>;
   #working: boolean;
+  #awaitsTurn: boolean;
   /** Gets the message that is with the inflater. */
   #inflating: ((result: InflateResult) => void) | undefined;
 
@@ -41,12 +44,17 @@ export class InflateQueue {
     this.#inflater = inflater;
     this.#waiting = new Fifo();
     this.#working = false;
+    this.#awaitsTurn = false;
     this.#inflating = undefined;
   }
 
   /** False while messages are on their way out. */
   get idle(): boolean {
-    return this.#waiting.length === 0 && !this.#working && !this.#inflating;
+    return this.#waiting.length === 0 && !this.#working && !this.#isHeldUp;
+  }
+
+  get #isHeldUp(): boolean {
+    return this.#inflating !== undefined || this.#awaitsTurn;
   }
 
   /** The message may wait or be inflated on another thread: it is copied. */
@@ -68,11 +76,11 @@ export class InflateQueue {
   #work(): void {
     if (this.#working) return;
     this.#working = true;
-    while (this.#waiting.length > 0 && !this.#inflating && !this.#owner.finished && !this.#owner.receivingPaused) {
+    while (this.#waiting.length > 0 && !this.#isHeldUp && !this.#owner.finished && !this.#owner.receivingPaused) {
       const { format, message } = this.#waiting.shift()!;
       if (format === 0) {
         this.#forget(message);
-        this.#owner.takeInflated(message);
+        this.#handOver(message);
       } else this.#inflate(format, message);
     }
     this.#working = false;
@@ -107,7 +115,22 @@ export class InflateQueue {
       this.#owner.refuse(result.code, result.message);
       return;
     }
-    this.#owner.takeInflated(result.message);
-    this.#work();
+    this.#handOver(result.message);
+  }
+
+  #handOver(message: Uint8Array): void {
+    const owner = this.#owner;
+    let heldBytes = 0;
+    this.#awaitsTurn = true;
+    owner.inTurn(message.length, () => {
+      owner.gather(-heldBytes);
+      owner.takeInflated(message);
+      this.#awaitsTurn = false;
+      this.#work();
+    });
+    if (!this.#awaitsTurn) return;
+    heldBytes = message.length;
+    owner.onInflating();
+    owner.gather(heldBytes);
   }
 }

@@ -14,6 +14,7 @@ import type { HeldPings } from "../http2/held-pings.ts";
 import type { KeepaliveOptions } from "../http2/keepalive.ts";
 import type { ClientMemory } from "../socket/client-memory.ts";
 import type { RequestHead } from "./request-head.ts";
+import type { RequestTurns } from "./request-turns.ts";
 import type { TransportMetrics } from "./transport-metrics.ts";
 
 /** What a page of this origin is told about who may read the answer. */
@@ -38,6 +39,9 @@ export interface ServerConnectionContext {
   readonly clientMemory: ClientMemory;
   /** For calls that have waited until their client took other replies. */
   readonly replyTurns: TurnBudget;
+  /** For messages of more than a frame, and for other requests that take turns: those do not wait behind them. */
+  readonly largeTurns: RequestTurns;
+  readonly smallTurns: RequestTurns;
   readonly inflater: Inflater;
   readonly keepalive: KeepaliveOptions;
   readonly allowsTlsPings: boolean;

@@ -7,7 +7,7 @@ import { GrpcCode } from "../../../base/grpc-code.ts";
 import { ENVELOPE_BYTES, isGathered, MessageReader, type MessageSink } from "../../../codec/grpc/envelope.ts";
 import type { DeadlineEntry } from "../grpc/deadlines.ts";
 import { type InflateOwner, InflateQueue } from "../grpc/inflate-queue.ts";
-import { type ServerCall, SMALL_REQUEST_BYTES_MAX } from "../grpc/server-call.ts";
+import { type ServerCall, SMALL_REQUEST_BYTES_MAX, type UnaryMethod } from "../grpc/server-call.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 import { callRefusal } from "./call-refusal.ts";
 import { GrpcServerReply } from "./grpc-server-reply.ts";
@@ -27,6 +27,9 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   #reader: MessageReader | undefined;
   /** The request of a unary call while its END_STREAM is awaited. */
   #request: Uint8Array | undefined;
+  /** It is not small, and did not come as it is in the frame that ends the call. */
+  #takesTurn: boolean;
+  #leaveTurn: (() => void) | undefined;
   /** On a stream of answers alone: its one request is here. */
   #requestSeen: boolean;
   /** Made for the first compressed message. */
@@ -46,6 +49,8 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     this.deadlineNext = undefined;
     this.#reader = undefined;
     this.#request = undefined;
+    this.#takesTurn = false;
+    this.#leaveTurn = undefined;
     this.#requestSeen = false;
     this.#inflates = undefined;
     this.receivingPaused = false;
@@ -133,11 +138,31 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   }
 
   takeMessage(format: number, message: Uint8Array): boolean {
+    if (this.#takesTurnOnStream(message.length)) return this.#enqueue(format, message);
     return this.#receive(format, message, false);
+  }
+
+  /** The request of a unary call takes its turn at the end of the call. */
+  #takesTurnOnStream(bytes: number): boolean {
+    return bytes > SMALL_REQUEST_BYTES_MAX && this.head.route!.kind === "stream";
+  }
+
+  inTurn(bytes: number, handOver: () => void): void {
+    if (!this.#takesTurnOnStream(bytes)) {
+      handOver();
+      return;
+    }
+    const leave = this.server.takeTurn(bytes, handOver);
+    // If it was handed over at once, the next message may be waiting already.
+    if (leave !== undefined) this.#leaveTurn = leave;
   }
 
   #receive(format: number, message: Uint8Array, last: boolean): boolean {
     if (format === 0 && (this.#inflates === undefined || this.#inflates.idle)) return this.#take(message, last);
+    return this.#enqueue(format, message);
+  }
+
+  #enqueue(format: number, message: Uint8Array): boolean {
     this.#inflates ??= new InflateQueue(this, this.head.encoding, this.server.inflater);
     this.#inflates.push(format, message);
     return !this.finished;
@@ -157,7 +182,10 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
       if (this.#request === undefined) {
         // Its bytes may be lent; only the handler that is called in this turn may look at them where they are.
         this.#request = last || isGathered(message) ? message : message.slice();
-        if (message.length > SMALL_REQUEST_BYTES_MAX) this.gather(message.length);
+        if (message.length > SMALL_REQUEST_BYTES_MAX) {
+          this.#takesTurn = !last || this.#inflates !== undefined;
+          this.gather(message.length);
+        }
       }
       return !this.finished;
     }
@@ -226,11 +254,8 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
         return;
       }
       this.#request = undefined;
-      try {
-        route.handle(this, request);
-      } catch (error) {
-        this.server.failWith(this, error);
-      }
+      if (this.#takesTurn) this.#handleInTurn(route, request);
+      else this.#handle(route, request);
       return;
     }
     if (route.clientStreams !== true && !this.#requestSeen) {
@@ -239,6 +264,18 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     }
     this.#countEndReceived();
     this.tell(this.onHalfClose);
+  }
+
+  #handleInTurn(route: UnaryMethod, request: Uint8Array): void {
+    this.#leaveTurn = this.server.takeTurn(request.length, () => this.#handle(route, request));
+  }
+
+  #handle(route: UnaryMethod, request: Uint8Array): void {
+    try {
+      route.handle(this, request);
+    } catch (error) {
+      this.server.failWith(this, error);
+    }
   }
 
   /** Once, at the half-close or, without one, at the end of the call. */
@@ -267,6 +304,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     if (this.#gathered > 0) this.server.held.release(this.#gathered);
     this.#gathered = 0;
     this.#request = undefined;
+    this.#leaveTurn?.();
     this.#inflates?.close();
     if (this.head.stats !== undefined) this.#countEndReceived();
   }

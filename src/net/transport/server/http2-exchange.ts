@@ -47,6 +47,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
   #untakenBytes: number;
   #started: boolean;
   #finished: boolean;
+  #leaveTurn: (() => void) | undefined;
   #writers: { readonly resolve: () => void; readonly reject: (error: Error) => void }[];
 
   constructor(
@@ -78,6 +79,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
     this.#untakenBytes = 0;
     this.#started = false;
     this.#finished = false;
+    this.#leaveTurn = undefined;
     this.#writers = [];
   }
 
@@ -87,8 +89,9 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
       this.http2.resetStream(this, Http2ErrorCode.EnhanceYourCalm);
       return;
     }
-    if (this.#handler === undefined) this.#refuse();
-    else serveExchange(this, this.#handler, this.#server.logger);
+    const handler = this.#handler;
+    if (handler === undefined) this.#refuse();
+    else this.#leaveTurn = this.#server.takeTurn(0, () => serveExchange(this, handler, this.#server.logger));
   }
 
   /** A listener for gRPC only: the answer of grpc-go to other content types. */
@@ -130,6 +133,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
   }
 
   protected override onClosed(): void {
+    this.#leaveTurn?.();
     this.#server.held.closed(this, this.#head);
   }
 

@@ -4,7 +4,7 @@ import { equalBytes } from "../../../base/bytes.ts";
 import { EtcdError } from "../../../base/etcd-error.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import type { SpareMemory } from "../../../base/spare-memory.ts";
-import { CONNECTION_PREFACE, Http2ErrorCode, pingFrame } from "../../../codec/http2/frame.ts";
+import { CONNECTION_PREFACE, FRAME_PAYLOAD_BYTES_MIN, Http2ErrorCode, pingFrame } from "../../../codec/http2/frame.ts";
 import { HpackResult } from "../../../codec/http2/hpack-decoder.ts";
 import { PreparedBlock } from "../../../codec/http2/hpack-encoder.ts";
 import type { Logger } from "../../../io/logger.ts";
@@ -280,6 +280,12 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
 
   get inflater(): Inflater {
     return this.#context.inflater;
+  }
+
+  /** Has a request of so many bytes handled, at once or later (request-turns.ts). If later, the returned function withdraws it. */
+  takeTurn(bytes: number, handle: () => void): (() => void) | undefined {
+    const turns = bytes > FRAME_PAYLOAD_BYTES_MIN ? this.#context.largeTurns : this.#context.smallTurns;
+    return turns.run(this.info.remoteAddress, handle);
   }
 
   // ---- memory ----------------------------------------------------------------------------------------------------------

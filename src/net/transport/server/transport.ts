@@ -33,6 +33,7 @@ import type { OriginHeaders, ServerConnectionContext } from "./connection-contex
 import { type BoundAddress, IncomingSockets, type ListenAddress, type ListenOptions } from "./incoming-sockets.ts";
 import { serverPreface } from "./preface.ts";
 import { RequestHead } from "./request-head.ts";
+import { RequestTurns } from "./request-turns.ts";
 import { ServerConnection } from "./server-connection.ts";
 import { TransportMetrics } from "./transport-metrics.ts";
 
@@ -110,6 +111,8 @@ export class Transport {
       replyMemory: new SpareMemory(),
       clientMemory,
       replyTurns: new TurnBudget(options.clock),
+      largeTurns: new RequestTurns(options.clock),
+      smallTurns: new RequestTurns(options.clock),
       inflater: new Inflater(this.#limits.messageBytesMax),
       keepalive: { ...DEFAULT_KEEPALIVE, ...options.keepalive },
       allowsTlsPings: options.allowsTlsPings ?? false,
@@ -198,6 +201,8 @@ export class Transport {
   #stopTimers(): void {
     this.#sweeper.cancel();
     this.#deadlines.stop();
+    this.#context.largeTurns.stop();
+    this.#context.smallTurns.stop();
   }
 }
 

@@ -1,0 +1,136 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { gzipSync } from "node:zlib";
+import { echoTransport } from "../../../../test/support/echo-transport.ts";
+import { HandClock } from "../../../../test/support/fake-call.ts";
+import { frame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
+import {
+  FRAME_HEADER_BYTES,
+  FrameFlag,
+  FrameType,
+  Http2ErrorCode,
+  rstStreamFrame,
+} from "../../../codec/http2/frame.ts";
+import type { GrpcMethod } from "../grpc/server-call.ts";
+
+const NO_BYTES = new Uint8Array(0);
+const STREAMS = [1, 3, 5];
+
+/** A transport whose handlers take `costMs` for each request, by a clock that goes on only when it is told to. */
+async function costlyTransport(t: TestContext, costMs: number) {
+  const clock = new HandClock();
+  /** The first byte of each message, or the query. */
+  const handled: number[] = [];
+  const handle = (name: number): void => {
+    handled.push(name);
+    clock.advance(costMs);
+  };
+  const router = new Map<string, GrpcMethod>([
+    ["/t.T/Unary", { kind: "unary", handle: (_call, message) => handle(message[0]!) }],
+    [
+      "/t.T/Stream",
+      {
+        kind: "stream",
+        clientStreams: true,
+        open(call) {
+          call.onMessage = (message) => handle(message[0]!);
+          call.onHalfClose = () => void handled.push(-1);
+        },
+      },
+    ],
+  ]);
+  const { transport, port } = await echoTransport({ clock, router, http: ({ query }) => handle(Number(query)) });
+  t.after(() => transport.destroy());
+  const connect = async (): Promise<RawHttp2> => {
+    const raw = await RawHttp2.connect(port);
+    t.after(() => raw.destroy());
+    return raw;
+  };
+  return { clock, handled, connect };
+}
+
+/** Sends calls without their ends, then the ends together. */
+async function endAtOnce(raw: RawHttp2, streams: readonly number[], bytes = 1000): Promise<void> {
+  for (const id of streams)
+    raw.send(raw.callHeaders(id, "/t.T/Unary"), raw.message(id, new Uint8Array(bytes).fill(id), false));
+  raw.send(...streams.map((id) => frame(FrameType.Data, FrameFlag.EndStream, id, NO_BYTES)));
+  await raw.settle();
+}
+
+test("requests that were gathered and end in one read are not handled in one turn", async (t) => {
+  const { clock, handled, connect } = await costlyTransport(t, 5);
+  await endAtOnce(await connect(), STREAMS);
+  assert.deepEqual(handled, [1]);
+  clock.turn();
+  assert.deepEqual(handled, [1, 3]);
+  clock.turn();
+  assert.deepEqual(handled, [1, 3, 5]);
+});
+
+test("requests that take little time, or are small, wait for no turn", async (t) => {
+  for (const [costMs, bytes] of [
+    [1, 1000],
+    [5, 100],
+  ] as const) {
+    const { handled, connect } = await costlyTransport(t, costMs);
+    await endAtOnce(await connect(), STREAMS, bytes);
+    assert.deepEqual(handled, STREAMS);
+  }
+});
+
+test("after a request that held the loop, the next waits as long; connections alternate, and cancelled calls drop out", async (t) => {
+  const { clock, handled, connect } = await costlyTransport(t, 300);
+  const [greedy, other] = [await connect(), await connect()];
+  await endAtOnce(greedy, [1, 3, 5, 7]);
+  await endAtOnce(other, [9]);
+  greedy.send(rstStreamFrame(3, Http2ErrorCode.Cancel));
+  await greedy.settle();
+  clock.settle();
+  clock.advance(299);
+  assert.deepEqual(handled, [1]);
+  for (let i = 0; i < 3; i++) clock.advance(300);
+  assert.deepEqual(handled, [1, 5, 9, 7]);
+});
+
+for (const path of ["/t.T/Unary", "/t.T/Stream"])
+  test(`compressed messages to ${path} take turns`, async (t) => {
+    const { clock, handled, connect } = await costlyTransport(t, 5);
+    const raw = await connect();
+    for (const id of STREAMS) {
+      const data = raw.message(id, gzipSync(new Uint8Array(1000).fill(id)), path === "/t.T/Unary");
+      data[FRAME_HEADER_BYTES] = 1;
+      raw.send(raw.callHeaders(id, path, ["grpc-encoding", "gzip"]), data);
+    }
+    await raw.settle();
+    assert.deepEqual(handled, [1]);
+    clock.settle();
+    assert.deepEqual(handled, STREAMS);
+  });
+
+test("gathered messages of streams take turns, and nothing of their stream overtakes them", async (t) => {
+  const { clock, handled, connect } = await costlyTransport(t, 5);
+  const raw = await connect();
+  for (const id of [1, 3]) {
+    const message = raw.message(id, new Uint8Array(1000).fill(id)).subarray(FRAME_HEADER_BYTES);
+    raw.send(raw.callHeaders(id, "/t.T/Stream"), frame(FrameType.Data, 0, id, message.subarray(0, -1)));
+  }
+  raw.send(...[1, 3].map((id) => frame(FrameType.Data, 0, id, Uint8Array.of(id))), raw.message(3, Uint8Array.of(4)));
+  await raw.settle();
+  assert.deepEqual(handled, [1]);
+  clock.settle();
+  assert.deepEqual(handled, [1, 3, 4, -1]);
+});
+
+test("plain HTTP requests of one read take turns, and those that were reset drop out", async (t) => {
+  const { clock, handled, connect } = await costlyTransport(t, 5);
+  const raw = await connect();
+  const get = (id: number): Uint8Array => {
+    const block = raw.encoder.encode([":method", "GET", ":scheme", "http", ":path", `/?${id}`, ":authority", "test"]);
+    return frame(FrameType.Headers, FrameFlag.EndHeaders | FrameFlag.EndStream, id, block);
+  };
+  raw.send(...STREAMS.map(get), rstStreamFrame(3, Http2ErrorCode.Cancel));
+  await raw.settle();
+  assert.deepEqual(handled, [1]);
+  clock.settle();
+  assert.deepEqual(handled, [1, 5]);
+});
