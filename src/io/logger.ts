@@ -25,6 +25,13 @@ export type LogValue =
   | readonly LogValue[]
   | { readonly [key: string]: LogValue };
 
+const QUOTED_CHARACTERS_MAX = 1024;
+
+/** For a text whose length a stranger chooses. DIVERGES: etcd logs it whole, and a request of 2 KB in gzip makes a line of 12 MB. */
+export function shortened(text: string): string {
+  return text.length > QUOTED_CHARACTERS_MAX ? `${text.slice(0, QUOTED_CHARACTERS_MAX)}...` : text;
+}
+
 /** Drops everything. */
 export const SILENT_LOGGER: Logger = {
   debug() {},

@@ -5,7 +5,7 @@
  */
 import { splitHostPort } from "../../base/go-address.ts";
 import { goQuote } from "../../base/go-quote.ts";
-import type { Logger } from "../../io/logger.ts";
+import { type Logger, shortened } from "../../io/logger.ts";
 import { httpError } from "../../net/transport/http/http-answer.ts";
 import type { HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { ConnectionInfo } from "../../net/transport/socket/connection-info.ts";
@@ -66,7 +66,7 @@ export class AccessControl {
     if (tls === undefined) {
       const host = hostName(request.header("host") ?? "");
       if (this.#hosts === undefined || this.#hosts.has(host)) return undefined;
-      this.#logger.warn("rejecting HTTP request to prevent DNS rebinding attacks", { host });
+      this.#logger.warn("rejecting HTTP request to prevent DNS rebinding attacks", { host: shortened(host) });
       return { status: 421, text: unknownHostText(host) };
     }
     const rules = this.#rules;

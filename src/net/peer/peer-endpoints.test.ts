@@ -199,6 +199,18 @@ test("a member that knows nobody yet logs that it is asked under another ID", as
   ]);
 });
 
+test("the log has only the beginning of long headers from a stranger to the cluster", async (t) => {
+  const lengths: number[] = [];
+  const logger: Logger = { ...SILENT_LOGGER, warn: (_text, fields) => lengths.push(JSON.stringify(fields).length) };
+  const asked = await startPeerNode(1n, { logger });
+  t.after(() => asked.close());
+  const names = ["X-Server-From", "X-Server-Version", "X-Min-Cluster-Version", "X-Etcd-Cluster-ID"];
+  const headers = Object.fromEntries(names.map((name) => [name, "x".repeat(10_000)]));
+  const response = await fetch(`http://127.0.0.1:${asked.port}/raft/stream/message/5`, { headers });
+  assert.deepEqual([response.status, await response.text()], [412, "incompatible version\n"]);
+  assert.ok(lengths.length === 1 && lengths[0]! < 5000, String(lengths));
+});
+
 test("a stream to another member than this one is refused", async () => {
   node.network.addPeer(5n, ["http://127.0.0.1:9"]);
   const reply = await ask("GET", "/raft/stream/message/5", { ...PEER, "X-Raft-To": "2" });

@@ -319,3 +319,8 @@ test("a host that fills the queue with wrong passwords does not keep another one
   assert.equal(await check("right", "10.0.0.1:1"), store.revision);
   await guesses;
 });
+
+test("the log has only the beginning of a long name that tried to log in", async () => {
+  await assert.rejects(authenticator.login("n".repeat(2_000_000), "right"));
+  assert.match(logged.join(), /"user":"n{1024}\.\.\."/);
+});

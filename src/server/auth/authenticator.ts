@@ -13,7 +13,7 @@ import type { AuthOutcome } from "../../core/apply/auth-requests.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { AuthStore, TokenKeeper } from "../../core/auth/auth-store.ts";
-import type { Logger } from "../../io/logger.ts";
+import { type Logger, shortened } from "../../io/logger.ts";
 import type { Random } from "../../io/random.ts";
 import { SharedJobs } from "../../io/shared-jobs.ts";
 import type { Span } from "../../net/tracing/span.ts";
@@ -159,7 +159,7 @@ export class Authenticator {
   #warnOfLogin(username: string, error: EtcdError): void {
     // What watches logs for guessed passwords looks for the text as etcd logs it, which is not the one that clients get.
     const reason = error.message.replace(/^etcdserver: /, "auth: ");
-    this.#logger.warn("invalid authentication was requested", { user: username, error: reason });
+    this.#logger.warn("invalid authentication was requested", { user: shortened(username), error: reason });
   }
 }
 
