@@ -5,16 +5,20 @@
  *   header:<ID:3632562852862290438 > put:<key:"foo" value_size:3 >
  */
 import { unreachable } from "../../base/assert.ts";
-import { latin1 } from "../../base/bytes.ts";
+import { concatBytes, latin1 } from "../../base/bytes.ts";
+import { fieldEnd } from "../../proto/field.ts";
 import { InternalRaftRequest } from "../../proto/generated/raft-internal.ts";
 import type { FieldInfo, MessageCodec } from "../../proto/message-codec.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
+import { firstFields } from "./first-fields.ts";
 
 /** Fields that are never printed. */
 const SECRET: ReadonlySet<string> = new Set(["password", "hashedPassword", "simple_token", "token", "hashed_password"]);
 
 /** DIVERGES: etcd logs requests whole. One of 60,000 operations is a line of megabytes, which holds every member for a fifth of a second. */
 const CHARACTERS_MAX = 64 * 1024;
+/** Enough to fill a summary, unless they are unknown or replace each other. */
+const FIELDS_MAX = 16 * 1024;
 
 /** The summary of any message. One that was cut off ends with three dots. */
 export function requestSummary<M extends object>(codec: MessageCodec<M>, message: M): string {
@@ -22,10 +26,19 @@ export function requestSummary<M extends object>(codec: MessageCodec<M>, message
   return text.length > CHARACTERS_MAX ? `${text.slice(0, CHARACTERS_MAX)}...` : text;
 }
 
+/** The same of a message that is encoded in parts, of which no more is decoded than is shown. Throws ProtoError. */
+export function encodedSummary<M extends object>(codec: MessageCodec<M>, ...parts: Uint8Array[]): string {
+  const firsts = parts.map((part) => firstFields(codec.fields, part, FIELDS_MAX));
+  const summary = requestSummary(codec, codec.decode(concatBytes(parts.map((part, at) => firsts[at] ?? part))));
+  return summary.length <= CHARACTERS_MAX && firsts.some((first) => first !== undefined) ? `${summary}...` : summary;
+}
+
 /** The summary of an entry's payload. Does not throw: the entry was applied, and its request may be too deep only with this message around it. */
 export function raftRequestSummary(payload: Uint8Array): string {
   try {
-    return requestSummary(InternalRaftRequest, InternalRaftRequest.decode(payload));
+    // The header, which names the user, comes behind the request.
+    const headerStart = fieldEnd(payload, 0, payload.length);
+    return encodedSummary(InternalRaftRequest, payload.subarray(0, headerStart), payload.subarray(headerStart));
   } catch (error) {
     if (error instanceof ProtoError) return `size:${payload.length} (${error.message})`;
     throw error;

@@ -35,4 +35,7 @@ test("what is said of a slow call is counted without decoding the keys of its an
   const txn = TxnRequest.encode({ success: [{ requestRange: { key } }, { requestRange: { key } }], failure: [] });
   assert.deepEqual(countsOf("Txn", txn, TxnResponse.encode({ succeeded: true })), [2, 0, 2]);
   assert.deepEqual(countsOf("Txn", txn, new Uint8Array(0)), [0, 0, 0]);
+  // Nor the operations of its request, beyond those that are shown.
+  const long = concatBytes([Buffer.alloc(200_000, Uint8Array.of(0x1a, 0)), garbage(3)]);
+  assert.deepEqual(countsOf("Txn", long, new Uint8Array(0)), [100_001, 0, 0]);
 });

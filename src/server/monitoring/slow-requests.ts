@@ -21,7 +21,7 @@ import {
 import { Reader } from "../../proto/reader.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { MemberMetrics } from "./member-metrics.ts";
-import { raftRequestSummary, requestSummary } from "./request-summary.ts";
+import { encodedSummary, raftRequestSummary, requestSummary } from "./request-summary.ts";
 
 /** A read that did not go through the log. Bytes are the encoded response; undefined after an error or for one that was streamed. */
 export interface FinishedRead {
@@ -163,6 +163,21 @@ function scalarOf(response: EncodedResponse | undefined, field: number): number 
   return 0;
 }
 
+/** Of the operations of a TxnRequest. */
+const SUCCESS_TAG = 0x12;
+const FAILURE_TAG = 0x1a;
+
+function countOf(message: Uint8Array, countedTag: number): number {
+  const reader = new Reader(message, 0, message.length);
+  let count = 0;
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    if (tag === countedTag) count++;
+    reader.skip(tag);
+  }
+  return count;
+}
+
 interface RequestStats {
   readonly requestCount: number;
   readonly requestBytes: number;
@@ -182,7 +197,7 @@ function statsOf(path: string, request: Uint8Array, response: EncodedResponse | 
         requestBytes,
         responseCount: scalarOf(response, RANGE_COUNT),
         responseBytes,
-        content: requestSummary(RangeRequest, RangeRequest.decode(request)),
+        content: encodedSummary(RangeRequest, request),
       };
     case "/etcdserverpb.KV/Put":
       return {
@@ -190,7 +205,7 @@ function statsOf(path: string, request: Uint8Array, response: EncodedResponse | 
         requestBytes,
         responseCount: 0,
         responseBytes,
-        content: requestSummary(PutRequest, PutRequest.decode(request)),
+        content: encodedSummary(PutRequest, request),
       };
     case "/etcdserverpb.KV/DeleteRange":
       return {
@@ -198,17 +213,16 @@ function statsOf(path: string, request: Uint8Array, response: EncodedResponse | 
         requestBytes,
         responseCount: scalarOf(response, DELETED),
         responseBytes,
-        content: requestSummary(DeleteRangeRequest, DeleteRangeRequest.decode(request)),
+        content: encodedSummary(DeleteRangeRequest, request),
       };
     case "/etcdserverpb.KV/Txn": {
-      const txn = TxnRequest.decode(request);
       const isSuccess = scalarOf(response, SUCCEEDED) !== 0;
       return {
-        requestCount: (isSuccess ? txn.success : txn.failure).length,
+        requestCount: countOf(request, isSuccess ? SUCCESS_TAG : FAILURE_TAG),
         requestBytes,
         responseCount: 0,
         responseBytes,
-        content: requestSummary(TxnRequest, txn),
+        content: encodedSummary(TxnRequest, request),
       };
     }
     default:
