@@ -1,12 +1,12 @@
 /** How large a transaction is: whether it has more operations than allowed, and what they take in memory. */
 import type { TxnRequest } from "../../proto/generated/rpc.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
-import { NESTING_MAX, Reader } from "../../proto/reader.ts";
+import { Reader } from "../../proto/reader.ts";
 
-const DELIMITED = 2;
-/** Fields of a TxnRequest. */
-const COMPARE = 1;
-const FAILURE = 3;
+/** Of the fields of a TxnRequest. */
+const COMPARE_TAG = 0x0a;
+export const SUCCESS_TAG = 0x12;
+export const FAILURE_TAG = 0x1a;
 /** Tag of the nested transaction in a RequestOp. */
 const REQUEST_TXN_TAG = 0x22;
 
@@ -27,31 +27,52 @@ export function decodedTxnBytes({ compare, success, failure }: TxnRequest): numb
  */
 export function hasTooManyOps(txn: Uint8Array, opsMax: number): boolean {
   try {
-    return exceeds(txn, opsMax, 0);
+    return exceeds(new Reader(txn, 0, txn.length), opsMax);
   } catch (error) {
     if (error instanceof ProtoError) return false;
     throw error;
   }
 }
 
-/** `depth`: messages around it. */
-function exceeds(txn: Uint8Array, opsMax: number, depth: number): boolean {
-  if (depth > NESTING_MAX) throw new ProtoError("message is nested too deeply");
-  const counts = [0, 0, 0, 0];
-  const ops: Uint8Array[] = [];
-  const reader = new Reader(txn, 0, txn.length);
+/** Reads a transaction twice, and makes nothing: there may be half a million within it. */
+function exceeds(reader: Reader, opsMax: number): boolean {
+  const start = reader.at;
+  let compares = 0;
+  let successes = 0;
+  let failures = 0;
   while (reader.at < reader.end) {
     const tag = reader.tag();
-    const field = tag >>> 3;
-    if (field > FAILURE || (tag & 7) !== DELIMITED) reader.skip(tag);
-    else {
-      if (++counts[field]! > opsMax) return true;
-      const content = reader.bytesView();
-      if (field !== COMPARE) ops.push(content);
-    }
+    if (tag === COMPARE_TAG) compares++;
+    else if (tag === SUCCESS_TAG) successes++;
+    else if (tag === FAILURE_TAG) failures++;
+    if (Math.max(compares, successes, failures) > opsMax) return true;
+    reader.skip(tag);
   }
-  const opsLeft = opsMax - Math.max(...counts);
-  return ops.some((op) => nestedOf(op).some((nested) => exceeds(nested, opsLeft, depth + 2)));
+  const opsLeft = opsMax - Math.max(compares, successes, failures);
+  reader.at = start;
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    if (tag !== SUCCESS_TAG && tag !== FAILURE_TAG) reader.skip(tag);
+    else if (nestedExceeds(reader, opsLeft)) return true;
+  }
+  return false;
+}
+
+/** The reader is behind the tag of a RequestOp. */
+function nestedExceeds(reader: Reader, opsMax: number): boolean {
+  const txnEnd = reader.enter();
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    if (tag !== REQUEST_TXN_TAG) {
+      reader.skip(tag);
+      continue;
+    }
+    const opEnd = reader.enter();
+    if (exceeds(reader, opsMax)) return true;
+    reader.leave(opEnd);
+  }
+  reader.leave(txnEnd);
+  return false;
 }
 
 /** The transactions that an encoded RequestOp holds. */

@@ -8,6 +8,7 @@
 import type { EtcdError } from "../../base/etcd-error.ts";
 import { goDurationTextMs } from "../../base/go-duration.ts";
 import { EncodedPieces, type EncodedResponse } from "../../core/kv/encoded-pieces.ts";
+import { FAILURE_TAG, SUCCESS_TAG } from "../../core/kv/txn-size.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import {
@@ -162,10 +163,6 @@ function scalarOf(response: EncodedResponse | undefined, field: number): number 
   }
   return 0;
 }
-
-/** Of the operations of a TxnRequest. */
-const SUCCESS_TAG = 0x12;
-const FAILURE_TAG = 0x1a;
 
 function countOf(message: Uint8Array, countedTag: number): number {
   const reader = new Reader(message, 0, message.length);
