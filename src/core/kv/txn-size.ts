@@ -1,5 +1,5 @@
 /** How large a transaction is: whether it has more operations than allowed, and what they take in memory. */
-import type { TxnRequest } from "../../proto/generated/rpc.ts";
+import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
 import { Reader } from "../../proto/reader.ts";
 
@@ -14,11 +14,19 @@ const REQUEST_TXN_TAG = 0x22;
 const OPERATION_BYTES = 336;
 
 /** The memory of a decoded transaction, beside its keys and values, which are views of the message. */
-export function decodedTxnBytes({ compare, success, failure }: TxnRequest): number {
-  let bytes = (compare.length + success.length + failure.length) * OPERATION_BYTES;
-  for (const { requestTxn } of [...success, ...failure])
-    if (requestTxn !== undefined) bytes += decodedTxnBytes(requestTxn);
-  return bytes;
+export function decodedTxnBytes(txn: TxnRequest): number {
+  return operationCount(txn) * OPERATION_BYTES;
+}
+
+/** Operations and conditions, at every depth. */
+export function operationCount({ compare, success, failure }: TxnRequest): number {
+  return compare.length + branchCount(success) + branchCount(failure);
+}
+
+function branchCount(ops: readonly RequestOp[]): number {
+  let count = ops.length;
+  for (const { requestTxn } of ops) if (requestTxn !== undefined) count += operationCount(requestTxn);
+  return count;
 }
 
 /**

@@ -26,6 +26,7 @@ import { ProxyCounters } from "../proxy-counters.ts";
 import type { Upstream } from "../upstream.ts";
 import type { KvLayer } from "./kv-layer.ts";
 import { kvProxy } from "./kv-proxy.ts";
+import { RangeCache } from "./range-cache.ts";
 
 test("a read that was under way during a write does not stay in the cache", async () => {
   const etcd = await startEtcd();
@@ -177,4 +178,22 @@ test("what was read at a revision is not given from the cache once that is compa
   await send(KVService.compact, CompactionRequest.encode({ revision: 4 }))(5);
   await read()(5);
   assert.match(mock.calls[0]!.arguments[0].message, /compacted/);
+});
+
+test("a transaction of very many operations drops all that is kept in one pass, also when it fails, and bars older answers", async (t) => {
+  const other = { requestDeleteRange: { key: utf8("a"), rangeEnd: utf8("b") } };
+  const nested = { requestTxn: { success: Array(100).fill(other) } };
+  const answer = { responseTxn: { succeeded: true, responses: Array(100).fill({}) } };
+  const { mock } = t.mock.method(RangeCache.prototype, "invalidate");
+  for (const revision of [6, undefined]) {
+    const { read, txn, isKept } = playedCluster();
+    await read("before")(5);
+    const answerRead = read("during");
+    mock.resetCalls();
+    await txn({ success: Array(10).fill(nested) })(revision, { succeeded: true, responses: Array(10).fill(answer) });
+    assert.equal(mock.callCount(), 1);
+    await answerRead(5);
+    if (revision !== undefined) await read("after")(5);
+    assert.deepEqual(["before", "during", "after"].filter(isKept), []);
+  }
 });

@@ -5,7 +5,7 @@
 import { malformedRequest } from "../../api/grpc/malformed-message.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
-import { decodedTxnBytes } from "../../core/kv/txn-size.ts";
+import { decodedTxnBytes, operationCount } from "../../core/kv/txn-size.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { fieldEnd } from "../../proto/field.ts";
@@ -44,6 +44,11 @@ export interface KvProxyOptions {
 const NO_KEYS = new Uint8Array(0);
 /** As a range: all keys. */
 const FIRST_KEY = new Uint8Array(1);
+/**
+ * What etcd allows a transaction without nesting, by default. Each operation may mean a look at all that is kept or being read: 190,000 deletions, which
+ * anybody can send, took 12 s.
+ */
+const FOLLOWED_OPERATIONS_MAX = 3 * 128;
 
 export function kvProxy(options: KvProxyOptions): Map<string, GrpcMethod> {
   const proxy = new KvProxy(options);
@@ -165,6 +170,12 @@ class KvProxy {
   }
 
   txn(request: TxnRequest, bytes: Uint8Array, scope: CallScope): Promise<Uint8Array> {
+    if (operationCount(request) > FOLLOWED_OPERATIONS_MAX) {
+      const everything = DeleteRangeRequest.create({ key: FIRST_KEY, rangeEnd: FIRST_KEY });
+      return this.#write(RequestOp.create({ requestDeleteRange: everything }), () =>
+        this.#ask(KVService.txn, bytes, scope, (layers) => layers.txn(request, scope)),
+      );
+    }
     return this.#cache.reading(FIRST_KEY, FIRST_KEY, async (read) => {
       let answer: Uint8Array;
       try {
