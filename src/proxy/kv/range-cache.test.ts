@@ -192,3 +192,14 @@ test("a write bars older answers for half a minute at least, but not for ever: t
     assert.deepEqual([isKept("a"), isKept("b"), isKept("c")], [true, true, false], `written at ${writtenMs} ms`);
   }
 });
+
+test("a read that one write has made old is not looked at by the next ones", async () => {
+  const cache = new RangeCache(new HandClock());
+  const key = Uint8Array.of(1);
+  await cache.reading(key, new Uint8Array(0), async (read) => {
+    cache.invalidate(key, new Uint8Array(0));
+    assert.equal(read.isOld, true);
+    Object.defineProperty(read, "start", { get: () => assert.fail("looked at") });
+    cache.invalidate(key, new Uint8Array(0));
+  });
+});

@@ -134,7 +134,12 @@ export class RangeCache {
   invalidate(key: Uint8Array, rangeEnd: Uint8Array, revision: number = 0): void {
     const { start, end } = interval(key, rangeEnd);
     if (revision > 0) this.#writes.note(start, end, revision);
-    for (const read of this.#pending) if (read.start < end && start < read.end) read.isOld = true;
+    for (const read of this.#pending) {
+      if (read.start >= end || start >= read.end) continue;
+      read.isOld = true;
+      // Transactions read all keys: with 20,000 under way, to look at all for each one's write took 20 s.
+      this.#pending.delete(read);
+    }
     if (rangeEnd.length === 0) {
       const holding: Set<Entry>[] = [];
       this.#ranges.stab(start, holding);
