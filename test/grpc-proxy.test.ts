@@ -10,6 +10,7 @@ import { utf8 } from "../src/base/bytes.ts";
 import { EtcdClient } from "../src/client/etcd-client.ts";
 import { op } from "../src/client/operation.ts";
 import type { WatchEvent } from "../src/client/watch-types.ts";
+import { FrameFlag, FrameType } from "../src/codec/http2/frame.ts";
 import { type LogFields, type Logger, SILENT_LOGGER } from "../src/io/logger.ts";
 import type { NodeClock } from "../src/io/node/clock.ts";
 import type { ServerCall } from "../src/net/transport/grpc/server-call.ts";
@@ -19,6 +20,7 @@ import { startEtcd } from "../src/server/index.ts";
 import { echoTransport } from "./support/echo-transport.ts";
 import { LocalCluster } from "./support/local-cluster.ts";
 import { startLocalProxy } from "./support/local-proxy.ts";
+import { frame, RawHttp2 } from "./support/raw-http2.ts";
 import { StoppedClock } from "./support/stopped-clock.ts";
 import { until } from "./support/until.ts";
 
@@ -348,6 +350,31 @@ test("a member that says nothing is no longer asked for its metrics when the cli
   assert.notEqual(await Promise.race([once(connection, "close"), delay(5000, "open")]), "open");
   await proxy.close();
   member.close();
+});
+
+test("many requests for the metrics of a member do not open a connection to it each", async (t) => {
+  const asked: Socket[] = [];
+  const member = createServer((socket) => {
+    socket.once("data", (head) => head.includes("GET /metrics") && asked.push(socket)).on("error", () => undefined);
+  });
+  await once(member.listen(0, "127.0.0.1"), "listening");
+  t.after(() => member.close());
+  const proxy = await startLocalProxy([`127.0.0.1:${(member.address() as AddressInfo).port}`]);
+  t.after(() => proxy.close());
+  const raw = await RawHttp2.connect(proxy.port);
+  t.after(() => raw.destroy());
+  const fields = [":method", "GET", ":scheme", "http", ":path", "/metrics", ":authority", "test"];
+  const flags = FrameFlag.EndHeaders | FrameFlag.EndStream;
+  for (let id = 1; id < 40; id += 2) raw.send(frame(FrameType.Headers, flags, id, raw.encoder.encode(fields)));
+  await until(() => asked.length >= 8);
+  // For further ones, which must not come.
+  await delay(100);
+  for (let answered = 0; answered < 20; answered++) {
+    await until(() => asked.length > answered);
+    assert.ok(asked.length - answered <= 8, `${asked.length - answered} at once`);
+    asked[answered]!.end("HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nup");
+  }
+  await until(() => raw.frames.filter(({ payload }) => String(payload) === "up").length === 20);
 });
 
 test("the metrics of a member are found however its endpoint is written", async () => {

@@ -10,6 +10,7 @@ import { MetricFamilies } from "../../api/http/metric-families.ts";
 import { metricsHandler, newScrapeCounters } from "../../api/http/metrics.ts";
 import { installProfiles } from "../../api/http/profiles.ts";
 import { HttpRouter } from "../../api/http/router.ts";
+import { etcdError } from "../../base/etcd-error.ts";
 import { reasonOf } from "../../base/failure-reason.ts";
 import { tlsServerName } from "../../base/go-address.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
@@ -18,6 +19,7 @@ import { EtcdError } from "../../client/errors.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
+import { Semaphore } from "../../io/semaphore.ts";
 import { serverNameOf } from "../../net/transport/client/dialling.ts";
 import { httpError } from "../../net/transport/http/http-answer.ts";
 import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-exchange.ts";
@@ -49,6 +51,8 @@ const HEALTH_TIMEOUT_MS = 1000;
 const WATCH_TIMEOUT_MS = 3000;
 /** Read to see whether the cluster answers. */
 const HEALTH_KEY = "a";
+/** Each takes a connection to the member, and one connection of a client can ask for thousands. */
+const METRICS_FETCHES_MAX = 8;
 
 /** For client addresses, and for --metrics-addr, where there are no profiles. */
 export function proxyHttp(options: ProxyHttpOptions): { readonly client: HttpHandler; readonly metrics: HttpHandler } {
@@ -59,8 +63,9 @@ export function proxyHttp(options: ProxyHttpOptions): { readonly client: HttpHan
   const client = new HttpRouter();
   const metrics = new HttpRouter();
   const scrape = metricsHandler(families, scrapes, clock);
+  const fetches = new Semaphore({ activeMax: METRICS_FETCHES_MAX });
   for (const router of [client, metrics]) {
-    router.on("/metrics", (exchange) => passMetrics(exchange, options));
+    router.on("/metrics", (exchange) => passMetrics(exchange, fetches, options));
     router.on("/proxy/metrics", scrape);
     health.installPage(router, "/health", () => clusterHealth(cluster));
     health.installPage(router, "/proxy/health", () => ownHealth(self, clock));
@@ -97,9 +102,22 @@ async function ownHealth(client: EtcdClient | undefined, clock: Clock): Promise<
   }
 }
 
-function passMetrics(exchange: HttpExchange, { metricsEndpoint, tls: currentTls }: ProxyHttpOptions): void {
-  const fail = (): void => httpError(exchange, 500, "Internal server error");
-  try {
+function passMetrics(exchange: HttpExchange, fetches: Semaphore, options: ProxyHttpOptions): void {
+  fetches
+    .run(() => fetchMetrics(exchange, options), exchange)
+    .then(
+      (page) => exchange.respond(200, { "content-type": "text/plain; version=0.0.4" }, page),
+      () => httpError(exchange, 500, "Internal server error"),
+    );
+}
+
+function fetchMetrics(
+  exchange: HttpExchange,
+  { metricsEndpoint, tls: currentTls }: ProxyHttpOptions,
+): Promise<Uint8Array> {
+  return new Promise((resolve, reject) => {
+    // It may have gone just when its turn came.
+    if (exchange.cancelled) throw etcdError("Canceled");
     // As in etcd, without a scheme the member is asked in the way that the proxy was.
     const { address, tls: isTls } = parseEndpoint(metricsEndpoint, exchange.connection.tls !== undefined);
     const get = isTls ? getHttps : getHttp;
@@ -108,19 +126,15 @@ function passMetrics(exchange: HttpExchange, { metricsEndpoint, tls: currentTls 
     const options = { ...address, host, path: "/metrics", servername: tlsServerName(host), ...tls, agent: false };
     const request = withHostLookup((byName) => get({ ...options, ...byName }));
     askIfRequestRefused(request, tls?.secondOpinion);
-    request.on("error", fail).on("response", (response) => {
+    request.on("error", reject).on("response", (response) => {
       const chunks: Buffer[] = [];
       response.on("data", (chunk: Buffer) => chunks.push(chunk));
-      response.on("error", fail);
-      response.on("end", () =>
-        exchange.respond(200, { "content-type": "text/plain; version=0.0.4" }, Buffer.concat(chunks)),
-      );
+      response.on("error", reject);
+      response.on("end", () => resolve(Buffer.concat(chunks)));
     });
-    // A member that never answers would be asked by more and more requests.
-    setCallbacks(exchange, { onCancel: () => request.destroy() });
-  } catch {
-    fail();
-  }
+    // A member that never answers would keep the place.
+    setCallbacks(exchange, { onCancel: () => request.destroy(etcdError("Canceled")) });
+  });
 }
 
 function proxyFamilies({ counters, transport }: ProxyHttpOptions): MetricFamilies {
