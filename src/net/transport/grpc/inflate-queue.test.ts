@@ -101,6 +101,30 @@ test("messages that wait behind a compressed one are held up to the connection's
   await server.transport.close(100);
 });
 
+test("a message that was taken at once is not counted as held when the one behind it waits for a turn", async () => {
+  let heldBytes = 0;
+  // Inflated on another thread, so that the second one is there when it is taken.
+  const first = new Uint8Array(100_000);
+  await new Promise<void>((resolve) => {
+    const owner: InflateOwner = {
+      finished: false,
+      receivingPaused: false,
+      inTurn: (bytes, handOver) => (bytes === first.length ? handOver() : setImmediate(handOver)),
+      takeInflated() {},
+      gather(bytes) {
+        heldBytes += bytes;
+      },
+      refuse: (_code, message) => assert.fail(message),
+      onInflating() {},
+      onInflatedAll: resolve,
+    };
+    const queue = new InflateQueue(owner, "gzip", new Inflater(1 << 20));
+    queue.push(1, gzipSync(first));
+    queue.push(0, new Uint8Array(1000));
+  });
+  assert.equal(heldBytes, 0);
+});
+
 test("messages stay compressed while their call takes none", () => {
   const seen: string[] = [];
   const owner = {

@@ -121,14 +121,17 @@ export class InflateQueue {
   #handOver(message: Uint8Array): void {
     const owner = this.#owner;
     let heldBytes = 0;
+    let isTaken = false;
     this.#awaitsTurn = true;
     owner.inTurn(message.length, () => {
+      isTaken = true;
       owner.gather(-heldBytes);
       owner.takeInflated(message);
       this.#awaitsTurn = false;
       this.#work();
     });
-    if (!this.#awaitsTurn) return;
+    // By now it may be the next message that awaits its turn.
+    if (isTaken) return;
     heldBytes = message.length;
     owner.onInflating();
     owner.gather(heldBytes);
