@@ -18,15 +18,19 @@ import { OrderingKv } from "./ordering-kv.ts";
 
 const scope = new CallScope({ token: "", requireLeader: false });
 
-/** Members that answer in turn with these revisions; the last one goes on for ever. */
-function answering(revisions: number[]): { kv: OrderingKv; asked: () => number } {
+/** Members that answer in turn with these revisions; the last one goes on for ever. A linearizable count has the revision of the cluster, or fails without one. */
+function answering(revisions: number[], clusterRevision?: number): { kv: OrderingKv; asked: () => number } {
   let asked = 0;
   const header = (): ResponseHeader => {
     asked++;
     return ResponseHeader.create({ revision: revisions.length > 1 ? revisions.shift()! : revisions[0]! });
   };
   const below = {
-    range: () => Promise.resolve(RangeResponse.create({ header: header() })),
+    range: async ({ countOnly, serializable }: RangeRequest) => {
+      if (!countOnly || serializable) return RangeResponse.create({ header: header() });
+      if (clusterRevision === undefined) throw new Error("no leader");
+      return RangeResponse.create({ header: ResponseHeader.create({ revision: clusterRevision }) });
+    },
     put: () => Promise.resolve(PutResponse.create({ header: header() })),
     deleteRange: () => Promise.resolve(DeleteRangeResponse.create({ header: header() })),
     txn: () => Promise.resolve(TxnResponse.create({ header: header() })),
@@ -60,6 +64,22 @@ test("with no member up to date it gives up after five rounds", async () => {
     message: "etcdclient: no cluster members have a revision higher than the previously received revision",
   });
   assert.equal(asked(), 1 + 5 * 3 + 1);
+});
+
+test("members that are all behind the cluster are not taken for a restored one", async () => {
+  const { kv } = answering([10, 7], 10);
+  await revisionOf(kv);
+  await assert.rejects(revisionOf(kv), /no cluster members/);
+});
+
+test("after a restore to an earlier revision reads are answered, in order from there", async () => {
+  const requestRange = RangeRequest.create({ key: Uint8Array.of(1) });
+  const txn = TxnRequest.create({ success: [RequestOp.create({ requestRange })] });
+  for (const read of [revisionOf, async (kv: OrderingKv) => (await kv.txn(txn, scope)).header!.revision]) {
+    const { kv } = answering([10, ...Array<number>(2 * 16).fill(7), 6, 7], 7);
+    await read(kv);
+    assert.deepEqual(await Promise.all([read(kv), read(kv)]), [7, 7]);
+  }
 });
 
 test("a transaction that writes is done once, also by a cluster that was restored to an earlier revision", async () => {
