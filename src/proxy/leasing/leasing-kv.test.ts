@@ -398,3 +398,25 @@ test("a read that finds the leasing key of another read from here leaves it, whi
     assert.deepEqual([proxy.txns.length, await proxy.isInMemory()], [2, true]);
   }
 });
+
+test("nothing is owned after an outage for all the lease's time: a restored cluster has the lease, but other values", async (t) => {
+  const proxy = await leasing(t);
+  await proxy.own();
+  proxy.lease.emit("uncertain");
+  await nextTurn();
+  assert.deepEqual([await proxy.isInMemory(), proxy.lease.revoke.mock.callCount()], [false, 1]);
+});
+
+test("nothing is owned once the cluster is at an earlier revision, which a member that is behind does not say", async (t) => {
+  for (const revision of [10, 9]) {
+    const proxy = await leasing(t);
+    await proxy.own();
+    proxy.below.range = async ({ serializable }) => {
+      const header = rpc.ResponseHeader.create({ revision: serializable ? 8 : revision });
+      return rpc.RangeResponse.create({ header, kvs: [stored("of the cluster")] });
+    };
+    proxy.lease.emit("renewed", 60);
+    await nextTurn();
+    assert.equal(await proxy.isInMemory(), revision === 10);
+  }
+});

@@ -87,7 +87,8 @@ export class LeasingKv implements KvLayer {
           this.#spoilAttempts(key, revision);
           if ((this.#cache.get(key)?.revision ?? revision) < revision) this.#cache.evict(key);
         },
-        onRenewed: () => this.#below.refresh(this.#leasing.bytes),
+        onRenewed: () =>
+          void this.#below.refresh(this.#leasing.bytes, () => this.#session.end("the cluster's revision went back")),
         onLost: () => {
           this.#cache.clear();
           this.#below.forget();

@@ -1,6 +1,9 @@
 /**
  * What this proxy owns keys with: a lease that is kept alive, and a watch of all leasing keys, which tells it when somebody wants one. When either is
  * lost nothing is owned any more, and a new session begins.
+ *
+ * As in etcd, a lease without a renewal for all its time counts as lost. A cluster that comes back from a snapshot has the lease still, but neither the later
+ * leasing keys nor the later values, and the watch waits at a revision that has yet to come.
  */
 import { latin1, prefixRangeEnd, utf8Text } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/failure-reason.ts";
@@ -48,12 +51,14 @@ export class LeasingSession {
   readonly #events: LeasingEvents;
   #lease: Lease | undefined;
   #watching: boolean;
+  #end: ((error: Error) => void) | undefined;
 
   constructor(options: LeasingSessionOptions, events: LeasingEvents) {
     this.#options = options;
     this.#events = events;
     this.#lease = undefined;
     this.#watching = false;
+    this.#end = undefined;
   }
 
   /** The lease to own keys with; undefined while nothing may be taken from memory. */
@@ -72,6 +77,7 @@ export class LeasingSession {
         logger.warn("leasing session failed", { error: reasonOf(error) });
       }
       const lease = this.#lease;
+      this.#end = undefined;
       this.#watching = false;
       this.#lease = undefined;
       this.#events.onLost();
@@ -82,10 +88,12 @@ export class LeasingSession {
     }
   }
 
-  /**
-   * Repeats a request that frees leasing keys, until it succeeds, is forbidden, or the session ends. A lease that is only uncertain is no reason to stop:
-   * it may outlive the outage. Never rejects.
-   */
+  /** Ends the present session; the next one follows. */
+  end(reason: string): void {
+    this.#end?.(new Error(reason));
+  }
+
+  /** Repeats a request that frees leasing keys, until it succeeds, is forbidden, or the session ends: the lease may outlive an outage. Never rejects. */
   async insist(request: () => Promise<unknown>): Promise<void> {
     const { client, clock } = this.#options;
     const lease = this.#lease;
@@ -125,7 +133,9 @@ export class LeasingSession {
         if (error === undefined) resolve();
         else reject(error);
       };
+      this.#end = end;
       lease.once("lost", (error) => end(error));
+      lease.once("uncertain", () => end(new Error("the lease was not renewed in time")));
     });
   }
 

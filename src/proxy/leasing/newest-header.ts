@@ -32,9 +32,14 @@ export class NewestHeader implements Omit<KvLayer, "put" | "deleteRange"> {
     return this.#header !== undefined && this.#header.revision > header.revision ? this.#header : header;
   }
 
-  /** Asks for a header, with a read of any key: others write and compact too. After a failure the one that is known stays. */
-  refresh(key: Uint8Array): void {
-    this.range(RangeRequest.create({ key, serializable: true, countOnly: true }), ownScope()).catch(() => undefined);
+  /**
+   * Asks for a header, with a linearizable read of any key: others write and compact too. After a failure the one that is known stays. `onRestored`: the
+   * cluster is at an earlier revision than it has been.
+   */
+  async refresh(key: Uint8Array, onRestored: () => void): Promise<void> {
+    const known = this.#header?.revision ?? 0;
+    const reply = await this.range(RangeRequest.create({ key, countOnly: true }), ownScope()).catch(() => undefined);
+    if ((reply?.header?.revision ?? known) < known) onRestored();
   }
 
   /** The cluster may have been restored to an earlier revision. */
