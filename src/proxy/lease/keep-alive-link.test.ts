@@ -146,3 +146,37 @@ test("renewals leave a silent endpoint ever more slowly, but neither one that an
     assert.deepEqual(movedAtSeconds, expected);
   }
 });
+
+test("who asks again while an answer is late renews the lease, once a second: the answer may wait behind a long reply", async () => {
+  const { link, clock, asked, answer, breakOff, client, settled } = world();
+  const [first, second] = [client(), client()];
+  link.renew(1n, first);
+  await settled();
+  for (let i = 0; i < 6; i++) {
+    clock.advance(500);
+    link.renew(1n, second);
+  }
+  assert.equal(asked(), 4);
+  answer();
+  assert.deepEqual([first.answers, second.answers], [1, 0]);
+  answer();
+  assert.deepEqual([second.answers, asked()], [2, 4]);
+  breakOff();
+  clock.advance(500);
+  await settled();
+  answer();
+  assert.deepEqual([first.answers, second.answers, asked()], [1, 6, 5]);
+});
+
+test("a lack of permission is not that of a lease whose later renewal is still under way", async () => {
+  const { link, clock, answer, breakOff, client, settled } = world();
+  const [twice, forbidden] = [client(), client()];
+  link.renew(1n, twice);
+  await settled();
+  link.renew(2n, forbidden);
+  clock.advance(1000);
+  link.renew(1n, twice);
+  answer();
+  breakOff(GrpcCode.PermissionDenied);
+  assert.deepEqual([twice.refusals, forbidden.refusals], [0, 1]);
+});

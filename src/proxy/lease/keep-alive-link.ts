@@ -3,6 +3,8 @@
  * one: a client counts the time of its lease from when it asked, and the renewal under way may have been done before that. What was not answered when the stream breaks is
  * asked again: to renew twice does no harm.
  *
+ * On a slow connection an answer may wait behind a long reply for longer than the lease lives. So the next renewal does not wait for one that is late.
+ *
  * A member that is paused or switched off ends no stream, and a client that connects again gets the same one. So a silent stream moves to another endpoint.
  *
  * A member ends the stream at a lease whose keys the user may not write. It answers in order, so that is the oldest renewal under way: the clients that
@@ -23,15 +25,25 @@ export interface Renewer {
   onRefused(status: { readonly code: GrpcCode; readonly message: string }): void;
 }
 
+/** One that the cluster was asked for. */
+interface Renewal {
+  /** Counts those of all leases. */
+  readonly number: number;
+  readonly askedAtMs: number;
+  readonly renewers: readonly Renewer[];
+}
+
 /** Who waits for the renewals of one lease, each as often as it asked, and who did and has left. */
 interface Waiting {
-  /** For the one under way. */
-  readonly now: readonly Renewer[];
-  /** For the one behind it. */
+  /** At least one; the oldest first. */
+  readonly underWay: Renewal[];
+  /** For the one behind them. */
   readonly next: Renewer[];
 }
 
 const RETRY_MS = 500;
+/** From then on an answer is late. Below half of the shortest lease, and above the half second after which clientv3 asks again. */
+const LATE_MS = 750;
 /** For any answer. It doubles while none comes: the cluster may only be slow. */
 const PATIENCE_MIN_MS = 1000;
 const PATIENCE_MAX_MS = 8000;
@@ -40,11 +52,12 @@ export class KeepAliveLink implements StreamOwner {
   readonly #upstream: Upstream;
   readonly #scope: CallScope;
   readonly #onUnused: () => void;
-  /** By lease, while a renewal is under way; in the order in which they were asked. */
+  /** By lease, while a renewal is under way. */
   readonly #waiting: Map<bigint, Waiting>;
   readonly #renewers: Set<Renewer>;
   #stream: SharedStream;
   #patience: Timer | undefined;
+  #asks: number;
   #answers: number;
 
   /** `onUnused`: the last client has left, and the link is not used again. */
@@ -56,6 +69,7 @@ export class KeepAliveLink implements StreamOwner {
     this.#renewers = new Set();
     this.#stream = this.#newStream();
     this.#patience = undefined;
+    this.#asks = 0;
     this.#answers = 0;
   }
 
@@ -85,6 +99,8 @@ export class KeepAliveLink implements StreamOwner {
       return;
     }
     waiting.next.push(renewer);
+    const isLate = this.#upstream.clock.now() - waiting.underWay.at(-1)!.askedAtMs >= LATE_MS;
+    if (isLate) waiting.underWay.push(this.#ask(id, waiting.next.splice(0)));
     // It may have broken when nobody needed it any more.
     this.#stream.wake();
   }
@@ -100,16 +116,17 @@ export class KeepAliveLink implements StreamOwner {
     });
   }
 
-  #ask(id: bigint): void {
+  #ask(id: bigint, renewers: readonly Renewer[]): Renewal {
     this.#stream.send(LeaseKeepAliveRequest.encode({ id }));
+    return { number: this.#asks++, askedAtMs: this.#upstream.clock.now(), renewers };
   }
 
   needsStream(): boolean {
-    return [...this.#waiting.values()].some(({ now, next }) => this.#staying([...now, ...next]).length > 0);
+    return [...this.#waiting.values()].some((waiting) => this.#staying(allOf(waiting)).length > 0);
   }
 
   onOpen(): void {
-    for (const [id, { now, next }] of this.#waiting) this.#askFor(id, [...now, ...next]);
+    for (const [id, waiting] of this.#waiting) this.#askFor(id, allOf(waiting));
   }
 
   #staying(renewers: readonly Renewer[]): Renewer[] {
@@ -118,13 +135,9 @@ export class KeepAliveLink implements StreamOwner {
 
   /** Asks once for all of them. */
   #askFor(id: bigint, renewers: readonly Renewer[]): void {
-    const now = this.#staying(renewers);
-    if (now.length === 0) {
-      this.#waiting.delete(id);
-      return;
-    }
-    this.#waiting.set(id, { now, next: [] });
-    this.#ask(id);
+    const staying = this.#staying(renewers);
+    if (staying.length === 0) this.#waiting.delete(id);
+    else this.#waiting.set(id, { underWay: [this.#ask(id, staying)], next: [] });
   }
 
   onMessage(message: Uint8Array): void {
@@ -132,19 +145,25 @@ export class KeepAliveLink implements StreamOwner {
     const { id } = LeaseKeepAliveResponse.decode(message);
     const waiting = this.#waiting.get(id);
     if (waiting === undefined) return;
-    this.#waiting.delete(id);
-    this.#askFor(id, waiting.next);
-    for (const renewer of this.#staying(waiting.now)) renewer.onRenewed(message);
+    const { renewers } = waiting.underWay.shift()!;
+    if (waiting.underWay.length === 0) this.#askFor(id, waiting.next);
+    for (const renewer of this.#staying(renewers)) renewer.onRenewed(message);
   }
 
   onRefused(status: { readonly code: GrpcCode; readonly message: string }): void {
-    const [oldest] = this.#waiting.values();
+    const [oldest] = [...this.#waiting.values()]
+      .map(({ underWay }) => underWay[0]!)
+      .sort((a, b) => a.number - b.number);
     const isOfOneLease = status.code === GrpcCode.PermissionDenied && oldest !== undefined;
-    const refused = new Set(isOfOneLease ? this.#staying(oldest.now) : this.#renewers);
+    const refused = new Set(isOfOneLease ? this.#staying(oldest.renewers) : this.#renewers);
     this.#stream = this.#newStream();
     // When the last one leaves, the new stream is closed before it was opened.
     for (const renewer of refused) this.leave(renewer);
     this.#stream.wake();
     for (const renewer of refused) renewer.onRefused(status);
   }
+}
+
+function allOf({ underWay, next }: Waiting): Renewer[] {
+  return [...underWay.flatMap(({ renewers }) => renewers), ...next];
 }
