@@ -34,7 +34,7 @@ export interface UpstreamOptions {
 }
 
 /** As grpc-go's. No flag sets it, and a connection with TLS takes three round trips. */
-const DIAL_TIMEOUT_MS = 20_000;
+export const DIAL_TIMEOUT_MS = 20_000;
 
 export class Upstream {
   readonly clock: Clock;

@@ -34,7 +34,7 @@ import { OrderingKv } from "../kv/ordering-kv.ts";
 import { leaseProxy } from "../lease/lease-proxy.ts";
 import { LeasingKv } from "../leasing/leasing-kv.ts";
 import { ProxyCounters } from "../proxy-counters.ts";
-import { Upstream } from "../upstream.ts";
+import { DIAL_TIMEOUT_MS, Upstream } from "../upstream.ts";
 import { namespaceWatch } from "../watch/namespace-watch.ts";
 import { UpstreamWatches } from "../watch/upstream-watches.ts";
 import type { StartWatch } from "../watch/watch-broadcast.ts";
@@ -261,6 +261,7 @@ function ownClients(
     tls: options.clusterTls,
     machine,
     clock,
+    dialTimeoutMs: DIAL_TIMEOUT_MS,
     ...ownKeepalive(options),
     ...(options.namespace === "" ? {} : { namespace: options.namespace }),
   });
