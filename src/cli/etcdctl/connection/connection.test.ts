@@ -8,6 +8,7 @@ import { type TestContext, test } from "node:test";
 import { CutProxy } from "../../../../test/support/cut-proxy.ts";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { PLAIN_CONNECTION } from "../../../../test/support/etcdctl-connection.ts";
+import { until } from "../../../../test/support/until.ts";
 import { ETCD_ERRORS, type EtcdErrorName, etcdError } from "../../../base/etcd-error.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { settlement } from "../../../base/settlement.ts";
@@ -105,6 +106,39 @@ test("a call that is refused for its token is made again with a new one, which i
     const connection = await loggedIn(t, (_what, token) => (token === "1" ? kind : undefined));
     await connection.call(KVService.put, {}, undefined);
   }
+});
+
+test("a token whose connection broke is replaced before it is used without a deadline: a restored cluster would never answer", async (t) => {
+  const tokens: unknown[] = [];
+  let logins = 0;
+  const login = (call: ServerCall): void => {
+    // The last one is never answered, as without a quorum.
+    if (++logins < 4) call.reply(AuthenticateResponse.encode({ token: String(logins) }));
+  };
+  const note = (call: ServerCall): void => void tokens.push(call.metadata("token"));
+  const router = new Map<string, GrpcMethod>([
+    [AuthService.authenticate.path, { kind: "unary", handle: login }],
+    [KVService.put.path, { kind: "unary", handle: note }],
+    ["/stream", { kind: "stream", clientStreams: true, open: note }],
+  ]);
+  const { transport, port } = await echoTransport({ router });
+  const way = await CutProxy.start(port);
+  const config = { ...PLAIN_CONNECTION, username: "ann", password: "secret", endpoints: [`127.0.0.1:${way.port}`] };
+  const connection = await Connection.open(config, new NodeClock());
+  t.after(() => {
+    connection.close();
+    return Promise.all([way.close(), transport.close(0)]);
+  });
+  const stream = (): Promise<unknown> =>
+    new Promise((onEnd) => connection.open("/stream", { onMessage: () => undefined, onEnd }, undefined));
+  const put = (): Promise<unknown> => connection.call(KVService.put, {}, undefined).catch(() => undefined);
+  for (const [before, use] of [stream, stream, put, stream].entries()) {
+    const ended = use();
+    await until(() => tokens.length > before);
+    way.cut();
+    await ended;
+  }
+  assert.deepEqual(tokens, ["1", "2", "3", "3"]);
 });
 
 test("a user may be named before authentication is on", async (t) => {

@@ -52,6 +52,8 @@ interface Endpoint {
 const SEND_BYTES_MAX = 2 * 1024 * 1024;
 const RETRIES_MAX = 100;
 const RETRY_WAIT_MS = 25;
+/** For a login that is only a precaution; or half of --dial-timeout. During an election it may take longer than a short lease lives. */
+const REFRESH_WAIT_MS_MIN = 1000;
 const BACKOFF_MIN_MS = 50;
 /** Short: a session of 2 s has a few tenths of a second left after a restart that took 1.5 s. */
 const BACKOFF_MAX_MS = 200;
@@ -92,6 +94,10 @@ export class Connection {
   readonly #endpoints: readonly Endpoint[];
   #next: number;
   #token: string;
+  /** The connection of the last login. */
+  #issuer: GrpcChannel | undefined;
+  /** While a token is being replaced as a precaution: resolves when that is waited for no longer. */
+  #refreshing: Promise<void> | undefined;
   #closed: boolean;
   /** Of calls that wait for an endpoint. */
   readonly #pauses: Pauses;
@@ -107,6 +113,8 @@ export class Connection {
     });
     this.#next = 0;
     this.#token = config.token;
+    this.#issuer = undefined;
+    this.#refreshing = undefined;
     this.#closed = false;
     this.#pauses = new Pauses(clock);
   }
@@ -159,13 +167,15 @@ export class Connection {
       );
     }
     const repeatable = options.repeatable ?? REPEATABLE.has(method.name);
+    const isLogin = method.path === AuthAuthenticateMethod.path;
     for (let attempt = 0; ; attempt++) {
       if (attempt > 0) await this.#waitBeforeRetry(attempt, deadline);
       let channel: GrpcChannel | undefined;
       try {
-        channel = await this.#readyChannel(deadline);
-        const callOptions = this.#callOptions(method.path, deadline, undefined);
-        return method.response.decode(await channel.unary(method.path, bytes, callOptions));
+        channel = await (isLogin ? this.#readyChannel(deadline) : this.#channelForToken(deadline));
+        const reply = await channel.unary(method.path, bytes, this.#callOptions(method.path, deadline, undefined));
+        if (isLogin) this.#issuer = channel;
+        return method.response.decode(reply);
       } catch (error) {
         if (error instanceof ClientError) throw error;
         if (!(error instanceof GrpcError)) throw error;
@@ -190,7 +200,7 @@ export class Connection {
     deadline: Deadline,
     metadata?: Readonly<Record<string, string>>,
   ): Promise<GrpcClientCall> {
-    const channel = await this.#readyChannel(deadline);
+    const channel = await this.#channelForToken(deadline);
     return channel.open(path, listener, this.#callOptions(path, deadline, metadata));
   }
 
@@ -256,6 +266,27 @@ export class Connection {
       if (!isKind(error, "AuthNotEnabled")) throw error;
       this.#token = "";
     }
+  }
+
+  /**
+   * For what has no deadline, a token whose connection has broken is replaced first; clientv3 logs in before each stream. A member does not refuse a simple
+   * token whose login it has yet to apply, it waits: after a restore from a snapshot, in vain.
+   */
+  async #channelForToken(deadline: Deadline): Promise<GrpcChannel> {
+    const channel = await this.#readyChannel(deadline);
+    if (deadline !== undefined || this.#token === "" || this.#issuer?.usable !== false) return channel;
+    this.#refreshing ??= new Promise((resolve) => {
+      const timer = this.clock.setTimer(Math.max(REFRESH_WAIT_MS_MIN, this.config.dialTimeoutMs / 2), resolve);
+      const onDone = (): void => {
+        timer.cancel();
+        this.#refreshing = undefined;
+        resolve();
+      };
+      // After a failure the old token serves.
+      this.#authenticate(undefined).then(onDone, onDone);
+    });
+    await this.#refreshing;
+    return channel.usable ? channel : await this.#readyChannel(deadline);
   }
 
   /** Waits for an endpoint that answers; they take turns. */
