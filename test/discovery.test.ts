@@ -9,6 +9,7 @@ import { EtcdClient } from "../src/client/index.ts";
 import type { Timer } from "../src/io/clock.ts";
 import { type LogFields, SILENT_LOGGER } from "../src/io/logger.ts";
 import { NodeClock } from "../src/io/node/clock.ts";
+import { GrpcChannel } from "../src/net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../src/net/transport/client/grpc-error.ts";
 import { DEFAULT_SERVER_CONFIG } from "../src/server/default-config.ts";
 import { DiscoveryService } from "../src/server/discovery/discovery-service.ts";
@@ -328,5 +329,16 @@ test("refusals of SRV discovery say what was looked for", async () => {
   await assert.rejects(
     planned(wrong, own),
     /bootstrap at https:\/\/node1\.example\.com:2380 from DNS for etcd-server-ssl has scheme mismatch with expected peer http:\/\/10\.0\.0\.1:2380/,
+  );
+});
+
+test("once no endpoint of the service was reached within the dial timeout, each has twenty seconds: it may be far away", async (t) => {
+  const dials = t.mock.method(GrpcChannel, "dial").mock;
+  const endpoints = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
+  const service = new DiscoveryService({ ...DEFAULT_SERVER_CONFIG.discovery, endpoints }, new NodeClock());
+  for (let round = 0; round < 2; round++) await assert.rejects(service.get("key"), GrpcError);
+  assert.deepEqual(
+    dials.calls.map((call) => call.arguments[0].dialTimeoutMs),
+    [2000, 2000, 20_000, 20_000],
   );
 });

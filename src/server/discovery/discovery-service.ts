@@ -36,18 +36,23 @@ export interface RegistryEntry {
 }
 
 const PORT_DEFAULT = 2379;
+/** What etcd's client gives a connection, whatever --discovery-dial-timeout says. With TLS it takes three round trips. */
+const LONG_DIAL_TIMEOUT_MS = 20_000;
 
 export class DiscoveryService {
   readonly #config: DiscoveryConfig;
   readonly #clock: Clock;
   #channel: GrpcChannel | undefined;
   #next: number;
+  /** Endpoints are dialled one after the other, so it is long only once none was reached: one that is switched off holds up the next. */
+  #dialTimeoutMs: number;
 
   constructor(config: DiscoveryConfig, clock: Clock) {
     this.#config = config;
     this.#clock = clock;
     this.#channel = undefined;
     this.#next = 0;
+    this.#dialTimeoutMs = config.dialTimeoutMs;
   }
 
   /** Rejects with GrpcError. */
@@ -142,11 +147,12 @@ export class DiscoveryService {
         failure = error;
       }
     }
+    this.#dialTimeoutMs = Math.max(this.#dialTimeoutMs, LONG_DIAL_TIMEOUT_MS);
     throw failure;
   }
 
   async #dial(endpoint: string): Promise<GrpcChannel> {
-    const { dialTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs, user, password } = this.#config;
+    const { keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs, user, password } = this.#config;
     const { target, tls: use } = endpointAddress(endpoint, PORT_DEFAULT);
     if (target === undefined) throw unavailable(`not a host and a port: ${endpoint}`);
     const tls = use === "always" || asksForTls(this.#config) ? tlsOptions(this.#config, this.#clock) : undefined;
@@ -155,7 +161,7 @@ export class DiscoveryService {
       address: target,
       proxy: proxyOf(target, proxyFromEnvironment(process.env)),
       tls: use === "never" ? undefined : tls,
-      dialTimeoutMs,
+      dialTimeoutMs: this.#dialTimeoutMs,
       keepalive: { intervalMs: clientIntervalMs(keepaliveTimeMs), timeoutMs: keepaliveTimeoutMs },
     });
     if (user === "" || password === "") return channel;
