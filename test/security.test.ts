@@ -19,6 +19,7 @@ import { utf8 } from "../src/base/bytes.ts";
 import { hostUrl } from "../src/base/go-url.ts";
 import { EtcdClient } from "../src/client/index.ts";
 import { FrameType, Http2ErrorCode } from "../src/codec/http2/frame.ts";
+import { AuthStore } from "../src/core/auth/auth-store.ts";
 import type { LogFields, Logger } from "../src/io/logger.ts";
 import { PermissionType } from "../src/proto/generated/auth.ts";
 import { LockRequest, LockResponse, UnlockRequest } from "../src/proto/generated/lock.ts";
@@ -192,6 +193,25 @@ test("a watch without an end is cancelled as soon as its last keys are taken awa
   await assert.rejects(watcher.next(), /permission denied/);
 });
 
+test("running watches are not checked again for changes that only give rights, but when a grant replaces one", async (t) => {
+  await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
+  await addUsers(etcd);
+  const as = (username: string) =>
+    new EtcdClient({ endpoints: etcd.clientUrl, auth: { username, password: `${username} secret` } });
+  await using root = as("root");
+  await using alice = as("alice");
+  const watcher = alice.watch("a1");
+  await watcher.established;
+  const { mock: checks } = t.mock.method(AuthStore.prototype, "refuseRange");
+  await root.auth.addUser("bob");
+  await root.auth.addRole("bob");
+  await root.auth.grantPermission("bob", "read", "b");
+  await root.auth.grantRole("bob", "bob");
+  assert.equal(checks.callCount(), 0);
+  await root.auth.grantPermission("alice", "write", { from: "a", to: "b" });
+  await assert.rejects(watcher.next(), /permission denied/);
+});
+
 test("nothing is read for a signed token of a revision that the member has not reached: its rights are not known", async () => {
   const key = "a shared key of enough bytes for HS256";
   await using etcd = await startEtcd({
@@ -237,6 +257,9 @@ test("a watch and a place in the line for a lock outlast changes of users that d
   const bob = rpc.AuthUserAddRequest.create({ name: "bob", password: "bob secret" });
   await root.call(`${AUTH}UserAdd`, rpc.AuthUserAddRequest.encode(bob));
   assert.match(await alice.get("a1"), /revision of auth store is old/);
+  const rootAgain = await login("root");
+  await rootAgain.call(`${AUTH}UserDelete`, rpc.AuthUserDeleteRequest.encode({ name: "bob" }));
+  rootAgain.client.close();
   const again = await login("alice");
   await again.call(`${KV}Put`, rpc.PutRequest.encode(rpc.PutRequest.create({ key: utf8("a1") })));
   const { canceled, events } = await next();

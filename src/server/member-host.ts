@@ -38,6 +38,7 @@ export interface MemberHost {
   readonly peers: PeerTransport;
   readonly onLeaderChange: TransientSet<() => void>;
   readonly onApplied: Set<(index: number) => void>;
+  /** Somebody may have lost a right. Changes that only give rights are not told. */
   readonly onAuthChange: Set<() => void>;
   readonly state: MemberState;
   readonly leader: bigint;

@@ -308,3 +308,29 @@ test("no password reaches the backend but as a hash", () => {
     [],
   );
 });
+
+test("every change that may take a right away is counted, and none that only gives one", () => {
+  const counts = (change: () => unknown): boolean => {
+    const before = store.withdrawals;
+    assert.equal(change(), undefined);
+    return store.withdrawals > before;
+  };
+  const giving = [
+    () => userAdd("bar"),
+    () => store.addRole("other"),
+    () => store.grantRole("foo", "role-test"),
+    () => store.grantPermission("role-test", permission(READ, "a")),
+  ];
+  for (const change of giving) assert.ok(!counts(change), String(change));
+  const taking = [
+    () => store.grantPermission("role-test", permission(WRITE, "a")),
+    () => store.revokePermission("role-test", utf8("a"), NONE),
+    () => store.revokeRole("foo", "role-test"),
+    () => store.deleteRole("role-test"),
+    () => store.deleteUser("foo"),
+    () => store.recover(backend),
+  ];
+  for (const change of taking) assert.ok(counts(change), String(change));
+  store.disable();
+  assert.ok(counts(() => store.enable()));
+});

@@ -57,12 +57,14 @@ export class AuthStore {
   #records: AuthRecords;
   /** Made when first asked for, dropped by every change. */
   readonly #ranges: Map<string, PermittedRanges>;
+  #withdrawals: number;
 
   /** Reads the backend; a file without an auth revision gets revision 1 (in the caller's batch). */
   constructor(backend: Backend, tokens: TokenKeeper) {
     this.#tokens = tokens;
     this.#records = new AuthRecords(backend);
     this.#ranges = new Map();
+    this.#withdrawals = 0;
     if (this.enabled) tokens.enable();
     if (this.revision === 0) this.#commit();
   }
@@ -75,6 +77,7 @@ export class AuthStore {
     const before = this.#records.users;
     this.#records = new AuthRecords(backend);
     this.#ranges.clear();
+    this.#withdrawals++;
     for (const [name, { password }] of before) {
       const user = this.#records.users.get(name);
       if (user === undefined || !equalBytes(user.password, password)) this.#tokens.invalidateUser(name);
@@ -91,6 +94,11 @@ export class AuthStore {
     return this.#records.revision;
   }
 
+  /** Counts the changes after which somebody may be refused what was allowed before. Of this member only, and not stored. */
+  get withdrawals(): number {
+    return this.#withdrawals;
+  }
+
   // Switches.
 
   enable(): Refusal {
@@ -99,6 +107,7 @@ export class AuthStore {
     if (root === undefined) return "RootUserNotExist";
     if (!root.roles.includes(ROOT)) return "RootRoleNotExist";
     this.#records.setEnabled(true);
+    this.#withdrawals++;
     this.#tokens.enable();
     return undefined;
   }
@@ -143,7 +152,7 @@ export class AuthStore {
     const password = options.noPassword ? EMPTY_BYTES : this.#passwordHash(request);
     if (password === undefined) return "AuthNoPasswordUser";
     this.#records.putUser(User.create({ name: utf8(name), password, options }));
-    this.#commit();
+    this.#commitAddition();
     return undefined;
   }
 
@@ -175,7 +184,7 @@ export class AuthStore {
     if (user.roles.includes(role)) return undefined;
     const roles = [...user.roles, role].sort((a, b) => compareBytes(utf8(a), utf8(b)));
     this.#records.putUser(User.create({ ...user, roles }));
-    this.#commit();
+    this.#commitAddition();
     return undefined;
   }
 
@@ -206,7 +215,7 @@ export class AuthStore {
     if (isNameTooLong(name)) return "RequestTooLarge";
     if (this.#records.roles.has(name)) return "RoleAlreadyExist";
     this.#records.putRole(Role.create({ name: utf8(name) }));
-    this.#commit();
+    this.#commitAddition();
     return undefined;
   }
 
@@ -234,7 +243,8 @@ export class AuthStore {
     const permissions = role.keyPermission.slice();
     const at = permissions.findIndex((held) => compareBytes(held.key, key) >= 0);
     const held = at < 0 ? undefined : permissions[at]!;
-    if (held !== undefined && equalBytes(held.key, key) && equalBytes(held.rangeEnd, rangeEnd)) {
+    const replaces = held !== undefined && equalBytes(held.key, key) && equalBytes(held.rangeEnd, rangeEnd);
+    if (replaces) {
       permissions[at] = granted;
     } else {
       permissions.push(granted);
@@ -242,7 +252,8 @@ export class AuthStore {
       goSort(permissions, (a, b) => compareBytes(a.key, b.key) < 0);
     }
     this.#records.putRole(Role.create({ name: role.name, keyPermission: permissions }));
-    this.#commit();
+    if (replaces) this.#commit();
+    else this.#commitAddition();
     return undefined;
   }
 
@@ -346,6 +357,12 @@ export class AuthStore {
   }
 
   #commit(): void {
+    this.#withdrawals++;
+    this.#commitAddition();
+  }
+
+  /** For a change that takes nothing from anybody. */
+  #commitAddition(): void {
     this.#records.raiseRevision();
     this.#ranges.clear();
   }

@@ -33,8 +33,7 @@ export class MemberEffects implements ApplyEffects {
   readonly #versions: VersionKeeper;
   readonly #authChanges: AuthChanges;
   /** All as they were when listeners last heard of them. */
-  #authRevision: number;
-  #isAuthEnabled: boolean;
+  #authWithdrawals: number;
   #clusterVersion: Version | undefined;
 
   constructor(
@@ -47,8 +46,7 @@ export class MemberEffects implements ApplyEffects {
     this.#snapshots = parts.snapshots;
     this.#versions = parts.versions;
     this.#authChanges = new AuthChanges(member.logger, member.state.auth);
-    this.#authRevision = member.state.auth.revision;
-    this.#isAuthEnabled = member.state.auth.enabled;
+    this.#authWithdrawals = member.state.auth.withdrawals;
     this.#clusterVersion = member.state.cluster.version;
   }
 
@@ -131,11 +129,10 @@ export class MemberEffects implements ApplyEffects {
   }
 
   #tellAuthChange(): void {
-    const { revision, enabled } = this.#member.state.auth;
-    // Switching authentication on does not raise the revision.
-    if (revision === this.#authRevision && enabled === this.#isAuthEnabled) return;
-    this.#authRevision = revision;
-    this.#isAuthEnabled = enabled;
+    // Not for each change: every running watch is checked again, and users and roles may be set up by the thousand.
+    const { withdrawals } = this.#member.state.auth;
+    if (withdrawals === this.#authWithdrawals) return;
+    this.#authWithdrawals = withdrawals;
     for (const listener of this.#member.onAuthChange) listener();
   }
 
