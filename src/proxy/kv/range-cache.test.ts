@@ -203,3 +203,24 @@ test("a read that one write has made old is not looked at by the next ones", asy
     cache.invalidate(key, new Uint8Array(0));
   });
 });
+
+test("a write looks at no more than 1024 reads under way: the answers to further ones are not kept", async () => {
+  const cache = new RangeCache(new HandClock());
+  let looks = 0;
+  const reads = Array.from({ length: 3000 }, (_, i) =>
+    cache.reading(utf8(`r${i}`), NO_END, async (read) => {
+      const { start } = read;
+      Object.defineProperty(read, "start", {
+        get() {
+          looks++;
+          return start;
+        },
+      });
+      return read;
+    }),
+  );
+  cache.invalidate(utf8("w"), NO_END);
+  assert.equal(looks, 1024);
+  assert.equal((await Promise.all(reads)).filter(({ isOld }) => !isOld).length, 1024);
+  assert.equal(await cache.reading(utf8("r"), NO_END, async ({ isOld }) => isOld), false);
+});

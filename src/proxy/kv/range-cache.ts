@@ -37,6 +37,8 @@ const ENTRIES_MAX = 2048;
 const BYTES_MAX = 256 * 1024 * 1024;
 /** Enough for clients that ask in a tight loop, whom the cache is there for. Leases end, other proxies write: nobody tells this one. */
 const AGE_MS_MAX = 1000;
+/** Reads under way whose answers may be kept. Each write looks at them all: 10,000 writes beside as many reads took 5 s. */
+const PENDING_MAX = 1024;
 
 export class RangeCache {
   /** In the order of their use. */
@@ -68,10 +70,10 @@ export class RangeCache {
     return this.#entries.size;
   }
 
-  /** Runs a request; `isOld` of what it gets is true as soon as something was written there, and the answer must not be kept. */
+  /** Runs a request; `isOld` of what it gets is true as soon as something may have been written there, and the answer must not be kept. */
   async reading<T>(key: Uint8Array, rangeEnd: Uint8Array, use: (read: PendingRead) => Promise<T>): Promise<T> {
-    const read = { isOld: false, ...interval(key, rangeEnd) };
-    this.#pending.add(read);
+    const read = { isOld: this.#pending.size >= PENDING_MAX, ...interval(key, rangeEnd) };
+    if (!read.isOld) this.#pending.add(read);
     try {
       return await use(read);
     } finally {
