@@ -68,7 +68,8 @@ export class EventQueue {
     this.#isRead = true;
     if (this.#start < this.#events.length) {
       const event = this.#events[this.#start++]!;
-      if (this.#start === this.#events.length || this.#start >= 1024) {
+      // Not before half is read: one revision may bring a million events, far more than the queue is meant for.
+      if (this.#start === this.#events.length || this.#start >= Math.max(1024, this.#events.length / 2)) {
         this.#events = this.#events.slice(this.#start);
         this.#start = 0;
       }

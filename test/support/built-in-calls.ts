@@ -1,0 +1,17 @@
+/** Counts steps that are taken inside of arrays, maps and sets. Node 20's mocks take no array, and do not put back a method that a symbol names. */
+
+/** What the method of this prototype returned, call by call, while `work` ran. */
+export function resultsDuring(prototype: object, name: PropertyKey, work: () => void): unknown[] {
+  const original = Reflect.get(prototype, name) as (...args: unknown[]) => unknown;
+  const results: unknown[] = [];
+  Reflect.set(prototype, name, function (this: unknown, ...args: unknown[]) {
+    results.push(original.apply(this, args));
+    return results.at(-1);
+  });
+  try {
+    work();
+  } finally {
+    Reflect.set(prototype, name, original);
+  }
+  return results;
+}
