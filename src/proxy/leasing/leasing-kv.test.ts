@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { resultsDuring } from "../../../test/support/built-in-calls.ts";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
@@ -419,4 +420,17 @@ test("nothing is owned once the cluster is at an earlier revision, which a membe
     await nextTurn();
     assert.equal(await proxy.isInMemory(), revision === 10);
   }
+});
+
+test("those that were given up before are not gone through for each key that is given up", async (t) => {
+  const proxy = await leasing(t);
+  proxy.revoke(11);
+  const walks = resultsDuring(Map.prototype, Symbol.iterator, () => proxy.revoke(12));
+  assert.equal(walks.length, 0);
+  for (let i = 0; i < 11; i++) await proxy.wait();
+  assert.equal(
+    resultsDuring(Map.prototype, Symbol.iterator, () => proxy.revoke(13)).length,
+    1,
+    "old ones go in the end",
+  );
 });

@@ -70,6 +70,8 @@ export class LeasingKv implements KvLayer {
   readonly #attempts: Map<string, Set<Attempt>>;
   /** When each key was last given up, on the clock, and for how long it is left alone since. */
   readonly #givenUp: Map<string, { readonly at: number; readonly backoffMs: number }>;
+  /** When old ones were last taken out of them. */
+  #sweptAtMs: number;
 
   constructor(options: LeasingOptions) {
     this.#options = options;
@@ -78,6 +80,7 @@ export class LeasingKv implements KvLayer {
     this.#cache = new LeaseCache();
     this.#attempts = new Map();
     this.#givenUp = new Map();
+    this.#sweptAtMs = options.clock.now();
     this.#backoffMs = options.backoffMs ?? BACKOFF_MS;
     this.#session = new LeasingSession(
       { ...options, leasing: this.#leasing, ttlSeconds: SESSION_TTL_SECONDS },
@@ -301,14 +304,16 @@ export class LeasingKv implements KvLayer {
   #noteGivenUp(key: string): void {
     const now = this.#options.clock.now();
     const longestMs = this.#backoffMs * BACKOFF_GROWTH_MAX;
-    for (const [old, { at }] of this.#givenUp) {
-      if (now - at <= longestMs) break;
-      this.#givenUp.delete(old);
+    // Not from the front each time: a Map goes through all that were deleted there, 60 us for each key when 40,000 are remembered.
+    if (now - this.#sweptAtMs > longestMs) {
+      this.#sweptAtMs = now;
+      for (const [old, { at }] of this.#givenUp) if (now - at > longestMs) this.#givenUp.delete(old);
     }
-    let backoffMs = this.#givenUp.get(key)?.backoffMs ?? this.#backoffMs;
+    const last = this.#givenUp.get(key);
+    const isRecent = last !== undefined && now - last.at <= longestMs;
+    let backoffMs = isRecent ? last.backoffMs : this.#backoffMs;
     // Whoever deletes a range waits until nobody owns a key in it: that has to come, however many there are.
-    if (this.#givenUp.has(key) && this.#mayAcquire(key)) backoffMs = Math.min(2 * backoffMs, longestMs);
-    this.#givenUp.delete(key);
+    if (isRecent && this.#mayAcquire(key)) backoffMs = Math.min(2 * backoffMs, longestMs);
     this.#givenUp.set(key, { at: now, backoffMs });
   }
 
