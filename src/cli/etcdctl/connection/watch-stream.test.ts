@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay, setImmediate as turn } from "node:timers/promises";
+import { resultsDuring } from "../../../../test/support/built-in-calls.ts";
 import { CutProxy } from "../../../../test/support/cut-proxy.ts";
 import { PLAIN_CONNECTION, PlayedConnection } from "../../../../test/support/etcdctl-connection.ts";
 import { freePort } from "../../../../test/support/free-port.ts";
@@ -222,4 +223,20 @@ test("a watch that is refused because users have changed begins again with a new
   tell({ created: true, canceled: true, cancelReason: ETCD_ERRORS.AuthOldRevision.message });
   await played.breakOff(GrpcCode.Canceled);
   assert.deepEqual([played.renewedAfter, lastRequest().createRequest?.key], [["AuthOldRevision"], utf8("k")]);
+});
+
+test("a response finds its watch without a walk over all, and by the numbers of the present stream only", async () => {
+  const { played, stream, tell } = await playedWatch();
+  const told: string[] = [];
+  watchInto(stream, "other", told);
+  for (const watchId of [3, 4]) tell({ watchId, created: true });
+  const walks = resultsDuring(Set.prototype, Symbol.iterator, () =>
+    tell({ watchId: 4, events: [{ kv: { value: utf8("first") } }] }),
+  );
+  assert.equal(walks.length, 0);
+  await played.breakOff();
+  for (const watchId of [0, 1]) tell({ watchId, created: true });
+  tell({ watchId: 4, events: [{ kv: { value: utf8("of nobody") } }] });
+  tell({ watchId: 1, events: [{ kv: { value: utf8("second") } }] });
+  assert.deepEqual(told, ["first", "second"]);
 });

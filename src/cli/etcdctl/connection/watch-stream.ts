@@ -3,6 +3,7 @@
  * twice. Source of behaviour: client/v3/watch.go.
  */
 import { etcdError } from "../../../base/etcd-error.ts";
+import { Fifo } from "../../../base/fifo.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { sleep } from "../../../io/clock.ts";
 import type { CallStatus, GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
@@ -41,8 +42,10 @@ export class WatchStream {
   readonly #connection: Connection;
   readonly #endsWithoutLeader: boolean;
   readonly #watches: Set<Watch>;
+  /** By their numbers on the present stream. */
+  readonly #byId: Map<number, Watch>;
   /** Sent and not yet confirmed, in order. */
-  #creating: Watch[];
+  #creating: Fifo<Watch>;
   #call: GrpcClientCall | undefined;
   #opening: boolean;
   #closed: boolean;
@@ -56,7 +59,8 @@ export class WatchStream {
     this.#connection = connection;
     this.#endsWithoutLeader = options.endsWithoutLeader === true;
     this.#watches = new Set();
-    this.#creating = [];
+    this.#byId = new Map();
+    this.#creating = new Fifo();
     this.#call = undefined;
     this.#opening = false;
     this.#closed = false;
@@ -114,7 +118,8 @@ export class WatchStream {
       );
       this.#opening = false;
       this.#call = call;
-      this.#creating = [];
+      this.#byId.clear();
+      this.#creating = new Fifo();
       if (this.#isPaused) call.pauseReceiving();
       for (const watch of this.#watches) this.#create(watch);
       if (this.#wantsProgress) this.requestProgress();
@@ -140,13 +145,14 @@ export class WatchStream {
       if (reply.canceled) this.#refused(watch, reply.cancelReason);
       else {
         watch.id = reply.watchId;
+        this.#byId.set(watch.id, watch);
         if (watch.nextRevision === 0) watch.nextRevision = header.revision + 1;
       }
       return;
     }
     const isBroadcast = reply.events.length === 0 && reply.watchId === -1;
-    for (const watch of this.#watches) {
-      if (isBroadcast ? watch.id === undefined : watch.id !== reply.watchId) continue;
+    for (const watch of isBroadcast ? this.#byId.values() : [this.#byId.get(reply.watchId)]) {
+      if (watch === undefined || watch.over) continue;
       if (reply.canceled) {
         this.#cancelled(watch, header, reply.cancelReason, reply.compactRevision);
         continue;
@@ -173,14 +179,12 @@ export class WatchStream {
       this.#call?.cancel();
       return;
     }
-    watch.over = true;
-    this.#watches.delete(watch);
+    this.#remove(watch);
     watch.listener.onEnd(reason);
   }
 
   #cancelled(watch: Watch, header: ResponseHeader, reason: string, compactRevision: number): void {
-    watch.over = true;
-    this.#watches.delete(watch);
+    this.#remove(watch);
     watch.listener.onResult({
       header,
       events: [],
@@ -194,7 +198,7 @@ export class WatchStream {
 
   #onStreamEnd(status: CallStatus): void {
     this.#call = undefined;
-    this.#creating = [];
+    this.#creating = new Fifo();
     const failure = this.#staleToken ?? clientError(new GrpcError(status), false);
     this.#staleToken = undefined;
     if (!this.#closed) void this.#recover(failure);
@@ -221,16 +225,20 @@ export class WatchStream {
 
   #endAll(reason: string): void {
     for (const watch of this.#watches) {
-      watch.over = true;
-      this.#watches.delete(watch);
+      this.#remove(watch);
       watch.listener.onEnd(reason);
     }
   }
 
-  #forget(watch: Watch): void {
-    if (watch.over) return;
+  #remove(watch: Watch): void {
     watch.over = true;
     this.#watches.delete(watch);
+    if (watch.id !== undefined) this.#byId.delete(watch.id);
+  }
+
+  #forget(watch: Watch): void {
+    if (watch.over) return;
+    this.#remove(watch);
     if (watch.id !== undefined) this.#call?.send(WatchRequest.encode({ cancelRequest: { watchId: watch.id } }));
   }
 }
