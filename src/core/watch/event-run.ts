@@ -2,11 +2,11 @@
  * Consecutive changes of a long transaction that the same watchers want, encoded as blocks. The events of a message are a repeated field, so encoded events
  * can be joined as they are: a million deletions become a few thousand blocks, made before the turn in which the deletions become visible.
  */
+import { assert } from "../../base/assert.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { type EncodedEvent, encodeBlocks, joinIntoBlocks } from "./event-bytes.ts";
 import type { EventSource } from "./event-source.ts";
 import type { WatcherBundle, WatcherGroup } from "./watcher-group.ts";
-import type { WatcherIndex } from "./watcher-index.ts";
 
 /** An event below this costs more as an object of its own than as a copy. */
 const SHORT_EVENT_BYTES = 256;
@@ -50,13 +50,16 @@ export class EventRun {
 }
 
 /** Cuts consecutive changes into runs. */
-export function runsOf(events: readonly WatchEvent[], index: WatcherIndex): EventRun[] {
+export function runsOf(
+  events: readonly WatchEvent[],
+  groupsOf: (key: string, into: WatcherGroup[]) => void,
+): EventRun[] {
   const runs: EventRun[] = [];
   let groups: WatcherGroup[] = [];
   let from = 0;
   for (let i = 0; i < events.length; i++) {
     const own: WatcherGroup[] = [];
-    index.groupsOf(events[i]!.key, own);
+    groupsOf(events[i]!.key, own);
     if (i > from && events[i]!.isDelete === events[from]!.isDelete && isSame(own, groups)) continue;
     if (i > from) runs.push(new EventRun(events.slice(from, i), groups));
     from = i;
@@ -64,6 +67,23 @@ export function runsOf(events: readonly WatchEvent[], index: WatcherIndex): Even
   }
   if (events.length > from) runs.push(new EventRun(events.slice(from), groups));
   return runs;
+}
+
+/** The changes of a transaction that are in none of its runs, and how many of them come before each run. */
+export function outsideOf(
+  runs: readonly EventRun[],
+  events: readonly WatchEvent[],
+): { readonly others: WatchEvent[]; readonly othersBefore: number[] } {
+  const othersBefore: number[] = [];
+  const others: WatchEvent[] = [];
+  let at = 0;
+  for (const run of runs) {
+    while (at < events.length && events[at] !== run.events[0]) others.push(events[at++]!);
+    assert(at < events.length, "changes that were prepared come in their order");
+    othersBefore.push(others.length);
+    at += run.events.length;
+  }
+  return { others: others.concat(events.slice(at)), othersBefore };
 }
 
 function isSame<T>(a: readonly T[], b: readonly T[]): boolean {

@@ -1,36 +1,63 @@
 /**
  * Watchers that have every change up to the present (etcd's `synced`): a further one is queued for them in the turn in which it happens. Those whose
  * stream has no room for it fall behind (`unsynced-watchers.ts`), and read it later.
+ *
+ * So do watchers of ranges when a write has too many changes for too many of them: the work is the product of both. They are taken out of the index before
+ * anything of the revision is queued, so they get it whole. A watcher of a single key has one change of a revision at most, and stays.
  */
-import { assert } from "../../base/assert.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { type EncodedEvent, EventBytes } from "./event-bytes.ts";
-import { EventRun, runsOf } from "./event-run.ts";
+import { EventRun, outsideOf, runsOf } from "./event-run.ts";
 import type { EventSource } from "./event-source.ts";
 import type { Watcher } from "./watcher.ts";
 import type { WatcherBundle, WatcherGroup } from "./watcher-group.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
+export interface SyncedWatchersOptions {
+  /** See `interval-tree.ts`. */
+  readonly secret: number | undefined;
+  /** See {@link WatchHubOptions.looksMax}. */
+  readonly looksMax: number;
+}
+
 export class SyncedWatchers {
   readonly #source: EventSource;
   readonly #index: WatcherIndex;
   readonly #fellBehind: (watcher: Watcher) => void;
+  readonly #looksMax: number;
+  /** Spent in the present turn. */
+  #looks: number;
+  /** Of the changes being notified, one after another; those of change `e` begin at `#groupsFrom[e]`. */
   readonly #groups: WatcherGroup[];
+  readonly #groupsFrom: number[];
   /** Bundles that are to catch up with the transaction being notified, mostly because their stream is full. */
   readonly #lagging: WatcherBundle[];
+  /** Out of the index, and behind once the next transaction is notified. */
+  readonly #takenOut: Set<Watcher>;
   /** Changes of the next transaction, in order. */
   #prepared: EventRun[];
+  /** What it will cost to queue those. */
+  #preparedLooks: number;
   /** By the present {@link notify}. */
   #queuedEvents: number;
 
-  /** `fellBehind` takes over a watcher that has got every change below its `minRevision`. `secret`: see `interval-tree.ts`. */
-  constructor(source: EventSource, fellBehind: (watcher: Watcher) => void, secret: number | undefined) {
+  /** `fellBehind` takes over a watcher that has got every change below its `minRevision`. */
+  constructor(
+    source: EventSource,
+    fellBehind: (watcher: Watcher) => void,
+    { secret, looksMax }: SyncedWatchersOptions,
+  ) {
     this.#source = source;
     this.#index = new WatcherIndex(secret);
     this.#fellBehind = fellBehind;
+    this.#looksMax = looksMax;
+    this.#looks = 0;
     this.#groups = [];
+    this.#groupsFrom = [0];
     this.#lagging = [];
+    this.#takenOut = new Set();
     this.#prepared = [];
+    this.#preparedLooks = 0;
     this.#queuedEvents = 0;
   }
 
@@ -40,15 +67,23 @@ export class SyncedWatchers {
   }
 
   remove(watcher: Watcher): void {
-    this.#index.remove(watcher);
+    if (watcher.bundle === undefined) this.#takenOut.delete(watcher);
+    else this.#index.remove(watcher);
   }
 
   /** See {@link WatchHub.prepare}. */
   prepare(events: readonly WatchEvent[]): void {
     this.#index.newGroups ??= [];
-    for (const run of runsOf(events, this.#index)) {
-      for (const { bundles } of run.groups)
-        for (const bundle of bundles) if (!bundle.stream.full && bundle.wants(run)) run.blocks(bundle, this.#source);
+    this.#looks = 0;
+    for (const run of runsOf(events, (key, into) => this.#lookUp(key, into, "group"))) {
+      for (const group of run.groups) {
+        if (group.end !== undefined) {
+          this.#preparedLooks += group.bundles.length;
+          if (this.#preparedLooks > this.#looksMax) this.#takeOut(group);
+        }
+        for (const bundle of group.bundles)
+          if (!bundle.stream.full && bundle.wants(run)) run.blocks(bundle, this.#source);
+      }
       this.#prepared.push(run);
     }
   }
@@ -56,28 +91,69 @@ export class SyncedWatchers {
   /** The changes of one write transaction; `revision` is theirs. Returns how many events it queued. */
   notify(events: readonly WatchEvent[], revision: number): number {
     this.#queuedEvents = 0;
-    const told = this.#prepared.length === 0 ? 0 : this.#notifyPrepared(events, revision);
-    if (this.#index.size > 0) {
-      this.#notifyEach(events, told, events.length, revision);
-      if (this.#lagging.length > 0) this.#moveLagging(revision);
+    if (this.#prepared.length > 0) this.#notifyPrepared(events, revision);
+    else if (this.#index.size > 0) {
+      this.#findGroups(events);
+      this.#notifyEach(events, 0, events.length, revision);
     }
+    if (this.#lagging.length > 0) this.#moveLagging(revision);
+    if (this.#takenOut.size > 0) this.#moveTakenOut(revision);
     return this.#queuedEvents;
   }
 
-  /** Up to the last change that was prepared; returns how many these were. */
-  #notifyPrepared(events: readonly WatchEvent[], revision: number): number {
+  /** For all changes before any is queued: who is taken out must have nothing of the revision. */
+  #findGroups(events: readonly WatchEvent[]): void {
+    const groups = this.#groups;
+    groups.length = 0;
+    this.#looks = 0;
+    for (let e = 0; e < events.length; e++) {
+      this.#lookUp(events[e]!.key, groups, "bundle");
+      this.#groupsFrom[e + 1] = groups.length;
+    }
+  }
+
+  /**
+   * Appends the groups of a key. Those of ranges cost a look each, or one for each bundle, and are taken out if earlier keys have spent all looks. Also
+   * watchers that want nothing of the change: to find that out is a look too.
+   */
+  #lookUp(key: string, into: WatcherGroup[], lookFor: "group" | "bundle"): void {
+    const from = into.length;
+    const isSpent = this.#looks > this.#looksMax;
+    this.#index.groupsOf(key, into);
+    let looks = 0;
+    for (let g = from; g < into.length; g++) {
+      const group = into[g]!;
+      if (group.end === undefined) continue;
+      if (isSpent) this.#takeOut(group);
+      else looks += lookFor === "group" ? 1 : group.bundles.length;
+    }
+    // One look costs less than the change itself did.
+    if (looks > 1) this.#looks += looks - 1;
+  }
+
+  #takeOut({ bundles }: WatcherGroup): void {
+    while (bundles.length > 0) {
+      for (const watcher of bundles.at(-1)!.lend()) {
+        this.#index.remove(watcher);
+        this.#takenOut.add(watcher);
+      }
+    }
+  }
+
+  #notifyPrepared(events: readonly WatchEvent[], revision: number): void {
     const runs = this.#prepared;
     this.#prepared = [];
+    this.#preparedLooks = 0;
+    const { others, othersBefore } = outsideOf(runs, events);
+    this.#findGroups(others);
     this.#putUnpreparedAside(runs, revision);
     let told = 0;
-    for (const run of runs) {
-      const from = events.indexOf(run.events[0]!, told);
-      assert(from >= 0, "changes that were prepared come in their order");
-      this.#notifyEach(events, told, from, revision);
+    for (const [i, run] of runs.entries()) {
+      this.#notifyEach(others, told, othersBefore[i]!, revision);
       for (const group of run.groups) this.#notifyGroup(group, run, revision);
-      told = from + run.events.length;
+      told = othersBefore[i]!;
     }
-    return told;
+    this.#notifyEach(others, told, others.length, revision);
   }
 
   /** Watchers for which not all events were encoded have to catch up: to do it here would mean to look at each of a million changes, and to read old values. */
@@ -102,15 +178,15 @@ export class SyncedWatchers {
     this.#lagging.push(bundle);
   }
 
+  /** Some of the changes whose groups were found last. */
   #notifyEach(events: readonly WatchEvent[], from: number, to: number, revision: number): void {
     const groups = this.#groups;
     for (let e = from; e < to; e++) {
-      const event = events[e]!;
-      groups.length = 0;
-      this.#index.groupsOf(event.key, groups);
-      if (groups.length === 0) continue;
-      const bytes = new EventBytes(event);
-      for (let g = 0; g < groups.length; g++) this.#notifyGroup(groups[g]!, bytes, revision);
+      const first = this.#groupsFrom[e]!;
+      const end = this.#groupsFrom[e + 1]!;
+      if (first === end) continue;
+      const bytes = new EventBytes(events[e]!);
+      for (let g = first; g < end; g++) this.#notifyGroup(groups[g]!, bytes, revision);
     }
   }
 
@@ -143,5 +219,14 @@ export class SyncedWatchers {
       }
     }
     this.#lagging.length = 0;
+  }
+
+  #moveTakenOut(revision: number): void {
+    for (const watcher of this.#takenOut) {
+      if (watcher.stream.closed) continue;
+      watcher.minRevision = Math.max(watcher.minRevision, revision);
+      this.#fellBehind(watcher);
+    }
+    this.#takenOut.clear();
   }
 }

@@ -188,11 +188,12 @@ test("every watcher sees exactly its changes, in order and whole, whatever reade
       fc.integer({ min: 300, max: 3000 }),
       fc.constantFrom(0, 3, 128),
       fc.constantFrom(0, 70, 270),
-      (steps, bound, joinFrom, earlier) => {
+      fc.constantFrom(1000, 1000, 0, 2, 6),
+      (steps, bound, joinFrom, earlier, looksMax) => {
         const history = new EventHistory();
         // Only watchers that are far apart catch up side by side.
         for (let i = 0; i < earlier; i++) history.write([{ key: i % 8 === 0 ? "b" : "A", value: "v" }]);
-        const hub = new WatchHub(history, { queuedBytesMax: bound, joinFrom });
+        const hub = new WatchHub(history, { queuedBytesMax: bound, joinFrom, looksMax });
         const readers = [0, 1, 2].map(() => new Reader(hub, history));
         const closed: Reader[] = [];
         const slack = 160 * (steps.length + 1) + 5 * 300;

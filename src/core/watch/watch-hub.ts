@@ -9,7 +9,7 @@
  * - A synced watcher has every change up to the hub's revision in its stream's queue. So a progress response, queued behind
  *   them, is never ahead of an event.
  * - `notify` never waits and keeps nothing for a stream at its bound: its watchers are put aside and read the history later, in slices
- *   (`catchUp`), up to 512 of them with one scan.
+ *   (`catchUp`), up to 512 of them with one scan. So do the watchers of ranges for which a write has too many changes (`synced-watchers.ts`).
  *
  * Single-threaded use: `notify` is called once per write transaction, in revision order, before control returns to the event loop.
  */
@@ -33,6 +33,9 @@ const TOTAL_BYTES_MAX: number = 256 * 1024 * 1024;
 /** Default of {@link WatchHubOptions.joinFrom}: etcd's chanBufLen, what a stream holds there with one revision each. */
 const JOIN_FROM = 128;
 
+/** Default of {@link WatchHubOptions.looksMax}: enough for 128 puts to almost 2000 streams. */
+const LOOKS_MAX = 250_000;
+
 /** Watchers of a closed stream that leave the index in one turn: a millisecond or two. */
 const DETACHED_PER_SLICE = 1000;
 
@@ -47,6 +50,8 @@ export interface WatchHubOptions {
   readonly totalBytesMax?: number;
   /** Messages that a stream has waiting from which on further revisions join them; default {@link JOIN_FROM}. */
   readonly joinFrom?: number;
+  /** Pairs of a change and a stream's watchers of a range around it that one turn looks at, about; default {@link LOOKS_MAX}. */
+  readonly looksMax?: number;
   /** A random integer: clients choose what they watch, and how many ranges (see `interval-tree.ts`). */
   readonly secret?: number;
 }
@@ -74,7 +79,10 @@ export class WatchHub {
       total: { bytes: 0 },
     };
     this.#streams = new TransientSet();
-    this.#synced = new SyncedWatchers(source, (watcher) => this.#unsynced.add(watcher), options?.secret);
+    this.#synced = new SyncedWatchers(source, (watcher) => this.#unsynced.add(watcher), {
+      secret: options?.secret,
+      looksMax: options?.looksMax ?? LOOKS_MAX,
+    });
     this.#unsynced = new UnsyncedWatchers(source, {
       catchUpReady: (stream) => stream.signals.catchUpReady(),
       caughtUp: (watcher) => this.#caughtUp(watcher),
@@ -132,7 +140,7 @@ export class WatchHub {
     if (stream.closed) return;
     for (const watcher of stream.watchers.values()) {
       if (watcher.state === WatcherState.Synced) {
-        watcher.bundle!.leaving = true;
+        if (watcher.bundle !== undefined) watcher.bundle.leaving = true;
         this.#leaving.push(watcher);
       } else this.#detach(watcher);
     }
@@ -165,10 +173,8 @@ export class WatchHub {
     stream.watcherBytes += watcher.heldBytes;
     this.#watcherCount++;
     stream.enqueueControl(controlResponse(id, this.#revision, { created: true }));
-    if (watcher.minRevision >= next) {
-      this.#caughtUp(watcher);
-      if (spec.startRevision >= next) stream.notCurrent.add(watcher);
-    } else this.#unsynced.add(watcher);
+    if (watcher.minRevision >= next) this.#caughtUp(watcher);
+    else this.#unsynced.add(watcher);
     return watcher;
   }
 
@@ -257,7 +263,8 @@ export class WatchHub {
 
   #caughtUp(watcher: Watcher): void {
     watcher.state = WatcherState.Synced;
-    watcher.stream.notCurrent.delete(watcher);
+    if (this.#isCurrent(watcher)) watcher.stream.notCurrent.delete(watcher);
+    else watcher.stream.notCurrent.add(watcher);
     watcher.minRevision = Math.max(watcher.minRevision, this.#revision + 1);
     this.#synced.add(watcher, this.#revision + 1);
   }

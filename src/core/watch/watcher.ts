@@ -5,8 +5,8 @@
  *                 create (start > current, or 0)
  *        +------------------------------------------> synced <-----------+
  *        |                                              | stream full,   | reached the
- *        | create (start <= current)                    | or restore     | current revision
- *        +------------------------------> waiting <-----+                |
+ *        | create (start <= current)                    | heavy write,   | current revision
+ *        +------------------------------> waiting <-----+ or restore     |
  *                                           |  ^ stream full, or restore |
  *                              stream has   |  |                         |
  *                              room         v  |                         |
