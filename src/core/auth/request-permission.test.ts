@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { beforeEach, test } from "node:test";
+import { beforeEach, type TestContext, test } from "node:test";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
 import { wholeJob } from "../../../test/support/whole-job.ts";
@@ -219,4 +219,46 @@ test("that one user may write the keys of a lease says nothing about the next", 
   const keys = leaseKeys("rw");
   const refusal = (username: string) => refuseLeaseWrite(store, { username, revision: store.revision }, () => keys, 1n);
   assert.deepEqual(["foo", "bar", "foo"].map(refusal), [undefined, "PermissionDenied", undefined]);
+});
+
+/** With users "ann" and "ben" who may write from "k" to "l", and a lease of 100 such keys. Tells the result of a check and how many keys it looked at. */
+function sharedLease(t: TestContext): { keys: LeaseKeys; check: (username: string) => string } {
+  store.grantPermission(
+    "r",
+    Permission.create({ permType: PermissionType.WRITE, key: utf8("k"), rangeEnd: utf8("l") }),
+  );
+  for (const name of ["ann", "ben"]) {
+    store.addUser(AuthUserAddRequest.create({ name, options: { noPassword: true } }));
+    store.grantRole(name, "r");
+  }
+  const keys = leaseKeys(...Array.from({ length: 100 }, (_, i) => `k${i}`));
+  const { mock } = t.mock.method(store, "refusePut");
+  const check = (username: string): string => {
+    mock.resetCalls();
+    const refusal = refuseLeaseWrite(store, { username, revision: store.revision }, () => keys, 1n);
+    return `${refusal ?? "allowed"} ${mock.callCount()}`;
+  };
+  return { keys, check };
+}
+
+test("users who take turns with a lease are each asked only about the keys that came since their own last check", (t) => {
+  const { keys, check } = sharedLease(t);
+  assert.deepEqual(["ann", "ben", "ann", "ben"].map(check), ["allowed 100", "allowed 100", "allowed 0", "allowed 0"]);
+  keys.add("k100");
+  assert.equal(check("ann"), "allowed 1");
+  keys.add("k101");
+  assert.deepEqual(["ann", "ann", "ben", "ben"].map(check), ["allowed 1", "allowed 0", "allowed 2", "allowed 0"]);
+  store.revokeRole("ben", "r");
+  assert.deepEqual(["ann", "ben"].map(check), ["allowed 102", "PermissionDenied 1"]);
+});
+
+test("a user who was refused a lease for one of its keys is asked about that key first, while it is there", (t) => {
+  const { keys, check } = sharedLease(t);
+  keys.add("secret");
+  keys.add("secret too");
+  assert.deepEqual(["ann", "ann"].map(check), ["PermissionDenied 101", "PermissionDenied 1"]);
+  keys.delete("secret");
+  assert.deepEqual(["ann", "ann"].map(check), ["PermissionDenied 101", "PermissionDenied 1"]);
+  keys.delete("secret too");
+  assert.deepEqual(["ann", "ann"].map(check), ["allowed 100", "allowed 0"]);
 });

@@ -95,9 +95,15 @@ export function refuseLeaseWrite(store: AuthStore, who: AuthInfo, attachedKeys: 
   if (store.refuseAdmin(who) === undefined) return undefined;
   const keys = attachedKeys(lease);
   if (keys === undefined) return undefined;
+  let allowed = 0;
   for (const key of keys.toCheck(who, store.revision)) {
     const refusal = store.refusePut(who, latin1Bytes(key));
-    if (refusal !== undefined) return refusal;
+    if (refusal !== undefined) {
+      // A refusal at the first key is cheap, and may be anybody's: strangers leave nothing in the lease.
+      if (allowed > 0) keys.markRefused(who, store.revision, key);
+      return refusal;
+    }
+    allowed++;
   }
   keys.markWritable(who, store.revision);
   return undefined;

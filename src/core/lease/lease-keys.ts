@@ -1,6 +1,6 @@
 /**
- * The keys of a lease, as latin1 strings, and a user who may write all of them. Each put with the lease and each keep-alive has to check that permission, which took
- * 26 ms for 100,000 keys. So only keys attached since the last check are looked at, until users or roles change.
+ * The keys of a lease, as latin1 strings, and who may write all of them. Each put with the lease and each keep-alive has to check that permission, which took
+ * 26 ms for 100,000 keys. So only keys attached since a user's last check are looked at, until users or roles change.
  */
 import type { AuthInfo } from "../auth/auth-info.ts";
 import { KeyMap } from "../mvcc/key-map.ts";
@@ -9,13 +9,21 @@ import { isLongKey } from "../mvcc/long-keys.ts";
 /** A Set whose items come and go throws once it has more than twice as many. */
 const FIRST_KEYS_MAX = 2 ** 22;
 
+interface KnownUser {
+  /** May write all keys but those from this index of `#since` on. Undefined: was never allowed. */
+  readonly checked: number | undefined;
+  /** What the last check failed for. */
+  readonly refusedKey: string | undefined;
+}
+
 export class LeaseKeys implements Iterable<string> {
   readonly #first: Set<string> = new Set();
   /** Those that are too long or too many for a Set. */
   #further: KeyMap<true> | undefined = undefined;
-  #writer: string | undefined = undefined;
-  /** At the time of that check. */
+  #users: Map<string, KnownUser> | undefined = undefined;
+  /** At the time of their checks. */
   #authRevision: number = 0;
+  /** Keys in the order in which they were attached, from the oldest of those checks on. */
   #since: string[] = [];
 
   get size(): number {
@@ -27,8 +35,8 @@ export class LeaseKeys implements Iterable<string> {
   }
 
   add(key: string): void {
-    if (this.#writer !== undefined) this.#since.push(key);
-    // Others attach and detach keys, and it is never checked again: do not gather them for ever.
+    if (this.#users !== undefined) this.#since.push(key);
+    // Others attach and detach keys, and a user is never checked again: do not gather them for ever.
     if (this.#since.length > this.size + 1) this.#forget();
     const fits = !isLongKey(key) && this.#first.size < FIRST_KEYS_MAX;
     if (fits && this.#further?.get(key) === undefined) this.#first.add(key);
@@ -47,19 +55,40 @@ export class LeaseKeys implements Iterable<string> {
 
   /** Those that are still to be checked for this user. */
   toCheck({ username, revision }: AuthInfo, authRevision: number): Iterable<string> {
-    const isKnown = username === this.#writer && revision >= authRevision && authRevision === this.#authRevision;
-    return isKnown ? this.#since.filter((key) => this.has(key)) : this;
+    const isValid = revision >= authRevision && authRevision === this.#authRevision;
+    const known = isValid ? this.#users?.get(username) : undefined;
+    if (known === undefined) return this;
+    const { checked, refusedKey } = known;
+    if (refusedKey !== undefined && this.has(refusedKey)) return this.#startingWith(refusedKey);
+    return checked === undefined ? this : this.#since.slice(checked).filter((key) => this.has(key));
+  }
+
+  *#startingWith(key: string): Iterable<string> {
+    yield key;
+    yield* this;
   }
 
   /** The user may write all of them. */
   markWritable({ username }: AuthInfo, authRevision: number): void {
-    this.#writer = username;
+    const users = this.#usersAt(authRevision);
+    if (users.size === 1 && users.has(username)) this.#since = [];
+    users.set(username, { checked: this.#since.length, refusedKey: undefined });
+  }
+
+  /** The user may not write this one. */
+  markRefused({ username }: AuthInfo, authRevision: number, refusedKey: string): void {
+    const users = this.#usersAt(authRevision);
+    users.set(username, { checked: users.get(username)?.checked, refusedKey });
+  }
+
+  #usersAt(authRevision: number): Map<string, KnownUser> {
+    if (authRevision !== this.#authRevision) this.#forget();
     this.#authRevision = authRevision;
-    this.#since = [];
+    return (this.#users ??= new Map());
   }
 
   #forget(): void {
-    this.#writer = undefined;
+    this.#users = undefined;
     this.#since = [];
   }
 }
