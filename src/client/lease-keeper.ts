@@ -21,7 +21,7 @@ import { asEtcdError, closedError, EtcdError, errorOfStatus } from "./errors.ts"
 import { Lease, type LeaseRenewals } from "./lease.ts";
 import { PassingTime } from "./passing-time.ts";
 import { repeated, withTimeout } from "./patience.ts";
-import { channelAfterLogin, channelFor, replies } from "./reply-stream.ts";
+import { channelAfterLogin, channelFor, reopenAfterLogin, replies } from "./reply-stream.ts";
 import { isStaleToken } from "./token-keeper.ts";
 
 const TICK_MS = 500;
@@ -47,6 +47,8 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   #probed: GrpcChannel | undefined;
   /** That the last stream was opened with. */
   #token: string | undefined;
+  /** On all streams so far. */
+  #answers: number;
   #opening: boolean;
   #ticker: Timer | undefined;
 
@@ -59,6 +61,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#probe = undefined;
     this.#probed = undefined;
     this.#token = undefined;
+    this.#answers = 0;
     this.#opening = false;
     this.#ticker = undefined;
     caller.register(this);
@@ -218,7 +221,14 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   }
 
   async #connect(): Promise<void> {
-    this.#openOn(await channelAfterLogin(this.#caller, this.#channel));
+    const channel = await channelAfterLogin(this.#caller, this.#channel);
+    this.#openOn(channel);
+    const call = this.#call;
+    const answers = this.#answers;
+    void reopenAfterLogin(this.#caller, channel, {
+      isSilent: () => call !== undefined && this.#call === call && this.#answers === answers,
+      reopen: () => this.#openOn(channel),
+    });
   }
 
   /** In place of the present stream, if there is one. */
@@ -238,6 +248,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
 
   onMessage(message: Uint8Array): void {
     const { id, ttl } = LeaseKeepAliveResponse.decode(message);
+    this.#answers++;
     if (ttl <= 0) {
       this.#ended(id);
       return;

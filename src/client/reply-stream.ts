@@ -57,9 +57,26 @@ export async function channelAfterLogin(caller: Caller, failed: GrpcChannel | un
     return await channelFor(caller, undefined);
   }
   const channel = await channelFor(caller, undefined, failed);
-  const login = tokens?.refresh(channel);
-  if (login !== undefined) await settledOrAborted(login, AbortSignal.timeout(REFRESH_WAIT_MS));
+  if (tokens?.isInDoubt === true) await settledOrAborted(tokens.refresh(channel), AbortSignal.timeout(REFRESH_WAIT_MS));
   return channel;
+}
+
+/**
+ * For such a stream, just opened. If its token is still in doubt, it may never be answered: as long as it `isSilent`, logins go on, and with a new token
+ * it is opened again. After a restore all clients log in at once, which takes its time.
+ */
+export async function reopenAfterLogin(
+  caller: Caller,
+  channel: GrpcChannel,
+  stream: { readonly isSilent: () => boolean; readonly reopen: () => void },
+): Promise<void> {
+  const { tokens } = caller;
+  if (tokens?.isInDoubt !== true) return;
+  for (let attempt = 1; tokens.isInDoubt && stream.isSilent(); attempt++) {
+    await tokens.refresh(channel);
+    if (tokens.isInDoubt) await caller.pause(attempt);
+  }
+  if (stream.isSilent()) stream.reopen();
 }
 
 export interface ReplyOptions extends CallOptions {

@@ -168,6 +168,14 @@ test("a watch does not show its old token to a restored member: etcd would never
   assert.equal(refusals.mock.callCount(), 0);
 });
 
+test("streams that had to be opened with the old token move to the new one, when the login was slow or has failed", async (t) => {
+  const client = await clientAfterRestore(t);
+  t.mock.method(TokenKeeper.prototype, "refresh", () => Promise.resolve(), { times: 4 });
+  const refusals = t.mock.method(TokenKeeper.prototype, "forget");
+  await Promise.all([client.watch("key").established, once(client.leases.keepAlive(1n, 60), "lost")]);
+  assert.equal(refusals.mock.callCount(), 0);
+});
+
 test("a late refusal of an old token leaves the new one", async () => {
   await withServer(async (client) => {
     await client.put("a", "1");

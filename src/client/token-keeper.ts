@@ -60,13 +60,14 @@ export class TokenKeeper {
     return this.#token === undefined ? this.#exchange(at) : Promise.resolve();
   }
 
-  /**
-   * Replaces a token whose connection has broken since; undefined for any other. A member does not refuse a simple token whose login it has yet to apply,
-   * it waits: after a restore from a snapshot, in vain. Never rejects, and the old token serves meanwhile: without a quorum there is no other.
-   */
-  refresh(at?: GrpcChannel): Promise<void> | undefined {
-    if (this.#issuer?.usable !== false || this.#token === "") return undefined;
-    return this.#exchange(at).catch(() => undefined);
+  /** The connection that gave the token has broken. A member does not refuse a simple token whose login it has yet to apply, it waits: after a restore, in vain. */
+  get isInDoubt(): boolean {
+    return this.#issuer?.usable === false && this.#token !== "";
+  }
+
+  /** Replaces a token that is in doubt. Never rejects, and the old token serves meanwhile: without a quorum there is no other. */
+  async refresh(at?: GrpcChannel): Promise<void> {
+    if (this.isInDoubt) await this.#exchange(at).catch(() => undefined);
   }
 
   #exchange(at: GrpcChannel | undefined): Promise<void> {

@@ -23,7 +23,7 @@ import { answeredCreation } from "./answered-creation.ts";
 import type { Caller } from "./caller.ts";
 import { asEtcdError, closedError, type EtcdError, errorOfStatus } from "./errors.ts";
 import { ownBytes } from "./key-value.ts";
-import { channelAfterLogin } from "./reply-stream.ts";
+import { channelAfterLogin, reopenAfterLogin } from "./reply-stream.ts";
 import { isStaleToken } from "./token-keeper.ts";
 import type { WatchCarrier, Watcher } from "./watcher.ts";
 
@@ -166,8 +166,16 @@ export class WatchStream implements WatchCarrier, CallListener {
     const options = this.#metadata === undefined ? undefined : { metadata: this.#metadata };
     this.#channel = channel;
     this.#token = this.#caller.tokens?.token;
-    this.#call = channel.open(WatchService.watch.path, this, options);
+    const call = channel.open(WatchService.watch.path, this, options);
+    this.#call = call;
     for (const watcher of this.#watchers) this.#create(watcher);
+    void reopenAfterLogin(this.#caller, channel, {
+      isSilent: () => this.#call === call && this.#ids.size === 0,
+      reopen: () => {
+        this.#stop();
+        this.#open();
+      },
+    });
   }
 
   onMessage(message: Uint8Array): void {
