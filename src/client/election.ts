@@ -133,6 +133,8 @@ export class Leadership {
   async #write(value: Bytes, options: CallOptions): Promise<void> {
     const { keyBytes, lease, revision } = this;
     for (;;) {
+      // The key may outlive the leadership: on a lease that is not renewed any more, or for another call with the same lease.
+      this.signal.throwIfAborted();
       const transaction = this.#space
         .txn()
         .if(compare.createRevision(keyBytes, "=", revision), compare.modRevision(keyBytes, "=", this.#modRevision))

@@ -9,7 +9,7 @@ import { tell } from "./listeners.ts";
 export interface LeaseEventMap {
   /** Renewed for so many seconds. */
   renewed: [ttlSeconds: number];
-  /** Its time has passed without a word from the server: it may be gone. Renewals go on. */
+  /** Its time has passed without a word from the server: it may be gone. Locks on it end. Renewals go on, unless a lock has granted it. */
   uncertain: [];
   /** It is gone: expired or revoked. */
   lost: [error: EtcdError];

@@ -71,3 +71,11 @@ test("the signal of a lock on the caller's lease aborts with its release, and th
   await lease.revoke();
   assert.equal(second.signal.reason, lease.error);
 });
+
+test("a leader that was told of its loss proclaims nothing, also while the cluster still has its key", async (t) => {
+  const { hand, holder } = await holderOfTest(t);
+  const leadership = await holder.election("throne").campaign("one");
+  hand.advance(60_000);
+  await assert.rejects(leadership.proclaim("two"), { kind: "LeaseLost" });
+  assert.equal((await client.election("throne").leader())?.value, "one");
+});
