@@ -28,8 +28,8 @@ export type LogValue =
 const QUOTED_CHARACTERS_MAX = 1024;
 
 /** For a text whose length a stranger chooses. DIVERGES: etcd logs it whole, and a request of 2 KB in gzip makes a line of 12 MB. */
-export function shortened(text: string): string {
-  return text.length > QUOTED_CHARACTERS_MAX ? `${text.slice(0, QUOTED_CHARACTERS_MAX)}...` : text;
+export function shortened(text: string, charactersMax: number = QUOTED_CHARACTERS_MAX): string {
+  return text.length > charactersMax ? `${text.slice(0, charactersMax)}...` : text;
 }
 
 /** Drops everything. */

@@ -6,6 +6,7 @@
  */
 import { unreachable } from "../../base/assert.ts";
 import { concatBytes, latin1 } from "../../base/bytes.ts";
+import { shortened } from "../../io/logger.ts";
 import { fieldEnd } from "../../proto/field.ts";
 import { InternalRaftRequest } from "../../proto/generated/raft-internal.ts";
 import type { FieldInfo, MessageCodec } from "../../proto/message-codec.ts";
@@ -23,7 +24,7 @@ const FIELDS_MAX = 16 * 1024;
 /** The summary of any message. One that was cut off ends with three dots. */
 export function requestSummary<M extends object>(codec: MessageCodec<M>, message: M): string {
   const text = fieldsText(codec as unknown as MessageCodec<object>, message, CHARACTERS_MAX);
-  return text.length > CHARACTERS_MAX ? `${text.slice(0, CHARACTERS_MAX)}...` : text;
+  return shortened(text, CHARACTERS_MAX);
 }
 
 /** The same of a message that is encoded in parts, of which no more is decoded than is shown. Throws ProtoError. */
