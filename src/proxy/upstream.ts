@@ -2,12 +2,14 @@
  * The cluster behind the proxy: calls go round its endpoints. A call that certainly did not reach a server, or reached a learner, is made again on another one, and so is a
  * range that a member cannot serve now; any other failure is the client's to judge, with the status that the server gave.
  */
+
 import { GrpcCode } from "../base/grpc-code.ts";
 import { ConnectionPool, type PoolOptions } from "../client/connection-pool.ts";
 import { parseEndpoint } from "../client/endpoint.ts";
 import { type EtcdError, errorOfText } from "../client/errors.ts";
 import type { Clock, Timer } from "../io/clock.ts";
 import type { Logger } from "../io/logger.ts";
+import { GRPC_DIAL_TIMEOUT_MS } from "../net/transport/client/dialling.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import type { CallListener, GrpcClientCall } from "../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../net/transport/client/grpc-error.ts";
@@ -33,9 +35,6 @@ export interface UpstreamOptions {
   readonly onEndpoints?: (endpoints: readonly string[]) => void;
 }
 
-/** As grpc-go's. No flag sets it, and a connection with TLS takes three round trips. */
-export const DIAL_TIMEOUT_MS = 20_000;
-
 export class Upstream {
   readonly clock: Clock;
   readonly #logger: Logger;
@@ -55,7 +54,7 @@ export class Upstream {
         clock: options.clock,
         tls: options.tls,
         machine: options.machine,
-        dialTimeoutMs: DIAL_TIMEOUT_MS,
+        dialTimeoutMs: GRPC_DIAL_TIMEOUT_MS,
         keepalive: options.keepalive,
         userAgent: "etcd-ts-proxy",
         messageBytesMax: options.receiveBytesMax,

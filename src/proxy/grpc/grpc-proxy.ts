@@ -14,6 +14,7 @@ import { EtcdClient, type EtcdClientOptions } from "../../client/etcd-client.ts"
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { memoryLimits } from "../../io/node/memory-usage.ts";
+import { GRPC_DIAL_TIMEOUT_MS } from "../../net/transport/client/dialling.ts";
 import { proxyFromEnvironment, proxyOf } from "../../net/transport/client/proxy-from-environment.ts";
 import type { GrpcMethod } from "../../net/transport/grpc/server-call.ts";
 import { DEFAULT_KEEPALIVE, type KeepaliveOptions } from "../../net/transport/http2/keepalive.ts";
@@ -34,7 +35,7 @@ import { OrderingKv } from "../kv/ordering-kv.ts";
 import { leaseProxy } from "../lease/lease-proxy.ts";
 import { LeasingKv } from "../leasing/leasing-kv.ts";
 import { ProxyCounters } from "../proxy-counters.ts";
-import { DIAL_TIMEOUT_MS, Upstream } from "../upstream.ts";
+import { Upstream } from "../upstream.ts";
 import { namespaceWatch } from "../watch/namespace-watch.ts";
 import { UpstreamWatches } from "../watch/upstream-watches.ts";
 import type { StartWatch } from "../watch/watch-broadcast.ts";
@@ -261,7 +262,7 @@ function ownClients(
     tls: options.clusterTls,
     machine,
     clock,
-    dialTimeoutMs: DIAL_TIMEOUT_MS,
+    dialTimeoutMs: GRPC_DIAL_TIMEOUT_MS,
     ...ownKeepalive(options),
     ...(options.namespace === "" ? {} : { namespace: options.namespace }),
   });

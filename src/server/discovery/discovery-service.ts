@@ -2,9 +2,11 @@
  * A client of the etcd cluster behind --discovery-endpoints: reads, writes and watches the registry. One connection, to the first endpoint
  * that takes one; after a failure the next is tried.
  */
+
 import { prefixRangeEnd, utf8, utf8Text } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import type { Clock } from "../../io/clock.ts";
+import { GRPC_DIAL_TIMEOUT_MS } from "../../net/transport/client/dialling.ts";
 import { endpointAddress } from "../../net/transport/client/endpoint-address.ts";
 import { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import type { CallListener } from "../../net/transport/client/grpc-client-call.ts";
@@ -36,8 +38,6 @@ export interface RegistryEntry {
 }
 
 const PORT_DEFAULT = 2379;
-/** What etcd's client gives a connection, whatever --discovery-dial-timeout says. With TLS it takes three round trips. */
-const LONG_DIAL_TIMEOUT_MS = 20_000;
 
 export class DiscoveryService {
   readonly #config: DiscoveryConfig;
@@ -147,7 +147,8 @@ export class DiscoveryService {
         failure = error;
       }
     }
-    this.#dialTimeoutMs = Math.max(this.#dialTimeoutMs, LONG_DIAL_TIMEOUT_MS);
+    // etcd's client gives a connection as long, whatever --discovery-dial-timeout says.
+    this.#dialTimeoutMs = Math.max(this.#dialTimeoutMs, GRPC_DIAL_TIMEOUT_MS);
     throw failure;
   }
 

@@ -45,7 +45,8 @@ const LIMITS: TransportLimits = {
   streamWindowBytes: 4 * 1024 * 1024,
 };
 const KEEPALIVE: KeepaliveOptions = { intervalMs: 0, timeoutMs: 20_000, minTimeMs: 0, permitWithoutStream: false };
-const DIAL_TIMEOUT_MS = 20_000;
+/** As in grpc-go: for the name, the connection, TLS and the first settings together. */
+export const GRPC_DIAL_TIMEOUT_MS = 20_000;
 /** Then the system asks a silent server whether it lives. Of a machine that lost its power a watch would never hear, where pings are off. */
 const IDLE_BEFORE_PROBES_MS = 15_000;
 
@@ -60,7 +61,7 @@ export class Dialling {
     const { address, clock, proxy } = options;
     this.#options = options;
     this.#socket = undefined;
-    this.#timer = clock.setTimer(options.dialTimeoutMs ?? DIAL_TIMEOUT_MS, () => this.#fail("dial timed out"));
+    this.#timer = clock.setTimer(options.dialTimeoutMs ?? GRPC_DIAL_TIMEOUT_MS, () => this.#fail("dial timed out"));
     this.#outcome = settlement();
     this.#isOver = false;
     if (proxy === undefined || "socketPath" in address) {
