@@ -157,22 +157,9 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     start: number,
     end: number,
   ): boolean {
-    const decoder = this.decoder;
-    const generation = decoder.generation;
-    let head = this.#heads.find(generation, bytes, start, end);
-    let tooLarge = false;
-    if (head === undefined) {
-      const fields: string[] = [];
-      const result = decoder.decode(bytes, start, end, this.limits.headerListBytesMax, fields);
-      if (result === HpackResult.Malformed) {
-        return this.connectionError(Http2ErrorCode.CompressionError, "header block");
-      }
-      tooLarge = result === HpackResult.ListTooLarge;
-      head =
-        decoder.generation === generation && !tooLarge
-          ? this.#heads.keep(generation, bytes.slice(start, end), fields)
-          : this.#heads.make(fields);
-    }
+    const head = this.#heads.read(this.decoder, bytes, start, end, this.limits.headerListBytesMax);
+    if (head === HpackResult.Malformed) return this.connectionError(Http2ErrorCode.CompressionError, "header block");
+    const tooLarge = head === HpackResult.ListTooLarge;
     const stream = this.streams.get(streamId);
     if (stream === undefined) {
       if (this.isIdle(streamId)) return this.connectionError(Http2ErrorCode.ProtocolError, "HEADERS on idle stream");

@@ -3,6 +3,7 @@
  * it is, equal bytes mean an equal list. Blocks that change the table are never kept. Clients of one kind repeat the same on all their connections.
  */
 import type { Interned } from "../../../base/interned.ts";
+import { type HpackDecoder, HpackResult } from "../../../codec/http2/hpack-decoder.ts";
 
 const ENTRIES = 8;
 /** Longer blocks hold literals that hardly recur. */
@@ -16,18 +17,33 @@ export interface KeptHead<Head> {
   readonly isShared: boolean;
 }
 
+/** Why a block has no head. */
+type Refusal = typeof HpackResult.Malformed | typeof HpackResult.ListTooLarge;
+
 export class HeadCache<Head> {
   readonly #shared: Interned<KeptHead<Head>>;
-  /** Makes the head of a list of fields. */
-  readonly make: (fields: readonly string[]) => Head;
+  readonly #make: (fields: readonly string[]) => Head;
   readonly #entries: KeptHead<Head>[];
   #next: number;
 
   constructor(shared: Interned<KeptHead<Head>>, make: (fields: readonly string[]) => Head) {
     this.#shared = shared;
-    this.make = make;
+    this.#make = make;
     this.#entries = [];
     this.#next = 0;
+  }
+
+  /** The head of the block from `start` to `end`, which is decoded unless it is known. */
+  read(decoder: HpackDecoder, bytes: Uint8Array, start: number, end: number, listBytesMax: number): Head | Refusal {
+    const generation = decoder.generation;
+    const known = this.find(generation, bytes, start, end);
+    if (known !== undefined) return known;
+    const fields: string[] = [];
+    const result = decoder.decode(bytes, start, end, listBytesMax, fields);
+    if (result !== HpackResult.Ok) return result;
+    return decoder.generation === generation
+      ? this.keep(generation, bytes.slice(start, end), fields)
+      : this.#make(fields);
   }
 
   find(generation: number, bytes: Uint8Array, start: number, end: number): Head | undefined {
@@ -46,7 +62,7 @@ export class HeadCache<Head> {
 
   /** The head of a block that decoded to `fields` and left the table at `generation` as it was before. */
   keep(generation: number, block: Uint8Array, fields: readonly string[]): Head {
-    const head = this.make(fields);
+    const head = this.#make(fields);
     if (block.length > BLOCK_BYTES_MAX) return head;
     const entry = { generation, block, fields, head, isShared: false };
     if (this.#entries.length < ENTRIES) this.#entries.push(entry);

@@ -133,23 +133,11 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
       return this.connectionError(code, "stream number used before");
     }
     if (streamId > this.#lastStreamId + 2) this.#lastSkippedId = streamId - 2;
-    const decoder = this.decoder;
-    const generation = decoder.generation;
-    let head = this.#heads.find(generation, bytes, start, end);
-    if (head === undefined) {
-      const fields: string[] = [];
-      const result = decoder.decode(bytes, start, end, this.limits.headerListBytesMax, fields);
-      if (result === HpackResult.Malformed) {
-        return this.connectionError(Http2ErrorCode.CompressionError, "header block");
-      }
-      if (result === HpackResult.ListTooLarge) {
-        this.#lastStreamId = streamId;
-        return this.#refuseStream(streamId, Http2ErrorCode.EnhanceYourCalm, 100);
-      }
-      head =
-        decoder.generation === generation
-          ? this.#heads.keep(generation, bytes.slice(start, end), fields)
-          : this.#heads.make(fields);
+    const head = this.#heads.read(this.decoder, bytes, start, end, this.limits.headerListBytesMax);
+    if (head === HpackResult.Malformed) return this.connectionError(Http2ErrorCode.CompressionError, "header block");
+    if (head === HpackResult.ListTooLarge) {
+      this.#lastStreamId = streamId;
+      return this.#refuseStream(streamId, Http2ErrorCode.EnhanceYourCalm, 100);
     }
     const cost = repetitionCost(head, end - start);
     if (cost > 0 && !this.spend(cost)) return false;
