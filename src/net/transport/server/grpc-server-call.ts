@@ -77,13 +77,16 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     const stats = head.stats;
     if (stats !== undefined) stats.started++;
     const route = head.route;
-    if (head.origin !== undefined)
-      for (const [name, value] of Object.entries(this.server.headersFor(head.origin))) this.setHeader(name, value);
+    // etcd passes gRPC over TLS through its HTTP handler, which answers an origin, and plaintext not.
+    if (head.origin !== undefined && this.connection.tls !== undefined) {
+      const headers = this.server.context.originHeaders?.(head.origin) ?? {};
+      for (const [name, value] of Object.entries(headers)) this.setHeader(name, value);
+    }
     if (head.countedBytes > 0) {
       this.gather(head.countedBytes);
       if (this.finished) return;
     }
-    const { tracer } = this.server;
+    const { tracer } = this.server.context;
     if (tracer !== undefined && route !== undefined && head.timeoutError === undefined && head.method === "POST")
       this.span = tracer.call(head.path, this.server.info, (key) => head.first(key));
     if (
@@ -102,14 +105,14 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   /** The less usual checks; false when the call has been refused. */
   #admit(): boolean {
     const head = this.head;
-    const refusal = callRefusal(head, this.server.services);
+    const refusal = callRefusal(head, this.server.context.services);
     if (refusal !== undefined) {
       this.endWith(refusal.code, refusal.message, refusal.httpStatus);
       return false;
     }
     if (head.timeoutMs > 0) {
       this.deadlineMs = this.server.clock.now() + head.timeoutMs;
-      this.server.deadlines.add(this);
+      this.server.context.deadlines.add(this);
     }
     return true;
   }
@@ -163,7 +166,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   }
 
   #enqueue(format: number, message: Uint8Array): boolean {
-    this.#inflates ??= new InflateQueue(this, this.head.encoding, this.server.inflater);
+    this.#inflates ??= new InflateQueue(this, this.head.encoding, this.server.context.inflater);
     this.#inflates.push(format, message);
     return !this.finished;
   }
@@ -176,7 +179,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   #take(message: Uint8Array, last: boolean): boolean {
     const head = this.head;
     head.stats!.messagesReceived++;
-    this.server.metrics.grpcReceivedBytes += message.length;
+    this.server.context.metrics.grpcReceivedBytes += message.length;
     if (head.route!.kind === "unary") {
       // A second message is ignored, as grpc-go does.
       if (this.#request === undefined) {
@@ -205,7 +208,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
       try {
         this.onMessage(message);
       } catch (error) {
-        this.server.failWith(this, error);
+        this.failWith(error);
       }
     }
     return !this.finished;
@@ -274,7 +277,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     try {
       route.handle(this, request);
     } catch (error) {
-      this.server.failWith(this, error);
+      this.failWith(error);
     }
   }
 
@@ -300,7 +303,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   }
 
   protected releaseRequests(): void {
-    if (this.deadlineSlot >= 0) this.server.deadlines.remove(this);
+    if (this.deadlineSlot >= 0) this.server.context.deadlines.remove(this);
     if (this.#gathered > 0) this.server.held.release(this.#gathered);
     this.#gathered = 0;
     this.#request = undefined;

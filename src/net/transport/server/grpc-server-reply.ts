@@ -2,6 +2,7 @@
  * The answering half of a gRPC call on the server's side: headers, messages, trailers, and the ends that a call can come to. The requests are
  * the business of grpc-server-call.ts, its one subclass: a unary call costs one object.
  */
+import { EtcdError } from "../../../base/etcd-error.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { GRPC_CONTENT_TYPE } from "../../../codec/grpc/content-type.ts";
 import { ENVELOPE_BYTES } from "../../../codec/grpc/envelope.ts";
@@ -54,7 +55,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     this.#trailers = undefined;
     this.#lent = undefined;
     this.#pace = undefined;
-    this.#startedMs = server.metrics.measuresHandling ? server.clock.now() : 0;
+    this.#startedMs = server.context.metrics.measuresHandling ? server.clock.now() : 0;
   }
 
   /** The call is over: gives back what its requests hold. */
@@ -101,7 +102,7 @@ export abstract class GrpcServerReply extends Http2Stream {
 
   #countSent(bytes: number, messages: number): void {
     this.head.stats!.messagesSent += messages;
-    this.server.metrics.grpcSentBytes += bytes;
+    this.server.context.metrics.grpcSentBytes += bytes;
   }
 
   send(...parts: Uint8Array[]): boolean {
@@ -159,7 +160,7 @@ export abstract class GrpcServerReply extends Http2Stream {
   }
 
   lend(bytes: number): Uint8Array {
-    this.#lent ??= new LentMemory(this, this.server.replyMemory);
+    this.#lent ??= new LentMemory(this, this.server.context.replyMemory);
     return this.#lent.take(bytes);
   }
 
@@ -270,7 +271,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     // Go's middleware counts the reply of a unary call that has none too.
     if (code !== GrpcCode.OK && this.head.route!.kind === "unary") stats.messagesSent++;
     stats.handledByCode[code]!++;
-    if (this.server.metrics.measuresHandling) {
+    if (this.server.context.metrics.measuresHandling) {
       stats.observeHandling((this.server.clock.now() - this.#startedMs) / 1000);
     }
   }
@@ -280,8 +281,19 @@ export abstract class GrpcServerReply extends Http2Stream {
     try {
       callback?.();
     } catch (error) {
-      this.server.failWith(this, error);
+      this.failWith(error);
     }
+  }
+
+  /** Ends a call whose handler threw. */
+  protected failWith(error: unknown): void {
+    if (error instanceof EtcdError) {
+      this.interrupt(error.code, error.message);
+      return;
+    }
+    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    this.server.context.logger.error("gRPC handler failed", { method: this.method, error: text });
+    this.interrupt(GrpcCode.Internal, "internal error");
   }
 
   protected override onClosed(): void {

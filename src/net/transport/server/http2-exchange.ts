@@ -91,7 +91,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
     }
     const handler = this.#handler;
     if (handler === undefined) this.#refuse();
-    else this.#leaveTurn = this.#server.takeTurn(0, () => serveExchange(this, handler, this.#server.logger));
+    else this.#leaveTurn = this.#server.takeTurn(0, () => serveExchange(this, handler, this.#server.context.logger));
   }
 
   /** A listener for gRPC only: the answer of grpc-go to other content types. */

@@ -1,16 +1,9 @@
 /** An HTTP/2 connection accepted by the server: turns header blocks into gRPC calls and plain HTTP exchanges, polices the client, shuts down gracefully. */
 
 import { equalBytes } from "../../../base/bytes.ts";
-import { EtcdError } from "../../../base/etcd-error.ts";
-import { GrpcCode } from "../../../base/grpc-code.ts";
-import type { SpareMemory } from "../../../base/spare-memory.ts";
 import { CONNECTION_PREFACE, FRAME_PAYLOAD_BYTES_MIN, Http2ErrorCode, pingFrame } from "../../../codec/http2/frame.ts";
 import { HpackResult } from "../../../codec/http2/hpack-decoder.ts";
 import { PreparedBlock } from "../../../codec/http2/hpack-encoder.ts";
-import type { Logger } from "../../../io/logger.ts";
-import type { Tracer } from "../../tracing/tracer.ts";
-import type { Deadlines } from "../grpc/deadlines.ts";
-import type { Inflater } from "../grpc/inflater.ts";
 import { FloodBudget } from "../http2/flood-budget.ts";
 import { HeadCache } from "../http2/head-cache.ts";
 import { Http2Connection } from "../http2/http2-connection.ts";
@@ -24,29 +17,24 @@ import type { ConnectionInfo } from "../socket/connection-info.ts";
 import type { ServerConnectionContext } from "./connection-context.ts";
 import { Drain, type DrainedConnection } from "./drain.ts";
 import { GrpcServerCall } from "./grpc-server-call.ts";
-import type { GrpcServerReply } from "./grpc-server-reply.ts";
 import { HeldMemory } from "./held-memory.ts";
 import { Http2Exchange } from "./http2-exchange.ts";
 import { PingReplies } from "./ping-replies.ts";
 import { limitsStreams } from "./preface.ts";
 import { repetitionCost, trailersCost } from "./repetition-cost.ts";
 import { areValidTrailers, type RequestHead } from "./request-head.ts";
-import type { TransportMetrics } from "./transport-metrics.ts";
 
 const KEEPALIVE_PING: Uint8Array = new Uint8Array(8);
 const ROUND_TRIP_PING: Uint8Array = Uint8Array.of(2, 7, 1, 8, 2, 8, 1, 8);
 
 export class ServerConnection extends Http2Connection implements DrainedConnection, KeepaliveTarget {
   readonly info: ConnectionInfo;
-  readonly metrics: TransportMetrics;
-  readonly tracer: Tracer | undefined;
-  readonly deadlines: Deadlines;
+  readonly context: ServerConnectionContext;
   readonly account: MemoryAccount;
   readonly held: HeldMemory;
   /** The recurring header lists of replies. */
   readonly replyHeaders: PreparedBlock;
   readonly okTrailers: PreparedBlock;
-  readonly #context: ServerConnectionContext;
   readonly #heads: HeadCache<RequestHead>;
   readonly #pings: PingReplies;
   readonly #pinger: Pinger;
@@ -72,14 +60,11 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     super(options);
     const { limits, clock } = options;
     this.info = info;
-    this.metrics = context.metrics;
-    this.tracer = context.tracer;
-    this.deadlines = context.deadlines;
     this.account = context.clientMemory.open({ remoteAddress: info.remoteAddress, evict: () => this.#evict() });
     this.held = new HeldMemory(this.account, limits, clock, context.replyTurns);
     this.replyHeaders = new PreparedBlock([":status", "200", "content-type", "application/grpc"], context.replyBlocks);
     this.okTrailers = new PreparedBlock(["grpc-status", "0", "grpc-message", ""], context.replyBlocks);
-    this.#context = context;
+    this.context = context;
     this.#heads = new HeadCache(context.heads, context.makeHead);
     const isPoliced = info.tls === undefined || !context.allowsTlsPings;
     this.#pings = new PingReplies(this, context.heldPings, isPoliced ? context.keepalive : undefined);
@@ -159,14 +144,14 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
       return this.#refuseStream(streamId, Http2ErrorCode.RefusedStream, 10);
     }
     this.held.opened(head);
-    if (head.isGrpc && this.#context.router !== undefined) {
+    if (head.isGrpc && this.context.router !== undefined) {
       const call = new GrpcServerCall(this, streamId, head);
       this.streams.add(call);
       call.start();
       if (endStream) this.endRemote(call);
       return !this.ended;
     }
-    const exchange = new Http2Exchange(this, streamId, head, this.info, this.#context.http);
+    const exchange = new Http2Exchange(this, streamId, head, this.info, this.context.http);
     this.streams.add(exchange);
     if (endStream) exchange.remoteEnded = true;
     exchange.open();
@@ -235,44 +220,9 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     if (counts) this.onPeerReset(stream);
   }
 
-  // ---- what calls use --------------------------------------------------------------------------------------------------
-
-  get logger(): Logger {
-    return this.#context.logger;
-  }
-
-  get replyMemory(): SpareMemory {
-    return this.#context.replyMemory;
-  }
-
-  /** Names of services that have methods here. */
-  get services(): ReadonlySet<string> {
-    return this.#context.services;
-  }
-
-  /** For a call that names its origin; etcd passes gRPC over TLS through its HTTP handler, and plaintext not. */
-  headersFor(origin: string): Readonly<Record<string, string>> {
-    return this.info.tls === undefined ? {} : (this.#context.originHeaders?.(origin) ?? {});
-  }
-
-  /** Ends a call whose handler threw. */
-  failWith(call: GrpcServerReply, error: unknown): void {
-    if (error instanceof EtcdError) {
-      call.interrupt(error.code, error.message);
-      return;
-    }
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    this.logger.error("gRPC handler failed", { method: call.method, error: text });
-    call.interrupt(GrpcCode.Internal, "internal error");
-  }
-
-  get inflater(): Inflater {
-    return this.#context.inflater;
-  }
-
   /** Has a request of so many bytes handled, at once or later (request-turns.ts). If later, the returned function withdraws it. */
   takeTurn(bytes: number, handle: () => void): (() => void) | undefined {
-    const turns = bytes > FRAME_PAYLOAD_BYTES_MIN ? this.#context.largeTurns : this.#context.smallTurns;
+    const turns = bytes > FRAME_PAYLOAD_BYTES_MIN ? this.context.largeTurns : this.context.smallTurns;
     return turns.run(this.info.remoteAddress, handle);
   }
 
@@ -335,7 +285,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   onKeepaliveTimeout(): void {
     // The ping may wait behind the last replies, which the client gets however slowly it reads.
     if (this.ended) return;
-    this.logger.debug("closing a connection whose peer does not answer", {
+    this.context.logger.debug("closing a connection whose peer does not answer", {
       "remote-addr": this.info.remoteAddress,
     });
     this.destroy();
@@ -364,8 +314,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   }
 
   protected onConnectionError(code: Http2ErrorCode, reason: string): void {
-    this.metrics.connectionErrors++;
-    this.logger.debug("ending an HTTP/2 connection", {
+    this.context.metrics.connectionErrors++;
+    this.context.logger.debug("ending an HTTP/2 connection", {
       "remote-addr": this.info.remoteAddress,
       code,
       reason,
