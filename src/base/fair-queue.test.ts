@@ -1,0 +1,50 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FairQueue } from "./fair-queue.ts";
+
+test("fairQueue: parties take turns, each with its oldest item that was not deleted", () => {
+  const queue = new FairQueue<string>();
+  for (const item of ["a1", "a2", "a3", "b1", "c1", "c2"]) queue.add(item[0]!, item);
+  assert.equal(queue.shift(), "a1");
+  queue.delete("a", "a2");
+  queue.delete("a", "a1");
+  queue.add("a", "a2");
+  assert.equal(queue.size, 5);
+  assert.deepEqual(
+    Array.from({ length: 6 }, () => queue.shift()),
+    ["b1", "c1", "a3", "c2", "a2", undefined],
+  );
+  assert.equal(queue.size, 0);
+});
+
+/** The sizes of all Maps and Sets, whenever `run` begins to iterate over one. A new iterator steps over all that was deleted before the first entry. */
+function sizesIterated(run: () => void): number {
+  let sum = 0;
+  const restores = [Map, Set].flatMap(({ prototype }) =>
+    ["entries", "keys", "values", Symbol.iterator].map((method) => {
+      const iterate = Reflect.get(prototype, method);
+      Reflect.set(prototype, method, function (this: Set<unknown>) {
+        sum += this.size;
+        return iterate.call(this);
+      });
+      return () => Reflect.set(prototype, method, iterate);
+    }),
+  );
+  try {
+    run();
+  } finally {
+    for (const restore of restores) restore();
+  }
+  return sum;
+}
+
+for (const parties of [1, 10_000]) {
+  test(`fairQueue: a long queue of ${parties} parties is not searched from its front for each item`, () => {
+    const queue = new FairQueue<number>();
+    for (let item = 0; item < 10_000; item++) queue.add(String(item % parties), item);
+    const searched = sizesIterated(() => {
+      for (let item = 0; item < 10_000; item++) assert.equal(queue.shift(), item);
+    });
+    assert.ok(searched < 100_000, `iterators began on ${searched} entries`);
+  });
+}
