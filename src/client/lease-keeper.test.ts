@@ -329,3 +329,33 @@ test("the late answer to an earlier renewal takes no time away from a lease", as
   await goTo(49_999);
   assert.equal(lease.isCertain, true);
 });
+
+test("an answer that was asked for before a lease was released says nothing of the next one with its number", async () => {
+  const { keeper, grant, goTo, answer, breakOff } = playedMember();
+  // It keeps the stream open.
+  keeper.keep(2n, 3000, 0);
+  const released = await grant();
+  await goTo(10_000);
+  released.release();
+  await goTo(35_000);
+  const attached = keeper.keep(1n, 30);
+  answer(30);
+  await goTo(40_000);
+  assert.equal(attached.isCertain, false);
+  answer(30);
+  assert.equal(attached.isCertain, true);
+
+  await goTo(45_000);
+  const granted = await grant();
+  answer(0);
+  assert.equal(granted.isEnded, false);
+
+  // A new stream owes nothing.
+  await goTo(55_000);
+  granted.release();
+  breakOff();
+  const last = keeper.keep(1n, 30);
+  await goTo(55_000);
+  answer(30);
+  assert.equal(last.isCertain, true);
+});

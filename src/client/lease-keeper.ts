@@ -38,6 +38,8 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   readonly #caller: Caller;
   readonly #time: PassingTime;
   readonly #leases: Map<bigint, Lease>;
+  /** By lease, how many answers the stream has yet to bring to renewals of one that was forgotten: its number may be kept again by then. */
+  readonly #unwanted: Map<bigint, number>;
   #call: GrpcClientCall | undefined;
   /** Of the last stream. */
   #channel: GrpcChannel | undefined;
@@ -56,6 +58,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#caller = caller;
     this.#time = new PassingTime(caller.clock);
     this.#leases = new Map();
+    this.#unwanted = new Map();
     this.#call = undefined;
     this.#channel = undefined;
     this.#probe = undefined;
@@ -144,7 +147,9 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   /** It is not renewed any more. */
   forget(lease: Lease): void {
     if (this.#leases.get(lease.id) !== lease) return;
-    this.#leases.delete(lease.id);
+    const { id, asksMs } = lease;
+    this.#leases.delete(id);
+    if (asksMs.length > 0) this.#unwanted.set(id, asksMs.length + (this.#unwanted.get(id) ?? 0));
     if (this.#leases.size === 0) this.#stop();
   }
 
@@ -239,6 +244,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#channel = channel;
     this.#probed = channel;
     this.#call = channel.open(LeaseService.leaseKeepAlive.path, this, { metadata: METADATA });
+    this.#unwanted.clear();
     const now = this.nowMs();
     for (const lease of this.#leases.values()) {
       lease.asksMs = [];
@@ -249,13 +255,20 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   onMessage(message: Uint8Array): void {
     const { id, ttl } = LeaseKeepAliveResponse.decode(message);
     this.#answers++;
-    if (ttl <= 0) {
-      this.#ended(id);
-      return;
-    }
+    if (this.#isUnwanted(id)) return;
     const lease = this.#leases.get(id);
-    if (lease === undefined) return;
-    lease.onRenewed(ttl, lease.asksMs.shift() ?? this.nowMs());
+    const askedAtMs = lease?.asksMs.shift() ?? this.nowMs();
+    if (ttl <= 0) this.#ended(id);
+    else lease?.onRenewed(ttl, askedAtMs);
+  }
+
+  /** Counts an answer off. */
+  #isUnwanted(id: bigint): boolean {
+    const owed = this.#unwanted.get(id);
+    if (owed === undefined) return false;
+    if (owed > 1) this.#unwanted.set(id, owed - 1);
+    else this.#unwanted.delete(id);
+    return true;
   }
 
   #ended(id: bigint): void {
