@@ -14,6 +14,7 @@ import { GrpcCode } from "../../../base/grpc-code.ts";
 import { settlement } from "../../../base/settlement.ts";
 import type { Timer } from "../../../io/clock.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
+import type { GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
 import type { GrpcMethod, ServerCall } from "../../../net/transport/grpc/server-call.ts";
 import { AuthenticateResponse, AuthService, KVService } from "../../../proto/generated/rpc.ts";
 import type { MethodInfo } from "../../../proto/message-codec.ts";
@@ -139,6 +140,45 @@ test("a token whose connection broke is replaced before it is used without a dea
     await ended;
   }
   assert.deepEqual(tokens, ["1", "2", "3", "3"]);
+});
+
+test("a stream that had to be opened with the old token breaks when a login succeeds at last, unless it was answered", async (t) => {
+  const logins: ServerCall[] = [];
+  const streams: ServerCall[] = [];
+  const router = new Map<string, GrpcMethod>([
+    [AuthService.authenticate.path, { kind: "unary", handle: (call) => void logins.push(call) }],
+    ["/stream", { kind: "stream", clientStreams: true, open: (call) => void streams.push(call) }],
+  ]);
+  const answerLogin = async (number: number): Promise<void> => {
+    await until(() => logins.length > number);
+    logins[number]!.reply(AuthenticateResponse.encode({ token: String(number) }));
+  };
+  const { transport, port } = await echoTransport({ router });
+  const way = await CutProxy.start(port);
+  const config = { ...PLAIN_CONNECTION, username: "ann", password: "secret", endpoints: [`127.0.0.1:${way.port}`] };
+  const [connection] = await Promise.all([Connection.open(config, new NodeClock()), answerLogin(0)]);
+  t.after(() => {
+    connection.close();
+    return Promise.all([way.close(), transport.close(0)]);
+  });
+  const heard: unknown[] = [];
+  const stream = (): Promise<GrpcClientCall> =>
+    connection.open(
+      "/stream",
+      { onMessage: () => heard.push("message"), onEnd: ({ code }) => heard.push(code) },
+      undefined,
+    );
+  await stream();
+  way.cut();
+  await until(() => heard.length === 1);
+  const [answered, silent] = await Promise.all([stream(), stream()]);
+  await until(() => logins.length === 2 && streams.filter(({ cancelled }) => !cancelled).length === 2);
+  streams.at(-2)!.send(new Uint8Array(0));
+  await until(() => heard.length === 2);
+  logins[1]!.fail(etcdError("Timeout"));
+  await answerLogin(2);
+  await until(() => silent.finished);
+  assert.deepEqual([heard, answered.finished], [[GrpcCode.Unavailable, "message", GrpcCode.Unavailable], false]);
 });
 
 test("a user may be named before authentication is on", async (t) => {

@@ -6,6 +6,7 @@
 import type { ConnectionOptions } from "node:tls";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { hasRawBytes } from "../../../base/raw-text.ts";
+import { settlement } from "../../../base/settlement.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
 import { Pauses } from "../../../io/pauses.ts";
 import { type EndpointAddress, endpointAddress } from "../../../net/transport/client/endpoint-address.ts";
@@ -17,6 +18,7 @@ import { clientIntervalMs } from "../../../net/transport/http2/keepalive.ts";
 import { AuthAuthenticateMethod } from "../../../proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../../../proto/message-codec.ts";
 import { ClientError, clientError, deadlineExceeded, isKind } from "./client-error.ts";
+import { openUntilLogin } from "./doubted-stream.ts";
 
 export interface ConnectionConfig {
   readonly endpoints: readonly string[];
@@ -49,11 +51,19 @@ interface Endpoint {
   failure: string;
 }
 
+/** A login that replaces a token as a precaution. Neither promise rejects. */
+interface Refresh {
+  readonly done: Promise<void>;
+  /** Resolves when it is done, or waited for no longer. */
+  readonly waitedFor: Promise<void>;
+}
+
 const SEND_BYTES_MAX = 2 * 1024 * 1024;
 const RETRIES_MAX = 100;
 const RETRY_WAIT_MS = 25;
 /** For a login that is only a precaution; or half of --dial-timeout. During an election it may take longer than a short lease lives. */
 const REFRESH_WAIT_MS_MIN = 1000;
+const REFRESH_RETRY_MS = 500;
 const BACKOFF_MIN_MS = 50;
 /** Short: a session of 2 s has a few tenths of a second left after a restart that took 1.5 s. */
 const BACKOFF_MAX_MS = 200;
@@ -96,8 +106,7 @@ export class Connection {
   #token: string;
   /** The connection of the last login. */
   #issuer: GrpcChannel | undefined;
-  /** While a token is being replaced as a precaution: resolves when that is waited for no longer. */
-  #refreshing: Promise<void> | undefined;
+  #refreshing: Refresh | undefined;
   #closed: boolean;
   /** Of calls that wait for an endpoint. */
   readonly #pauses: Pauses;
@@ -201,7 +210,10 @@ export class Connection {
     metadata?: Readonly<Record<string, string>>,
   ): Promise<GrpcClientCall> {
     const channel = await this.#channelForToken(deadline);
-    return channel.open(path, listener, this.#callOptions(path, deadline, metadata));
+    const open = (hearing: CallListener): GrpcClientCall =>
+      channel.open(path, hearing, this.#callOptions(path, deadline, metadata));
+    if (deadline !== undefined || !this.#isTokenInDoubt) return open(listener);
+    return openUntilLogin(open, listener, () => this.#replaceToken());
   }
 
   close(): void {
@@ -274,19 +286,34 @@ export class Connection {
    */
   async #channelForToken(deadline: Deadline): Promise<GrpcChannel> {
     const channel = await this.#readyChannel(deadline);
-    if (deadline !== undefined || this.#token === "" || this.#issuer?.usable !== false) return channel;
-    this.#refreshing ??= new Promise((resolve) => {
-      const timer = this.clock.setTimer(Math.max(REFRESH_WAIT_MS_MIN, this.config.dialTimeoutMs / 2), resolve);
-      const onDone = (): void => {
-        timer.cancel();
-        this.#refreshing = undefined;
-        resolve();
-      };
-      // After a failure the old token serves.
-      this.#authenticate(undefined).then(onDone, onDone);
-    });
-    await this.#refreshing;
+    if (deadline !== undefined || !this.#isTokenInDoubt) return channel;
+    await this.#refresh().waitedFor;
     return channel.usable ? channel : await this.#readyChannel(deadline);
+  }
+
+  get #isTokenInDoubt(): boolean {
+    return this.#token !== "" && this.#issuer?.usable === false;
+  }
+
+  /** One login at a time. After a failure the old token serves. */
+  #refresh(): Refresh {
+    if (this.#refreshing !== undefined) return this.#refreshing;
+    const { promise, resolve } = settlement<void>();
+    const timer = this.clock.setTimer(Math.max(REFRESH_WAIT_MS_MIN, this.config.dialTimeoutMs / 2), resolve);
+    const onDone = (): void => {
+      timer.cancel();
+      this.#refreshing = undefined;
+      resolve();
+    };
+    this.#refreshing = { waitedFor: promise, done: this.#authenticate(undefined).then(onDone, onDone) };
+    return this.#refreshing;
+  }
+
+  /** One more attempt; resolves to whether the token is beyond doubt. */
+  async #replaceToken(): Promise<boolean> {
+    if (this.#isTokenInDoubt) await this.#refresh().done;
+    if (this.#isTokenInDoubt) await sleep(this.clock, REFRESH_RETRY_MS);
+    return !this.#isTokenInDoubt;
   }
 
   /** Waits for an endpoint that answers; they take turns. */

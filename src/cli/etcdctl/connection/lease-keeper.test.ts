@@ -14,6 +14,7 @@ import type { GrpcMethod } from "../../../net/transport/grpc/server-call.ts";
 import { LeaseKeepAliveResponse, LeaseService } from "../../../proto/generated/rpc.ts";
 import { startEtcd } from "../../../server/index.ts";
 import { Connection } from "./connection.ts";
+import { TOKEN_REPLACED } from "./doubted-stream.ts";
 import { keepLease } from "./lease-keeper.ts";
 
 const SPEED = 10;
@@ -106,4 +107,14 @@ test("the first answer has five seconds, or one more than a longer --dial-timeou
       assert.equal(isOver, ms === 1);
     }
   }
+});
+
+test("a renewal that waited with an old token is made again at once with the new one", async () => {
+  const played = new PlayedConnection();
+  void keepLease(played.connection, 1n, () => undefined);
+  await turn();
+  const { call } = played;
+  played.listener!.onEnd(TOKEN_REPLACED);
+  await turn();
+  assert.deepEqual([played.call === call, played.call.sent.length], [false, 1]);
 });

@@ -7,6 +7,7 @@ import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../../../proto/generated/rpc.ts";
 import { ClientError, clientError } from "./client-error.ts";
 import type { Connection } from "./connection.ts";
+import { TOKEN_REPLACED } from "./doubted-stream.ts";
 
 const RETRY_MS = 500;
 /** Assumed until the server has said otherwise. As in Go's client, a long --dial-timeout makes it longer: the cluster is far away then. */
@@ -59,7 +60,10 @@ class LeaseKeeper {
         {
           onMessage: (bytes) => this.#onMessage(LeaseKeepAliveResponse.decode(bytes)),
           onEnd: (status) => {
-            if (!this.#over) void this.#again(clientError(new GrpcError(status), false));
+            if (this.#over) return;
+            // Without a pause: the lease has waited for the login already.
+            if (status === TOKEN_REPLACED) void this.open();
+            else void this.#again(clientError(new GrpcError(status), false));
           },
         },
         undefined,
