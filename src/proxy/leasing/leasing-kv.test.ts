@@ -434,3 +434,11 @@ test("those that were given up before are not gone through for each key that is 
     "old ones go in the end",
   );
 });
+
+test("nothing is owned once the watch has begun again: a restored cluster may be past its old revision by then", async (t) => {
+  const proxy = await leasing(t);
+  await proxy.own();
+  proxy.watches[0]!.listener.onResumed?.();
+  await nextTurn();
+  assert.deepEqual([await proxy.isInMemory(), proxy.lease.revoke.mock.callCount()], [false, 1]);
+});

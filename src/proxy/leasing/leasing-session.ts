@@ -3,7 +3,8 @@
  * lost nothing is owned any more, and a new session begins.
  *
  * As in etcd, a lease without a renewal for all its time counts as lost. A cluster that comes back from a snapshot has the lease still, but neither the later
- * leasing keys nor the later values, and the watch waits at a revision that has yet to come.
+ * leasing keys nor the later values, and the watch waits at a revision that has yet to come. Once writes have passed that revision, nothing tells such a cluster
+ * from one that was only away. So a session also ends when its watch begins again; while the cluster is away, reads from memory go on.
  */
 import { latin1, prefixRangeEnd, utf8Text } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/failure-reason.ts";
@@ -125,6 +126,7 @@ export class LeasingSession {
             else if (response.created) this.#watching = true;
             else for (const { type, kv } of response.events) if (kv !== undefined) this.#hear(type, kv, lease.id);
           },
+          onResumed: () => end(new Error("the watch of leasing keys was interrupted")),
           onRefused: ({ message }) => end(new Error(message)),
         },
       );

@@ -22,3 +22,16 @@ test("a watch to the last key ends with the namespace, whose prefix is neither i
     ["p/a", "p0", "a", "a"],
   );
 });
+
+test("a watch in a namespace hears that it has begun again", (t) => {
+  const onResumed = t.mock.fn();
+  const atCluster: StartWatch = (_options, listener) => {
+    listener.onResumed?.();
+    return { cancel: () => undefined };
+  };
+  namespaceWatch(atCluster, new KeyNamespace(utf8("p/")))(
+    { key: utf8("a"), rangeEnd: utf8(""), startRevision: 0, token: "", requireLeader: false },
+    { onResponse: () => undefined, onResumed, onRefused: () => undefined },
+  );
+  assert.equal(onResumed.mock.callCount(), 1);
+});

@@ -14,6 +14,7 @@ export function namespaceWatch(start: StartWatch, space: KeyNamespace): StartWat
           }
           listener.onResponse(response);
         },
+        onResumed: () => listener.onResumed?.(),
         onRefused: (status) => listener.onRefused(status),
       },
     );

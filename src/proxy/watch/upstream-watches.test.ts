@@ -172,9 +172,14 @@ test("a stream that is refused ends all its watches, and the next watch gets a n
 test("a watch is begun again behind what it has heard last, and its listener hears of one beginning", async () => {
   const server = new Server(false);
   let beginnings = 0;
+  let resumptions = 0;
   server.watches.watch(
     { key: utf8("a"), rangeEnd: new Uint8Array(0), startRevision: 0, token: "", requireLeader: false },
-    { onResponse: ({ created }) => void (beginnings += Number(created)), onRefused: () => undefined },
+    {
+      onResponse: ({ created }) => void (beginnings += Number(created)),
+      onResumed: () => void resumptions++,
+      onRefused: () => undefined,
+    },
   );
   await settled();
   const news = [
@@ -191,6 +196,7 @@ test("a watch is begun again behind what it has heard last, and its listener hea
     await server.restart();
   }
   assert.deepEqual([server.startRevisions, beginnings], [[0, 2, 5, 13, 13], 1]);
+  assert.equal(resumptions, 3);
 });
 
 test("watches of different tokens share no stream", () => {

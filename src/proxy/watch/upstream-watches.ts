@@ -27,6 +27,8 @@ export interface UpstreamWatchOptions {
 export interface UpstreamListener {
   /** `created` comes once, however often the stream is opened again; after `canceled` nothing follows. */
   onResponse(response: WatchResponse): void;
+  /** It has begun again, on another stream. */
+  onResumed?(): void;
   /** The stream was refused and is not opened again; nothing follows. */
   onRefused(status: { readonly code: GrpcCode; readonly message: string }): void;
 }
@@ -167,7 +169,10 @@ class WatchLink implements StreamOwner {
     }
     if (response.created) {
       if (watch.nextRevision === 0) watch.nextRevision = revision + 1;
-      if (watch.wasCreated) return;
+      if (watch.wasCreated) {
+        watch.listener.onResumed?.();
+        return;
+      }
       watch.wasCreated = true;
     } else if (response.events.length > 0) {
       const last = response.events.at(-1)!.kv?.modRevision ?? 0;
