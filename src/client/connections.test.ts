@@ -257,6 +257,19 @@ test("over TLS both sides show their certificates, and a client without one is r
   const anonymous = new EtcdClient({ endpoints, tls: { ca }, attemptsMax: 2 });
   const distrustful = new EtcdClient({ endpoints, tls: { cert, key }, attemptsMax: 2 });
   const plain = new EtcdClient({ endpoints: `http://127.0.0.1:${etcd.port}`, attemptsMax: 2 });
+  let own = new CertificateAuthority("another").issue();
+  const renewing = new EtcdClient({
+    endpoints,
+    tls: {
+      ca,
+      get cert() {
+        return own.cert;
+      },
+      get key() {
+        return own.key;
+      },
+    },
+  });
   try {
     await client.put("k", "v");
     assert.equal((await client.get("k"))?.value, "v");
@@ -265,8 +278,12 @@ test("over TLS both sides show their certificates, and a client without one is r
     for (const refused of [anonymous, distrustful, plain, otherAddress, otherName])
       await assert.rejects(refused.put("k", "w"), (error: unknown) => error instanceof EtcdError && error.code === 14);
     assert.equal((await client.get("k"))?.value, "v");
+    // Getters are asked for each connection.
+    await assert.rejects(renewing.get("k", { timeoutMs: 100 }));
+    own = authority.issue();
+    assert.equal((await renewing.get("k"))?.value, "v");
   } finally {
-    for (const one of [client, byAddress, otherAddress, byWildcard, otherName, anonymous, distrustful, plain])
+    for (const one of [client, byAddress, otherAddress, byWildcard, otherName, anonymous, distrustful, plain, renewing])
       await one.close();
     await etcd.close();
     await rm(folder, { recursive: true, force: true });
