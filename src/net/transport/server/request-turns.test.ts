@@ -46,7 +46,7 @@ async function costlyTransport(t: TestContext, costMs: number) {
     t.after(() => raw.destroy());
     return raw;
   };
-  return { clock, handled, connect };
+  return { clock, handled, connect, transport };
 }
 
 /** Sends calls without their ends, then the ends together. */
@@ -90,6 +90,17 @@ test("after a request that held the loop, the next waits as long; connections al
   assert.deepEqual(handled, [1]);
   for (let i = 0; i < 3; i++) clock.advance(300);
   assert.deepEqual(handled, [1, 5, 9, 7]);
+});
+
+test("a request that waits for its turn is not handled once the transport is destroyed", async (t) => {
+  for (const costMs of [5, 300]) {
+    const { clock, handled, connect, transport } = await costlyTransport(t, costMs);
+    await endAtOnce(await connect(), STREAMS);
+    transport.destroy();
+    clock.settle();
+    clock.advance(1000);
+    assert.deepEqual(handled, [1]);
+  }
 });
 
 for (const path of ["/t.T/Unary", "/t.T/Stream"])

@@ -23,6 +23,7 @@ export class RequestTurns {
   /** A request is being handled, or there is a pause. */
   #isTaken: boolean;
   #rest: Timer | undefined;
+  #isStopped: boolean;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -30,6 +31,7 @@ export class RequestTurns {
     this.#spentMs = 0;
     this.#isTaken = false;
     this.#rest = undefined;
+    this.#isStopped = false;
   }
 
   /** Calls `handle`, which must not throw, at once or in a later turn. If later, the returned function withdraws it. */
@@ -49,14 +51,16 @@ export class RequestTurns {
     return () => this.#waiting.delete(remoteAddress, take);
   }
 
+  /** Nothing is handled any more. Calls withdraw their requests only when the socket has closed, which is after the next turn. */
   stop(): void {
+    this.#isStopped = true;
     this.#rest?.cancel();
   }
 
   #serve(first: (() => void) | undefined): void {
     this.#isTaken = true;
     const begunMs = this.#clock.now() - this.#spentMs;
-    for (let handle = first; handle !== undefined; handle = this.#waiting.shift()) {
+    for (let handle = first; handle !== undefined && !this.#isStopped; handle = this.#waiting.shift()) {
       handle();
       this.#spentMs = this.#clock.now() - begunMs;
       if (this.#spentMs >= TURN_MS_MAX) {
