@@ -1,5 +1,6 @@
 /** The settings of a server as its member reads them: the same names, but parsed, judged as a whole, and without zeros that stand for a default. */
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
+import { LOOKS_MAX } from "../core/watch/watch-hub.ts";
 import { CONNECTION_TIMEOUT_MS } from "../net/peer/stall-watch.ts";
 import { serverIntervalMs } from "../net/transport/http2/keepalive.ts";
 import { BootstrapError } from "./bootstrap/bootstrap-error.ts";
@@ -23,6 +24,8 @@ export interface MemberConfig
   readonly writeStepsMs: number;
   /** What may wait for a client that does not read its watches, bytes; beyond that they catch up later. */
   readonly watchQueuedBytes: number;
+  /** Pairs of a change and a watched range that one write is queued for; watchers of further ones catch up later. */
+  readonly watchLooksMax: number;
   /** How often what is left of a long lease is written down, with the feature LeaseCheckpoint. */
   readonly leaseCheckpointMs: number;
   /** How long entries are kept for a follower that was given a snapshot. */
@@ -63,6 +66,7 @@ export function memberConfig(config: ServerConfig, memoryBytes: number): MemberC
     keysPerStep: 500,
     writeStepsMs: 2,
     watchQueuedBytes: 8 << 20,
+    watchLooksMax: LOOKS_MAX,
     leaseCheckpointMs: 300_000,
     snapshotReleaseMs: 30_000,
     purgeMs: 30_000,

@@ -1,5 +1,6 @@
 /** One run of the simulation from a seed: a cluster, clients, harm, and in the end the checks of what must hold once the harm is over. */
 
+import { LOOKS_MAX } from "../../src/core/watch/watch-hub.ts";
 import type { MemberConfig } from "../../src/server/member-config.ts";
 import type { RunningMember } from "../../src/server/running-member.ts";
 import type { AutoCompactionPolicy } from "../../src/server/upkeep/compaction-policy.ts";
@@ -127,6 +128,8 @@ export function variantOf(seed: number): Partial<MemberConfig> {
   const writeStepsMs = random.chance(0.2) ? 2 : 0;
   // Room for a few small writes.
   const proposalWindowBytes = random.chance(0.2) ? 50 : 2 << 20;
+  // With so few, most writes of several keys put the watchers behind.
+  const watchLooksMax = [0, 3, LOOKS_MAX, LOOKS_MAX][random.integer(4)]!;
   return {
     heartbeatIntervalMs,
     electionTicks,
@@ -143,6 +146,7 @@ export function variantOf(seed: number): Partial<MemberConfig> {
     keysPerStep,
     writeStepsMs,
     proposalWindowBytes,
+    watchLooksMax,
     quotaBackendBytes,
     strictReconfigCheck,
   };

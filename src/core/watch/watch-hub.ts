@@ -34,7 +34,7 @@ const TOTAL_BYTES_MAX: number = 256 * 1024 * 1024;
 const JOIN_FROM = 128;
 
 /** Default of {@link WatchHubOptions.looksMax}: enough for 128 puts to almost 2000 streams. */
-const LOOKS_MAX = 250_000;
+export const LOOKS_MAX = 250_000;
 
 /** Watchers of a closed stream that leave the index in one turn: a millisecond or two. */
 const DETACHED_PER_SLICE = 1000;
