@@ -81,6 +81,14 @@ const CASES: readonly Case[] = [
   ["a health check of a service", `${HEALTH}/Check`, enveloped(utf8("\n\x02kv"))],
   ["a health check of nonsense", `${HEALTH}/Check`, enveloped(utf8("\n\x09kv"))],
   ["a health list", `${HEALTH}/List`, enveloped(nothing)],
+  ...["Check", "List", "Watch"].map(
+    (name): Case => [
+      `${name} that the gate refuses`,
+      `${HEALTH}/${name}`,
+      enveloped(nothing),
+      { "client-api-version": "\xe4" },
+    ],
+  ),
   ["a watch of nonsense", WATCH, enveloped(utf8("\n\x09kv"))],
   ["a snapshot of nonsense", SNAPSHOT, enveloped(utf8("\n\x09kv"))],
   ["reflection", "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", enveloped(nothing)],

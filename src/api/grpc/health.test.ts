@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeCall } from "../../../test/support/fake-call.ts";
+import { FakeCall, OpenGate } from "../../../test/support/fake-call.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { HealthService } from "./health.ts";
 
 test("a watch that was refused is forgotten", () => {
   const service = new HealthService(SILENT_LOGGER);
-  const method = service.methods().get("/grpc.health.v1.Health/Watch")!;
+  const method = service.methods(new OpenGate()).get("/grpc.health.v1.Health/Watch")!;
   assert.ok(method.kind === "stream");
   const [refused, watching] = [new FakeCall(), new FakeCall()];
   for (const call of [refused, watching]) method.open(call);
@@ -18,4 +18,16 @@ test("a watch that was refused is forgotten", () => {
   service.close(etcdError("Stopped"));
   assert.equal(refused.error, error);
   assert.equal(watching.error?.message, "etcdserver: server stopped");
+});
+
+test("a member that refuses its clients, as a learner does, does not tell a load balancer that it serves", () => {
+  const gate = new OpenGate();
+  gate.refusal = etcdError("NotSupportedForLearner");
+  for (const [path, method] of new HealthService(SILENT_LOGGER).methods(gate)) {
+    const call = new FakeCall();
+    if (method.kind === "unary") method.handle(call, new Uint8Array(0));
+    else method.open(call);
+    call.onMessage?.(new Uint8Array(0));
+    assert.deepEqual([call.error, call.sent], [gate.refusal, []], path);
+  }
 });

@@ -1,5 +1,6 @@
 /**
  * grpc.health.v1.Health: Check, List and Watch of the whole server (service "") (grpc doc/health-checking.md; etcd server/etcdserver/api/v3rpc/health.go).
+ * They pass the gate like all calls: a load balancer must not take a learner for a member that serves.
  */
 import { type EtcdError, textError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
@@ -7,6 +8,7 @@ import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { HealthCheckRequest, HealthCheckResponse, ServingStatus } from "../../proto/generated/health.ts";
+import type { CallGate } from "./call-gate.ts";
 import { malformedMessage } from "./malformed-message.ts";
 import { OpenStreams } from "./open-streams.ts";
 import { decoded } from "./received-message.ts";
@@ -42,27 +44,36 @@ export class HealthService {
     this.#streams.close(error);
   }
 
-  methods(): Map<string, GrpcMethod> {
+  methods(gate: CallGate): Map<string, GrpcMethod> {
     return new Map<string, GrpcMethod>([
-      ["/grpc.health.v1.Health/Check", { kind: "unary", handle: (call, message) => this.#check(call, message) }],
-      ["/grpc.health.v1.Health/List", { kind: "unary", handle: (call) => this.#list(call) }],
-      ["/grpc.health.v1.Health/Watch", { kind: "stream", open: (call) => this.#openWatch(call) }],
+      ["/grpc.health.v1.Health/Check", { kind: "unary", handle: (call, message) => this.#check(gate, call, message) }],
+      ["/grpc.health.v1.Health/List", { kind: "unary", handle: (call) => this.#list(gate, call) }],
+      ["/grpc.health.v1.Health/Watch", { kind: "stream", open: (call) => this.#openWatch(gate, call) }],
     ]);
   }
 
-  #check(call: ServerCall, message: Uint8Array): void {
+  #check(gate: CallGate, call: ServerCall, message: Uint8Array): void {
     const request = decoded(call, HealthCheckRequest.decode, message);
     if (request === undefined) return;
-    if (request.service === "") call.reply(HealthCheckResponse.encode({ status: this.#status }));
+    const refusal = gate.admitUnary(call);
+    if (refusal !== undefined) call.fail(refusal);
+    else if (request.service === "") call.reply(HealthCheckResponse.encode({ status: this.#status }));
     else call.fail(textError(GrpcCode.NotFound, "unknown service"));
   }
 
-  #list(call: ServerCall): void {
+  #list(gate: CallGate, call: ServerCall): void {
+    const refusal = gate.admitUnary(call);
+    if (refusal !== undefined) call.fail(refusal);
     // HealthListResponse with one entry of its map, whose key "" protobuf writes all the same.
-    call.reply(Uint8Array.of(10, 6, 10, 0, 18, 2, 8, this.#status));
+    else call.reply(Uint8Array.of(10, 6, 10, 0, 18, 2, 8, this.#status));
   }
 
-  #openWatch(call: ServerCall): void {
+  #openWatch(gate: CallGate, call: ServerCall): void {
+    const refusal = gate.admitStream(call);
+    if (refusal !== undefined) {
+      call.fail(refusal);
+      return;
+    }
     setCallbacks(call, {
       onMessage: (message) => this.#watch(call, message),
       onCancel: () => {

@@ -91,7 +91,7 @@ export function memberServices(
     ...authMethods(gate, new MemberAuthServer(member, authenticator)),
     ...lockMethods(gate, local),
     ...electionMethods(gate, local),
-    ...health.methods(),
+    ...health.methods(gate),
   ]);
   return {
     gate,
