@@ -9,11 +9,27 @@
  * move those to the front.
  */
 
-export type JsonValue = null | boolean | number | bigint | string | readonly JsonValue[] | JsonObject | JsonMap;
+export type JsonValue = null | boolean | number | bigint | string | JsonStructure;
+type JsonStructure = readonly JsonValue[] | LazyJsonList | JsonObject | JsonMap;
 export interface JsonObject {
   readonly [key: string]: JsonValue | undefined;
 }
 export type JsonMap = ReadonlyMap<string, JsonValue | undefined>;
+
+/** A list whose items are made one by one while it is written: all of a long one would not fit into the heap. */
+export class LazyJsonList {
+  readonly length: number;
+  readonly at: (index: number) => JsonValue;
+
+  constructor(length: number, at: (index: number) => JsonValue) {
+    this.length = length;
+    this.at = at;
+  }
+
+  static of<T>(items: readonly T[], convert: (item: T) => JsonValue): LazyJsonList {
+    return new LazyJsonList(items.length, (index) => convert(items[index]!));
+  }
+}
 
 /** What {@link parseBigJson} gives: never a Map. Objects have no prototype, so `__proto__` is a plain key. */
 export type ParsedJson = null | boolean | number | bigint | string | readonly ParsedJson[] | ParsedJsonObject;
@@ -58,11 +74,11 @@ export function stringifyBigJson(value: JsonValue): string {
 /** The text of {@link stringifyBigJson} and then `end`, for results that may be too long for one string. */
 export function* bigJsonPieces(value: JsonValue, end: string): Generator<string> {
   let separator = "";
-  if (Array.isArray(value)) {
+  if (isList(value)) {
     yield "[";
-    for (const item of value as readonly JsonValue[]) {
+    for (let i = 0; i < value.length; i++) {
       yield separator;
-      yield* bigJsonPieces(item, "");
+      yield* bigJsonPieces(value.at(i)!, "");
       separator = ",";
     }
     yield `]${end}`;
@@ -78,11 +94,11 @@ export function* bigJsonPieces(value: JsonValue, end: string): Generator<string>
   } else yield stringifyBigJson(value) + end;
 }
 
-function stringifyStructure(value: null | readonly JsonValue[] | JsonObject | JsonMap): string {
+function stringifyStructure(value: null | JsonStructure): string {
   if (value === null) return "null";
   let out = "";
-  if (isArray(value)) {
-    for (let i = 0; i < value.length; i++) out += (i === 0 ? "" : ",") + stringifyBigJson(value[i]!);
+  if (isList(value)) {
+    for (let i = 0; i < value.length; i++) out += (i === 0 ? "" : ",") + stringifyBigJson(value.at(i)!);
     return `[${out}]`;
   }
   const entries = value instanceof Map ? (value as JsonMap) : Object.entries(value as JsonObject);
@@ -91,6 +107,10 @@ function stringifyStructure(value: null | readonly JsonValue[] | JsonObject | Js
     out += `${out === "" ? "" : ","}${quoteJson(key)}:${stringifyBigJson(item)}`;
   }
   return `{${out}}`;
+}
+
+function isList(value: JsonValue): value is readonly JsonValue[] | LazyJsonList {
+  return isArray(value) || value instanceof LazyJsonList;
 }
 
 function isArray(value: unknown): value is readonly JsonValue[] {

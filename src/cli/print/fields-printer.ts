@@ -66,10 +66,7 @@ export class FieldsPrinter extends MessagePrinter {
   }
 
   override leaseTimeToLive(reply: rpc.LeaseTimeToLiveResponse): void {
-    const keys = reply.keys.map((key) => `"Key" : ${goQuoteBytes(key)}\n`).join("");
-    writeOut(
-      `${this.#header(reply)}${this.#leaseId(reply.id)}"TTL" : ${reply.ttl}\n"GrantedTTL" : ${reply.grantedTTL}\n${keys}`,
-    );
+    writeOutPieces(this.#timeToLive(reply));
   }
 
   override leases(reply: rpc.LeaseLeasesResponse): void {
@@ -215,6 +212,11 @@ export class FieldsPrinter extends MessagePrinter {
     yield this.#header(reply);
     for (const kv of reply.kvs) yield this.#kv("", kv);
     yield `"More" : ${reply.more}\n"Count" : ${reply.count}\n`;
+  }
+
+  *#timeToLive(reply: rpc.LeaseTimeToLiveResponse): Generator<string> {
+    yield `${this.#header(reply)}${this.#leaseId(reply.id)}"TTL" : ${reply.ttl}\n"GrantedTTL" : ${reply.grantedTTL}\n`;
+    for (const key of reply.keys) yield `"Key" : ${goQuoteBytes(key)}\n`;
   }
 
   *#watch(result: WatchResult): Generator<string> {

@@ -1,6 +1,6 @@
 /** `-w json`: results as Go's encoding/json prints clientv3's structs. Source of behaviour: etcdctl/ctlv3/command/printer_json.go. */
 
-import { bigJsonPieces, type JsonValue } from "../../base/big-json.ts";
+import { bigJsonPieces, type JsonValue, LazyJsonList } from "../../base/big-json.ts";
 import { idHex } from "../../base/bytes.ts";
 import { base64 } from "../../proto/base64.ts";
 import { Event } from "../../proto/generated/kv.ts";
@@ -34,7 +34,7 @@ export class JsonPrinter extends MessagePrinter {
     print(
       object([
         ["Header", goStruct(rpc.ResponseHeader, result.header)],
-        ["Events", result.events.length === 0 ? null : result.events.map((event) => goStruct(Event, event))],
+        ["Events", result.events.length === 0 ? null : LazyJsonList.of(result.events, (event) => goStruct(Event, event))],
         ["CompactRevision", result.compactRevision],
         ["Canceled", result.canceled],
         ["Created", result.created],
@@ -68,13 +68,13 @@ export class JsonPrinter extends MessagePrinter {
         ["id", reply.id],
         ["ttl", reply.ttl],
         ["granted-ttl", reply.grantedTTL],
-        ["keys", reply.keys.length === 0 ? null : reply.keys.map(base64)],
+        ["keys", reply.keys.length === 0 ? null : LazyJsonList.of(reply.keys, base64)],
       ]),
     );
   }
 
   override leases(reply: rpc.LeaseLeasesResponse): void {
-    print(leaseStruct(reply, [["leases", reply.leases.map((lease) => object([["id", lease.id]]))]]));
+    print(leaseStruct(reply, [["leases", LazyJsonList.of(reply.leases, (lease) => object([["id", lease.id]]))]]));
   }
 
   override memberAdd(reply: rpc.MemberAddResponse): void {

@@ -17,6 +17,7 @@ import { endpointHashKVTable, endpointStatusTable, memberListTable, type Table }
 
 const FLUSH_BYTES = 1 << 16;
 const NEWLINE = Uint8Array.of(10);
+const BLANK = Uint8Array.of(32);
 
 /** Gathers lines so that a long list leaves in few writes. */
 class Lines {
@@ -33,8 +34,15 @@ class Lines {
   }
 
   bytes(line: Uint8Array): void {
-    this.#parts.push(line, NEWLINE);
-    this.#bytes += line.length + 1;
+    this.#parts.push(line);
+    this.#bytes += line.length;
+    this.part(NEWLINE);
+  }
+
+  /** Of a line that goes on. */
+  part(bytes: Uint8Array): void {
+    this.#parts.push(bytes);
+    this.#bytes += bytes.length;
     if (this.#bytes >= FLUSH_BYTES) this.flush();
   }
 
@@ -109,10 +117,19 @@ export class SimplePrinter implements Printer {
       writeOut(`lease ${leaseHex(reply.id)} already expired\n`);
       return;
     }
-    const attached = keys ? `, attached keys([${reply.keys.map(rawText).join(" ")}])` : "";
-    writeOut(
-      `lease ${leaseHex(reply.id)} granted with TTL(${reply.grantedTTL}s), remaining(${reply.ttl}s)${attached}\n`,
-    );
+    const head = `lease ${leaseHex(reply.id)} granted with TTL(${reply.grantedTTL}s), remaining(${reply.ttl}s)`;
+    if (!keys) {
+      writeOut(`${head}\n`);
+      return;
+    }
+    const lines = new Lines();
+    lines.part(rawBytes(`${head}, attached keys([`));
+    for (const [i, key] of reply.keys.entries()) {
+      if (i > 0) lines.part(BLANK);
+      lines.part(key);
+    }
+    lines.text("])");
+    lines.flush();
   }
 
   leases(reply: rpc.LeaseLeasesResponse): void {
