@@ -7,6 +7,7 @@ import { MACHINE_RESOLVER } from "../server/discovery/name-resolver.ts";
 import { ConsoleLogger } from "./etcdutl/console-logger.ts";
 import { runEtcdutl } from "./etcdutl/run-etcdutl.ts";
 import { processArguments } from "./exact-process.ts";
+import { beginWithLargerHeap } from "./larger-heap.ts";
 import { writeError, writeOut } from "./print/output.ts";
 import { endWhenUncaught } from "./print/uncaught.ts";
 import { takeSignals } from "./signals.ts";
@@ -15,7 +16,8 @@ endWhenUncaught();
 takeSignals();
 const clock = new NodeClock();
 const logger = new ConsoleLogger(writeError, () => clock.wallNow());
-const environment = { fileSystem: new NodeFileSystem({ log: logger }), clock, logger, resolve };
+const fileSystem = new NodeFileSystem({ log: logger });
+const environment = { fileSystem, clock, logger, resolve, makeRoomForKeys: beginWithLargerHeap };
 
 void runEtcdutl(processArguments(), { environment, stdout: writeOut, stderr: writeError }).then((status) => {
   process.exitCode = status;

@@ -14,7 +14,7 @@ const CHOSEN_HEAP = /max[-_](old[-_]space|heap)[-_]size/;
 type Execve = (file: string, args: readonly string[], environment: NodeJS.ProcessEnv) => never;
 
 /** The program begins anew, as the same process, where its database may need more heap than it has: Node 22.15 and later can. Who chose a size keeps it. */
-export function beginWithLargerHeap(database: string, logger: ServerLogger): void {
+export function beginWithLargerHeap(database: string, logger?: ServerLogger): void {
   const { execve } = process as { execve?: Execve };
   const { execArgv, env, execPath, argv } = process;
   if (execve === undefined || CHOSEN_HEAP.test(`${execArgv.join(" ")} ${env.NODE_OPTIONS}`)) return;
@@ -23,11 +23,11 @@ export function beginWithLargerHeap(database: string, logger: ServerLogger): voi
   const largerBytes = memoryLimit() / 2;
   if (databaseBytes * HEAP_PER_DATABASE <= heapBytes || largerBytes <= heapBytes) return;
   const largerMegabytes = Math.floor(largerBytes / 2 ** 20);
-  logger.info("beginning anew with more heap for a large database", {
+  logger?.info("beginning anew with more heap for a large database", {
     "database-size-bytes": databaseBytes,
     "heap-limit-bytes": heapBytes,
     "new-heap-limit-megabytes": largerMegabytes,
   });
-  logger.flushSync();
+  logger?.flushSync();
   execve(execPath, [execPath, ...execArgv, `--max-old-space-size=${largerMegabytes}`, ...argv.slice(1)], env);
 }

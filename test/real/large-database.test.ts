@@ -2,9 +2,11 @@
 import assert from "node:assert/strict";
 import { readFileSync, truncateSync } from "node:fs";
 import { totalmem } from "node:os";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { SERVER_PROGRAM } from "../support/server-program.ts";
 import { ProcessCluster } from "./process-cluster.ts";
+import { run } from "./reference.ts";
 
 /** Node 20 cannot, so that this wants the others. */
 const nodes = (process.env["ETCD_TS_NODES"] ?? "").split(":").filter((path) => path !== "");
@@ -37,4 +39,26 @@ test("a member with a large database has half of the machine's memory for its he
         await cluster.close();
       }
     }
+});
+
+test("so has etcdutl where it keeps all keys of a large file, and it says the same as ever", {
+  skip,
+  timeout: 120_000,
+}, async (t) => {
+  const cluster = await ProcessCluster.start(["ours"]);
+  t.after(() => cluster.close());
+  const [member] = cluster.members;
+  await cluster.stop(member!, "SIGTERM");
+  const path = `${member!.dataDir}/member/snap/db`;
+  const tell = 'process.on("exit", () => console.error(process.execArgv.slice(1).join()))';
+  const etcdutl = [`--import=data:text/javascript,${tell}`, join(dirname(SERVER_PROGRAM), "etcdutl.js")];
+  const runAll = () =>
+    nodes.flatMap((node) => [["hashkv"], ["snapshot", "status"]].map((words) => run([node, ...etcdutl, ...words, path])));
+  const small = runAll();
+  for (const { code, stderr } of small) assert.deepEqual([code, stderr], [0, "\n"]);
+  truncateSync(path, 2 ** 32);
+  for (const [i, { stdout, stderr }] of runAll().entries()) {
+    assert.match(stderr, /^--max-old-space-size=\d+\n$/);
+    assert.equal(stdout, small[i]!.stdout);
+  }
 });

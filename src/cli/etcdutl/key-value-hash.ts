@@ -33,6 +33,7 @@ export async function hashKeyValues(environment: ToolEnvironment, options: HashO
   const { fileSystem, clock } = environment;
   const { path, revision } = options;
   await requireFile(fileSystem, path);
+  environment.makeRoomForKeys?.(path);
   const bolt = await withOpenErrors(
     withLockWait(clock, options.lockTimeoutMs, () => OfflineBolt.open({ fileSystem, clock, path })),
   );

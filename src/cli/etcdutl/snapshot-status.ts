@@ -29,6 +29,7 @@ export interface SnapshotStatus {
 export async function snapshotStatus(environment: ToolEnvironment, path: string): Promise<SnapshotStatus> {
   const { fileSystem, clock } = environment;
   await requireFile(fileSystem, path);
+  environment.makeRoomForKeys?.(path);
   const bolt = await withOpenErrors(withLockWait(clock, 0, () => OfflineBolt.open({ fileSystem, clock, path })));
   try {
     const { problems } = await bolt.check();

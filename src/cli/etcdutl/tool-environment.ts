@@ -12,6 +12,8 @@ export interface ToolEnvironment {
   readonly logger: Logger;
   /** The address of a host name, or undefined when it has none. */
   readonly resolve: (host: string) => Promise<string | undefined>;
+  /** Before all keys of this file are taken into the heap, and before anything else is done: the program may begin anew. */
+  readonly makeRoomForKeys?: (path: string) => void;
 }
 
 export interface CommandSurroundings {
