@@ -8,6 +8,7 @@ import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { utf8 } from "../src/base/bytes.ts";
 import { type EtcdErrorName, etcdError } from "../src/base/etcd-error.ts";
+import { settlement } from "../src/base/settlement.ts";
 import type { GrpcMethod, ServerCall } from "../src/net/transport/grpc/server-call.ts";
 import type { Event } from "../src/proto/generated/kv.ts";
 import {
@@ -236,3 +237,67 @@ test("elect ends with an error when its lease has gone", { skip }, async (t) => 
   const { stderr, code } = await etcdctl(`${at} elect office me`);
   assert.deepEqual([stderr, code], ["Error: elect: session expired\n", 1]);
 });
+
+/** Runs until the test ends; its stdout fills up. */
+function unread(t: TestContext, line: string) {
+  const program = [join(repository, "dist/cli/etcdctl.js"), ...line.split(" ")];
+  const child = spawn(process.execPath, program, { env: {}, timeout: 30_000, killSignal: "SIGKILL" });
+  t.after(() => child.kill("SIGKILL"));
+  return child;
+}
+
+test("lease keep-alive renews on while nobody reads its lines, and keeps only so many of them", { skip }, async (t) => {
+  const replies = 60_000;
+  const renewed = settlement<void>();
+  const open = (call: ServerCall): void => {
+    call.onMessage = () => {
+      call.onMessage = () => {
+        renewed.resolve();
+        call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: 0 }));
+      };
+      // The lines of days, and then a renewal is due within a second.
+      for (let i = 1; i <= replies; i++)
+        call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: i < replies ? 60 : 3 }));
+    };
+  };
+  const method = { kind: "stream", clientStreams: true, open } as const;
+  const at = await member(t, { path: LeaseService.leaseKeepAlive.path, method });
+  const child = unread(t, `${at} lease keep-alive 7`);
+  await Promise.race([renewed.promise, once(child, "exit").then(() => assert.fail("no second renewal"))]);
+  const lines = (await text(child.stdout)).trimEnd().split("\n");
+  assert.equal(lines.pop(), "lease 0000000000000007 expired or revoked.");
+  assert.deepEqual(new Set(lines), new Set(["lease 0000000000000007 keepalived with TTL(60)"]));
+});
+
+for (const command of ["lock door", "elect office me"])
+  test(`${command} keeps its lease while nobody reads what it prints`, { skip }, async (t) => {
+    const renewed = settlement<void>();
+    // More than a pipe takes.
+    const own = { key: utf8("key"), value: new Uint8Array(2 << 20), createRevision: header.revision };
+    let isPrinting = false;
+    const open = (call: ServerCall): void => {
+      let renewals = 0;
+      call.onMessage = () => {
+        // The first one may have left before the printing began.
+        if (isPrinting && ++renewals === 2) renewed.resolve();
+        call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: 3 }));
+      };
+    };
+    const at = await member(
+      t,
+      { path: LeaseService.leaseKeepAlive.path, method: { kind: "stream", clientStreams: true, open } },
+      played(LeaseService.leaseGrant, { id: 7n, ttl: 60 }),
+      played(KVService.txn, {
+        header,
+        succeeded: true,
+        responses: [{}, { responseRange: { kvs: [{ createRevision: 2 }] } }],
+      }),
+      // Who came before has gone.
+      played(KVService.range, { header }, { header, kvs: [own] }),
+    );
+    const child = unread(t, `${at} ${command}`);
+    await once(child.stdout, "readable");
+    assert.ok(child.stdout.readableLength > 0);
+    isPrinting = true;
+    await Promise.race([renewed.promise, once(child, "exit").then(() => assert.fail("no renewal"))]);
+  });

@@ -53,7 +53,9 @@ test("so has etcdutl where it keeps all keys of a large file, and it says the sa
   const tell = 'process.on("exit", () => console.error(process.execArgv.slice(1).join()))';
   const etcdutl = [`--import=data:text/javascript,${tell}`, join(dirname(SERVER_PROGRAM), "etcdutl.js")];
   const runAll = () =>
-    nodes.flatMap((node) => [["hashkv"], ["snapshot", "status"]].map((words) => run([node, ...etcdutl, ...words, path])));
+    nodes.flatMap((node) =>
+      [["hashkv"], ["snapshot", "status"]].map((words) => run([node, ...etcdutl, ...words, path])),
+    );
   const small = runAll();
   for (const { code, stderr } of small) assert.deepEqual([code, stderr], [0, "\n"]);
   truncateSync(path, 2 ** 32);

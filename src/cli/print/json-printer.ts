@@ -34,7 +34,10 @@ export class JsonPrinter extends MessagePrinter {
     print(
       object([
         ["Header", goStruct(rpc.ResponseHeader, result.header)],
-        ["Events", result.events.length === 0 ? null : LazyJsonList.of(result.events, (event) => goStruct(Event, event))],
+        [
+          "Events",
+          result.events.length === 0 ? null : LazyJsonList.of(result.events, (event) => goStruct(Event, event)),
+        ],
         ["CompactRevision", result.compactRevision],
         ["Canceled", result.canceled],
         ["Created", result.created],

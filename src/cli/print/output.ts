@@ -11,13 +11,35 @@ const UNWRITABLE_STATUS = 1;
 const FULL_PIPE_WAIT_MS = 1;
 const GATHERED_LENGTH = 1 << 16;
 
+/** Takes the place of stdout while {@link divertedOut} runs. */
+let diverted: Uint8Array[] | undefined;
+
 /**
  * Writes to stdout: text as UTF-8 with raw bytes restored, bytes as they are. Ends the process when nobody reads stdout any more (`| head`), and
  * when it cannot be written: DIVERGES: etcd's tools say nothing and end with 0, though half of what `get > file` found is lost on a full disk.
  */
 export function writeOut(data: string | Uint8Array): void {
+  if (diverted !== undefined) {
+    diverted.push(typeof data === "string" ? rawBytes(data) : data.slice());
+    return;
+  }
   const failure = writeAll(1, data);
-  if (failure === undefined) return;
+  if (failure !== undefined) endForUnwritableOut(failure);
+}
+
+/** What `print` gives to {@link writeOut}, which is not written. */
+export function divertedOut(print: () => void): Uint8Array[] {
+  diverted = [];
+  try {
+    print();
+    return diverted;
+  } finally {
+    diverted = undefined;
+  }
+}
+
+/** Ends the process as {@link writeOut} does after this error. */
+export function endForUnwritableOut(failure: NodeJS.ErrnoException): never {
   if (failure.code === "EPIPE") process.exit(BROKEN_PIPE_STATUS);
   writeError(`Error: cannot write to stdout: ${failure.message}\n`);
   process.exit(UNWRITABLE_STATUS);

@@ -13,6 +13,7 @@ import {
 } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
+import { printInBackground } from "../../../print/background-output.ts";
 import { ClientError } from "../../connection/client-error.ts";
 import type { Connection } from "../../connection/connection.ts";
 import { badArgs, type Session, withSession } from "../../connection/session.ts";
@@ -40,7 +41,8 @@ async function campaign({ connection, printer }: Session, name: string, proposal
   const contender = new Contender(connection, name, session, signal);
   await contender.join(proposal);
   await contender.waitForTurn();
-  printer.get(await contender.get());
+  const held = await contender.get();
+  await printInBackground(() => printer.get(held));
   const isSignalled = await Promise.race([signal.then(() => true), session.expired.then(() => false)]);
   if (!isSignalled) throw new CommandExit(ExitCode.Error, "elect: session expired");
   await resign(connection, contender);

@@ -1,6 +1,7 @@
 /** `etcdctl lock`: holds a named lock until a signal, or while a program runs. Source of behaviour: etcdctl/ctlv3/command/lock_command.go. */
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
+import { printInBackground } from "../../../print/background-output.ts";
 import { badArgs, failed, openSession } from "../../connection/session.ts";
 import { processFailure, runToEnd } from "../../terminal/process-failure.ts";
 import { Contender, firstSignal, newLeaseSession } from "./concurrency.ts";
@@ -20,7 +21,7 @@ export async function runLock(invocation: Invocation): Promise<void> {
     }
     const held = await mutex.get();
     if (held.kvs.length === 0) throw new CommandExit(ExitCode.Error, "lock lost on init");
-    printer.get(held);
+    await printInBackground(() => printer.get(held));
     const isSignalled = await Promise.race([signal.then(() => true), session.expired.then(() => false)]);
     if (!isSignalled) throw new CommandExit(ExitCode.Error, "session expired");
     await mutex.leave();

@@ -6,6 +6,7 @@ import { GrpcError } from "../../../../net/transport/client/grpc-error.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
+import { BackgroundOutput } from "../../../print/background-output.ts";
 import { leaseHex } from "../../../print/go-text.ts";
 import { writeOut } from "../../../print/output.ts";
 import { parseInt64 } from "../../arguments/integers.ts";
@@ -65,7 +66,9 @@ export async function runLeaseKeepAlive(invocation: Invocation): Promise<void> {
       printer.leaseKeepAlive(await keepAliveOnce(connection, id));
       return;
     }
-    await keepLease(connection, id, (reply) => printer.leaseKeepAlive(reply));
+    const output = new BackgroundOutput();
+    await keepLease(connection, id, (reply) => output.print(() => printer.leaseKeepAlive(reply)));
+    await output.flush();
     if (printer.format === "simple") writeOut(`lease ${leaseHex(id)} expired or revoked.\n`);
   });
 }

@@ -12,6 +12,7 @@ import { KVService, type RequestOp } from "../../../../proto/generated/rpc.ts";
 import type { Init } from "../../../../proto/message-codec.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
+import { BackgroundOutput } from "../../../print/background-output.ts";
 import { writeOut } from "../../../print/output.ts";
 import type { WatchResult } from "../../../print/results.ts";
 import { prefixRange } from "../../arguments/operations.ts";
@@ -54,7 +55,8 @@ export async function runMakeMirror(invocation: Invocation): Promise<void> {
     startRevision: Math.max(0, flags.number("rev") - 1),
     txnOpsMax: flags.number("max-txn-ops"),
   });
-  const report = clock.setRepeating(REPORT_MS, () => writeOut(`${mirror.total}\n`));
+  const output = new BackgroundOutput();
+  const report = clock.setRepeating(REPORT_MS, () => output.print(() => writeOut(`${mirror.total}\n`)));
   let reason: string | undefined;
   try {
     reason = await mirror.run();
