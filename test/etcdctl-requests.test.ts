@@ -301,3 +301,11 @@ for (const command of ["lock door", "elect office me"])
     isPrinting = true;
     await Promise.race([renewed.promise, once(child, "exit").then(() => assert.fail("no renewal"))]);
   });
+
+test("lease keep-alive refuses a format that has no form for its lines, as other commands do", { skip }, async (t) => {
+  const open = (call: ServerCall): void => void call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: 60 }));
+  const method = { kind: "stream", clientStreams: true, open } as const;
+  const at = await member(t, { path: LeaseService.leaseKeepAlive.path, method });
+  const { stderr, code } = await etcdctl(`${at} lease keep-alive 7 -w table`);
+  assert.deepEqual([stderr, code], ["Error: table not supported as output format\n", 4]);
+});

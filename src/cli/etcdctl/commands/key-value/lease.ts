@@ -67,7 +67,16 @@ export async function runLeaseKeepAlive(invocation: Invocation): Promise<void> {
       return;
     }
     const output = new BackgroundOutput();
-    await keepLease(connection, id, (reply) => output.print(() => printer.leaseKeepAlive(reply)));
+    const refused = settlement<void>();
+    const onReply = (reply: LeaseKeepAliveResponse): void => {
+      try {
+        output.print(() => printer.leaseKeepAlive(reply));
+      } catch (error) {
+        if (!(error instanceof CommandExit)) throw error;
+        refused.reject(error);
+      }
+    };
+    await Promise.race([keepLease(connection, id, onReply), refused.promise]);
     await output.flush();
     if (printer.format === "simple") writeOut(`lease ${leaseHex(id)} expired or revoked.\n`);
   });
