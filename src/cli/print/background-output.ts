@@ -5,8 +5,10 @@
 import { write } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
-import { concatBytes, totalLength } from "../../base/bytes.ts";
-import { divertedOut, endForUnwritableOut } from "./output.ts";
+import { concatBytes } from "../../base/bytes.ts";
+import { rawBytes } from "../../base/raw-text.ts";
+import { endForUnwritableOut, type Write } from "./output.ts";
+import type { Printer } from "./printer.ts";
 
 /** Reports beyond these are left out, as those of a lease are by etcd's client. */
 const UNWRITTEN_BYTES_MAX = 1 << 20;
@@ -17,14 +19,18 @@ export class BackgroundOutput {
   #unwrittenBytes = 0;
   #writing: Promise<void> | undefined;
 
-  /** Takes what `report` gives to `writeOut`, whole or not at all. */
-  print(report: () => void): void {
-    const parts = divertedOut(report);
-    if (parts.length === 0 || this.#unwrittenBytes > UNWRITTEN_BYTES_MAX) return;
-    this.#waiting.push(...parts);
-    this.#unwrittenBytes += totalLength(parts);
-    this.#writing ??= this.#writeWaiting();
+  /** Further reports should be left out. */
+  get isFull(): boolean {
+    return this.#unwrittenBytes > UNWRITTEN_BYTES_MAX;
   }
+
+  /** Bytes must not be changed afterwards. */
+  readonly write: Write = (data) => {
+    const bytes = typeof data === "string" ? rawBytes(data) : data;
+    this.#waiting.push(bytes);
+    this.#unwrittenBytes += bytes.length;
+    this.#writing ??= this.#writeWaiting();
+  };
 
   /** Resolves when all that was taken is written. */
   async flush(): Promise<void> {
@@ -42,8 +48,10 @@ export class BackgroundOutput {
 }
 
 /** Prints, and lets other work go on until it is written. */
-export async function printInBackground(report: () => void): Promise<void> {
-  await writeInThreadPool(concatBytes(divertedOut(report)));
+export async function printInBackground(printer: Printer, print: (printer: Printer) => void): Promise<void> {
+  const output = new BackgroundOutput();
+  print(printer.to(output.write));
+  await output.flush();
 }
 
 async function writeInThreadPool(bytes: Uint8Array): Promise<void> {

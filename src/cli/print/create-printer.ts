@@ -1,5 +1,6 @@
 /** The printer of an output format. */
 import { unreachable } from "../../base/assert.ts";
+import { writeOut } from "./output.ts";
 import type { Printer } from "./printer.ts";
 import { SimplePrinter } from "./simple-printer.ts";
 
@@ -11,15 +12,15 @@ export async function createPrinter(format: string, isHex: boolean): Promise<Pri
   if (known === undefined) return undefined;
   switch (known) {
     case "simple":
-      return new SimplePrinter(isHex);
+      return new SimplePrinter(writeOut, isHex);
     case "fields":
-      return new (await import("./fields-printer.ts")).FieldsPrinter(isHex);
+      return new (await import("./fields-printer.ts")).FieldsPrinter(writeOut, isHex);
     case "json":
-      return new (await import("./json-printer.ts")).JsonPrinter(isHex);
+      return new (await import("./json-printer.ts")).JsonPrinter(writeOut, isHex);
     case "protobuf":
-      return new (await import("./protobuf-printer.ts")).ProtobufPrinter();
+      return new (await import("./protobuf-printer.ts")).ProtobufPrinter(writeOut);
     case "table":
-      return new (await import("./table-printer.ts")).TablePrinter();
+      return new (await import("./table-printer.ts")).TablePrinter(writeOut);
     default:
       return unreachable(known);
   }

@@ -9,7 +9,7 @@ import { AlarmTypeInfo } from "../../proto/generated/rpc.ts";
 import { exactInt64 } from "../../proto/writer.ts";
 import { leaseHex } from "./go-text.ts";
 import { MessagePrinter } from "./message-printer.ts";
-import { writeOut, writeOutPieces } from "./output.ts";
+import { type Write, writePieces } from "./output.ts";
 import type { Printer } from "./printer.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";
 
@@ -21,9 +21,13 @@ export class FieldsPrinter extends MessagePrinter {
   override readonly format = "fields" as const;
   readonly #isHex: boolean;
 
-  constructor(isHex: boolean) {
-    super();
+  constructor(write: Write, isHex: boolean) {
+    super(write);
     this.#isHex = isHex;
+  }
+
+  override to(write: Write): FieldsPrinter {
+    return new FieldsPrinter(write, this.#isHex);
   }
 
   /** What has no layout of its own. */
@@ -32,45 +36,45 @@ export class FieldsPrinter extends MessagePrinter {
   }
 
   override del(reply: rpc.DeleteRangeResponse): void {
-    writeOutPieces(this.#del(reply));
+    writePieces(this.write, this.#del(reply));
   }
   override get(reply: rpc.RangeResponse): void {
-    writeOutPieces(this.#get(reply));
+    writePieces(this.write, this.#get(reply));
   }
   override put(reply: rpc.PutResponse): void {
-    writeOut(this.#header(reply) + (reply.prevKv === undefined ? "" : this.#kv("Prev", reply.prevKv)));
+    this.write(this.#header(reply) + (reply.prevKv === undefined ? "" : this.#kv("Prev", reply.prevKv)));
   }
 
   override txn(reply: rpc.TxnResponse): void {
-    writeOut(`${this.#header(reply)}"Succeeded" : ${reply.succeeded}\n`);
+    this.write(`${this.#header(reply)}"Succeeded" : ${reply.succeeded}\n`);
     for (const op of reply.responses) {
       if (op.responseDeleteRange !== undefined) this.del(op.responseDeleteRange);
       else if (op.responsePut !== undefined) this.put(op.responsePut);
       else if (op.responseRange !== undefined) this.get(op.responseRange);
-      else writeOut('"Unknown" : "nested transaction"\n');
+      else this.write('"Unknown" : "nested transaction"\n');
     }
   }
 
   override watch(result: WatchResult): void {
-    writeOutPieces(this.#watch(result));
+    writePieces(this.write, this.#watch(result));
   }
 
   override leaseGrant(reply: rpc.LeaseGrantResponse): void {
-    writeOut(`${this.#header(reply)}${this.#leaseId(reply.id)}"TTL" : ${reply.ttl}\n`);
+    this.write(`${this.#header(reply)}${this.#leaseId(reply.id)}"TTL" : ${reply.ttl}\n`);
   }
   override leaseRevoke(_id: bigint, reply: rpc.LeaseRevokeResponse): void {
     this.#headerOnly(reply);
   }
   override leaseKeepAlive(reply: rpc.LeaseKeepAliveResponse): void {
-    writeOut(`${this.#header(reply)}${this.#leaseId(reply.id)}"TTL" : ${reply.ttl}\n`);
+    this.write(`${this.#header(reply)}${this.#leaseId(reply.id)}"TTL" : ${reply.ttl}\n`);
   }
 
   override leaseTimeToLive(reply: rpc.LeaseTimeToLiveResponse): void {
-    writeOutPieces(this.#timeToLive(reply));
+    writePieces(this.write, this.#timeToLive(reply));
   }
 
   override leases(reply: rpc.LeaseLeasesResponse): void {
-    writeOut(this.#header(reply) + reply.leases.map((lease) => this.#leaseId(lease.id)).join(""));
+    this.write(this.#header(reply) + reply.leases.map((lease) => this.#leaseId(lease.id)).join(""));
   }
 
   override memberList(reply: rpc.MemberListResponse): void {
@@ -81,19 +85,19 @@ export class FieldsPrinter extends MessagePrinter {
       for (const url of member.clientURLs) out += `"ClientURL" : ${goQuote(url)}\n`;
       out += `"IsLearner" : ${member.isLearner}\n\n`;
     }
-    writeOut(out);
+    this.write(out);
   }
 
   override endpointHealth(list: readonly EndpointHealth[]): void {
     for (const item of list)
-      writeOut(
+      this.write(
         `"Endpoint" : ${goQuote(item.endpoint)}\n"Health" : ${item.health}\n"Took" : ${item.took}\n"Error" : ${item.error}\n\n`,
       );
   }
 
   override endpointStatus(list: readonly EndpointStatus[]): void {
     for (const { endpoint, status } of list)
-      writeOut(
+      this.write(
         [
           `${this.#header(status)}"Version" : ${goQuote(status.version)}`,
           `"StorageVersion" : ${goQuote(status.storageVersion)}`,
@@ -116,7 +120,7 @@ export class FieldsPrinter extends MessagePrinter {
 
   override endpointHashKV(list: readonly EndpointHashKV[]): void {
     for (const { endpoint, hashKV } of list)
-      writeOut(
+      this.write(
         `${this.#header(hashKV)}"Endpoint" : ${goQuote(endpoint)}\n"Hash" : ${hashKV.hash}\n"HashRevision" : ${hashKV.hashRevision}\n\n`,
       );
   }
@@ -125,7 +129,7 @@ export class FieldsPrinter extends MessagePrinter {
     let out = this.#header(reply);
     for (const alarm of reply.alarms)
       out += `"MemberID" : ${this.#id(alarm.memberID)}\n"AlarmType" : ${AlarmTypeInfo.nameByValue.get(alarm.alarm) ?? alarm.alarm}\n\n`;
-    writeOut(out);
+    this.write(out);
   }
 
   override roleAdd(_role: string, reply: rpc.AuthRoleAddResponse): void {
@@ -136,14 +140,14 @@ export class FieldsPrinter extends MessagePrinter {
     let out = this.#header(reply);
     for (const perm of reply.perm)
       out += `"PermType" :  ${PermissionTypeInfo.nameByValue.get(perm.permType) ?? perm.permType}\n"Key" : ${goQuoteBytes(perm.key)}\n"RangeEnd" : ${goQuoteBytes(perm.rangeEnd)}\n`;
-    writeOut(out);
+    this.write(out);
   }
 
   override roleDelete(_role: string, reply: rpc.AuthRoleDeleteResponse): void {
     this.#headerOnly(reply);
   }
   override roleList(reply: rpc.AuthRoleListResponse): void {
-    writeOut(`${this.#header(reply)}"Roles" :${reply.roles.map((role) => ` ${goQuote(role)}`).join("")}\n`);
+    this.write(`${this.#header(reply)}"Roles" :${reply.roles.map((role) => ` ${goQuote(role)}`).join("")}\n`);
   }
   override roleGrantPermission(_role: string, reply: rpc.AuthRoleGrantPermissionResponse): void {
     this.#headerOnly(reply);
@@ -171,7 +175,7 @@ export class FieldsPrinter extends MessagePrinter {
   }
 
   #headerOnly(reply: WithHeader): void {
-    writeOut(this.#header(reply));
+    this.write(this.#header(reply));
   }
 
   #id(id: bigint): string {

@@ -8,7 +8,7 @@ import * as rpc from "../../proto/generated/rpc.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
 import { goStruct } from "./go-json.ts";
 import { MessagePrinter } from "./message-printer.ts";
-import { writeOutPieces } from "./output.ts";
+import { type Write, writePieces } from "./output.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";
 
 type Fields = readonly (readonly [string, JsonValue | undefined])[];
@@ -17,21 +17,25 @@ export class JsonPrinter extends MessagePrinter {
   override readonly format = "json" as const;
   readonly #isHex: boolean;
 
-  constructor(isHex: boolean) {
-    super();
+  constructor(write: Write, isHex: boolean) {
+    super(write);
     this.#isHex = isHex;
   }
 
+  override to(write: Write): JsonPrinter {
+    return new JsonPrinter(write, this.#isHex);
+  }
+
   protected override message<M extends object>(codec: MessageCodec<M>, message: M): void {
-    print(goStruct(codec, message));
+    this.#print(goStruct(codec, message));
   }
 
   override txn(reply: rpc.TxnResponse): void {
-    print(txnStruct(reply));
+    this.#print(txnStruct(reply));
   }
 
   override watch(result: WatchResult): void {
-    print(
+    this.#print(
       object([
         ["Header", goStruct(rpc.ResponseHeader, result.header)],
         [
@@ -47,7 +51,7 @@ export class JsonPrinter extends MessagePrinter {
   }
 
   override leaseGrant(reply: rpc.LeaseGrantResponse): void {
-    print(
+    this.#print(
       leaseStruct(reply, [
         ["ID", reply.id],
         ["TTL", reply.ttl],
@@ -57,7 +61,7 @@ export class JsonPrinter extends MessagePrinter {
   }
 
   override leaseKeepAlive(reply: rpc.LeaseKeepAliveResponse): void {
-    print(
+    this.#print(
       leaseStruct(reply, [
         ["ID", reply.id],
         ["TTL", reply.ttl],
@@ -66,7 +70,7 @@ export class JsonPrinter extends MessagePrinter {
   }
 
   override leaseTimeToLive(reply: rpc.LeaseTimeToLiveResponse): void {
-    print(
+    this.#print(
       leaseStruct(reply, [
         ["id", reply.id],
         ["ttl", reply.ttl],
@@ -77,7 +81,7 @@ export class JsonPrinter extends MessagePrinter {
   }
 
   override leases(reply: rpc.LeaseLeasesResponse): void {
-    print(leaseStruct(reply, [["leases", LazyJsonList.of(reply.leases, (lease) => object([["id", lease.id]]))]]));
+    this.#print(leaseStruct(reply, [["leases", LazyJsonList.of(reply.leases, (lease) => object([["id", lease.id]]))]]));
   }
 
   override memberAdd(reply: rpc.MemberAddResponse): void {
@@ -85,7 +89,7 @@ export class JsonPrinter extends MessagePrinter {
       super.memberAdd(reply);
       return;
     }
-    print(
+    this.#print(
       object([
         ["header", hexHeader(reply.header)],
         ["member", reply.member === undefined ? null : hexMember(reply.member)],
@@ -115,7 +119,7 @@ export class JsonPrinter extends MessagePrinter {
   }
 
   override endpointHealth(list: readonly EndpointHealth[]): void {
-    printList(
+    this.#printList(
       list.map((item) =>
         object([
           ["endpoint", item.endpoint],
@@ -128,7 +132,7 @@ export class JsonPrinter extends MessagePrinter {
   }
 
   override endpointStatus(list: readonly EndpointStatus[]): void {
-    printList(
+    this.#printList(
       list.map((item) =>
         object([
           ["Endpoint", item.endpoint],
@@ -139,7 +143,7 @@ export class JsonPrinter extends MessagePrinter {
   }
 
   override endpointHashKV(list: readonly EndpointHashKV[]): void {
-    printList(
+    this.#printList(
       list.map((item) =>
         object([
           ["Endpoint", item.endpoint],
@@ -153,22 +157,22 @@ export class JsonPrinter extends MessagePrinter {
     readonly header: rpc.ResponseHeader | undefined;
     readonly members: readonly rpc.Member[];
   }): void {
-    print(
+    this.#print(
       object([
         ["header", hexHeader(reply.header)],
         ["members", reply.members.map(hexMember)],
       ]),
     );
   }
-}
 
-function print(value: JsonValue): void {
-  writeOutPieces(bigJsonPieces(value, "\n"));
-}
+  #print(value: JsonValue): void {
+    writePieces(this.write, bigJsonPieces(value, "\n"));
+  }
 
-/** An empty slice in Go is null. */
-function printList(list: readonly JsonValue[]): void {
-  print(list.length === 0 ? null : list);
+  /** An empty slice in Go is null. */
+  #printList(list: readonly JsonValue[]): void {
+    this.#print(list.length === 0 ? null : list);
+  }
 }
 
 function object(fields: Fields): Map<string, JsonValue> {

@@ -6,11 +6,19 @@
 import * as rpc from "../../proto/generated/rpc.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
 import { CommandExit, ExitCode } from "../cobra/program.ts";
+import type { Write } from "./output.ts";
 import type { Printer } from "./printer.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";
 
 export abstract class MessagePrinter implements Printer {
   abstract readonly format: Printer["format"];
+  protected readonly write: Write;
+
+  constructor(write: Write) {
+    this.write = write;
+  }
+
+  abstract to(write: Write): Printer;
 
   /** Prints any message, or refuses. */
   protected abstract message<M extends object>(codec: MessageCodec<M>, message: M): void;

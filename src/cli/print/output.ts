@@ -11,31 +11,16 @@ const UNWRITABLE_STATUS = 1;
 const FULL_PIPE_WAIT_MS = 1;
 const GATHERED_LENGTH = 1 << 16;
 
-/** Takes the place of stdout while {@link divertedOut} runs. */
-let diverted: Uint8Array[] | undefined;
+/** {@link writeOut}, or what takes its place. */
+export type Write = (data: string | Uint8Array) => void;
 
 /**
  * Writes to stdout: text as UTF-8 with raw bytes restored, bytes as they are. Ends the process when nobody reads stdout any more (`| head`), and
  * when it cannot be written: DIVERGES: etcd's tools say nothing and end with 0, though half of what `get > file` found is lost on a full disk.
  */
 export function writeOut(data: string | Uint8Array): void {
-  if (diverted !== undefined) {
-    diverted.push(typeof data === "string" ? rawBytes(data) : data.slice());
-    return;
-  }
   const failure = writeAll(1, data);
   if (failure !== undefined) endForUnwritableOut(failure);
-}
-
-/** What `print` gives to {@link writeOut}, which is not written. */
-export function divertedOut(print: () => void): Uint8Array[] {
-  diverted = [];
-  try {
-    print();
-    return diverted;
-  } finally {
-    diverted = undefined;
-  }
 }
 
 /** Ends the process as {@link writeOut} does after this error. */
@@ -45,16 +30,16 @@ export function endForUnwritableOut(failure: NodeJS.ErrnoException): never {
   process.exit(UNWRITABLE_STATUS);
 }
 
-/** Writes a text to stdout that may be too long for one string: V8's end at 512 MiB. Short pieces leave together. */
-export function writeOutPieces(pieces: Iterable<string>): void {
+/** Writes a text that may be too long for one string: V8's end at 512 MiB. Short pieces leave together. */
+export function writePieces(write: Write, pieces: Iterable<string>): void {
   let gathered = "";
   for (const piece of pieces) {
     gathered += piece;
     if (gathered.length < GATHERED_LENGTH) continue;
-    writeOut(gathered);
+    write(gathered);
     gathered = "";
   }
-  writeOut(gathered);
+  write(gathered);
 }
 
 /** Writes to stderr; nobody need read it, and a full disk under it changes nothing. */

@@ -1,10 +1,13 @@
 /** How commands show results: one method for each result, one class for each output format. */
 import type * as rpc from "../../proto/generated/rpc.ts";
+import type { Write } from "./output.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";
 
 /** Methods throw CommandExit where the format does not know the result. */
 export interface Printer {
   readonly format: "simple" | "fields" | "json" | "protobuf" | "table";
+  /** The same format, written elsewhere. */
+  to(write: Write): Printer;
   del(reply: rpc.DeleteRangeResponse): void;
   /** `valueOnly` matters to the simple format alone. */
   get(reply: rpc.RangeResponse, valueOnly?: boolean): void;

@@ -3,14 +3,18 @@
 import * as rpc from "../../proto/generated/rpc.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
 import { MessagePrinter } from "./message-printer.ts";
-import { writeOut } from "./output.ts";
+import type { Write } from "./output.ts";
 import type { WatchResult } from "./results.ts";
 
 export class ProtobufPrinter extends MessagePrinter {
   override readonly format = "protobuf" as const;
 
+  override to(write: Write): ProtobufPrinter {
+    return new ProtobufPrinter(write);
+  }
+
   protected override message<M extends object>(codec: MessageCodec<M>, message: M): void {
-    writeOut(codec.encode(message));
+    this.write(codec.encode(message));
   }
 
   override leaseGrant(reply: rpc.LeaseGrantResponse): void {

@@ -10,77 +10,48 @@ import { EventType, type KeyValue } from "../../proto/generated/kv.ts";
 import type * as rpc from "../../proto/generated/rpc.ts";
 import { AlarmTypeInfo } from "../../proto/generated/rpc.ts";
 import { hexEscapes, leaseHex } from "./go-text.ts";
-import { writeError, writeOut } from "./output.ts";
+import { Lines } from "./lines.ts";
+import { type Write, writeError } from "./output.ts";
 import type { Printer } from "./printer.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";
 import { endpointHashKVTable, endpointStatusTable, memberListTable, type Table } from "./tables.ts";
 
-const FLUSH_BYTES = 1 << 16;
-const NEWLINE = Uint8Array.of(10);
 const BLANK = Uint8Array.of(32);
-
-/** Gathers lines so that a long list leaves in few writes. */
-class Lines {
-  #parts: Uint8Array[];
-  #bytes: number;
-
-  constructor() {
-    this.#parts = [];
-    this.#bytes = 0;
-  }
-
-  text(line: string): void {
-    this.bytes(rawBytes(line));
-  }
-
-  bytes(line: Uint8Array): void {
-    this.#parts.push(line);
-    this.#bytes += line.length;
-    this.part(NEWLINE);
-  }
-
-  /** Of a line that goes on. */
-  part(bytes: Uint8Array): void {
-    this.#parts.push(bytes);
-    this.#bytes += bytes.length;
-    if (this.#bytes >= FLUSH_BYTES) this.flush();
-  }
-
-  flush(): void {
-    if (this.#bytes > 0) writeOut(Buffer.concat(this.#parts));
-    this.#parts = [];
-    this.#bytes = 0;
-  }
-}
 
 export class SimplePrinter implements Printer {
   readonly format = "simple" as const;
   readonly #isHex: boolean;
+  readonly #write: Write;
 
-  constructor(isHex: boolean) {
+  constructor(write: Write, isHex: boolean) {
+    this.#write = write;
     this.#isHex = isHex;
   }
 
+  to(write: Write): SimplePrinter {
+    return new SimplePrinter(write, this.#isHex);
+  }
+
   del(reply: rpc.DeleteRangeResponse): void {
-    const lines = new Lines();
+    const lines = new Lines(this.#write);
     this.#del(lines, reply);
     lines.flush();
   }
 
   get(reply: rpc.RangeResponse, valueOnly = false): void {
-    const lines = new Lines();
+    const lines = new Lines(this.#write);
     for (const kv of reply.kvs) this.#kv(lines, kv, valueOnly);
     lines.flush();
   }
 
   put(reply: rpc.PutResponse): void {
-    const lines = new Lines();
+    const lines = new Lines(this.#write);
     this.#put(lines, reply);
     lines.flush();
   }
 
   txn(reply: rpc.TxnResponse): void {
-    const lines = new Lines();
+    const lines = new Lines(this.#write);
     lines.text(reply.succeeded ? "SUCCESS" : "FAILURE");
     for (const op of reply.responses) {
       lines.text("");
@@ -93,7 +64,7 @@ export class SimplePrinter implements Printer {
   }
 
   watch(result: WatchResult): void {
-    const lines = new Lines();
+    const lines = new Lines(this.#write);
     for (const event of result.events) {
       lines.text(event.type === EventType.DELETE ? "DELETE" : "PUT");
       if (event.prevKv !== undefined) this.#kv(lines, event.prevKv, false);
@@ -103,26 +74,26 @@ export class SimplePrinter implements Printer {
   }
 
   leaseGrant(reply: rpc.LeaseGrantResponse): void {
-    writeOut(`lease ${leaseHex(reply.id)} granted with TTL(${reply.ttl}s)\n`);
+    this.#write(`lease ${leaseHex(reply.id)} granted with TTL(${reply.ttl}s)\n`);
   }
   leaseRevoke(id: bigint): void {
-    writeOut(`lease ${leaseHex(id)} revoked\n`);
+    this.#write(`lease ${leaseHex(id)} revoked\n`);
   }
   leaseKeepAlive(reply: rpc.LeaseKeepAliveResponse): void {
-    writeOut(`lease ${leaseHex(reply.id)} keepalived with TTL(${reply.ttl})\n`);
+    this.#write(`lease ${leaseHex(reply.id)} keepalived with TTL(${reply.ttl})\n`);
   }
 
   leaseTimeToLive(reply: rpc.LeaseTimeToLiveResponse, keys: boolean): void {
     if (reply.grantedTTL === 0 && reply.ttl === -1) {
-      writeOut(`lease ${leaseHex(reply.id)} already expired\n`);
+      this.#write(`lease ${leaseHex(reply.id)} already expired\n`);
       return;
     }
     const head = `lease ${leaseHex(reply.id)} granted with TTL(${reply.grantedTTL}s), remaining(${reply.ttl}s)`;
     if (!keys) {
-      writeOut(`${head}\n`);
+      this.#write(`${head}\n`);
       return;
     }
-    const lines = new Lines();
+    const lines = new Lines(this.#write);
     lines.part(rawBytes(`${head}, attached keys([`));
     for (const [i, key] of reply.keys.entries()) {
       if (i > 0) lines.part(BLANK);
@@ -134,67 +105,67 @@ export class SimplePrinter implements Printer {
 
   leases(reply: rpc.LeaseLeasesResponse): void {
     const ids = reply.leases.map((lease) => `${leaseHex(lease.id)}\n`).join("");
-    writeOut(`found ${reply.leases.length} leases\n${ids}`);
+    this.#write(`found ${reply.leases.length} leases\n${ids}`);
   }
 
   alarm(reply: rpc.AlarmResponse): void {
     for (const { memberID, alarm } of reply.alarms) {
       const member = memberID === 0n ? [] : [`memberID:${memberID}`];
       const type = alarm === 0 ? [] : [`alarm:${AlarmTypeInfo.nameByValue.get(alarm) ?? alarm}`];
-      writeOut(`${[...member, ...type].join(" ")}\n`);
+      this.#write(`${[...member, ...type].join(" ")}\n`);
     }
   }
 
   memberAdd(reply: rpc.MemberAddResponse): void {
     const how = reply.member?.isLearner === true ? " as learner " : " ";
-    writeOut(`Member ${id16(reply.member?.id)} added${how}to cluster ${id16(reply.header?.clusterId)}\n`);
+    this.#write(`Member ${id16(reply.member?.id)} added${how}to cluster ${id16(reply.header?.clusterId)}\n`);
   }
   memberRemove(id: bigint, reply: rpc.MemberRemoveResponse): void {
-    writeOut(`Member ${id16(id)} removed from cluster ${id16(reply.header?.clusterId)}\n`);
+    this.#write(`Member ${id16(id)} removed from cluster ${id16(reply.header?.clusterId)}\n`);
   }
   memberUpdate(id: bigint, reply: rpc.MemberUpdateResponse): void {
-    writeOut(`Member ${id16(id)} updated in cluster ${id16(reply.header?.clusterId)}\n`);
+    this.#write(`Member ${id16(id)} updated in cluster ${id16(reply.header?.clusterId)}\n`);
   }
   memberPromote(id: bigint, reply: rpc.MemberPromoteResponse): void {
-    writeOut(`Member ${id16(id)} promoted in cluster ${id16(reply.header?.clusterId)}\n`);
+    this.#write(`Member ${id16(id)} promoted in cluster ${id16(reply.header?.clusterId)}\n`);
   }
   memberList(reply: rpc.MemberListResponse): void {
-    rows(memberListTable(reply));
+    this.#rows(memberListTable(reply));
   }
 
   endpointHealth(list: readonly EndpointHealth[]): void {
     for (const { endpoint, took, error } of list) {
-      if (error === "") writeOut(`${endpoint} is healthy: successfully committed proposal: took = ${took}\n`);
+      if (error === "") this.#write(`${endpoint} is healthy: successfully committed proposal: took = ${took}\n`);
       else writeError(`${endpoint} is unhealthy: failed to commit proposal: ${error}\n`);
     }
   }
   endpointStatus(list: readonly EndpointStatus[]): void {
-    rows(endpointStatusTable(list));
+    this.#rows(endpointStatusTable(list));
   }
   endpointHashKV(list: readonly EndpointHashKV[]): void {
-    rows(endpointHashKVTable(list));
+    this.#rows(endpointHashKVTable(list));
   }
 
   moveLeader(leader: bigint, target: bigint): void {
-    writeOut(`Leadership transferred from ${idHex(leader)} to ${idHex(target)}\n`);
+    this.#write(`Leadership transferred from ${idHex(leader)} to ${idHex(target)}\n`);
   }
   downgradeValidate(reply: rpc.DowngradeResponse): void {
-    writeOut(`Downgrade validate success, cluster version ${reply.version}\n`);
+    this.#write(`Downgrade validate success, cluster version ${reply.version}\n`);
   }
   downgradeEnable(reply: rpc.DowngradeResponse): void {
-    writeOut(`Downgrade enable success, cluster version ${reply.version}\n`);
+    this.#write(`Downgrade enable success, cluster version ${reply.version}\n`);
   }
   downgradeCancel(reply: rpc.DowngradeResponse): void {
-    writeOut(`Downgrade cancel success, cluster version ${reply.version}\n`);
+    this.#write(`Downgrade cancel success, cluster version ${reply.version}\n`);
   }
 
   roleAdd(role: string): void {
-    writeOut(`Role ${role} created\n`);
+    this.#write(`Role ${role} created\n`);
   }
 
   roleGet(role: string, reply: rpc.AuthRoleGetResponse): void {
     if (role === "root" && reply.perm.length === 0) {
-      writeOut(`Role ${role}\nKV Read:\n\t[, <open ended>\nKV Write:\n\t[, <open ended>\n`);
+      this.#write(`Role ${role}\nKV Read:\n\t[, <open ended>\nKV Write:\n\t[, <open ended>\n`);
       return;
     }
     const allowed = (type: number): string =>
@@ -202,49 +173,49 @@ export class SimplePrinter implements Printer {
         .filter((perm) => perm.permType === type || perm.permType === PermissionType.READWRITE)
         .map(permissionLine)
         .join("");
-    writeOut(`Role ${role}\nKV Read:\n${allowed(PermissionType.READ)}KV Write:\n${allowed(PermissionType.WRITE)}`);
+    this.#write(`Role ${role}\nKV Read:\n${allowed(PermissionType.READ)}KV Write:\n${allowed(PermissionType.WRITE)}`);
   }
 
   roleList(reply: rpc.AuthRoleListResponse): void {
-    for (const role of reply.roles) writeOut(`${role}\n`);
+    for (const role of reply.roles) this.#write(`${role}\n`);
   }
   roleDelete(role: string): void {
-    writeOut(`Role ${role} deleted\n`);
+    this.#write(`Role ${role} deleted\n`);
   }
   roleGrantPermission(role: string): void {
-    writeOut(`Role ${role} updated\n`);
+    this.#write(`Role ${role} updated\n`);
   }
 
   roleRevokePermission(revoked: { readonly role: string; readonly key: string; readonly rangeEnd: string }): void {
     const { role, key, rangeEnd } = revoked;
     const end = rangeEnd === "\0" ? "<open ended>" : `${rangeEnd})`;
     const what = rangeEnd === "" ? `key ${key}` : `range [${key}, ${end}`;
-    writeOut(`Permission of ${what} is revoked from role ${role}\n`);
+    this.#write(`Permission of ${what} is revoked from role ${role}\n`);
   }
 
   userAdd(user: string): void {
-    writeOut(`User ${user} created\n`);
+    this.#write(`User ${user} created\n`);
   }
   userGet(user: string, reply: rpc.AuthUserGetResponse): void {
-    writeOut(`User: ${user}\nRoles:${reply.roles.map((role) => ` ${role}`).join("")}\n`);
+    this.#write(`User: ${user}\nRoles:${reply.roles.map((role) => ` ${role}`).join("")}\n`);
   }
   userList(reply: rpc.AuthUserListResponse): void {
-    for (const user of reply.users) writeOut(`${user}\n`);
+    for (const user of reply.users) this.#write(`${user}\n`);
   }
   userChangePassword(): void {
-    writeOut("Password updated\n");
+    this.#write("Password updated\n");
   }
   userGrantRole(granted: { readonly user: string; readonly role: string }): void {
-    writeOut(`Role ${granted.role} is granted to user ${granted.user}\n`);
+    this.#write(`Role ${granted.role} is granted to user ${granted.user}\n`);
   }
   userRevokeRole(revoked: { readonly user: string; readonly role: string }): void {
-    writeOut(`Role ${revoked.role} is revoked from user ${revoked.user}\n`);
+    this.#write(`Role ${revoked.role} is revoked from user ${revoked.user}\n`);
   }
   userDelete(user: string): void {
-    writeOut(`User ${user} deleted\n`);
+    this.#write(`User ${user} deleted\n`);
   }
   authStatus(reply: rpc.AuthStatusResponse): void {
-    writeOut(`Authentication Status: ${reply.enabled}\nAuthRevision: ${reply.authRevision}\n`);
+    this.#write(`Authentication Status: ${reply.enabled}\nAuthRevision: ${reply.authRevision}\n`);
   }
 
   #kv(lines: Lines, kv: KeyValue, valueOnly: boolean): void {
@@ -266,15 +237,15 @@ export class SimplePrinter implements Printer {
     lines.text("OK");
     if (reply.prevKv !== undefined) this.#kv(lines, reply.prevKv, false);
   }
+
+  #rows(table: Table): void {
+    for (const row of table.rows) this.#write(`${row.join(", ")}\n`);
+  }
 }
 
 /** %16x. */
 function id16(id: bigint | undefined): string {
   return idHex(id ?? 0n).padStart(16);
-}
-
-function rows(table: Table): void {
-  for (const row of table.rows) writeOut(`${row.join(", ")}\n`);
 }
 
 function permissionLine(perm: Permission): string {

@@ -1,7 +1,7 @@
 /** `-w table`: members and endpoints in boxes; everything else is refused. */
 import type * as rpc from "../../proto/generated/rpc.ts";
 import { MessagePrinter } from "./message-printer.ts";
-import { writeOut } from "./output.ts";
+import type { Write } from "./output.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus } from "./results.ts";
 import { renderTable } from "./table.ts";
 import {
@@ -15,6 +15,10 @@ import {
 export class TablePrinter extends MessagePrinter {
   override readonly format = "table" as const;
 
+  override to(write: Write): TablePrinter {
+    return new TablePrinter(write);
+  }
+
   protected override message(): void {
     this.refuse();
   }
@@ -22,19 +26,19 @@ export class TablePrinter extends MessagePrinter {
     this.refuse();
   }
   override memberList(reply: rpc.MemberListResponse): void {
-    print(memberListTable(reply));
+    this.#print(memberListTable(reply));
   }
   override endpointHealth(list: readonly EndpointHealth[]): void {
-    print(endpointHealthTable(list));
+    this.#print(endpointHealthTable(list));
   }
   override endpointStatus(list: readonly EndpointStatus[]): void {
-    print(endpointStatusTable(list));
+    this.#print(endpointStatusTable(list));
   }
   override endpointHashKV(list: readonly EndpointHashKV[]): void {
-    print(endpointHashKVTable(list));
+    this.#print(endpointHashKVTable(list));
   }
-}
 
-function print(table: Table): void {
-  writeOut(renderTable(table.headers, table.rows));
+  #print(table: Table): void {
+    this.write(renderTable(table.headers, table.rows));
+  }
 }

@@ -36,7 +36,7 @@ async function leadersTold(
   };
   const told: string[] = [];
   let second: Promise<unknown> | undefined;
-  const printer = new SimplePrinter(false);
+  const printer = new SimplePrinter(() => undefined, false);
   const isDone = new Promise<void>((resolve) => {
     printer.get = ({ kvs }) => {
       told.push(...kvs.map(({ value }) => utf8Text(value)));

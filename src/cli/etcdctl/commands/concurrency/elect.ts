@@ -42,7 +42,7 @@ async function campaign({ connection, printer }: Session, name: string, proposal
   await contender.join(proposal);
   await contender.waitForTurn();
   const held = await contender.get();
-  await printInBackground(() => printer.get(held));
+  await printInBackground(printer, (background) => background.get(held));
   const isSignalled = await Promise.race([signal.then(() => true), session.expired.then(() => false)]);
   if (!isSignalled) throw new CommandExit(ExitCode.Error, "elect: session expired");
   await resign(connection, contender);

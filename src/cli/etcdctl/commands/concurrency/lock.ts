@@ -21,7 +21,7 @@ export async function runLock(invocation: Invocation): Promise<void> {
     }
     const held = await mutex.get();
     if (held.kvs.length === 0) throw new CommandExit(ExitCode.Error, "lock lost on init");
-    await printInBackground(() => printer.get(held));
+    await printInBackground(printer, (background) => background.get(held));
     const isSignalled = await Promise.race([signal.then(() => true), session.expired.then(() => false)]);
     if (!isSignalled) throw new CommandExit(ExitCode.Error, "session expired");
     await mutex.leave();

@@ -70,7 +70,7 @@ export async function runLeaseKeepAlive(invocation: Invocation): Promise<void> {
     const refused = settlement<void>();
     const onReply = (reply: LeaseKeepAliveResponse): void => {
       try {
-        output.print(() => printer.leaseKeepAlive(reply));
+        if (!output.isFull) printer.to(output.write).leaseKeepAlive(reply);
       } catch (error) {
         if (!(error instanceof CommandExit)) throw error;
         refused.reject(error);

@@ -13,7 +13,6 @@ import type { Init } from "../../../../proto/message-codec.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { BackgroundOutput } from "../../../print/background-output.ts";
-import { writeOut } from "../../../print/output.ts";
 import type { WatchResult } from "../../../print/results.ts";
 import { prefixRange } from "../../arguments/operations.ts";
 import type { Connection } from "../../connection/connection.ts";
@@ -56,7 +55,9 @@ export async function runMakeMirror(invocation: Invocation): Promise<void> {
     txnOpsMax: flags.number("max-txn-ops"),
   });
   const output = new BackgroundOutput();
-  const report = clock.setRepeating(REPORT_MS, () => output.print(() => writeOut(`${mirror.total}\n`)));
+  const report = clock.setRepeating(REPORT_MS, () => {
+    if (!output.isFull) output.write(`${mirror.total}\n`);
+  });
   let reason: string | undefined;
   try {
     reason = await mirror.run();
