@@ -21,6 +21,12 @@ import { ownReadIndex } from "./read-index.ts";
 import { mustSync, type Ready, type SoftState } from "./ready.ts";
 import { StateType } from "./state-type.ts";
 import { type BasicStatus, basicStatus, type Status, status } from "./status.ts";
+import {
+  addStorageMessages,
+  needsAppendResponse,
+  storageAppendResponse,
+  storageApplyResponse,
+} from "./storage-messages.ts";
 import type { Progress } from "./tracker/progress.ts";
 import { becomeFollower } from "./transition.ts";
 import {
@@ -31,12 +37,9 @@ import {
   type Entry,
   type HardState,
   isEmptyHardState,
-  isEmptySnapshot,
   isLocalMessage,
   isLocalMessageTarget,
   isResponseMessage,
-  LOCAL_APPEND_THREAD,
-  LOCAL_APPLY_THREAD,
   type Message,
   MessageType,
   NO_LIMIT,
@@ -221,36 +224,20 @@ export class RawNode {
       messages: raft.messages,
       mustSync: mustSync(hardState ?? previous, previous, entries.length),
     };
-    if (this.#asyncStorageWrites) this.#addStorageMessages(ready);
+    if (this.#asyncStorageWrites) addStorageMessages(raft, ready);
     else this.#planAdvance(ready);
     this.#accept(ready);
     return ready;
   }
 
-  #addStorageMessages(ready: Ready): void {
-    const needsAppend =
-      ready.entries.length > 0 ||
-      !isEmptyHardState(ready.hardState) ||
-      !isEmptySnapshot(ready.snapshot) ||
-      this.#raft.messagesAfterAppend.length > 0;
-    if (needsAppend) ready.messages.push(this.#storageAppend(ready));
-    if (ready.committedEntries.length > 0) {
-      const message = newMessage(MessageType.MsgStorageApply, LOCAL_APPLY_THREAD);
-      message.from = this.#raft.id;
-      message.entries = ready.committedEntries;
-      message.responses = [this.#storageApplyResponse(ready.committedEntries)];
-      ready.messages.push(message);
-    }
-  }
-
   /** Without storage threads: others' share of the delayed messages leaves with this Ready, the own share waits for advance(). */
   #planAdvance(ready: Ready): void {
     assert(this.#stepsOnAdvance.length === 0, "two accepted Ready structs without call to Advance");
+    const raft = this.#raft;
     const steps = this.#stepsOnAdvance;
-    for (const message of this.#raft.messagesAfterAppend)
-      (message.to === this.#raft.id ? steps : ready.messages).push(message);
-    if (this.#needsAppendResponse(ready)) steps.push(this.#storageAppendResponse(ready));
-    if (ready.committedEntries.length > 0) steps.push(this.#storageApplyResponse(ready.committedEntries));
+    for (const message of raft.messagesAfterAppend) (message.to === raft.id ? steps : ready.messages).push(message);
+    if (needsAppendResponse(raft, ready)) steps.push(storageAppendResponse(raft, ready));
+    if (ready.committedEntries.length > 0) steps.push(storageApplyResponse(raft, ready.committedEntries));
   }
 
   #accept(ready: Ready): void {
@@ -268,60 +255,6 @@ export class RawNode {
       const { index } = committedEntries[committedEntries.length - 1]!;
       raft.log.acceptApplying(index, entriesSize(committedEntries), !this.#asyncStorageWrites);
     }
-  }
-
-  #storageAppend(ready: Ready): Message {
-    const raft = this.#raft;
-    const message = newMessage(MessageType.MsgStorageAppend, LOCAL_APPEND_THREAD);
-    message.from = raft.id;
-    message.entries = ready.entries;
-    // All three or none: a hard state that reads as empty is not to be saved.
-    if (ready.hardState !== undefined && !isEmptyHardState(ready.hardState)) {
-      message.term = ready.hardState.term;
-      message.vote = ready.hardState.vote;
-      message.commit = ready.hardState.commit;
-    }
-    if (!isEmptySnapshot(ready.snapshot)) message.snapshot = ready.snapshot;
-    // The acknowledgement of our own entries precedes "stable": that way the terms are still found in the unstable log.
-    message.responses = raft.messagesAfterAppend;
-    if (this.#needsAppendResponse(ready)) message.responses.push(this.#storageAppendResponse(ready));
-    return message;
-  }
-
-  /** Any unstable entries, not just those of this Ready; see {@link #storageAppendResponse}. */
-  #needsAppendResponse(ready: Ready): boolean {
-    return this.#raft.log.hasUnstableEntries() || !isEmptySnapshot(ready.snapshot);
-  }
-
-  /**
-   * Tells raft that all appends so far are durable, by the (index, term) of the last entry.
-   *
-   * That pair alone is not enough: entries may be replaced by others and come back while writes are under way (A writes x, then
-   * y over it, then x again; the first write's answer would vouch for x although y is still to be written over it). Each
-   * replacement comes with a new term, so the answer carries the term, and one of a lower term is ignored.
-   *
-   * An ignored answer must not leave entries unstable for ever. A new term causes a write of the hard state, and its answer
-   * vouches for the last entry again, although that write has no entries itself; hence "any unstable entries".
-   */
-  #storageAppendResponse(ready: Ready): Message {
-    const raft = this.#raft;
-    const message = newMessage(MessageType.MsgStorageAppendResp, raft.id);
-    message.from = LOCAL_APPEND_THREAD;
-    message.term = raft.term;
-    if (raft.log.hasUnstableEntries()) {
-      message.index = raft.log.lastIndex();
-      message.logTerm = raft.log.lastTerm();
-    }
-    if (!isEmptySnapshot(ready.snapshot)) message.snapshot = ready.snapshot;
-    return message;
-  }
-
-  /** Committed entries do not depend on the term, so it stays 0. */
-  #storageApplyResponse(entries: Entry[]): Message {
-    const message = newMessage(MessageType.MsgStorageApplyResp, this.#raft.id);
-    message.from = LOCAL_APPLY_THREAD;
-    message.entries = entries;
-    return message;
   }
 
   /** The last Ready is saved and applied. Not with asynchronous storage writes. */
