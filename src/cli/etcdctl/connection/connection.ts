@@ -1,54 +1,30 @@
 /**
- * etcdctl's connection to a cluster: dials all endpoints, sends calls to those that answer in turn, waits for one while none does (until the
- * call's deadline), retries what is safe to send twice, and renews the auth token. Source of behaviour: clientv3 (client.go,
- * retry_interceptor.go, retry.go). What scripts see of that, down to the words, is kept here; the library in `src/client` is free of it.
+ * etcdctl's connection to a cluster: sends calls to the endpoints that answer (`endpoints.ts`), waits for one while none does (until the call's deadline),
+ * retries what is safe to send twice, and renews the auth token. Source of behaviour: clientv3 (client.go, retry_interceptor.go, retry.go).
+ * What scripts see of that, down to the words, is kept here; the library in `src/client` is free of it.
  */
 import type { ConnectionOptions } from "node:tls";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { hasRawBytes } from "../../../base/raw-text.ts";
 import { settlement } from "../../../base/settlement.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
-import { Pauses } from "../../../io/pauses.ts";
-import { type EndpointAddress, endpointAddress } from "../../../net/transport/client/endpoint-address.ts";
-import { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
+import type { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
 import type { CallListener, GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
-import { type ProxyChoice, proxyOf } from "../../../net/transport/client/proxy-from-environment.ts";
-import { clientIntervalMs } from "../../../net/transport/http2/keepalive.ts";
 import { AuthAuthenticateMethod } from "../../../proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../../../proto/message-codec.ts";
-import { ClientError, clientError, deadlineExceeded, isKind } from "./client-error.ts";
+import { ClientError, clientError, isKind } from "./client-error.ts";
+import { type Deadline, hasPassed } from "./deadline.ts";
 import { openUntilLogin } from "./doubted-stream.ts";
+import { Endpoints, type EndpointsConfig } from "./endpoints.ts";
 
-export interface ConnectionConfig {
-  readonly endpoints: readonly string[];
+export interface ConnectionConfig extends EndpointsConfig {
   readonly dialTimeoutMs: number;
-  readonly keepaliveTimeMs: number;
-  readonly keepaliveTimeoutMs: number;
   /** 0: etcd's default. */
   readonly sendBytesMax: number;
-  readonly receiveBytesMax: number;
-  readonly tls: ConnectionOptions | undefined;
-  /** Undefined: no endpoint is behind a proxy. */
-  readonly proxyFor: ProxyChoice | undefined;
   readonly username: string;
   readonly password: string;
   readonly token: string;
-  /** Hears which endpoints are to blame when a call has run out of its time: "context deadline exceeded" alone names none. */
-  readonly onNoAnswer: (endpoint: string, reason: string) => void;
-}
-
-/** When a call gives up, on the clock's time; undefined waits for ever. */
-export type Deadline = number | undefined;
-
-interface Endpoint {
-  readonly text: string;
-  readonly address: EndpointAddress;
-  channel: GrpcChannel | undefined;
-  dialing: boolean;
-  backoffMs: number;
-  /** Why there is no connection while there is none. */
-  failure: string;
 }
 
 /** A login that replaces a token as a precaution. Neither promise rejects. */
@@ -64,9 +40,6 @@ const RETRY_WAIT_MS = 25;
 /** For a login that is only a precaution; or half of --dial-timeout. During an election it may take longer than a short lease lives. */
 const REFRESH_WAIT_MS_MIN = 1000;
 const REFRESH_RETRY_MS = 500;
-const BACKOFF_MIN_MS = 50;
-/** Short: a session of 2 s has a few tenths of a second left after a restart that took 1.5 s. */
-const BACKOFF_MAX_MS = 200;
 
 /** Methods that may be sent again when the connection broke or the server gave up. */
 const REPEATABLE: ReadonlySet<string> = new Set([
@@ -99,33 +72,19 @@ function hasRawText(value: unknown): boolean {
 export class Connection {
   readonly clock: Clock;
   readonly config: ConnectionConfig;
-  /** For endpoints whose scheme asks for TLS. */
-  schemeTls: ConnectionOptions | undefined;
-  readonly #endpoints: readonly Endpoint[];
-  #next: number;
+  readonly #endpoints: Endpoints;
   #token: string;
   /** The connection of the last login. */
   #issuer: GrpcChannel | undefined;
   #refreshing: Refresh | undefined;
-  #closed: boolean;
-  /** Of calls that wait for an endpoint. */
-  readonly #pauses: Pauses;
 
   private constructor(config: ConnectionConfig, clock: Clock) {
     this.clock = clock;
     this.config = config;
-    this.schemeTls = config.tls;
-    this.#endpoints = config.endpoints.map((text) => {
-      const address = endpointAddress(text);
-      const failure = address.target === undefined ? "not a host and a port" : "no connection in time";
-      return { text, address, channel: undefined, dialing: false, backoffMs: BACKOFF_MIN_MS, failure };
-    });
-    this.#next = 0;
+    this.#endpoints = new Endpoints(config, clock);
     this.#token = config.token;
     this.#issuer = undefined;
     this.#refreshing = undefined;
-    this.#closed = false;
-    this.#pauses = new Pauses(clock);
   }
 
   /** Begins to dial; waits only where a user must be authenticated. Throws {@link ClientError}. */
@@ -140,9 +99,7 @@ export class Connection {
         GrpcCode.InvalidArgument,
         undefined,
       );
-    if (connection.#endpoints.some(({ address }) => address.tls === "always"))
-      connection.schemeTls ??= (await import("./tls-files.ts")).tlsWithoutFlags();
-    for (const endpoint of connection.#endpoints) connection.#dial(endpoint);
+    await connection.#endpoints.start();
     if (config.token === "" && config.username !== "" && config.password !== "") {
       try {
         await connection.#authenticate(config.dialTimeoutMs > 0 ? clock.now() + config.dialTimeoutMs : undefined);
@@ -152,6 +109,11 @@ export class Connection {
       }
     }
     return connection;
+  }
+
+  /** For endpoints whose scheme asks for TLS. */
+  get schemeTls(): ConnectionOptions | undefined {
+    return this.#endpoints.schemeTls;
   }
 
   /** One request, one reply. Throws {@link ClientError}. */
@@ -181,20 +143,20 @@ export class Connection {
       if (attempt > 0) await this.#waitBeforeRetry(attempt, deadline);
       let channel: GrpcChannel | undefined;
       try {
-        channel = await (isLogin ? this.#readyChannel(deadline) : this.#channelForToken(deadline));
+        channel = await (isLogin ? this.#endpoints.readyChannel(deadline) : this.#channelForToken(deadline));
         const reply = await channel.unary(method.path, bytes, this.#callOptions(method.path, deadline, undefined));
         if (isLogin) this.#issuer = channel;
         return method.response.decode(reply);
       } catch (error) {
         if (error instanceof ClientError) throw error;
         if (!(error instanceof GrpcError)) throw error;
-        const hasPassed = this.#passed(deadline);
-        if (error.code === GrpcCode.DeadlineExceeded && hasPassed) throw this.#outOfTime(channel);
-        const failure = clientError(error, hasPassed);
+        const isLate = hasPassed(deadline, this.clock);
+        if (error.code === GrpcCode.DeadlineExceeded && isLate) throw this.#endpoints.outOfTime(channel);
+        const failure = clientError(error, isLate);
         if (attempt + 1 >= RETRIES_MAX) throw failure;
         if (error.unprocessed) continue;
         if (await this.renewToken(failure, deadline)) continue;
-        if (isKind(failure, "NotSupportedForLearner") && this.#endpoints.length > 1) continue;
+        if (isKind(failure, "NotSupportedForLearner") && this.#endpoints.count > 1) continue;
         // A member without a leader gives up after a time of its own. The original repeats writes then too, and may write twice.
         const gaveUp = failure.code === GrpcCode.DeadlineExceeded;
         if (!repeatable || !(gaveUp || failure.code === GrpcCode.Unavailable)) throw failure;
@@ -217,22 +179,7 @@ export class Connection {
   }
 
   close(): void {
-    this.#closed = true;
-    for (const endpoint of this.#endpoints) endpoint.channel?.close();
-    this.#pauses.end();
-  }
-
-  #passed(deadline: Deadline): boolean {
-    return deadline !== undefined && this.clock.now() >= deadline - 1;
-  }
-
-  /** `asked` owes an answer. */
-  #outOfTime(asked?: GrpcChannel): ClientError {
-    for (const { channel, text, failure } of this.#endpoints) {
-      if (channel === undefined) this.config.onNoAnswer(text, failure);
-      else if (channel === asked) this.config.onNoAnswer(text, "connected, but no answer in time");
-    }
-    return deadlineExceeded();
+    this.#endpoints.close();
   }
 
   #callOptions(
@@ -246,10 +193,10 @@ export class Connection {
   }
 
   async #waitBeforeRetry(attempt: number, deadline: Deadline): Promise<void> {
-    const quorum = Math.floor(this.#endpoints.length / 2) + 1;
+    const quorum = Math.floor(this.#endpoints.count / 2) + 1;
     if (attempt % quorum !== 0) return;
     await this.#pause(RETRY_WAIT_MS, deadline);
-    if (this.#passed(deadline)) throw this.#outOfTime();
+    if (hasPassed(deadline, this.clock)) throw this.#endpoints.outOfTime();
   }
 
   async #pause(ms: number, deadline: Deadline): Promise<void> {
@@ -285,10 +232,10 @@ export class Connection {
    * token whose login it has yet to apply, it waits: after a restore from a snapshot, in vain.
    */
   async #channelForToken(deadline: Deadline): Promise<GrpcChannel> {
-    const channel = await this.#readyChannel(deadline);
+    const channel = await this.#endpoints.readyChannel(deadline);
     if (deadline !== undefined || !this.#isTokenInDoubt) return channel;
     await this.#refresh().waitedFor;
-    return channel.usable ? channel : await this.#readyChannel(deadline);
+    return channel.usable ? channel : await this.#endpoints.readyChannel(deadline);
   }
 
   get #isTokenInDoubt(): boolean {
@@ -314,70 +261,5 @@ export class Connection {
     if (this.#isTokenInDoubt) await this.#refresh().done;
     if (this.#isTokenInDoubt) await sleep(this.clock, REFRESH_RETRY_MS);
     return !this.#isTokenInDoubt;
-  }
-
-  /** Waits for an endpoint that answers; they take turns. */
-  async #readyChannel(deadline: Deadline): Promise<GrpcChannel> {
-    for (;;) {
-      for (let i = 0; i < this.#endpoints.length; i++) {
-        const endpoint = this.#endpoints[(this.#next + i) % this.#endpoints.length]!;
-        if (endpoint.channel?.usable === true) {
-          this.#next = (this.#next + i + 1) % this.#endpoints.length;
-          return endpoint.channel;
-        }
-        // Also when another one is connected: that may be a learner, or cut off from the others.
-        this.#dial(endpoint);
-      }
-      if (this.#closed) throw new ClientError("context canceled", GrpcCode.Canceled, undefined);
-      await this.#untilChange(deadline);
-      if (this.#passed(deadline)) throw this.#outOfTime();
-    }
-  }
-
-  #untilChange(deadline: Deadline): Promise<void> {
-    // Not without end: Node ends a program that waits for nothing, with status 0.
-    return this.#pauses.wait(deadline === undefined ? BACKOFF_MAX_MS : Math.max(0, deadline - this.clock.now()));
-  }
-
-  /** Dials in the background, unless the pause after the last failure still lasts; the pauses grow. */
-  #dial(endpoint: Endpoint): void {
-    const { target, authority, tls } = endpoint.address;
-    if (endpoint.dialing || endpoint.channel?.usable === true || this.#closed || target === undefined) return;
-    endpoint.dialing = true;
-    const { keepaliveTimeMs, keepaliveTimeoutMs, receiveBytesMax } = this.config;
-    const configured = tls === "always" ? this.schemeTls : this.config.tls;
-    GrpcChannel.dial({
-      clock: this.clock,
-      address: target,
-      proxy: proxyOf(target, this.config.proxyFor),
-      authority,
-      tls: tls === "never" ? undefined : configured,
-      userAgent: "etcdctl",
-      keepalive: { intervalMs: clientIntervalMs(keepaliveTimeMs), timeoutMs: keepaliveTimeoutMs },
-      ...(receiveBytesMax > 0 ? { limits: { messageBytesMax: receiveBytesMax } } : {}),
-      onClosed: () => {
-        // One that was told to go away can end after the next is made.
-        if (endpoint.channel?.usable === true) return;
-        endpoint.channel = undefined;
-        endpoint.failure = "connection closed";
-      },
-    }).then(
-      (channel) => {
-        endpoint.dialing = false;
-        endpoint.backoffMs = BACKOFF_MIN_MS;
-        if (this.#closed) channel.close();
-        else endpoint.channel = channel;
-        this.#pauses.end();
-      },
-      (error: GrpcError) => {
-        // Told when a call runs out of its time; until then the next attempt may succeed.
-        endpoint.failure = error.details;
-        this.clock.setTimer(endpoint.backoffMs, () => {
-          endpoint.dialing = false;
-          this.#pauses.end();
-        });
-        endpoint.backoffMs = Math.min(BACKOFF_MAX_MS, endpoint.backoffMs * 2);
-      },
-    );
   }
 }

@@ -13,7 +13,8 @@ import { createPrinter } from "../../print/create-printer.ts";
 import { writeError } from "../../print/output.ts";
 import type { Printer } from "../../print/printer.ts";
 import { askPassword } from "../terminal/stdin.ts";
-import { Connection, type ConnectionConfig, type Deadline } from "./connection.ts";
+import { Connection, type ConnectionConfig } from "./connection.ts";
+import type { Deadline } from "./deadline.ts";
 import type { SecureFlags } from "./tls-files.ts";
 
 export interface Session {

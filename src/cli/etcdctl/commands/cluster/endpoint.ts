@@ -7,7 +7,8 @@ import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeError } from "../../../print/output.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus } from "../../../print/results.ts";
 import { ClientError, isKind } from "../../connection/client-error.ts";
-import { Connection, type ConnectionConfig, type Deadline } from "../../connection/connection.ts";
+import { Connection, type ConnectionConfig } from "../../connection/connection.ts";
+import type { Deadline } from "../../connection/deadline.ts";
 import { endpointsAsked } from "../../connection/endpoint-list.ts";
 import { clientSettings, clock, commandDeadline, connect, failed } from "../../connection/session.ts";
 

@@ -15,7 +15,8 @@ import { GrpcError } from "../../../../net/transport/client/grpc-error.ts";
 import { MaintenanceService, SnapshotRequest, SnapshotResponse } from "../../../../proto/generated/rpc.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { ClientError, clientError } from "../../connection/client-error.ts";
-import type { Connection, Deadline } from "../../connection/connection.ts";
+import type { Connection } from "../../connection/connection.ts";
+import type { Deadline } from "../../connection/deadline.ts";
 import { clock } from "../../connection/session.ts";
 import { Progress } from "../../terminal/progress.ts";
 

@@ -12,7 +12,8 @@ import { systemPath } from "../../../../io/node/system-path.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";
-import type { Connection, Deadline } from "../../connection/connection.ts";
+import type { Connection } from "../../connection/connection.ts";
+import type { Deadline } from "../../connection/deadline.ts";
 import { badArgs, clientSettings, commandDeadline, connect, failed } from "../../connection/session.ts";
 import { refusal, SHA256_BYTES, SnapshotDownload } from "./snapshot-download.ts";
 

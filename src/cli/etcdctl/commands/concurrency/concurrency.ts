@@ -21,7 +21,8 @@ import {
 import type { Init } from "../../../../proto/message-codec.ts";
 import type { WatchResult } from "../../../print/results.ts";
 import { ClientError } from "../../connection/client-error.ts";
-import type { Connection, Deadline } from "../../connection/connection.ts";
+import type { Connection } from "../../connection/connection.ts";
+import type { Deadline } from "../../connection/deadline.ts";
 import { keepLease } from "../../connection/lease-keeper.ts";
 import { WatchStream } from "../../connection/watch-stream.ts";
 

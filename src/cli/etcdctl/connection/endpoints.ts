@@ -1,0 +1,160 @@
+/** The endpoints of a connection: dials all of them, again when one fails, and gives out those that answer in turn. */
+import type { ConnectionOptions } from "node:tls";
+import { GrpcCode } from "../../../base/grpc-code.ts";
+import type { Clock } from "../../../io/clock.ts";
+import { Pauses } from "../../../io/pauses.ts";
+import { type EndpointAddress, endpointAddress } from "../../../net/transport/client/endpoint-address.ts";
+import { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
+import type { GrpcError } from "../../../net/transport/client/grpc-error.ts";
+import { type ProxyChoice, proxyOf } from "../../../net/transport/client/proxy-from-environment.ts";
+import { clientIntervalMs } from "../../../net/transport/http2/keepalive.ts";
+import { ClientError, deadlineExceeded } from "./client-error.ts";
+import { type Deadline, hasPassed } from "./deadline.ts";
+
+export interface EndpointsConfig {
+  readonly endpoints: readonly string[];
+  readonly keepaliveTimeMs: number;
+  readonly keepaliveTimeoutMs: number;
+  /** 0: etcd's default. */
+  readonly receiveBytesMax: number;
+  readonly tls: ConnectionOptions | undefined;
+  /** Undefined: no endpoint is behind a proxy. */
+  readonly proxyFor: ProxyChoice | undefined;
+  /** Hears which endpoints are to blame when a call has run out of its time: "context deadline exceeded" alone names none. */
+  readonly onNoAnswer: (endpoint: string, reason: string) => void;
+}
+
+interface Endpoint {
+  readonly text: string;
+  readonly address: EndpointAddress;
+  channel: GrpcChannel | undefined;
+  dialing: boolean;
+  backoffMs: number;
+  /** Why there is no connection while there is none. */
+  failure: string;
+}
+
+const BACKOFF_MIN_MS = 50;
+/** Short: a session of 2 s has a few tenths of a second left after a restart that took 1.5 s. */
+const BACKOFF_MAX_MS = 200;
+
+export class Endpoints {
+  readonly #clock: Clock;
+  readonly #config: EndpointsConfig;
+  #schemeTls: ConnectionOptions | undefined;
+  readonly #endpoints: readonly Endpoint[];
+  #next: number;
+  #closed: boolean;
+  /** Of calls that wait for an endpoint. */
+  readonly #pauses: Pauses;
+
+  constructor(config: EndpointsConfig, clock: Clock) {
+    this.#clock = clock;
+    this.#config = config;
+    this.#schemeTls = config.tls;
+    this.#endpoints = config.endpoints.map((text) => {
+      const address = endpointAddress(text);
+      const failure = address.target === undefined ? "not a host and a port" : "no connection in time";
+      return { text, address, channel: undefined, dialing: false, backoffMs: BACKOFF_MIN_MS, failure };
+    });
+    this.#next = 0;
+    this.#closed = false;
+    this.#pauses = new Pauses(clock);
+  }
+
+  get count(): number {
+    return this.#endpoints.length;
+  }
+
+  /** For endpoints whose scheme asks for TLS. */
+  get schemeTls(): ConnectionOptions | undefined {
+    return this.#schemeTls;
+  }
+
+  /** Begins to dial all of them, and waits for none. */
+  async start(): Promise<void> {
+    if (this.#endpoints.some(({ address }) => address.tls === "always"))
+      this.#schemeTls ??= (await import("./tls-files.ts")).tlsWithoutFlags();
+    for (const endpoint of this.#endpoints) this.#dial(endpoint);
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const endpoint of this.#endpoints) endpoint.channel?.close();
+    this.#pauses.end();
+  }
+
+  /** The error of a call whose deadline has passed; tells `onNoAnswer` who is to blame. `asked` owes an answer. */
+  outOfTime(asked?: GrpcChannel): ClientError {
+    for (const { channel, text, failure } of this.#endpoints) {
+      if (channel === undefined) this.#config.onNoAnswer(text, failure);
+      else if (channel === asked) this.#config.onNoAnswer(text, "connected, but no answer in time");
+    }
+    return deadlineExceeded();
+  }
+
+  /** Waits for an endpoint that answers; they take turns. */
+  async readyChannel(deadline: Deadline): Promise<GrpcChannel> {
+    for (;;) {
+      for (let i = 0; i < this.#endpoints.length; i++) {
+        const endpoint = this.#endpoints[(this.#next + i) % this.#endpoints.length]!;
+        if (endpoint.channel?.usable === true) {
+          this.#next = (this.#next + i + 1) % this.#endpoints.length;
+          return endpoint.channel;
+        }
+        // Also when another one is connected: that may be a learner, or cut off from the others.
+        this.#dial(endpoint);
+      }
+      if (this.#closed) throw new ClientError("context canceled", GrpcCode.Canceled, undefined);
+      await this.#untilChange(deadline);
+      if (hasPassed(deadline, this.#clock)) throw this.outOfTime();
+    }
+  }
+
+  #untilChange(deadline: Deadline): Promise<void> {
+    // Not without end: Node ends a program that waits for nothing, with status 0.
+    return this.#pauses.wait(deadline === undefined ? BACKOFF_MAX_MS : Math.max(0, deadline - this.#clock.now()));
+  }
+
+  /** Dials in the background, unless the pause after the last failure still lasts; the pauses grow. */
+  #dial(endpoint: Endpoint): void {
+    const { target, authority, tls } = endpoint.address;
+    if (endpoint.dialing || endpoint.channel?.usable === true || this.#closed || target === undefined) return;
+    endpoint.dialing = true;
+    const { keepaliveTimeMs, keepaliveTimeoutMs, receiveBytesMax } = this.#config;
+    const configured = tls === "always" ? this.#schemeTls : this.#config.tls;
+    GrpcChannel.dial({
+      clock: this.#clock,
+      address: target,
+      proxy: proxyOf(target, this.#config.proxyFor),
+      authority,
+      tls: tls === "never" ? undefined : configured,
+      userAgent: "etcdctl",
+      keepalive: { intervalMs: clientIntervalMs(keepaliveTimeMs), timeoutMs: keepaliveTimeoutMs },
+      ...(receiveBytesMax > 0 ? { limits: { messageBytesMax: receiveBytesMax } } : {}),
+      onClosed: () => {
+        // One that was told to go away can end after the next is made.
+        if (endpoint.channel?.usable === true) return;
+        endpoint.channel = undefined;
+        endpoint.failure = "connection closed";
+      },
+    }).then(
+      (channel) => {
+        endpoint.dialing = false;
+        endpoint.backoffMs = BACKOFF_MIN_MS;
+        if (this.#closed) channel.close();
+        else endpoint.channel = channel;
+        this.#pauses.end();
+      },
+      (error: GrpcError) => {
+        // Told when a call runs out of its time; until then the next attempt may succeed.
+        endpoint.failure = error.details;
+        this.#clock.setTimer(endpoint.backoffMs, () => {
+          endpoint.dialing = false;
+          this.#pauses.end();
+        });
+        endpoint.backoffMs = Math.min(BACKOFF_MAX_MS, endpoint.backoffMs * 2);
+      },
+    );
+  }
+}
