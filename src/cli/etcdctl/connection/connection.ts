@@ -1,12 +1,11 @@
 /**
  * etcdctl's connection to a cluster: sends calls to the endpoints that answer (`endpoints.ts`), waits for one while none does (until the call's deadline),
- * retries what is safe to send twice, and renews the auth token. Source of behaviour: clientv3 (client.go, retry_interceptor.go, retry.go).
+ * retries what is safe to send twice, and renews the auth token (`login.ts`). Source of behaviour: clientv3 (client.go, retry_interceptor.go, retry.go).
  * What scripts see of that, down to the words, is kept here; the library in `src/client` is free of it.
  */
 import type { ConnectionOptions } from "node:tls";
 import { GrpcCode } from "../../../base/grpc-code.ts";
 import { hasRawBytes } from "../../../base/raw-text.ts";
-import { settlement } from "../../../base/settlement.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
 import type { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
 import type { CallListener, GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
@@ -17,29 +16,16 @@ import { ClientError, clientError, isKind } from "./client-error.ts";
 import { type Deadline, hasPassed } from "./deadline.ts";
 import { openUntilLogin } from "./doubted-stream.ts";
 import { Endpoints, type EndpointsConfig } from "./endpoints.ts";
+import { Login, type LoginConfig } from "./login.ts";
 
-export interface ConnectionConfig extends EndpointsConfig {
-  readonly dialTimeoutMs: number;
+export interface ConnectionConfig extends EndpointsConfig, LoginConfig {
   /** 0: etcd's default. */
   readonly sendBytesMax: number;
-  readonly username: string;
-  readonly password: string;
-  readonly token: string;
-}
-
-/** A login that replaces a token as a precaution. Neither promise rejects. */
-interface Refresh {
-  readonly done: Promise<void>;
-  /** Resolves when it is done, or waited for no longer. */
-  readonly waitedFor: Promise<void>;
 }
 
 const SEND_BYTES_MAX = 2 * 1024 * 1024;
 const RETRIES_MAX = 100;
 const RETRY_WAIT_MS = 25;
-/** For a login that is only a precaution; or half of --dial-timeout. During an election it may take longer than a short lease lives. */
-const REFRESH_WAIT_MS_MIN = 1000;
-const REFRESH_RETRY_MS = 500;
 
 /** Methods that may be sent again when the connection broke or the server gave up. */
 const REPEATABLE: ReadonlySet<string> = new Set([
@@ -73,18 +59,13 @@ export class Connection {
   readonly clock: Clock;
   readonly config: ConnectionConfig;
   readonly #endpoints: Endpoints;
-  #token: string;
-  /** The connection of the last login. */
-  #issuer: GrpcChannel | undefined;
-  #refreshing: Refresh | undefined;
+  readonly #login: Login;
 
   private constructor(config: ConnectionConfig, clock: Clock) {
     this.clock = clock;
     this.config = config;
     this.#endpoints = new Endpoints(config, clock);
-    this.#token = config.token;
-    this.#issuer = undefined;
-    this.#refreshing = undefined;
+    this.#login = new Login(config, clock, (request, deadline) => this.call(AuthAuthenticateMethod, request, deadline));
   }
 
   /** Begins to dial; waits only where a user must be authenticated. Throws {@link ClientError}. */
@@ -100,13 +81,11 @@ export class Connection {
         undefined,
       );
     await connection.#endpoints.start();
-    if (config.token === "" && config.username !== "" && config.password !== "") {
-      try {
-        await connection.#authenticate(config.dialTimeoutMs > 0 ? clock.now() + config.dialTimeoutMs : undefined);
-      } catch (error) {
-        connection.close();
-        throw error;
-      }
+    try {
+      await connection.#login.start();
+    } catch (error) {
+      connection.close();
+      throw error;
     }
     return connection;
   }
@@ -145,7 +124,7 @@ export class Connection {
       try {
         channel = await (isLogin ? this.#endpoints.readyChannel(deadline) : this.#channelForToken(deadline));
         const reply = await channel.unary(method.path, bytes, this.#callOptions(method.path, deadline, undefined));
-        if (isLogin) this.#issuer = channel;
+        if (isLogin) this.#login.answeredOn(channel);
         return method.response.decode(reply);
       } catch (error) {
         if (error instanceof ClientError) throw error;
@@ -174,8 +153,8 @@ export class Connection {
     const channel = await this.#channelForToken(deadline);
     const open = (hearing: CallListener): GrpcClientCall =>
       channel.open(path, hearing, this.#callOptions(path, deadline, metadata));
-    if (deadline !== undefined || !this.#isTokenInDoubt) return open(listener);
-    return openUntilLogin(open, listener, () => this.#replaceToken());
+    if (deadline !== undefined || !this.#login.isTokenInDoubt) return open(listener);
+    return openUntilLogin(open, listener, () => this.#login.replaceToken());
   }
 
   close(): void {
@@ -188,7 +167,7 @@ export class Connection {
     metadata: Readonly<Record<string, string>> | undefined,
   ): { timeoutMs: number | undefined; metadata: Readonly<Record<string, string>> } {
     const timeoutMs = deadline === undefined ? undefined : Math.max(0.001, deadline - this.clock.now());
-    const token = this.#token === "" || path === AuthAuthenticateMethod.path ? {} : { token: this.#token };
+    const token = this.#login.token === "" || path === AuthAuthenticateMethod.path ? {} : { token: this.#login.token };
     return { timeoutMs, metadata: { ...API_VERSION_METADATA, ...token, ...metadata } };
   }
 
@@ -203,28 +182,9 @@ export class Connection {
     await sleep(this.clock, deadline === undefined ? ms : Math.max(0, Math.min(ms, deadline - this.clock.now())));
   }
 
-  /** After a call or a stream was refused: true when that was for its token, and a new one was got with which it can be made again. */
-  async renewToken(failure: ClientError, deadline: Deadline): Promise<boolean> {
-    const { username, password, token } = this.config;
-    if (token !== "") return false;
-    // Users that a certificate names have no token: the server looks at the newest users and roles when it is asked again.
-    if (username === "" || password === "") return isKind(failure, "AuthOldRevision");
-    if (!isKind(failure, "UserEmpty") && !isKind(failure, "InvalidAuthToken") && !isKind(failure, "AuthOldRevision"))
-      return false;
-    await this.#authenticate(deadline);
-    return true;
-  }
-
-  /** Other calls keep the old token meanwhile: they know what to do when that is refused, and without one they would be somebody else's. */
-  async #authenticate(deadline: Deadline): Promise<void> {
-    try {
-      const { username: name, password } = this.config;
-      const reply = await this.call(AuthAuthenticateMethod, { name, password }, deadline);
-      this.#token = reply.token;
-    } catch (error) {
-      if (!isKind(error, "AuthNotEnabled")) throw error;
-      this.#token = "";
-    }
+  /** See {@link Login.renewToken}. */
+  renewToken(failure: ClientError, deadline: Deadline): Promise<boolean> {
+    return this.#login.renewToken(failure, deadline);
   }
 
   /**
@@ -233,33 +193,8 @@ export class Connection {
    */
   async #channelForToken(deadline: Deadline): Promise<GrpcChannel> {
     const channel = await this.#endpoints.readyChannel(deadline);
-    if (deadline !== undefined || !this.#isTokenInDoubt) return channel;
-    await this.#refresh().waitedFor;
+    if (deadline !== undefined || !this.#login.isTokenInDoubt) return channel;
+    await this.#login.refreshBriefly();
     return channel.usable ? channel : await this.#endpoints.readyChannel(deadline);
-  }
-
-  get #isTokenInDoubt(): boolean {
-    return this.#token !== "" && this.#issuer?.usable === false;
-  }
-
-  /** One login at a time. After a failure the old token serves. */
-  #refresh(): Refresh {
-    if (this.#refreshing !== undefined) return this.#refreshing;
-    const { promise, resolve } = settlement<void>();
-    const timer = this.clock.setTimer(Math.max(REFRESH_WAIT_MS_MIN, this.config.dialTimeoutMs / 2), resolve);
-    const onDone = (): void => {
-      timer.cancel();
-      this.#refreshing = undefined;
-      resolve();
-    };
-    this.#refreshing = { waitedFor: promise, done: this.#authenticate(undefined).then(onDone, onDone) };
-    return this.#refreshing;
-  }
-
-  /** One more attempt; resolves to whether the token is beyond doubt. */
-  async #replaceToken(): Promise<boolean> {
-    if (this.#isTokenInDoubt) await this.#refresh().done;
-    if (this.#isTokenInDoubt) await sleep(this.clock, REFRESH_RETRY_MS);
-    return !this.#isTokenInDoubt;
   }
 }
