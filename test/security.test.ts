@@ -19,7 +19,7 @@ import { utf8 } from "../src/base/bytes.ts";
 import { hostUrl } from "../src/base/go-url.ts";
 import { EtcdClient } from "../src/client/index.ts";
 import { FrameType, Http2ErrorCode } from "../src/codec/http2/frame.ts";
-import { AuthStore } from "../src/core/auth/auth-store.ts";
+import { AccessChecks } from "../src/core/auth/access-checks.ts";
 import type { LogFields, Logger } from "../src/io/logger.ts";
 import { PermissionType } from "../src/proto/generated/auth.ts";
 import { LockRequest, LockResponse, UnlockRequest } from "../src/proto/generated/lock.ts";
@@ -202,7 +202,7 @@ test("running watches are not checked again for changes that only give rights, b
   await using alice = as("alice");
   const watcher = alice.watch("a1");
   await watcher.established;
-  const { mock: checks } = t.mock.method(AuthStore.prototype, "refuseRange");
+  const { mock: checks } = t.mock.method(AccessChecks.prototype, "refuseRange");
   await root.auth.addUser("bob");
   await root.auth.addRole("bob");
   await root.auth.grantPermission("bob", "read", "b");

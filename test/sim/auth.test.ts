@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
+import { AccessChecks } from "../../src/core/auth/access-checks.ts";
 import type { AuthInfo } from "../../src/core/auth/auth-info.ts";
-import { AuthStore } from "../../src/core/auth/auth-store.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import {
   AuthenticateRequest,
@@ -96,18 +96,18 @@ test("permissions, passwords and tokens mean the same on every member, whatever 
   for (const [name, count] of Object.entries(sums)) assert.ok(count > SEEDS, `${name}: ${count}`);
 });
 
-/** Replaces a method of the auth store for the length of a run. */
-async function withStore<K extends keyof AuthStore>(
+/** Replaces one of the access checks for the length of a run. */
+async function withCheck<K extends keyof AccessChecks>(
   name: K,
-  twin: AuthStore[K],
+  twin: AccessChecks[K],
   work: () => Promise<void>,
 ): Promise<void> {
-  const original = AuthStore.prototype[name];
-  AuthStore.prototype[name] = twin;
+  const original = AccessChecks.prototype[name];
+  AccessChecks.prototype[name] = twin;
   try {
     await work();
   } finally {
-    AuthStore.prototype[name] = original;
+    AccessChecks.prototype[name] = original;
   }
 }
 
@@ -125,7 +125,7 @@ async function findsIt(expected: RegExp, plant?: (running: RunningMember) => voi
 }
 
 test("it finds: writes are not checked when they are applied", () =>
-  withStore(
+  withCheck(
     "refusePut",
     () => undefined,
     () => findsIt(/a write (of a\d+ by (alice is answered behind|bob is answered)|without a token is answered)/),

@@ -32,11 +32,11 @@ const gate: CallGate = {
   },
   holdToken: () => () => undefined,
   requireAdmin(identity) {
-    const refusal = store.refuseAdmin(identity);
+    const refusal = store.access.refuseAdmin(identity);
     if (refusal !== undefined) throw etcdError(refusal);
   },
   requireUser(identity) {
-    const refusal = store.refuseAnonymous(identity);
+    const refusal = store.access.refuseAnonymous(identity);
     if (refusal !== undefined) throw etcdError(refusal);
   },
 };

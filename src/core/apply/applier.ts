@@ -188,7 +188,7 @@ export class Applier {
     const { store, auth, quota, header } = this.#parts;
     this.#refuseCorrupt();
     this.#refuseWithoutSpace();
-    if (auth.enabled) throwRefusal(refusePut(auth, whoOf(request), this.#attachedKeys, put));
+    if (auth.enabled) throwRefusal(refusePut(auth.access, whoOf(request), this.#attachedKeys, put));
     const hasRoom = quota.hasRoom(store.backend.sizeBytes, putCostBytes(put));
     this.#applied(applyPut(store, put, wanted ? header : undefined));
     if (!hasRoom) this.#result.error = etcdError("NoSpace");
@@ -203,7 +203,7 @@ export class Applier {
     const txn = shallow ?? wholeOfDeepTxn(payload.subarray(start, end));
     const cost = txnCostBytes(txn);
     if (cost > 0) this.#refuseWithoutSpace();
-    if (auth.enabled) throwRefusal(refuseTxn(auth, whoOf(request), this.#attachedKeys, txn));
+    if (auth.enabled) throwRefusal(refuseTxn(auth.access, whoOf(request), this.#attachedKeys, txn));
     const hasRoom = quota.hasRoom(store.backend.sizeBytes, cost);
     const executed = shallow ?? pathOfDeepTxn(store, payload.subarray(start, end));
     this.#goOn(new TxnInSteps(store, executed, wanted, keysPerStep), wanted, hasRoom);
@@ -212,7 +212,7 @@ export class Applier {
   #deleteRange(request: RaftRequestReader, deletion: DeleteRangeRequest, wanted: boolean): void {
     const { store, auth, header, keysPerStep } = this.#parts;
     this.#refuseCorrupt();
-    if (auth.enabled) throwRefusal(refuseDeleteRange(auth, whoOf(request), deletion));
+    if (auth.enabled) throwRefusal(refuseDeleteRange(auth.access, whoOf(request), deletion));
     if (deletesMany(store, deletion, keysPerStep))
       this.#goOn(new LongDeleteRange(store, deletion, wanted, keysPerStep), wanted);
     else this.#applied(applyDeleteRange(store, deletion, wanted ? header : undefined));
@@ -272,7 +272,7 @@ export class Applier {
   #leaseRevoke(request: RaftRequestReader, { id }: LeaseRevokeRequest, wanted: boolean): void {
     const { store, lessor, auth, keysPerStep } = this.#parts;
     this.#refuseCorrupt();
-    if (auth.enabled) throwRefusal(refuseLeaseWrite(auth, whoOf(request), this.#attachedKeys, id));
+    if (auth.enabled) throwRefusal(refuseLeaseWrite(auth.access, whoOf(request), this.#attachedKeys, id));
     this.#goOn(new LeaseRevocation(store, lessor, id, keysPerStep), wanted);
   }
 

@@ -58,7 +58,8 @@ function change<Q extends object, R extends AuthResponse>(
     {
       isRead: false,
       response,
-      apply: (store, body, who) => store.refuseAdmin(who) ?? apply(store, request.decode(body)) ?? response.create(),
+      apply: (store, body, who) =>
+        store.access.refuseAdmin(who) ?? apply(store, request.decode(body)) ?? response.create(),
     },
   ];
 }
@@ -116,7 +117,7 @@ const REQUESTS: ReadonlyMap<number, AuthRequest> = new Map<number, AuthRequest>(
   ),
   read(RequestField.AuthUserGet, AuthService.userGet, (store, { name }, who) => {
     // Everybody may look at themselves.
-    const refusal = name === who.username ? undefined : store.refuseAdmin(who);
+    const refusal = name === who.username ? undefined : store.access.refuseAdmin(who);
     if (refusal !== undefined) return refusal;
     const roles = store.userRoles(name);
     return roles === undefined ? "UserNotFound" : { roles: [...roles] };
@@ -124,7 +125,7 @@ const REQUESTS: ReadonlyMap<number, AuthRequest> = new Map<number, AuthRequest>(
   read(
     RequestField.AuthUserList,
     AuthService.userList,
-    (store, _request, who) => store.refuseAdmin(who) ?? { users: store.userNames() },
+    (store, _request, who) => store.access.refuseAdmin(who) ?? { users: store.userNames() },
   ),
   change(RequestField.AuthRoleAdd, AuthService.roleAdd, (store, { name }) => store.addRole(name)),
   change(RequestField.AuthRoleDelete, AuthService.roleDelete, (store, { role }) => store.deleteRole(role)),
@@ -136,7 +137,7 @@ const REQUESTS: ReadonlyMap<number, AuthRequest> = new Map<number, AuthRequest>(
   ),
   read(RequestField.AuthRoleGet, AuthService.roleGet, (store, { role }, who) => {
     // Everybody may look at their own roles.
-    const refusal = store.hasRole(who.username, role) ? undefined : store.refuseAdmin(who);
+    const refusal = store.hasRole(who.username, role) ? undefined : store.access.refuseAdmin(who);
     if (refusal !== undefined) return refusal;
     const perm = store.rolePermissions(role);
     return perm === undefined ? "RoleNotFound" : { perm: [...perm] };
@@ -144,6 +145,6 @@ const REQUESTS: ReadonlyMap<number, AuthRequest> = new Map<number, AuthRequest>(
   read(
     RequestField.AuthRoleList,
     AuthService.roleList,
-    (store, _request, who) => store.refuseAdmin(who) ?? { roles: store.roleNames() },
+    (store, _request, who) => store.access.refuseAdmin(who) ?? { roles: store.roleNames() },
   ),
 ]);

@@ -82,7 +82,7 @@ test("disabling voids tokens and moves the revision once", () => {
   assert.deepEqual(moved(disable), [undefined, 1]);
   assert.deepEqual(moved(disable), [undefined, 0]);
   assert.deepEqual(tokens.calls, ["disable"]);
-  assert.equal(store.refuseAdmin(undefined), undefined, "everything is allowed");
+  assert.equal(store.access.refuseAdmin(undefined), undefined, "everything is allowed");
 });
 
 test("each change moves the revision by one, a refused one does not, and a restart finds it", () => {
@@ -212,9 +212,9 @@ test("reads, writes and deletes are allowed by the union of the user's roles", (
   store.grantPermission("more", permission(WRITE, "z"));
   store.grantRole("foo", "role-test");
   store.grantRole("foo", "more");
-  const read = (key: string, end = "") => store.refuseRange(as("foo"), utf8(key), utf8(end));
-  const put = (key: string) => store.refusePut(as("foo"), utf8(key));
-  const remove = (key: string, end = "") => store.refuseDeleteRange(as("foo"), utf8(key), utf8(end));
+  const read = (key: string, end = "") => store.access.refuseRange(as("foo"), utf8(key), utf8(end));
+  const put = (key: string) => store.access.refusePut(as("foo"), utf8(key));
+  const remove = (key: string, end = "") => store.access.refuseDeleteRange(as("foo"), utf8(key), utf8(end));
   assert.equal(read("a", "e"), undefined, "two roles together");
   assert.equal(read("a", "f"), "PermissionDenied");
   assert.equal(read("z"), "PermissionDenied", "write only");
@@ -224,32 +224,36 @@ test("reads, writes and deletes are allowed by the union of the user's roles", (
   assert.equal(remove("b", "e"), "PermissionDenied");
   store.revokeRole("foo", "more");
   assert.equal(put("z"), "PermissionDenied", "the ranges follow at once");
-  assert.equal(store.refuseRange(as("root"), utf8("anything"), utf8("\0")), undefined, "root may");
+  assert.equal(store.access.refuseRange(as("root"), utf8("anything"), utf8("\0")), undefined, "root may");
 });
 
 test("checks look at the revision first, then at the user", () => {
   const key = utf8("k");
   const old = as("foo");
   userAdd("another");
-  assert.equal(store.refuseRange(old, key, NONE), "AuthOldRevision");
-  assert.equal(store.refuseRange({ username: "", revision: 0 }, key, NONE), "UserEmpty");
-  assert.equal(store.refuseRange(as("nobody"), key, NONE), "PermissionDenied");
-  assert.equal(store.refuseRange(as("root", store.revision + 5), key, NONE), undefined, "a member that lags behind");
-  assert.equal(store.refuseStale(old), "AuthOldRevision");
-  assert.equal(store.refuseStale(as("foo")), undefined);
-  assert.equal(store.refuseStale({ username: "", revision: 0 }), undefined);
+  assert.equal(store.access.refuseRange(old, key, NONE), "AuthOldRevision");
+  assert.equal(store.access.refuseRange({ username: "", revision: 0 }, key, NONE), "UserEmpty");
+  assert.equal(store.access.refuseRange(as("nobody"), key, NONE), "PermissionDenied");
+  assert.equal(
+    store.access.refuseRange(as("root", store.revision + 5), key, NONE),
+    undefined,
+    "a member that lags behind",
+  );
+  assert.equal(store.access.refuseStale(old), "AuthOldRevision");
+  assert.equal(store.access.refuseStale(as("foo")), undefined);
+  assert.equal(store.access.refuseStale({ username: "", revision: 0 }), undefined);
 });
 
 test("administration is for those who have the role root", () => {
-  assert.equal(store.refuseAdmin(as("root", 1)), undefined);
-  assert.equal(store.refuseAdmin(as("rooti", 1)), "UserNotFound");
-  assert.equal(store.refuseAdmin(as("", 1)), "UserEmpty");
-  assert.equal(store.refuseAdmin(undefined), "UserEmpty");
-  assert.equal(store.refuseAdmin(as("foo", 1)), "PermissionDenied");
-  assert.equal(store.refuseAnonymous(undefined), "UserEmpty");
-  assert.equal(store.refuseAnonymous(as("foo")), undefined);
+  assert.equal(store.access.refuseAdmin(as("root", 1)), undefined);
+  assert.equal(store.access.refuseAdmin(as("rooti", 1)), "UserNotFound");
+  assert.equal(store.access.refuseAdmin(as("", 1)), "UserEmpty");
+  assert.equal(store.access.refuseAdmin(undefined), "UserEmpty");
+  assert.equal(store.access.refuseAdmin(as("foo", 1)), "PermissionDenied");
+  assert.equal(store.access.refuseAnonymous(undefined), "UserEmpty");
+  assert.equal(store.access.refuseAnonymous(as("foo")), undefined);
   store.grantRole("foo", "root");
-  assert.equal(store.refuseAdmin(as("foo", 1)), undefined);
+  assert.equal(store.access.refuseAdmin(as("foo", 1)), undefined);
   assert.equal(store.hasRole("foo", "root"), true);
   assert.equal(store.hasRole("foo", "role-test"), false);
   assert.equal(store.hasRole("nobody", "root"), false);
@@ -264,12 +268,12 @@ test("recover takes over users, roles, revision and the switch of another backen
   assert.equal(other.enabled, true);
   assert.equal(other.revision, store.revision);
   assert.deepEqual(otherTokens.calls, ["enable"]);
-  assert.equal(other.refuseRange(as("foo"), utf8("k"), NONE), undefined);
-  assert.equal(other.refuseRange(as("foo"), utf8("l"), NONE), "PermissionDenied");
+  assert.equal(other.access.refuseRange(as("foo"), utf8("k"), NONE), undefined);
+  assert.equal(other.access.refuseRange(as("foo"), utf8("l"), NONE), "PermissionDenied");
   assert.deepEqual(other.userNames(), ["foo", "root"]);
   store.revokePermission("role-test", utf8("k"), NONE);
   other.recover(backend);
-  assert.equal(other.refuseRange(as("foo"), utf8("k"), NONE), "PermissionDenied");
+  assert.equal(other.access.refuseRange(as("foo"), utf8("k"), NONE), "PermissionDenied");
   other.addRole("later");
   assert.deepEqual(new AuthStore(backend, otherTokens).roleNames(), ["later", "role-test"]);
 });
@@ -292,8 +296,8 @@ test("recover ends the tokens of users who are gone or have another password sin
 test("a permission of a type that this version does not know grants nothing", () => {
   store.grantRole("foo", "role-test");
   store.grantPermission("role-test", permission(7 as PermissionType, "k"));
-  assert.equal(store.refuseRange(as("foo"), utf8("k"), NONE), "PermissionDenied");
-  assert.equal(store.refusePut(as("foo"), utf8("k")), "PermissionDenied");
+  assert.equal(store.access.refuseRange(as("foo"), utf8("k"), NONE), "PermissionDenied");
+  assert.equal(store.access.refusePut(as("foo"), utf8("k")), "PermissionDenied");
 });
 
 test("no password reaches the backend but as a hash", () => {

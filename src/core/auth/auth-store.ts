@@ -1,25 +1,24 @@
 /**
  * Users, roles and what they may do. Changes come from committed entries only, in log order, and are written to the backend in the
- * caller's batch; checks read memory.
+ * caller's batch. Requests are checked against them in `access-checks.ts`.
  *
  * - Each change raises the auth revision by one, except enabling. A request that was authorized at an older revision is refused
  *   (AuthOldRevision): tokens are checked before a proposal, permissions when it is applied.
- * - A user with the role `root` may do everything. Others may use keys that the union of their roles' permissions covers.
  * - While authentication is on, user and role `root` cannot be deleted.
  *
- * Checks return the name of the refusal, undefined when allowed: they run for every request.
  * Source of behaviour: etcd server/auth/store.go.
  */
-import { compareBytes, EMPTY_BYTES, endOfRange, equalBytes, latin1, utf8, utf8Text } from "../../base/bytes.ts";
+import { compareBytes, EMPTY_BYTES, equalBytes, utf8, utf8Text } from "../../base/bytes.ts";
 import type { EtcdErrorName } from "../../base/etcd-error.ts";
 import { goSort } from "../../base/go-sort.ts";
 import { base64Bytes } from "../../proto/base64.ts";
 import { Permission, PermissionType, Role, User, UserAddOptions } from "../../proto/generated/auth.ts";
 import type { AuthUserAddRequest, AuthUserChangePasswordRequest } from "../../proto/generated/rpc.ts";
 import type { Backend } from "../mvcc/backend.ts";
+import { AccessChecks, type Refusal } from "./access-checks.ts";
 import { type AuthInfo, ROOT } from "./auth-info.ts";
 import { AuthRecords, isNameTooLong } from "./auth-records.ts";
-import { isValidPermissionRange, PermittedRanges } from "./permitted-ranges.ts";
+import { isValidPermissionRange } from "./permitted-ranges.ts";
 
 /** What must happen to tokens and passwords when the store changes; the shell keeps both. */
 export interface TokenKeeper {
@@ -44,8 +43,6 @@ export interface StoredCredential {
   readonly revision: number;
 }
 
-type Refusal = EtcdErrorName | undefined;
-
 const EVERYTHING: Permission = Permission.create({
   permType: PermissionType.READWRITE,
   key: EMPTY_BYTES,
@@ -53,17 +50,17 @@ const EVERYTHING: Permission = Permission.create({
 });
 
 export class AuthStore {
+  /** What callers may do. The same object after {@link recover}. */
+  readonly access: AccessChecks;
   readonly #tokens: TokenKeeper;
   #records: AuthRecords;
-  /** Made when first asked for, dropped by every change. */
-  readonly #ranges: Map<string, PermittedRanges>;
   #withdrawals: number;
 
   /** Reads the backend; a file without an auth revision gets revision 1 (in the caller's batch). */
   constructor(backend: Backend, tokens: TokenKeeper) {
     this.#tokens = tokens;
     this.#records = new AuthRecords(backend);
-    this.#ranges = new Map();
+    this.access = new AccessChecks(this.#records);
     this.#withdrawals = 0;
     if (this.enabled) tokens.enable();
     if (this.revision === 0) this.#commit();
@@ -76,7 +73,7 @@ export class AuthStore {
   recover(backend: Backend): void {
     const before = this.#records.users;
     this.#records = new AuthRecords(backend);
-    this.#ranges.clear();
+    this.access.follow(this.#records);
     this.#withdrawals++;
     for (const [name, { password }] of before) {
       const user = this.#records.users.get(name);
@@ -141,6 +138,11 @@ export class AuthStore {
     return { token: this.#tokens.assign(username, tokenPrefix, index - 1) };
   }
 
+  /** Credentials for what the server itself proposes (lease expiry); without authentication none. */
+  rootInfo(): AuthInfo | undefined {
+    return this.enabled ? { username: ROOT, revision: this.revision } : undefined;
+  }
+
   // Users.
 
   addUser(request: AuthUserAddRequest): Refusal {
@@ -196,6 +198,10 @@ export class AuthStore {
     this.#records.putUser(withoutRole(user, role));
     this.#commit();
     return undefined;
+  }
+
+  hasRole(username: string, role: string): boolean {
+    return this.#records.users.get(username)?.roles.includes(role) ?? false;
   }
 
   /** Roles of a user; undefined when there is no such user. */
@@ -280,72 +286,6 @@ export class AuthStore {
     return namesInOrder(this.#records.roles);
   }
 
-  // Checks.
-
-  /** Whether the caller may read the keys of the range (`rangeEnd` as in RangeRequest). */
-  refuseRange(who: AuthInfo, key: Uint8Array, rangeEnd: Uint8Array): Refusal {
-    return this.#refuseKeys(who, key, rangeEnd, false);
-  }
-
-  /** Whether the caller may write the key. */
-  refusePut(who: AuthInfo, key: Uint8Array): Refusal {
-    return this.#refuseKeys(who, key, EMPTY_BYTES, true);
-  }
-
-  /** Whether the caller may delete the keys of the range. */
-  refuseDeleteRange(who: AuthInfo, key: Uint8Array, rangeEnd: Uint8Array): Refusal {
-    return this.#refuseKeys(who, key, rangeEnd, true);
-  }
-
-  /** Whether the caller has the role `root`. Does not look at the revision. */
-  refuseAdmin(who: AuthInfo | undefined): Refusal {
-    if (!this.enabled) return undefined;
-    if (who === undefined || who.username === "") return "UserEmpty";
-    const user = this.#records.users.get(who.username);
-    if (user === undefined) return "UserNotFound";
-    return user.roles.includes(ROOT) ? undefined : "PermissionDenied";
-  }
-
-  /** Whether the caller is anybody at all. */
-  refuseAnonymous(who: AuthInfo | undefined): Refusal {
-    return this.enabled && who === undefined ? "UserEmpty" : undefined;
-  }
-
-  /** Whether a read that was checked with these credentials is out of date when it is done. */
-  refuseStale(who: AuthInfo): Refusal {
-    return who.revision !== 0 && who.revision !== this.revision ? "AuthOldRevision" : undefined;
-  }
-
-  hasRole(username: string, role: string): boolean {
-    return this.#records.users.get(username)?.roles.includes(role) ?? false;
-  }
-
-  /** Credentials for what the server itself proposes (lease expiry); without authentication none. */
-  rootInfo(): AuthInfo | undefined {
-    return this.enabled ? { username: ROOT, revision: this.revision } : undefined;
-  }
-
-  #refuseKeys(who: AuthInfo, key: Uint8Array, rangeEnd: Uint8Array, isWrite: boolean): Refusal {
-    if (!this.enabled) return undefined;
-    if (who.revision === 0) return "UserEmpty";
-    if (who.revision < this.revision) return "AuthOldRevision";
-    const user = this.#records.users.get(who.username);
-    if (user === undefined) return "PermissionDenied";
-    if (user.roles.includes(ROOT)) return undefined;
-    const ranges = this.#permittedRanges(user, who.username);
-    const permitted = isWrite ? ranges.write : ranges.read;
-    return permitted.covers(latin1(key), endOfRange(rangeEnd)) ? undefined : "PermissionDenied";
-  }
-
-  #permittedRanges({ roles }: User, username: string): PermittedRanges {
-    let ranges = this.#ranges.get(username);
-    if (ranges === undefined) {
-      ranges = new PermittedRanges(roles.flatMap((role) => this.#records.roles.get(role)?.keyPermission ?? []));
-      this.#ranges.set(username, ranges);
-    }
-    return ranges;
-  }
-
   /** The hash that a request carries in base64; undefined when it is malformed. */
   #passwordHash(request: { readonly password: string; readonly hashedPassword: string }): Uint8Array | undefined {
     if (request.password !== "" && request.hashedPassword === "") {
@@ -364,7 +304,7 @@ export class AuthStore {
   /** For a change that takes nothing from anybody. */
   #commitAddition(): void {
     this.#records.raiseRevision();
-    this.#ranges.clear();
+    this.access.follow(this.#records);
   }
 }
 

@@ -46,7 +46,7 @@ const refusedRead = (
   who: AuthInfo | undefined,
   keys: typeof keysOf,
   leases: readonly bigint[],
-): string | undefined => wholeJob(refuseLeaseRead(auth, who, keys, leases, 1000));
+): string | undefined => wholeJob(refuseLeaseRead(auth.access, who, keys, leases, 1000));
 const root = () => ({ username: "root", revision: store.revision });
 const anonymous = { username: "", revision: 0 };
 
@@ -70,28 +70,32 @@ const put = (key: string, lease = 0n, prevKv = false) => PutRequest.create({ key
 const remove = (key: string, prevKv = false) => DeleteRangeRequest.create({ key: utf8(key), prevKv });
 
 test("plain requests need the right of their kind", () => {
-  assert.equal(refuseRange(store, foo(), range("ro")), undefined);
-  assert.equal(refuseRange(store, foo(), range("wo")), "PermissionDenied");
-  assert.equal(refuseRange(store, foo(), range("ro", "rz")), "PermissionDenied");
-  assert.equal(refusePut(store, foo(), keysOf, put("wo")), undefined);
-  assert.equal(refusePut(store, foo(), keysOf, put("ro")), "PermissionDenied");
-  assert.equal(refuseDeleteRange(store, foo(), remove("wo")), undefined);
-  assert.equal(refuseDeleteRange(store, foo(), remove("ro")), "PermissionDenied");
+  assert.equal(refuseRange(store.access, foo(), range("ro")), undefined);
+  assert.equal(refuseRange(store.access, foo(), range("wo")), "PermissionDenied");
+  assert.equal(refuseRange(store.access, foo(), range("ro", "rz")), "PermissionDenied");
+  assert.equal(refusePut(store.access, foo(), keysOf, put("wo")), undefined);
+  assert.equal(refusePut(store.access, foo(), keysOf, put("ro")), "PermissionDenied");
+  assert.equal(refuseDeleteRange(store.access, foo(), remove("wo")), undefined);
+  assert.equal(refuseDeleteRange(store.access, foo(), remove("ro")), "PermissionDenied");
 });
 
 test("a write that asks for the previous value needs the right to read the key", () => {
-  assert.equal(refusePut(store, foo(), keysOf, put("wo", 0n, true)), "PermissionDenied");
-  assert.equal(refusePut(store, foo(), keysOf, put("rw", 0n, true)), undefined);
-  assert.equal(refuseDeleteRange(store, foo(), remove("wo", true)), "PermissionDenied");
-  assert.equal(refuseDeleteRange(store, foo(), remove("rw", true)), undefined);
+  assert.equal(refusePut(store.access, foo(), keysOf, put("wo", 0n, true)), "PermissionDenied");
+  assert.equal(refusePut(store.access, foo(), keysOf, put("rw", 0n, true)), undefined);
+  assert.equal(refuseDeleteRange(store.access, foo(), remove("wo", true)), "PermissionDenied");
+  assert.equal(refuseDeleteRange(store.access, foo(), remove("rw", true)), undefined);
 });
 
 test("a key may be attached to a lease by whoever may write all its keys", () => {
-  assert.equal(refusePut(store, foo(), keysOf, put("wo", 1n)), undefined);
-  assert.equal(refusePut(store, foo(), keysOf, put("wo", 2n)), "PermissionDenied");
-  assert.equal(refusePut(store, foo(), keysOf, put("wo", 4n)), undefined, "no keys yet");
-  assert.equal(refusePut(store, foo(), keysOf, put("wo", 99n)), undefined, "no such lease: the put fails on its own");
-  assert.equal(refusePut(store, root(), keysOf, put("wo", 3n)), undefined);
+  assert.equal(refusePut(store.access, foo(), keysOf, put("wo", 1n)), undefined);
+  assert.equal(refusePut(store.access, foo(), keysOf, put("wo", 2n)), "PermissionDenied");
+  assert.equal(refusePut(store.access, foo(), keysOf, put("wo", 4n)), undefined, "no keys yet");
+  assert.equal(
+    refusePut(store.access, foo(), keysOf, put("wo", 99n)),
+    undefined,
+    "no such lease: the put fails on its own",
+  );
+  assert.equal(refusePut(store.access, root(), keysOf, put("wo", 3n)), undefined);
 });
 
 test("a txn needs the rights of its compares and of both branches, nested ones included", () => {
@@ -101,7 +105,7 @@ test("a txn needs the rights of its compares and of both branches, nested ones i
   const nest = (txn: TxnRequest) => RequestOp.create({ requestTxn: txn });
   const compare = (key: string) => Compare.create({ key: utf8(key) });
   const judge = (txn: Parameters<typeof TxnRequest.create>[0], who = foo()) =>
-    refuseTxn(store, who, keysOf, TxnRequest.create(txn));
+    refuseTxn(store.access, who, keysOf, TxnRequest.create(txn));
   assert.equal(
     judge({ compare: [compare("ro")], success: [get("ro"), set("wo")], failure: [drop("rw", true)] }),
     undefined,
@@ -120,11 +124,11 @@ test("a txn needs the rights of its compares and of both branches, nested ones i
 });
 
 test("leases are for those who may use all their keys", () => {
-  assert.equal(refuseLeaseWrite(store, foo(), keysOf, 1n), undefined);
-  assert.equal(refuseLeaseWrite(store, foo(), keysOf, 2n), "PermissionDenied");
-  assert.equal(refuseLeaseWrite(store, foo(), keysOf, 99n), undefined);
-  assert.equal(refuseLeaseRenew(store, undefined, keysOf, 4n), "UserEmpty");
-  assert.equal(refuseLeaseRenew(store, foo(), keysOf, 3n), "PermissionDenied");
+  assert.equal(refuseLeaseWrite(store.access, foo(), keysOf, 1n), undefined);
+  assert.equal(refuseLeaseWrite(store.access, foo(), keysOf, 2n), "PermissionDenied");
+  assert.equal(refuseLeaseWrite(store.access, foo(), keysOf, 99n), undefined);
+  assert.equal(refuseLeaseRenew(store.access, undefined, keysOf, 4n), "UserEmpty");
+  assert.equal(refuseLeaseRenew(store.access, foo(), keysOf, 3n), "PermissionDenied");
   assert.equal(refusedRead(store, foo(), keysOf, [1n, 2n]), undefined);
   assert.equal(refusedRead(store, foo(), keysOf, [1n, 3n]), "PermissionDenied");
   assert.equal(refusedRead(store, undefined, keysOf, []), "UserEmpty");
@@ -138,7 +142,7 @@ test("whether somebody may read the keys of leases is found in slices, with what
   ]);
   const check = (during: () => void): string | undefined =>
     wholeJob(
-      refuseLeaseRead(store, foo(), (lease) => leases.get(lease), [1n, 2n], 1),
+      refuseLeaseRead(store.access, foo(), (lease) => leases.get(lease), [1n, 2n], 1),
       during,
     );
   let slices = 1;
@@ -155,12 +159,17 @@ test("whether somebody may read the keys of leases is found in slices, with what
 
 test("without authentication everything is allowed", () => {
   store.disable();
-  assert.equal(refusePut(store, anonymous, keysOf, put("secret", 3n, true)), undefined);
+  assert.equal(refusePut(store.access, anonymous, keysOf, put("secret", 3n, true)), undefined);
   assert.equal(
-    refuseTxn(store, anonymous, keysOf, TxnRequest.create({ compare: [Compare.create({ key: utf8("secret") })] })),
+    refuseTxn(
+      store.access,
+      anonymous,
+      keysOf,
+      TxnRequest.create({ compare: [Compare.create({ key: utf8("secret") })] }),
+    ),
     undefined,
   );
-  assert.equal(refuseLeaseRenew(store, undefined, keysOf, 3n), undefined);
+  assert.equal(refuseLeaseRenew(store.access, undefined, keysOf, 3n), undefined);
   assert.equal(refusedRead(store, undefined, keysOf, [3n]), undefined);
 });
 
@@ -172,16 +181,16 @@ test("the keys of a lease are looked at once for a whole transaction", () => {
   };
   const puts = [1n, 1n, 4n].map((lease) => RequestOp.create({ requestPut: put("rw", lease) }));
   const nested = RequestOp.create({ requestTxn: TxnRequest.create({ success: puts }) });
-  const refusal = refuseTxn(store, foo(), noting, TxnRequest.create({ success: puts, failure: [nested] }));
+  const refusal = refuseTxn(store.access, foo(), noting, TxnRequest.create({ success: puts, failure: [nested] }));
   assert.deepEqual([refusal, asked], [undefined, [1n, 4n]]);
   puts.push(RequestOp.create({ requestPut: put("rw", 2n) }));
-  assert.equal(refuseTxn(store, foo(), noting, TxnRequest.create({ success: puts })), "PermissionDenied");
+  assert.equal(refuseTxn(store.access, foo(), noting, TxnRequest.create({ success: puts })), "PermissionDenied");
 });
 
 test("of a lease whose keys a user may write only those are looked at that came since, until rights change", () => {
   let looks = 0;
-  const refusePutOnly = store.refusePut.bind(store);
-  store.refusePut = (who, key) => {
+  const refusePutOnly = store.access.refusePut.bind(store.access);
+  store.access.refusePut = (who, key) => {
     looks++;
     return refusePutOnly(who, key);
   };
@@ -193,7 +202,7 @@ test("of a lease whose keys a user may write only those are looked at that came 
   const looksOf = (who = foo(), expected?: string): number => {
     looks = 0;
     assert.equal(
-      refuseLeaseWrite(store, who, () => keys, 1n),
+      refuseLeaseWrite(store.access, who, () => keys, 1n),
       expected,
     );
     return looks;
@@ -217,7 +226,8 @@ test("of a lease whose keys a user may write only those are looked at that came 
 test("that one user may write the keys of a lease says nothing about the next", () => {
   store.addUser(AuthUserAddRequest.create({ name: "bar", options: { noPassword: true } }));
   const keys = leaseKeys("rw");
-  const refusal = (username: string) => refuseLeaseWrite(store, { username, revision: store.revision }, () => keys, 1n);
+  const refusal = (username: string) =>
+    refuseLeaseWrite(store.access, { username, revision: store.revision }, () => keys, 1n);
   assert.deepEqual(["foo", "bar", "foo"].map(refusal), [undefined, "PermissionDenied", undefined]);
 });
 
@@ -232,10 +242,10 @@ function sharedLease(t: TestContext): { keys: LeaseKeys; check: (username: strin
     store.grantRole(name, "r");
   }
   const keys = leaseKeys(...Array.from({ length: 100 }, (_, i) => `k${i}`));
-  const { mock } = t.mock.method(store, "refusePut");
+  const { mock } = t.mock.method(store.access, "refusePut");
   const check = (username: string): string => {
     mock.resetCalls();
-    const refusal = refuseLeaseWrite(store, { username, revision: store.revision }, () => keys, 1n);
+    const refusal = refuseLeaseWrite(store.access, { username, revision: store.revision }, () => keys, 1n);
     return `${refusal ?? "allowed"} ${mock.callCount()}`;
   };
   return { keys, check };

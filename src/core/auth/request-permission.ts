@@ -1,5 +1,5 @@
 /**
- * What a key-value or lease request as a whole needs, over the store's checks of single ranges:
+ * What a key-value or lease request as a whole needs, over the checks of single ranges (`access-checks.ts`):
  *
  *   range                        read on the range
  *   put                          write on the key; with prev_kv read too; with a lease write on every key of that lease
@@ -13,58 +13,59 @@
  * Source of behaviour: etcd server/etcdserver/apply/auth.go, etcdserver/v3_server.go (checkLeaseRenew, checkLeaseLeases, ...).
  */
 import { EMPTY_BYTES, latin1Bytes } from "../../base/bytes.ts";
-import type { EtcdErrorName } from "../../base/etcd-error.ts";
 import type { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import type { LeaseKeys } from "../lease/lease-keys.ts";
+import type { AccessChecks, Refusal } from "./access-checks.ts";
 import type { AuthInfo } from "./auth-info.ts";
-import type { AuthStore } from "./auth-store.ts";
 
 /** The keys attached to a lease; undefined when it has none. */
 export type AttachedKeys = (lease: bigint) => LeaseKeys | undefined;
 
-type Refusal = EtcdErrorName | undefined;
-
-export function refuseRange(store: AuthStore, who: AuthInfo, request: Pick<RangeRequest, "key" | "rangeEnd">): Refusal {
-  return store.refuseRange(who, request.key, request.rangeEnd);
+export function refuseRange(
+  access: AccessChecks,
+  who: AuthInfo,
+  request: Pick<RangeRequest, "key" | "rangeEnd">,
+): Refusal {
+  return access.refuseRange(who, request.key, request.rangeEnd);
 }
 
 export function refusePut(
-  store: AuthStore,
+  access: AccessChecks,
   who: AuthInfo,
   attachedKeys: AttachedKeys,
   request: Pick<PutRequest, "key" | "lease" | "prevKv">,
 ): Refusal {
-  if (!store.enabled) return undefined;
+  if (!access.enabled) return undefined;
   const { key, lease, prevKv } = request;
-  let refusal = store.refusePut(who, key);
+  let refusal = access.refusePut(who, key);
   // Whoever cannot write all keys of a lease cannot revoke it either, and must not hang more keys on it.
-  if (refusal === undefined && lease !== 0n) refusal = refuseLeaseWrite(store, who, attachedKeys, lease);
-  if (refusal === undefined && prevKv) refusal = store.refuseRange(who, key, EMPTY_BYTES);
+  if (refusal === undefined && lease !== 0n) refusal = refuseLeaseWrite(access, who, attachedKeys, lease);
+  if (refusal === undefined && prevKv) refusal = access.refuseRange(who, key, EMPTY_BYTES);
   return refusal;
 }
 
 export function refuseDeleteRange(
-  store: AuthStore,
+  access: AccessChecks,
   who: AuthInfo,
   request: Pick<DeleteRangeRequest, "key" | "rangeEnd" | "prevKv">,
 ): Refusal {
   const { key, rangeEnd, prevKv } = request;
-  return store.refuseDeleteRange(who, key, rangeEnd) ?? (prevKv ? store.refuseRange(who, key, rangeEnd) : undefined);
+  return access.refuseDeleteRange(who, key, rangeEnd) ?? (prevKv ? access.refuseRange(who, key, rangeEnd) : undefined);
 }
 
-export function refuseTxn(store: AuthStore, who: AuthInfo, attachedKeys: AttachedKeys, txn: TxnRequest): Refusal {
-  if (!store.enabled) return undefined;
+export function refuseTxn(access: AccessChecks, who: AuthInfo, attachedKeys: AttachedKeys, txn: TxnRequest): Refusal {
+  if (!access.enabled) return undefined;
   for (const compare of txn.compare) {
-    const refusal = store.refuseRange(who, compare.key, compare.rangeEnd);
+    const refusal = access.refuseRange(who, compare.key, compare.rangeEnd);
     if (refusal !== undefined) return refusal;
   }
   const keysOnce = onceEach(attachedKeys);
   for (const op of txn.success) {
-    const refusal = refuseOp(store, who, keysOnce, op);
+    const refusal = refuseOp(access, who, keysOnce, op);
     if (refusal !== undefined) return refusal;
   }
   for (const op of txn.failure) {
-    const refusal = refuseOp(store, who, keysOnce, op);
+    const refusal = refuseOp(access, who, keysOnce, op);
     if (refusal !== undefined) return refusal;
   }
   return undefined;
@@ -82,42 +83,47 @@ function onceEach(attachedKeys: AttachedKeys): AttachedKeys {
   };
 }
 
-function refuseOp(store: AuthStore, who: AuthInfo, attachedKeys: AttachedKeys, op: RequestOp): Refusal {
-  if (op.requestRange !== undefined) return refuseRange(store, who, op.requestRange);
-  if (op.requestPut !== undefined) return refusePut(store, who, attachedKeys, op.requestPut);
-  if (op.requestDeleteRange !== undefined) return refuseDeleteRange(store, who, op.requestDeleteRange);
-  if (op.requestTxn !== undefined) return refuseTxn(store, who, attachedKeys, op.requestTxn);
+function refuseOp(access: AccessChecks, who: AuthInfo, attachedKeys: AttachedKeys, op: RequestOp): Refusal {
+  if (op.requestRange !== undefined) return refuseRange(access, who, op.requestRange);
+  if (op.requestPut !== undefined) return refusePut(access, who, attachedKeys, op.requestPut);
+  if (op.requestDeleteRange !== undefined) return refuseDeleteRange(access, who, op.requestDeleteRange);
+  if (op.requestTxn !== undefined) return refuseTxn(access, who, attachedKeys, op.requestTxn);
   return undefined;
 }
 
 /** Lease revoke, and attaching a key to a lease. A lease that is not there needs no rights: the request fails on its own. */
-export function refuseLeaseWrite(store: AuthStore, who: AuthInfo, attachedKeys: AttachedKeys, lease: bigint): Refusal {
-  if (store.refuseAdmin(who) === undefined) return undefined;
+export function refuseLeaseWrite(
+  access: AccessChecks,
+  who: AuthInfo,
+  attachedKeys: AttachedKeys,
+  lease: bigint,
+): Refusal {
+  if (access.refuseAdmin(who) === undefined) return undefined;
   const keys = attachedKeys(lease);
   if (keys === undefined) return undefined;
   let allowed = 0;
-  for (const key of keys.toCheck(who, store.revision)) {
-    const refusal = store.refusePut(who, latin1Bytes(key));
+  for (const key of keys.toCheck(who, access.revision)) {
+    const refusal = access.refusePut(who, latin1Bytes(key));
     if (refusal !== undefined) {
       // A refusal at the first key is cheap, and may be anybody's: strangers leave nothing in the lease.
-      if (allowed > 0) keys.markRefused(who, store.revision, key);
+      if (allowed > 0) keys.markRefused(who, access.revision, key);
       return refusal;
     }
     allowed++;
   }
-  keys.markWritable(who, store.revision);
+  keys.markWritable(who, access.revision);
   return undefined;
 }
 
 /** Keep-alive: as {@link refuseLeaseWrite}, for named callers only. */
 export function refuseLeaseRenew(
-  store: AuthStore,
+  access: AccessChecks,
   who: AuthInfo | undefined,
   attachedKeys: AttachedKeys,
   lease: bigint,
 ): Refusal {
-  if (!store.enabled) return undefined;
-  return who === undefined ? "UserEmpty" : refuseLeaseWrite(store, who, attachedKeys, lease);
+  if (!access.enabled) return undefined;
+  return who === undefined ? "UserEmpty" : refuseLeaseWrite(access, who, attachedKeys, lease);
 }
 
 /**
@@ -125,19 +131,19 @@ export function refuseLeaseRenew(
  * roles have not changed in the end.
  */
 export function* refuseLeaseRead(
-  store: AuthStore,
+  access: AccessChecks,
   who: AuthInfo | undefined,
   attachedKeys: (lease: bigint) => Iterable<string> | undefined,
   leases: Iterable<bigint>,
   keysPerSlice: number,
 ): Generator<void, Refusal, void> {
-  if (!store.enabled) return undefined;
+  if (!access.enabled) return undefined;
   if (who === undefined) return "UserEmpty";
-  if (store.refuseAdmin(who) === undefined) return undefined;
+  if (access.refuseAdmin(who) === undefined) return undefined;
   let seen = 0;
   for (const lease of leases) {
     for (const key of attachedKeys(lease) ?? []) {
-      const refusal = store.refuseRange(who, latin1Bytes(key), EMPTY_BYTES);
+      const refusal = access.refuseRange(who, latin1Bytes(key), EMPTY_BYTES);
       if (refusal !== undefined) return refusal;
       if (++seen % keysPerSlice === 0) yield;
     }

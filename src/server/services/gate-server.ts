@@ -79,10 +79,10 @@ export class GateServer implements CallGate {
   }
 
   requireAdmin(identity: AuthInfo | undefined): void {
-    throwRefusal(this.#member.state.auth.refuseAdmin(identity));
+    throwRefusal(this.#member.state.auth.access.refuseAdmin(identity));
   }
 
   requireUser(identity: AuthInfo | undefined): void {
-    throwRefusal(this.#member.state.auth.refuseAnonymous(identity));
+    throwRefusal(this.#member.state.auth.access.refuseAnonymous(identity));
   }
 }

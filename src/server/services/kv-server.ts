@@ -119,17 +119,17 @@ export class MemberKvServer implements KvServer {
 
   checkRange(identity: AuthInfo | undefined, request: RangeRequest): void {
     const { auth } = this.#member.state;
-    if (auth.enabled) throwRefusal(refuseRange(auth, identity ?? NO_AUTH_INFO, request));
+    if (auth.enabled) throwRefusal(refuseRange(auth.access, identity ?? NO_AUTH_INFO, request));
   }
 
   checkTxn(identity: AuthInfo | undefined, request: TxnRequest): void {
     const { auth, lessor } = this.#member.state;
     if (auth.enabled)
-      throwRefusal(refuseTxn(auth, identity ?? NO_AUTH_INFO, (lease) => lessor.lookup(lease)?.keys, request));
+      throwRefusal(refuseTxn(auth.access, identity ?? NO_AUTH_INFO, (lease) => lessor.lookup(lease)?.keys, request));
   }
 
   checkIdentityFresh(identity: AuthInfo | undefined): void {
-    if (identity !== undefined) throwRefusal(this.#member.state.auth.refuseStale(identity));
+    if (identity !== undefined) throwRefusal(this.#member.state.auth.access.refuseStale(identity));
   }
 
   async compact(

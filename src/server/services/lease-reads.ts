@@ -128,7 +128,7 @@ export class LeaseReads {
     attached: (lease: bigint) => Iterable<string> | undefined = this.#attachedKeys,
   ): Promise<void> {
     const { clock, config, state } = this.#member;
-    const check = refuseLeaseRead(state.auth, identity, attached, leases, config.keysPerStep * CHECKS_PER_KEY);
+    const check = refuseLeaseRead(state.auth.access, identity, attached, leases, config.keysPerStep * CHECKS_PER_KEY);
     throwRefusal(await inTurns(clock, check));
   }
 

@@ -30,7 +30,11 @@ test("a list of very many leases takes several turns", async () => {
       setImmediate(callback);
     },
   };
-  const member = { clock, config: { keysPerStep: 500 }, state: { lessor, auth: { enabled: false } } };
+  const member = {
+    clock,
+    config: { keysPerStep: 500 },
+    state: { lessor, auth: { enabled: false, access: { enabled: false } } },
+  };
   const server = new MemberLeaseServer(member as unknown as Member, NO_PEER_REQUESTS);
   const { leases } = LeaseLeasesResponse.decode(await server.leaseLeases(undefined));
   assert.deepEqual(
@@ -55,7 +59,7 @@ for (const kind of ["leases", "keys"] as const) {
       isLeader: true,
       appliedIndex: 0,
       node: { basicStatus: () => ({ hardState: { commit: 0 } }) },
-      state: { lessor, auth: { enabled: false } },
+      state: { lessor, auth: { enabled: false, access: { enabled: false } } },
     };
     const server = new MemberLeaseServer(member as unknown as Member, NO_PEER_REQUESTS);
     const made = t.mock.method(lessor, kind === "leases" ? "list" : "visibleKeys").mock;
@@ -220,7 +224,7 @@ test("leases and their keys are not told if users or roles changed while they we
 test("nor are keys told if users or roles changed while those of the answer were checked", async (t) => {
   const { auth, server, user } = guardedFollower({
     async leaseTimeToLive() {
-      t.mock.method(auth, "refuseAdmin", () => void auth.addRole("one"));
+      t.mock.method(auth.access, "refuseAdmin", () => void auth.addRole("one"));
       return { id: 7n, ttl: 1, grantedTTL: 2, keys: EMPTY_BYTES };
     },
   });

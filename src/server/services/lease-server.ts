@@ -134,7 +134,7 @@ export class MemberLeaseServer implements LeaseServer {
     const { lessor, auth } = member.state;
     if (!member.isLeader || !member.leadership.hasTickedInTime || !lessor.has(id)) return false;
     if (this.#waitsForApply(id)) return false;
-    const refusal = refuseLeaseRenew(auth, identity, this.#attachedKeys, id);
+    const refusal = refuseLeaseRenew(auth.access, identity, this.#attachedKeys, id);
     if (refusal !== undefined) {
       settle(0, etcdError(refusal));
       return true;
@@ -199,7 +199,7 @@ export class MemberLeaseServer implements LeaseServer {
   }
 
   #checkRenew(id: bigint, identity: AuthInfo | undefined): void {
-    throwRefusal(refuseLeaseRenew(this.#member.state.auth, identity, this.#attachedKeys, id));
+    throwRefusal(refuseLeaseRenew(this.#member.state.auth.access, identity, this.#attachedKeys, id));
   }
 
   /** Undefined: no longer the primary, or the lease has expired and is still there. Only an open call waits for its revocation however long that takes. */

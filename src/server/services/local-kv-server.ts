@@ -77,7 +77,7 @@ export class MemberLocalKv implements LocalKv {
     identity: AuthInfo | undefined,
     call: LeaseCall = { span: undefined },
   ): Promise<bigint> {
-    throwRefusal(this.#member.state.auth.refuseAnonymous(identity));
+    throwRefusal(this.#member.state.auth.access.refuseAnonymous(identity));
     return (await this.#leases.leaseGrant(LeaseGrantRequest.create({ ttl: ttlSeconds }), identity, call)).id;
   }
 

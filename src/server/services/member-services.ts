@@ -72,7 +72,7 @@ export function memberServices(
     checkWatch: (identity, key, rangeEnd) => {
       const { auth } = member.state;
       if (!auth.enabled) return undefined;
-      const refusal = auth.refuseRange(identity ?? NO_AUTH_INFO, key, rangeEnd);
+      const refusal = auth.access.refuseRange(identity ?? NO_AUTH_INFO, key, rangeEnd);
       return refusal === undefined ? undefined : etcdError(refusal);
     },
   });
