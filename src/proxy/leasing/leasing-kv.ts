@@ -32,6 +32,7 @@ import { type CallScope, ownScope } from "../call-scope.ts";
 import { KeyNamespace } from "../kv/key-namespace.ts";
 import type { KvLayer } from "../kv/kv-layer.ts";
 import { writesOf } from "../kv/txn-writes.ts";
+import { GivenUpKeys } from "./given-up-keys.ts";
 import { answerFrom, LeaseCache, lock, noteWrite, type OwnedKey, unlock } from "./lease-cache.ts";
 import { createdAt, createdBefore, type KeyRange, noLease } from "./leasing-requests.ts";
 import { LeasingSession, type LeasingSessionOptions, REVOKE } from "./leasing-session.ts";
@@ -46,9 +47,6 @@ export interface LeasingOptions extends Omit<LeasingSessionOptions, "leasing" | 
 }
 
 const SESSION_TTL_SECONDS = 60;
-const BACKOFF_MS = 2000;
-/** So many times the usual at most. */
-const BACKOFF_GROWTH_MAX = 16;
 /** Leasing keys that are asked for together. One after the other, the first would be owned again before the last is free. */
 const REVOKED_AT_ONCE = 100;
 /** Before an owner is asked again, which is a write: a member without a leader refuses the watch at once. */
@@ -66,12 +64,8 @@ export class LeasingKv implements KvLayer {
   readonly #leasing: KeyNamespace;
   readonly #cache: LeaseCache;
   readonly #session: LeasingSession;
-  readonly #backoffMs: number;
   readonly #attempts: Map<string, Set<Attempt>>;
-  /** When each key was last given up, on the clock, and for how long it is left alone since. */
-  readonly #givenUp: Map<string, { readonly at: number; readonly backoffMs: number }>;
-  /** When old ones were last taken out of them. */
-  #sweptAtMs: number;
+  readonly #givenUp: GivenUpKeys;
 
   constructor(options: LeasingOptions) {
     this.#options = options;
@@ -79,9 +73,7 @@ export class LeasingKv implements KvLayer {
     this.#leasing = new KeyNamespace(utf8(options.prefix));
     this.#cache = new LeaseCache();
     this.#attempts = new Map();
-    this.#givenUp = new Map();
-    this.#sweptAtMs = options.clock.now();
-    this.#backoffMs = options.backoffMs ?? BACKOFF_MS;
+    this.#givenUp = new GivenUpKeys(options.clock, options.backoffMs);
     this.#session = new LeasingSession(
       { ...options, leasing: this.#leasing, ttlSeconds: SESSION_TTL_SECONDS },
       {
@@ -113,7 +105,8 @@ export class LeasingKv implements KvLayer {
     const owned = this.#cache.get(key);
     if (owned?.token === scope.token && owned.writers === 0)
       return answerFrom({ kv: owned.kv, header: this.#below.atLeast(owned.header) }, request);
-    if (owned !== undefined || request.serializable || !this.#mayAcquire(key)) return this.#below.range(request, scope);
+    if (owned !== undefined || request.serializable || !this.#givenUp.mayAcquire(key))
+      return this.#below.range(request, scope);
     return (await this.#acquire(key, leaseId, request, scope)) ?? this.#below.range(request, scope);
   }
 
@@ -278,7 +271,7 @@ export class LeasingKv implements KvLayer {
   async #giveUp(key: string, revision: number): Promise<void> {
     this.#spoilAttempts(key, revision);
     this.#cache.evict(key);
-    this.#noteGivenUp(key);
+    this.#givenUp.add(key);
     const leasingKey = this.#leasing.key(latin1Bytes(key));
     const request = TxnRequest.create({
       compare: [createdBefore({ key: leasingKey, rangeEnd: new Uint8Array(0) }, revision + 1)],
@@ -294,27 +287,6 @@ export class LeasingKv implements KvLayer {
 
   #giveUpOwn(owned: OwnedKey): Promise<void> {
     return this.#giveUp(owned.key, owned.revision);
-  }
-
-  #mayAcquire(key: string): boolean {
-    const last = this.#givenUp.get(key);
-    return last === undefined || this.#options.clock.now() - last.at > last.backoffMs;
-  }
-
-  #noteGivenUp(key: string): void {
-    const now = this.#options.clock.now();
-    const longestMs = this.#backoffMs * BACKOFF_GROWTH_MAX;
-    // Not from the front each time: a Map goes through all that were deleted there, 60 us for each key when 40,000 are remembered.
-    if (now - this.#sweptAtMs > longestMs) {
-      this.#sweptAtMs = now;
-      for (const [old, { at }] of this.#givenUp) if (now - at > longestMs) this.#givenUp.delete(old);
-    }
-    const last = this.#givenUp.get(key);
-    const isRecent = last !== undefined && now - last.at <= longestMs;
-    let backoffMs = isRecent ? last.backoffMs : this.#backoffMs;
-    // Whoever deletes a range waits until nobody owns a key in it: that has to come, however many there are.
-    if (isRecent && this.#mayAcquire(key)) backoffMs = Math.min(2 * backoffMs, longestMs);
-    this.#givenUp.set(key, { at: now, backoffMs });
   }
 
   #ownedWithin({ start, end, rangeEnd }: KeyRange): OwnedKey[] {
