@@ -12,7 +12,7 @@
  * A value is given from memory only to the token that it was read with, and only while the lease certainly lives. Writes in transactions and of keys
  * with leases give the key up: what it is then is not known here. So do deletions, and puts with another token.
  */
-import { END_OF_KEYS, endOfRange, latin1, latin1Bytes, prefixRangeEnd, utf8 } from "../../base/bytes.ts";
+import { latin1, latin1Bytes, utf8 } from "../../base/bytes.ts";
 import { sleep } from "../../io/clock.ts";
 import type { KeyValue } from "../../proto/generated/kv.ts";
 import {
@@ -34,7 +34,7 @@ import type { KvLayer } from "../kv/kv-layer.ts";
 import { writesOf } from "../kv/txn-writes.ts";
 import { GivenUpKeys } from "./given-up-keys.ts";
 import { answerFrom, LeaseCache, lock, noteWrite, type OwnedKey, unlock } from "./lease-cache.ts";
-import { createdAt, createdBefore, type KeyRange, noLease } from "./leasing-requests.ts";
+import { createdAt, createdBefore, type KeyRange, noLease, rangeOf } from "./leasing-requests.ts";
 import { LeasingSession, type LeasingSessionOptions, REVOKE } from "./leasing-session.ts";
 import { NewestHeader } from "./newest-header.ts";
 import { untilDeleted } from "./until-deleted.ts";
@@ -198,7 +198,7 @@ export class LeasingKv implements KvLayer {
     writes: readonly RequestOp[],
     scope: CallScope,
   ): Promise<{ readonly reply: TxnResponse; readonly owned: readonly OwnedKey[] }> {
-    const ranges = writes.map((write) => this.#rangeOf(write));
+    const ranges = writes.map((write) => rangeOf(write, this.#leasing));
     for (;;) {
       const limits = new Map<KeyRange, number>();
       for (const range of ranges)
@@ -293,22 +293,5 @@ export class LeasingKv implements KvLayer {
     if (rangeEnd.length > 0) return this.#cache.within(start, end);
     const owned = this.#cache.get(start);
     return owned === undefined ? [] : [owned];
-  }
-
-  #rangeOf({ requestPut, requestDeleteRange }: RequestOp): KeyRange {
-    const key = requestPut?.key ?? requestDeleteRange!.key;
-    const rangeEnd = requestDeleteRange?.rangeEnd ?? new Uint8Array(0);
-    const [start, end] = [latin1(key), endOfRange(rangeEnd)];
-    const { bytes: prefix } = this.#leasing;
-    const leasingEnd = prefixRangeEnd(prefix);
-    // DIVERGES: leasing keys in the range go too. Their owners are asked first, whatever keys those are of: etcd's go on giving old values for a while.
-    if (end !== undefined && latin1(prefix) < end && start < endOfRange(leasingEnd)!)
-      return { start: "", end: END_OF_KEYS, rangeEnd, leasing: { key: prefix, rangeEnd: leasingEnd } };
-    return {
-      start,
-      end: end ?? start,
-      rangeEnd,
-      leasing: { key: this.#leasing.key(key), rangeEnd: this.#leasing.end(rangeEnd) },
-    };
   }
 }
