@@ -16,9 +16,9 @@ import { type BackendOptions, CACHE_BYTES_MAX } from "./backend-options.ts";
 import { BoltFile } from "./bolt-file.ts";
 import type { EntryVisitor } from "./bolt-open.ts";
 import { removeLeftovers, wasNeverCreated } from "./database-path.ts";
-import { Defragmentation } from "./defragment.ts";
+import { Defragmenter } from "./defragmenter.ts";
 import { DEFAULT_PAGE_BYTES } from "./empty-database.ts";
-import { BackendClosedError, BackendOutOfSpaceError, BoltLockedError } from "./errors.ts";
+import { BackendOutOfSpaceError, BoltLockedError } from "./errors.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { mergedScan } from "./merged-scan.ts";
 import { BoltPinnedReader } from "./pinned-reader.ts";
@@ -33,32 +33,27 @@ const KEPT_BYTES_MAX = 4 << 20;
 
 export class BoltBackend implements Backend {
   readonly path: string;
-  /** Defragmentations under way. */
-  defragmentsInFlight: number;
   readonly #options: BackendOptions;
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #writes: GroupCommit;
+  readonly #defragmenter: Defragmenter;
   /** Another file takes the name of this one. */
   #retired: boolean;
   /** Closed, but for readers that were there when it was retired. */
   #isLeftToReaders: boolean;
   #closing: Promise<void> | undefined;
-  #defragmentation: Defragmentation | undefined;
-  #defragmenting: Promise<void> | undefined;
 
   private constructor(file: BoltFile, options: BackendOptions) {
     this.path = options.path;
-    this.defragmentsInFlight = 0;
     this.#options = options;
     this.#clock = options.clock;
     this.#log = options.logger;
-    this.#writes = new GroupCommit(file, options, (buffer) => this.#defragmentation?.note(buffer));
+    this.#writes = new GroupCommit(file, options, (buffer) => this.#defragmenter.note(buffer));
+    this.#defragmenter = new Defragmenter(this.#writes, options, (old) => this.#closeIfUnused(old));
     this.#retired = false;
     this.#isLeftToReaders = false;
     this.#closing = undefined;
-    this.#defragmentation = undefined;
-    this.#defragmenting = undefined;
   }
 
   /**
@@ -113,7 +108,11 @@ export class BoltBackend implements Backend {
 
   /** The disk or a defragmentation is slower than the writers: what they go on writing fills the memory. Not for a full disk. */
   get isBehind(): boolean {
-    return this.#writes.isBehind || this.#defragmentation?.isOutpaced === true;
+    return this.#writes.isBehind || this.#defragmenter.isOutpaced;
+  }
+
+  get defragmentsInFlight(): number {
+    return this.#defragmenter.isCopying ? 1 : 0;
   }
 
   /** See {@link BoltFile.stallMs}. */
@@ -251,10 +250,7 @@ export class BoltBackend implements Backend {
    * when that fails before the switch. A call while one is under way has the outcome of that one.
    */
   defragment(): Promise<void> {
-    this.#defragmenting ??= this.#defragment().finally(() => {
-      this.#defragmenting = undefined;
-    });
-    return this.#defragmenting;
+    return this.#defragmenter.run();
   }
 
   /**
@@ -263,68 +259,7 @@ export class BoltBackend implements Backend {
    */
   async retire(): Promise<void> {
     this.#retired = true;
-    this.#defragmentation?.cancel();
-    await Promise.allSettled([this.#defragmenting]);
-  }
-
-  async #defragment(): Promise<void> {
-    await this.commit();
-    if (this.#retired || this.#closing !== undefined) throw new BackendClosedError(this.path);
-    const startMs = this.#clock.now();
-    const before = { size: this.sizeBytes, inUse: this.sizeInUseBytes };
-    this.#log.info("defragmenting", {
-      path: this.path,
-      "current-db-size-bytes": before.size,
-      "current-db-size-in-use-bytes": before.inUse,
-    });
-    const defragmentation = new Defragmentation({
-      fileSystem: this.#options.fileSystem,
-      clock: this.#clock,
-      path: this.path,
-      source: this.#writes.file,
-      sync: this.#options.unsafeNoFsync !== true,
-    });
-    this.#defragmentation = defragmentation;
-    this.defragmentsInFlight++;
-    try {
-      await defragmentation.copy();
-      await this.#switchTo(defragmentation);
-    } catch (error) {
-      // The first error matters more. The next start removes a copy that stays.
-      await defragmentation.abandon().catch((left: unknown) => {
-        this.#log.warn("failed to remove the copy of a defragmentation", { path: this.path, error: String(left) });
-      });
-      throw error;
-    } finally {
-      this.#defragmentation = undefined;
-      this.defragmentsInFlight--;
-    }
-    const tookMs = this.#clock.now() - startMs;
-    this.#options.observer?.defragment?.(tookMs / 1000);
-    this.#log.info("finished defragmenting directory", {
-      path: this.path,
-      "current-db-size-bytes-diff": this.sizeBytes - before.size,
-      "current-db-size-bytes": this.sizeBytes,
-      "current-db-size-in-use-bytes-diff": this.sizeInUseBytes - before.inUse,
-      "current-db-size-in-use-bytes": this.sizeInUseBytes,
-      took: `${(tookMs / 1000).toFixed(3)}s`,
-    });
-  }
-
-  async #switchTo(defragmentation: Defragmentation): Promise<void> {
-    const old = this.#writes.file;
-    await this.#writes.switchFile(async () => {
-      const fresh = await defragmentation.finish();
-      try {
-        await defragmentation.publish();
-      } catch (error) {
-        if (await defragmentation.isUnpublished(error)) throw error;
-        // Either file may have the name now, and writes to the wrong one would be lost.
-        throw this.#writes.fail(error);
-      }
-      return fresh;
-    });
-    this.#closeIfUnused(old);
+    await this.#defragmenter.stop();
   }
 
   /**
@@ -338,8 +273,7 @@ export class BoltBackend implements Backend {
 
   async #close(): Promise<void> {
     this.#writes.stop();
-    this.#defragmentation?.cancel();
-    await Promise.allSettled([this.#defragmenting]);
+    await this.#defragmenter.stop();
     try {
       await this.#writes.finish();
     } finally {
