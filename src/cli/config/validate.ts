@@ -131,21 +131,20 @@ function tlsRefusal(draft: ConfigDraft): string | undefined {
 
 /** Listeners bind to addresses, not to names, except localhost. */
 function bindRefusal(urls: readonly GoUrl[]): string | undefined {
-  for (const url of urls) {
-    if (url.scheme === "unix" || url.scheme === "unixs") continue;
-    const parts = splitHostPort(url.host);
-    if (!parts.ok) return parts.reason;
-    if (parts.host !== "localhost" && !isIp(parts.host)) return `expected IP in URL for binding (${url.text})`;
-  }
-  return undefined;
+  return addressRefusal(urls, (host) => host === "localhost" || isIp(host), "expected IP in URL for binding");
 }
 
 function hostRefusal(urls: readonly GoUrl[]): string | undefined {
+  return addressRefusal(urls, (host) => host !== "", "unexpected empty host");
+}
+
+/** Of the first URL that has no host and port, or whose host will not do. Unix sockets have neither. */
+function addressRefusal(urls: readonly GoUrl[], willDo: (host: string) => boolean, reason: string): string | undefined {
   for (const url of urls) {
     if (url.scheme === "unix" || url.scheme === "unixs") continue;
     const parts = splitHostPort(url.host);
     if (!parts.ok) return parts.reason;
-    if (parts.host === "") return `unexpected empty host (${url.text})`;
+    if (!willDo(parts.host)) return `${reason} (${url.text})`;
   }
   return undefined;
 }
