@@ -10,9 +10,9 @@ import { startFields } from "../../src/cli/config/start-fields.ts";
 import type { FlagKind } from "../../src/cli/flags/flag-definition.ts";
 import { flagsHelp } from "../../src/cli/flags/help.ts";
 import { SERVER_FLAGS } from "../../src/cli/flags/server-flags.ts";
-import type { LogSink } from "../../src/cli/log/log-sink.ts";
 import { createLogger } from "../../src/cli/log/zap-logger.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import { CollectedLog } from "../support/collected-log.ts";
 import { repository } from "../support/repository.ts";
 import type { FlagCase } from "./flag-cases.ts";
 
@@ -33,18 +33,8 @@ const golden = JSON.parse(readFileSync(join(repository, "test", "golden", "flags
   readonly help: readonly string[];
 };
 
-class Collected implements LogSink {
-  readonly lines: Record<string, unknown>[] = [];
-  write(line: string): void {
-    const { ts: _ts, caller: _caller, ...rest } = JSON.parse(line) as Record<string, unknown>;
-    this.lines.push(rest);
-  }
-  flushSync(): void {}
-  async close(): Promise<void> {}
-}
-
 function run(flagCase: FlagCase) {
-  const sink = new Collected();
+  const sink = new CollectedLog();
   let stderr = "";
   let stdout = "";
   const command = serverCommand({

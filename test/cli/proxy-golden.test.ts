@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { LogSink } from "../../src/cli/log/log-sink.ts";
 import { createLogger } from "../../src/cli/log/zap-logger.ts";
 import { MACHINE_NAMES } from "../../src/cli/proxy/proxy-surroundings.ts";
 import { runProxy } from "../../src/cli/proxy/run-proxy.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeRandom } from "../../src/io/node/random.ts";
+import { CollectedLog } from "../support/collected-log.ts";
 import { repository } from "../support/repository.ts";
 
 interface Recorded {
@@ -19,23 +19,13 @@ interface Recorded {
   readonly lines: readonly Record<string, unknown>[];
 }
 
-class Collected implements LogSink {
-  readonly lines: Record<string, unknown>[] = [];
-  write(line: string): void {
-    const { ts: _ts, caller: _caller, ...rest } = JSON.parse(line) as Record<string, unknown>;
-    this.lines.push(rest);
-  }
-  flushSync(): void {}
-  async close(): Promise<void> {}
-}
-
 const noSuchHost = (): Promise<never> =>
   Promise.reject(Object.assign(new Error("no such host"), { code: "ENOTFOUND" }));
 
 const golden = JSON.parse(readFileSync(join(repository, "test", "golden", "proxy.golden.json"), "utf8")) as Recorded[];
 
 async function run(args: readonly string[]): Promise<Omit<Recorded, "args">> {
-  const sink = new Collected();
+  const sink = new CollectedLog();
   let stdout = "";
   let stderr = "";
   const status = await runProxy(args, {

@@ -16,11 +16,10 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { runEtcdutl } from "../../src/cli/etcdutl/run-etcdutl.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeFileSystem } from "../../src/io/node/file-system.ts";
 import { readWal } from "../../src/storage/wal/wal-reader.ts";
+import { etcdutl as ours } from "../support/etcdutl.ts";
 import { freePort } from "../support/free-port.ts";
 import { type Member, missing, mustRun, OUR_ETCD, reference, run, startMember, temporaryFolder } from "./reference.ts";
 
@@ -34,21 +33,6 @@ interface Ran {
   readonly stdout: string;
   /** Without log lines. */
   readonly stderr: string;
-}
-
-async function ours(...args: string[]): Promise<Ran> {
-  let stdout = "";
-  let stderr = "";
-  const code = await runEtcdutl(args, {
-    environment: { fileSystem, clock: new NodeClock(), logger: SILENT_LOGGER, resolve: async () => undefined },
-    stdout: (text) => {
-      stdout += text;
-    },
-    stderr: (text) => {
-      stderr += text;
-    },
-  });
-  return { code, stdout, stderr };
 }
 
 function real(...args: string[]): Ran {

@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcdError } from "../../src/base/etcd-error.ts";
-import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
+import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import { AuthWorld } from "./auth-clients.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { SimulatedRequests } from "./peer-requests.ts";
-import { clusterOf, grant, settled } from "./serving-cluster.ts";
+import { clusterOf, grant, grantAgainBeforeNextProposal, settled } from "./serving-cluster.ts";
 
 /** What a renewal at this member answers within 100 ms, on a stream, alone or in a batch. */
 async function renewedAtOnce(cluster: SimulatedCluster, { running }: SimulatedNode): Promise<number | undefined> {
@@ -208,21 +208,9 @@ for (const [revoker, grantAfterMs] of [
 for (const way of ["the leader", "a follower"]) {
   test(`a lease stays that is granted again through ${way} in the turn in which its expiry is proposed`, async (t) => {
     const { cluster, leader } = await clusterOf(3, 1);
-    const { node, proposer, state } = leader.running!.member;
+    const { state } = leader.running!.member;
     await grant(cluster, leader, 77n, 5);
-    const requests = [
-      [RequestField.LeaseRevoke, LeaseRevokeRequest.encode({ id: 77n })],
-      [RequestField.LeaseGrant, LeaseGrantRequest.encode({ id: 77n, ttl: 60 })],
-    ] as const;
-    t.mock.method(proposer, "propose", (...expiry: Parameters<typeof proposer.propose>) => {
-      t.mock.restoreAll();
-      for (const [field, request] of requests) {
-        if (way === "the leader") proposer.propose(field, request, undefined, { settle: () => undefined });
-        // What followers send enters the log at once.
-        else node.propose(encodeRaftRequest(field, request, 0n));
-      }
-      proposer.propose(...expiry);
-    });
+    grantAgainBeforeNextProposal(t, leader, 77n, way);
     await cluster.run(10_000);
     assert.equal(state.lessor.lookup(77n)?.ttlSeconds, 60);
   });

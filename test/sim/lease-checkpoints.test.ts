@@ -1,10 +1,10 @@
 /** Checkpoints of leases that are on their way through the log: none of them lets the next leader end a lease early. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
-import { LeaseGrantRequest, LeaseRevokeRequest } from "../../src/proto/generated/rpc.ts";
+import { RequestField } from "../../src/core/apply/raft-request.ts";
+import { LeaseRevokeRequest } from "../../src/proto/generated/rpc.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
-import { clusterOf, grant } from "./serving-cluster.ts";
+import { clusterOf, grant, grantAgainBeforeNextProposal } from "./serving-cluster.ts";
 
 const CHECKPOINTS = { features: { ...DEFAULT_SERVER_CONFIG.features, LeaseCheckpoint: true }, leaseCheckpointMs: 1000 };
 
@@ -31,21 +31,9 @@ test("a checkpoint that is proposed while a renewal clears the last one does not
 for (const way of ["the leader", "a follower"]) {
   test(`a lease that is granted again through ${way} does not get the checkpoint of the old one`, async (t) => {
     const { cluster, leader } = await clusterOf(3, 1, CHECKPOINTS, { busy: false });
-    const { node, proposer, state } = leader.running!.member;
+    const { state } = leader.running!.member;
     await grant(cluster, leader, 77n, 5);
-    const requests = [
-      [RequestField.LeaseRevoke, LeaseRevokeRequest.encode({ id: 77n })],
-      [RequestField.LeaseGrant, LeaseGrantRequest.encode({ id: 77n, ttl: 60 })],
-    ] as const;
-    t.mock.method(proposer, "propose", (...checkpoint: Parameters<typeof proposer.propose>) => {
-      t.mock.restoreAll();
-      for (const [field, request] of requests) {
-        if (way === "the leader") proposer.propose(field, request, undefined, { settle: () => undefined });
-        // What followers send enters the log at once.
-        else node.propose(encodeRaftRequest(field, request, 0n));
-      }
-      proposer.propose(...checkpoint);
-    });
+    grantAgainBeforeNextProposal(t, leader, 77n, way);
     assert.ok(await cluster.runUntil(() => state.lessor.lookup(77n)?.ttlSeconds === 60, 3000));
     await cluster.run(300);
     leader.process.kill();

@@ -1,8 +1,9 @@
 /** A cluster that serves, and calls to it, for tests that lead it step by step. */
 import assert from "node:assert/strict";
+import type { TestContext } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { CompactionRequest, LeaseGrantRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
+import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
+import { CompactionRequest, LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
 import type { MemberConfig } from "../../src/server/member-config.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -54,4 +55,22 @@ export async function compact(cluster: SimulatedCluster, node: SimulatedNode, re
 export async function grant(cluster: SimulatedCluster, node: SimulatedNode, id: bigint, ttl: number): Promise<void> {
   const request = LeaseGrantRequest.encode({ id, ttl });
   await cluster.await(node.running!.member.proposer.request(RequestField.LeaseGrant, request), 1000, "a grant");
+}
+
+/** Just ahead of what the leader proposes next, the lease is revoked and granted again for 60 s: through "the leader", or else a follower. */
+export function grantAgainBeforeNextProposal(t: TestContext, leader: SimulatedNode, id: bigint, way: string): void {
+  const { node, proposer } = leader.running!.member;
+  const requests = [
+    [RequestField.LeaseRevoke, LeaseRevokeRequest.encode({ id })],
+    [RequestField.LeaseGrant, LeaseGrantRequest.encode({ id, ttl: 60 })],
+  ] as const;
+  t.mock.method(proposer, "propose", (...next: Parameters<typeof proposer.propose>) => {
+    t.mock.restoreAll();
+    for (const [field, request] of requests) {
+      if (way === "the leader") proposer.propose(field, request, undefined, { settle: () => undefined });
+      // What followers send enters the log at once.
+      else node.propose(encodeRaftRequest(field, request, 0n));
+    }
+    proposer.propose(...next);
+  });
 }

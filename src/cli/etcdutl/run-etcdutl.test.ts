@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
+import { etcdutl } from "../../../test/support/etcdutl.ts";
 import { LocalCluster } from "../../../test/support/local-cluster.ts";
 import { repository } from "../../../test/support/repository.ts";
 import { until } from "../../../test/support/until.ts";
@@ -14,14 +15,12 @@ import { RequestField } from "../../core/apply/raft-request.ts";
 import { revisionKey } from "../../core/mvcc/revision-key.ts";
 import { loadStorageVersion } from "../../core/version/storage-version.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
-import { NodeClock } from "../../io/node/clock.ts";
 import { runOnDescriptor } from "../../io/node/descriptor-program.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import { DowngradeVersionTestRequest } from "../../proto/generated/rpc.ts";
 import { startEtcd } from "../../server/index.ts";
 import { readWal } from "../../storage/wal/wal-reader.ts";
-import { runEtcdutl } from "./run-etcdutl.ts";
 
 let folder: string;
 let revision: number;
@@ -29,21 +28,6 @@ let hash: number;
 const at = (name: string): string => join(folder, name);
 const PEER = "http://127.0.0.1:0";
 const fileSystem = new NodeFileSystem({ log: SILENT_LOGGER });
-
-async function etcdutl(...args: string[]): Promise<{ code: number; stdout: string; stderr: string }> {
-  let stdout = "";
-  let stderr = "";
-  const code = await runEtcdutl(args, {
-    environment: { fileSystem, clock: new NodeClock(), logger: SILENT_LOGGER, resolve: async () => undefined },
-    stdout: (text) => {
-      stdout += text;
-    },
-    stderr: (text) => {
-      stderr += text;
-    },
-  });
-  return { code, stdout, stderr };
-}
 
 before(async () => {
   folder = await mkdtemp(join(tmpdir(), "etcd-ts-etcdutl-"));

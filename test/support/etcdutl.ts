@@ -1,0 +1,22 @@
+/** Runs etcdutl in this process, on real files and without its log. */
+import { runEtcdutl } from "../../src/cli/etcdutl/run-etcdutl.ts";
+import { SILENT_LOGGER } from "../../src/io/logger.ts";
+import { NodeClock } from "../../src/io/node/clock.ts";
+import { NodeFileSystem } from "../../src/io/node/file-system.ts";
+
+const fileSystem = new NodeFileSystem({ log: SILENT_LOGGER });
+
+export async function etcdutl(...args: string[]): Promise<{ code: number; stdout: string; stderr: string }> {
+  let stdout = "";
+  let stderr = "";
+  const code = await runEtcdutl(args, {
+    environment: { fileSystem, clock: new NodeClock(), logger: SILENT_LOGGER, resolve: async () => undefined },
+    stdout: (text) => {
+      stdout += text;
+    },
+    stderr: (text) => {
+      stderr += text;
+    },
+  });
+  return { code, stdout, stderr };
+}
