@@ -4,6 +4,7 @@ import { type TestContext, test } from "node:test";
 import { servedClient } from "../../test/support/served-client.ts";
 import { until } from "../../test/support/until.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
+import { settlement } from "../base/settlement.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { EtcdError, timeoutError } from "./errors.ts";
 import { EtcdClient } from "./etcd-client.ts";
@@ -69,6 +70,26 @@ test("a proclamation that arrives late does not replace a later one, and those o
   await Promise.all([leadership.proclaim("two"), leadership.proclaim("three")]);
   await arrive();
   assert.equal((await election.leader())?.value, "three");
+});
+
+test("a proclamation does not overtake an earlier one when one between them is given up", async (t) => {
+  await using leadership = await client.election("bench").campaign("one");
+  const { promise: way, resolve: arrive } = settlement<void>();
+  const { mock } = t.mock.method(Transaction.prototype, "commit");
+  mock.mockImplementationOnce(function (this: Transaction) {
+    return way.then(() => commit.call(this));
+  });
+  const slow = leadership.proclaim("two");
+  await until(() => mock.callCount() === 1);
+  await assert.rejects(leadership.proclaim("given up", { signal: AbortSignal.abort() }), { kind: "Aborted" });
+  const bytes = Buffer.from("three");
+  const last = leadership.proclaim(bytes);
+  // Its caller may use them again at once.
+  bytes.fill(0);
+  await client.get("bench");
+  arrive();
+  await Promise.all([slow, last]);
+  assert.equal((await client.election("bench").leader())?.value, "three");
 });
 
 test("a leader proclaims also after somebody else has written to its key", async () => {

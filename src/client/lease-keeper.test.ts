@@ -359,3 +359,20 @@ test("an answer that was asked for before a lease was released says nothing of t
   answer(30);
   assert.equal(last.isCertain, true);
 });
+
+test("each answer that a released lease is owed is passed over, also when it was released twice", async () => {
+  const { keeper, grant, goTo, answer, unanswered } = playedMember();
+  keeper.keep(2n, 3000, 0);
+  const released = await grant();
+  await goTo(10_000);
+  await goTo(26_000);
+  released.release();
+  keeper.keep(1n, 30).release();
+  const attached = keeper.keep(1n, 30);
+  const owed = unanswered.filter((request) => LeaseKeepAliveRequest.decode(request).id === 1n).length - 1;
+  assert.equal(owed, 3);
+  for (let i = 0; i < owed; i++) answer(30);
+  assert.equal(attached.isCertain, false);
+  answer(30);
+  assert.equal(attached.isCertain, true);
+});

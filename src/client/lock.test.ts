@@ -8,6 +8,7 @@ import { servedClient } from "../../test/support/served-client.ts";
 import { until } from "../../test/support/until.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { EtcdClient } from "./etcd-client.ts";
+import { Queue } from "./queue.ts";
 
 const { etcd, client } = await servedClient();
 
@@ -70,6 +71,27 @@ test("the signal of a lock on the caller's lease aborts with its release, and th
   assert.deepEqual([first.signal.aborted, second.signal.aborted], [true, false]);
   await lease.revoke();
   assert.equal(second.signal.reason, lease.error);
+});
+
+test("a lock is not given on a renewal that leaves its lease uncertain, as a late answer does", async (t) => {
+  await using lease = await client.lease(60);
+  const renewals = t.mock.method(lease, "keepAliveOnce").mock;
+  t.mock.getter(lease, "isCertain", () => renewals.callCount() >= 2);
+  assert.equal((await client.lock("shutter", { lease })).isHeld, true);
+});
+
+test("a lock whose lease ends just as its turn comes has a signal that says so", async (t) => {
+  const first = await client.lock("latch");
+  const lease = await client.lease(60);
+  t.mock.method(Queue.prototype, "waitForHead", async () => lease.release());
+  assert.equal((await client.lock("latch", { lease })).signal.aborted, true);
+  await first.release();
+});
+
+test("a lease keeps nothing of the locks that were released on it", async () => {
+  await using lease = await client.lease(60);
+  await (await client.lock("bolt", { lease })).release();
+  assert.deepEqual([lease.holders.size, lease.places.size], [0, 0]);
 });
 
 test("a leader that was told of its loss proclaims nothing, also while the cluster still has its key", async (t) => {

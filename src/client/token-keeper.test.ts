@@ -176,6 +176,18 @@ test("streams that had to be opened with the old token move to the new one, when
   assert.equal(refusals.mock.callCount(), 0);
 });
 
+test("a token whose connection stands is not replaced: each call that times out would cost the member a login", async () => {
+  await withServer(async (client) => {
+    const pool = new ConnectionPool(POOL_OPTIONS, [parseEndpoint(client.endpoints[0]!, false)]);
+    const tokens = new TokenKeeper(pool, auth);
+    await tokens.renew();
+    const { token } = tokens;
+    await tokens.refresh();
+    pool.close();
+    assert.equal(tokens.token, token);
+  });
+});
+
 test("a late refusal of an old token leaves the new one", async () => {
   await withServer(async (client) => {
     await client.put("a", "1");
