@@ -125,6 +125,25 @@ test("a message that was taken at once is not counted as held when the one behin
   assert.equal(heldBytes, 0);
 });
 
+test("a message that waits for a turn is counted as held, and its call lets no more come", () => {
+  let handOver: (() => void) | undefined;
+  const call = { heldBytes: 0, isOpen: true };
+  const owner: InflateOwner = {
+    finished: false,
+    receivingPaused: false,
+    inTurn: (_bytes, later) => void (handOver = later),
+    takeInflated() {},
+    gather: (bytes) => void (call.heldBytes += bytes),
+    refuse: (_code, message) => assert.fail(message),
+    onInflating: () => void (call.isOpen = false),
+    onInflatedAll: () => void (call.isOpen = true),
+  };
+  new InflateQueue(owner, "gzip", new Inflater(1 << 20)).push(0, new Uint8Array(1000));
+  assert.deepEqual(call, { heldBytes: 1000, isOpen: false });
+  handOver!();
+  assert.deepEqual(call, { heldBytes: 0, isOpen: true });
+});
+
 test("messages stay compressed while their call takes none", () => {
   const seen: string[] = [];
   const owner = {

@@ -28,3 +28,13 @@ test("a small message is inflated at once, unless it stands for many times its s
   await until(() => sizes.length === 3);
   assert.equal(sizes[2], 60_000);
 });
+
+test("what is inflated at once keeps to the limit of a message, and to 64 KiB", async () => {
+  const results: boolean[] = [];
+  new Inflater(500).inflate(gzipSync(new Uint8Array(501)), ({ ok }) => void results.push(ok));
+  // Less than sixteen times its compressed size.
+  const large = gzipSync(Buffer.concat([randomBytes(7000)], 70_000));
+  new Inflater(1 << 20).inflate(large, ({ ok }) => void results.push(ok));
+  assert.deepEqual(results, [false]);
+  await until(() => results.length === 2);
+});

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Interned } from "../../../base/interned.ts";
+import { HpackDecoder } from "../../../codec/http2/hpack-decoder.ts";
 import { HeadCache, type KeptHead } from "./head-cache.ts";
 
 type Head = { readonly fields: readonly string[] };
@@ -59,4 +60,12 @@ test("headCache: only a few short blocks are kept", () => {
     blocks.filter((block) => cache.find(1, block, 0, block.length) !== undefined),
     blocks.slice(92, 100),
   );
+});
+
+test("headCache: a block that is read into the memory of an earlier one is not taken for it", () => {
+  const cache = new HeadCache<Head>(new Interned(), (fields) => ({ fields }));
+  const decoder = new HpackDecoder(4096);
+  const memory = new Uint8Array(1);
+  const read = (byte: number): unknown => cache.read(decoder, memory.fill(byte), 0, 1, 1000);
+  assert.deepEqual([read(0x82), read(0x83)], [{ fields: [":method", "GET"] }, { fields: [":method", "POST"] }]);
 });

@@ -27,7 +27,7 @@ import {
 import { SETTINGS_ACK, SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
 import { SILENT_LOGGER } from "../../../io/logger.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
-import type { ServerCall } from "../grpc/server-call.ts";
+import type { GrpcMethod, ServerCall } from "../grpc/server-call.ts";
 import { ClientMemory } from "../socket/client-memory.ts";
 
 const { server, startOwn } = await abusedTransports();
@@ -85,6 +85,30 @@ test("so is a client that has the server end its calls, by a message that is ref
     assert.equal(await raw.goAwayCode(), Http2ErrorCode.EnhanceYourCalm);
   }
   assert.equal(own.open.size, 0);
+});
+
+test("so is a client whose calls run out of time while it leaves their replies waiting", async () => {
+  const own = await startOwn({ limits: { concurrentStreamsMax: 100, resetBurst: 20, resetsPerSecond: 0 } });
+  const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 0]]);
+  for (let id = 1; id < 100; id += 2)
+    raw.send(raw.callHeaders(id, "/test.Echo/Bidi", ["grpc-timeout", "20m"]), raw.message(id, HELLO, false));
+  await raw.next((f) => f.type === FrameType.GoAway || (f.type === FrameType.RstStream && f.streamId === 99));
+  raw.send(windowUpdateFrame(0, 0));
+  assert.equal(await raw.goAwayCode(), Http2ErrorCode.EnhanceYourCalm);
+});
+
+test("no call begins behind the reset that was one too many, also in the same read", async () => {
+  let begun = 0;
+  const router = new Map<string, GrpcMethod>([["/t.T/Stream", { kind: "stream", open: () => void begun++ }]]);
+  const own = await startOwn({ router, limits: { concurrentStreamsMax: 100, resetBurst: 2, resetsPerSecond: 0 } });
+  const raw = await RawHttp2.connect(own.port);
+  raw.send(
+    ...[1, 3, 5, 7, 9].flatMap((id) => [
+      raw.callHeaders(id, "/t.T/Stream"),
+      frame(FrameType.Priority, 0, id, new Uint8Array(4)),
+    ]),
+  );
+  assert.deepEqual([await raw.goAwayCode(), begun], [Http2ErrorCode.EnhanceYourCalm, 3]);
 });
 
 test("calls that their methods fail are not taken for resets", async () => {

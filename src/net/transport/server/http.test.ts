@@ -247,6 +247,14 @@ test("a head that a proxy may have read differently is refused, and ends its con
   }
 });
 
+test("such a head does not get another protocol either", async (t) => {
+  const upgrade = t.mock.fn(() => false);
+  const { transport, port } = await echoTransport({ upgrade });
+  t.after(() => transport.destroy());
+  const reply = await rawReply(`GET /hello HTTP/1.1\r\nHost: x\r\nHost: y\r\n${H2C}\r\n`, { port });
+  assert.deepEqual([statusesOf(reply), upgrade.mock.callCount()], [["400"], 0]);
+});
+
 test("a broken chunk is refused only where that cannot be taken for another answer, or a part of one", async () => {
   const broken = (path: string): string =>
     `POST ${path} HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n`;

@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { type TestContext, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { HandClock } from "../../../../test/support/fake-call.ts";
+import { instancesOf } from "../../../../test/support/garbage.ts";
 import { frame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
+import { until } from "../../../../test/support/until.ts";
 import {
   FRAME_HEADER_BYTES,
   FrameFlag,
@@ -12,6 +15,7 @@ import {
   rstStreamFrame,
 } from "../../../codec/http2/frame.ts";
 import type { GrpcMethod } from "../grpc/server-call.ts";
+import { RequestTurns } from "./request-turns.ts";
 
 const NO_BYTES = new Uint8Array(0);
 const STREAMS = [1, 3, 5];
@@ -55,6 +59,13 @@ async function endAtOnce(raw: RawHttp2, streams: readonly number[], bytes = 1000
     raw.send(raw.callHeaders(id, "/t.T/Unary"), raw.message(id, new Uint8Array(bytes).fill(id), false));
   raw.send(...streams.map((id) => frame(FrameType.Data, FrameFlag.EndStream, id, NO_BYTES)));
   await raw.settle();
+}
+
+/** A message whose first byte is `id`, in a frame of a few kilobytes that is inflated at once to more than a frame holds. */
+function sendLarge(raw: RawHttp2, id: number): void {
+  const data = raw.message(id, gzipSync(Buffer.concat([Uint8Array.of(id), randomBytes(2000)], 17_000)));
+  data[FRAME_HEADER_BYTES] = 1;
+  raw.send(raw.callHeaders(id, "/t.T/Unary", ["grpc-encoding", "gzip"]), data);
 }
 
 test("requests that were gathered and end in one read are not handled in one turn", async (t) => {
@@ -103,6 +114,41 @@ test("a request that waits for its turn is not handled once the transport is des
   }
 });
 
+test("a small request does not wait behind large ones, and those too end with the transport", async (t) => {
+  const { clock, handled, connect, transport } = await costlyTransport(t, 5);
+  const raw = await connect();
+  for (const id of STREAMS) sendLarge(raw, id);
+  await endAtOnce(raw, [7]);
+  assert.deepEqual(handled, [1, 7]);
+  transport.destroy();
+  clock.settle();
+  assert.deepEqual(handled, [1, 7]);
+});
+
+test("the rest after a request is a second at most: the process may have been stopped meanwhile", async (t) => {
+  const { clock, handled, connect } = await costlyTransport(t, 60_000);
+  await endAtOnce(await connect(), [1, 3]);
+  clock.advance(1000);
+  assert.deepEqual(handled, [1, 3]);
+});
+
+test("a message that waits behind one that was inflated on another thread drops out with its stream", async (t) => {
+  const { clock, handled, connect } = await costlyTransport(t, 5);
+  const raw = await connect();
+  const first = raw.message(1, gzipSync(new Uint8Array(10_000).fill(1)), false);
+  first[FRAME_HEADER_BYTES] = 1;
+  raw.send(
+    raw.callHeaders(1, "/t.T/Stream", ["grpc-encoding", "gzip"]),
+    first,
+    raw.message(1, new Uint8Array(1000).fill(2), false),
+  );
+  await until(() => handled.length > 0);
+  raw.send(rstStreamFrame(1, Http2ErrorCode.Cancel));
+  await raw.settle();
+  clock.settle();
+  assert.deepEqual(handled, [1]);
+});
+
 for (const path of ["/t.T/Unary", "/t.T/Stream"])
   test(`compressed messages to ${path} take turns`, async (t) => {
     const { clock, handled, connect } = await costlyTransport(t, 5);
@@ -144,4 +190,16 @@ test("plain HTTP requests of one read take turns, and those that were reset drop
   assert.deepEqual(handled, [1]);
   clock.settle();
   assert.deepEqual(handled, [1, 5]);
+});
+
+test("what withdraws a request does not keep its message once it is handled: a stream holds on to that", () => {
+  class Message {}
+  const clock = new HandClock();
+  const turns = new RequestTurns(clock);
+  turns.run("a", () => clock.advance(5));
+  const take = (message: Message) => turns.run("a", () => void message);
+  const withdraw = take(new Message());
+  clock.settle();
+  assert.equal(instancesOf(Message), 0);
+  withdraw!();
 });
