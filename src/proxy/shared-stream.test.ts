@@ -119,3 +119,12 @@ test("a stream that was replaced is cancelled", async () => {
     [true, false],
   );
 });
+
+test("a stream that asks for a leader on its own still goes with the token of its clients", (t) => {
+  const open = t.mock.fn((..._args: unknown[]) => new Promise<GrpcClientCall>(() => undefined));
+  const upstream = { clock: new HandClock(), endpoints: ["a", "b"], open, hasOtherFor: () => false };
+  const scope = new CallScope({ token: "alice", requireLeader: false });
+  const options = { path: "/x", scope, retryMinMs: 100, retryMaxMs: 400, prefersLeader: true };
+  new SharedStream(upstream, options, { needsStream: () => true } as StreamOwner).wake();
+  assert.deepEqual(open.mock.calls[0]!.arguments[3], { token: "alice", hasleader: "true" });
+});

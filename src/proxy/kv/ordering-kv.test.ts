@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
 import {
   DeleteRangeRequest,
   DeleteRangeResponse,
@@ -103,4 +104,41 @@ test("a transaction that writes only when its conditions fail is done once too",
   await revisionOf(kv);
   await kv.txn(TxnRequest.create({ failure: [RequestOp.create({ requestPut: PutRequest.create() })] }), scope);
   assert.equal(asked(), 2);
+});
+
+/** Knows revision 10 of a cluster that is back at 7. Linearizable counts wait in `counts`. */
+async function restored() {
+  const member = { revision: 10 };
+  const counts: { readonly scope: CallScope; readonly answer: () => void }[] = [];
+  const range = async ({ countOnly }: RangeRequest, asking: CallScope): Promise<RangeResponse> => {
+    const header = ResponseHeader.create(member);
+    if (countOnly) await new Promise<void>((answer) => counts.push({ scope: asking, answer }));
+    return RangeResponse.create({ header });
+  };
+  const kv = new OrderingKv({ range } as KvLayer, () => 3);
+  await revisionOf(kv);
+  member.revision = 7;
+  return { kv, member, counts };
+}
+
+test("whether the cluster was restored is asked in the client's name, of a member with a leader", async () => {
+  const { kv, counts } = await restored();
+  void kv.range(RangeRequest.create(), new CallScope({ token: "alice", requireLeader: false, deadlineMs: 5 }));
+  await turn();
+  const { token, deadlineMs, requireLeader } = counts[0]!.scope;
+  assert.deepEqual([token, deadlineMs, requireLeader], ["alice", 5, true]);
+});
+
+test("a read that learns of a restore late does not go back behind what was answered since", async () => {
+  const { kv, member, counts } = await restored();
+  const [first, second] = [revisionOf(kv), revisionOf(kv)];
+  await turn();
+  member.revision = 9;
+  counts[0]!.answer();
+  assert.equal(await first, 9);
+  member.revision = 8;
+  counts[1]!.answer();
+  await turn();
+  // Only a linearizable count could make it take 8.
+  assert.equal(await Promise.race([second, turn("asks")]), "asks");
 });
