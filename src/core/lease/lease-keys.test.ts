@@ -39,3 +39,17 @@ test("when more keys have come and gone than there are, the check is forgotten, 
   }
   assert.deepEqual([...keys.toCheck(alice, 5)], ["a", "b", "secret"]);
 });
+
+test("a key that came before another user's first check is still to be checked for the first user", () => {
+  const keys = checkedKeys();
+  keys.add("secret");
+  keys.markWritable({ username: "bob", revision: 5 }, 5);
+  assert.deepEqual([...keys.toCheck(alice, 5)], ["secret"]);
+});
+
+test("the key that a user was refused comes first, and stands for no other", () => {
+  const keys = checkedKeys();
+  const bob = { username: "bob", revision: 5 };
+  keys.markRefused(bob, 5, "b");
+  assert.deepEqual([...new Set(keys.toCheck(bob, 5))], ["b", "a"]);
+});

@@ -126,3 +126,10 @@ test("a watcher of a later revision that was put aside still gets nothing earlie
     assert.deepEqual(world.taken(), expected);
   }
 });
+
+test("light writes do not add up to a heavy one", () => {
+  const world = new World(100);
+  world.watchRanges(10);
+  for (let i = 0; i < 20; i++) world.put(1);
+  assert.deepEqual([world.hub.pendingEvents, world.hub.slowWatcherCount], [200, 0]);
+});
