@@ -24,6 +24,7 @@ import { PendingRequests } from "../raft/pending-requests.ts";
 import type { RaftDriver } from "../raft/raft-driver.ts";
 import { MemberEffects } from "./apply-effects.ts";
 import { type ApplyEffects, ApplyLoop } from "./apply-loop.ts";
+import { ClaimedEntries } from "./claimed-entries.ts";
 import { loadConsistentIndex, saveConsistentIndex } from "./consistent-index.ts";
 
 test("an entry that took long is the last of its turn, and the next one is applied at its own time: leases last from there on", () => {
@@ -140,6 +141,21 @@ test("a leader takes over the leases at the first entry of its own term, not at 
   assert.equal(promotions, 1);
 });
 
+test("watches are checked once when a right may have been taken away, not again at each later write", (t) => {
+  const check = t.mock.fn();
+  const auth = { withdrawals: 0 };
+  const member = {
+    logger: SILENT_LOGGER,
+    state: { auth, cluster: {} },
+    hub: { notify() {} },
+    onAuthChange: new Set([check]),
+  } as unknown as MemberHost;
+  const effects = new MemberEffects(member, {} as ConstructorParameters<typeof MemberEffects>[1]);
+  auth.withdrawals++;
+  for (const revision of [2, 3]) effects.notify([], revision);
+  assert.equal(check.mock.callCount(), 1);
+});
+
 test("entries that the database holds are passed over after a restart, and its consistent index never goes back", () => {
   const backend = new MemoryBackend();
   saveConsistentIndex(backend, 2, 1);
@@ -184,6 +200,44 @@ test("a change of the members is answered by its own entry, after raft has heard
     loop.apply([entry], () => told.push(`applied ${entry.index}`));
   }
   assert.deepEqual(told, ["applied 1", "applied 2", "answer"]);
+});
+
+/** A member whose database claims three entries beyond its log, and whose request 7 waits. */
+function claimingLoop() {
+  const pending = new PendingRequests(1000, new OutcomeHistograms([1]));
+  pending.add(7, 0, { settle() {} });
+  const consistent = { index: 3, term: 1 };
+  const claimed = new ClaimedEntries({ databasePath: "db", consistent, clusterVersion: undefined, lastLogIndex: 0 });
+  const failures: Error[] = [];
+  const clock = new HandClock();
+  const backend = new MemoryBackend();
+  saveConsistentIndex(backend, 3, 1);
+  const effects = { failed: (error: Error) => void failures.push(error) };
+  const loop = loopWith(clock, effects, () => ({}), backend, { pending, claimed, consistentIndex: 3 });
+  const apply = (index: number, memberId: bigint, suffix: bigint): void => {
+    const grant = encodeRaftRequest(RequestField.LeaseGrant, new Uint8Array(0), (memberId << 48n) | suffix);
+    loop.apply([{ ...newEntry(grant), index, term: 1 }], () => undefined);
+    clock.turn();
+  };
+  return { loop, backend, failures, apply };
+}
+
+test("of the entries that its database claims, only one that a request of the member waits for stops it, and for good", () => {
+  const { loop, failures, apply } = claimingLoop();
+  apply(1, 2n, 7n);
+  apply(2, 1n, 8n);
+  assert.deepEqual([loop.appliedIndex, failures.length], [2, 0]);
+  apply(3, 1n, 7n);
+  apply(4, 1n, 9n);
+  assert.deepEqual([loop.appliedIndex, failures.length], [2, 1]);
+});
+
+test("a database that the leader has sent may hold an entry that a request of the member waits for", () => {
+  const { loop, backend, failures, apply } = claimingLoop();
+  const state = { backend, header: { raftTerm: 1 } } as unknown as MemberState;
+  loop.restored(state, { index: 2, term: 1, confState: emptyConfState() });
+  apply(3, 1n, 7n);
+  assert.deepEqual([loop.appliedIndex, failures], [3, []]);
 });
 
 function loopWith(

@@ -61,3 +61,15 @@ test("folders that an operator has named like temporary files stay, and are no r
   await clock.runUntil(removeUnfinished(disk, dirs));
   assert.deepEqual(await clock.runUntil(disk.list(dirs.snap)), ["db.tmp.old", "tmp"]);
 });
+
+test("a start removes no snapshot that is complete, nor a database that was received and is yet to be installed", async () => {
+  const dirs = dataDir("/etcd", "");
+  const clock = new SimulatedClock();
+  const disk = new SimulatedDisk({ clock, random: new SeededRandom(1) });
+  const complete = ["0000000000000002-0000000000000009.snap", "0000000000000009.snap.db"];
+  await clock.runUntil(disk.makeDirectory(dirs.snap));
+  for (const name of [...complete, `${complete[0]}.tmp`])
+    await clock.runUntil(disk.open(`${dirs.snap}/${name}`, "create"));
+  await clock.runUntil(removeUnfinished(disk, dirs));
+  assert.deepEqual(await clock.runUntil(disk.list(dirs.snap)), complete);
+});

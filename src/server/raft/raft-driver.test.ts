@@ -361,6 +361,17 @@ test("without a leader no tick counts while the log is written, but those that a
   assert.equal(tick.mock.callCount(), 1);
 });
 
+test("with a leader the ticks count also while the log is written: heartbeats and the wait for them go on", (t) => {
+  const tick = t.mock.fn();
+  const node = Object.assign(nodeWith([append({ entries: [ENTRY] })]).node, { leader: 1n, tick });
+  const log: RaftLogWriter = { append: () => settlement().promise, saveSnapshot: () => assert.fail("no snapshot") };
+  const { driver, turn } = driverOf(node, log, []);
+  driver.schedule();
+  turn();
+  driver.tick();
+  assert.equal(tick.mock.callCount(), 1);
+});
+
 test("raft hears of a member that its messages do not reach", (t) => {
   const reportUnreachable = t.mock.fn();
   const { driver } = driverOf(Object.assign(nodeWith([]).node, { reportUnreachable }), {} as RaftLogWriter, []);

@@ -15,3 +15,14 @@ test("a candidate that is refused stands again sooner, once in each time without
   splitVote.leaderKnown();
   assert.equal(timesAfter(true), 2);
 });
+
+test("a candidate waits twice as long as its own log has taken, in this time without a leader", (t) => {
+  const standAgainSoon = t.mock.fn((_graceTicks: number) => true);
+  const splitVote = new SplitVote({ standAgainSoon } as unknown as RawNode);
+  for (const ticks of [3, 1]) {
+    for (let i = 0; i < ticks; i++) splitVote.waitedForDisk();
+    splitVote.stepped({ ...newMessage(MessageType.MsgVoteResp, 1n), reject: true });
+    assert.deepEqual(standAgainSoon.mock.calls.at(-1)!.arguments, [2 * ticks]);
+    splitVote.leaderKnown();
+  }
+});

@@ -55,3 +55,27 @@ test("the key of a lock is not proposed when there is no room for it", async () 
   const success = [RequestOp.create({ requestPut: PutRequest.create({ key: utf8("lock/1") }) })];
   await assert.rejects(local.txn(TxnRequest.create({ success }), undefined), { kind: "NoSpace" });
 });
+
+/** The reads of a member with an empty store. */
+function localKvOf(linearizableRead: () => Promise<void>, auth: object = { enabled: false }): MemberLocalKv {
+  const member = {
+    clock: { now: () => 0, nextTurn: setImmediate },
+    config: { maxTxnOps: 128 },
+    header: new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }, 3),
+    state: { store: new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c }), auth },
+    linearizableRead,
+  } as unknown as Member;
+  const parts = { kv: new MemberKvServer(member), leases: {} as MemberLeaseServer, watches: {} as WatchService };
+  return new MemberLocalKv(member, parts);
+}
+
+test("a member that cannot tell whether it is up to date does not say who stands in line for a lock", async () => {
+  const local = localKvOf(() => Promise.reject(etcdError("NoLeader")));
+  await assert.rejects(local.range(RangeRequest.create({ key: utf8("lock/1") }), undefined), { kind: "NoLeader" });
+});
+
+test("the line of a lock is not shown to a caller that was identified before users or roles changed", async () => {
+  const local = localKvOf(() => Promise.resolve(), { enabled: false, refuseStale: () => "AuthOldRevision" });
+  const reading = local.range(RangeRequest.create({ key: utf8("lock/1") }), { username: "alice", revision: 1 });
+  await assert.rejects(reading, { kind: "AuthOldRevision" });
+});

@@ -219,3 +219,31 @@ test("a snapshot is not saved before the one before it is", async () => {
   await keeper.idle;
   assert.deepEqual(done, ["begun 1", "saved 1", "begun 2", "saved 2"]);
 });
+
+test("snapshots that could not be saved do not stand in the way of later ones", async () => {
+  const saved: number[] = [];
+  const save = async ({ metadata }: Snapshot): Promise<void> => {
+    if (metadata!.index <= 2) throw new FileError("open", "snap", "ENOSPC");
+    saved.push(metadata!.index);
+  };
+  const host = {
+    appliedIndex: 0,
+    clock: new HandClock(),
+    config: { snapshotCount: 0, snapshotCatchupEntries: 10 },
+    confState: { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false },
+    logger: SILENT_LOGGER,
+    memberId: 1n,
+    state: { cluster: { snapshotData: () => new Uint8Array(0) }, backend: { commit: async () => undefined } },
+    snapshotFiles: { save },
+  };
+  const storage = new MemoryStorage();
+  const keeper = new SnapshotKeeper(host as unknown as MemberHost, storage);
+  for (const index of [1, 2, 3]) {
+    const entries = [{ type: EntryType.EntryNormal, term: 1, index, data: new Uint8Array(1) }];
+    storage.append(entries);
+    host.appliedIndex = index;
+    keeper.snapshotIfNeeded(entries);
+    await keeper.idle;
+  }
+  assert.deepEqual(saved, [3]);
+});

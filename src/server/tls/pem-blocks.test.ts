@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { test } from "node:test";
 import { SERVER_CERTIFICATE, SERVER_KEY } from "../../../test/support/test-certificates.ts";
-import { missingBlock, pemCertificates, pemText, plainPem } from "./pem-blocks.ts";
+import { missingBlock, pemCertificates, pemText, plainAuthorities, plainPem } from "./pem-blocks.ts";
 
 /** How a PEM file looks once editors, mail programs and other tools had it; etcd takes each. */
 const FORMS: Record<string, (pem: string) => string> = {
@@ -44,4 +44,10 @@ test("a file without the wanted block is refused in the words of etcd 3.7.1", ()
     missingBlock(file("CERTIFICATE", "CERTIFICATE"), "key"),
     `tls: failed to find PEM block with type ending in "PRIVATE KEY" in key ${skipped} [CERTIFICATE CERTIFICATE]`,
   );
+});
+
+test("a trusted certificate with rules behind it is no authority: they may say what it is not trusted for", () => {
+  const authorities = (...der: number[]): number =>
+    pemCertificates(plainAuthorities(pemText("TRUSTED CERTIFICATE", Uint8Array.from(der)))).length;
+  assert.deepEqual([authorities(0x30, 0), authorities(0x30, 0, 0x30, 0)], [1, 0]);
 });
