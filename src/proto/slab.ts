@@ -9,6 +9,7 @@ import { ByteSlab } from "../base/byte-slab.ts";
 const IN_HEAP_BYTES_MAX = 64;
 
 const slab = new ByteSlab();
+const entrySlab = new ByteSlab();
 
 /** An array of that many bytes, possibly a view into a larger buffer, which the caller writes in full. */
 export function allocate(size: number): Uint8Array {
@@ -18,4 +19,9 @@ export function allocate(size: number): Uint8Array {
 /** As {@link allocate}, for bytes of which there will be views: the first view of an array in V8's heap moves its memory out, which costs 0.7 us. */
 export function allocateForViews(size: number): Uint8Array {
   return slab.take(size);
+}
+
+/** As {@link allocateForViews}, for the log: thousands of entries stay in memory, and among reads each would keep a slab of its own. */
+export function allocateForEntry(size: number): Uint8Array {
+  return entrySlab.take(size);
 }

@@ -19,7 +19,7 @@ import {
   writeVarintField,
 } from "../../proto/field.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
-import { allocateForViews } from "../../proto/slab.ts";
+import { allocateForEntry } from "../../proto/slab.ts";
 import { type AuthInfo, NO_AUTH_INFO } from "../auth/auth-info.ts";
 
 /** Field numbers of InternalRaftRequest: which request an entry holds. */
@@ -77,7 +77,7 @@ export function encodeRaftRequest(
   const headerFieldSize = sizeOfBytesField(HEADER_FIELD, headerSize);
   // Fields ascend as Go writes them: the header stands before the auth and cluster requests, after the key-value ones.
   const inPlace = field < HEADER_FIELD ? wrapInPlace(request, fieldSize - request.length, headerFieldSize) : undefined;
-  const out = inPlace ?? allocateForViews(fieldSize + headerFieldSize);
+  const out = inPlace ?? allocateForEntry(fieldSize + headerFieldSize);
   let at = 0;
   if (inPlace !== undefined) at = writeBytesFieldHeader(field, request.length, out, at) + request.length;
   else if (field < HEADER_FIELD) at = writeBytesField(field, request, out, at);
