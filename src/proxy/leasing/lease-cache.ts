@@ -30,7 +30,7 @@ export class LeaseCache {
   }
 
   add(key: string, token: string, header: ResponseHeader, kv: KeyValue | undefined): OwnedKey {
-    const owned: OwnedKey = { key, revision: header.revision, token, header, kv, writers: 0 };
+    const owned: OwnedKey = { key, revision: header.revision, token, header, kv: kv && detached(kv), writers: 0 };
     this.#owned.set(key, owned);
     return owned;
   }
@@ -64,14 +64,20 @@ export function noteWrite(owned: OwnedKey, header: ResponseHeader, put: PutReque
   if (header.revision <= owned.header.revision) return false;
   owned.header = header;
   const { revision } = header;
-  owned.kv = KeyValue.create({
+  owned.kv = detached({
     key: put.key,
     value: put.value,
     createRevision: owned.kv?.createRevision ?? revision,
     modRevision: revision,
     version: (owned.kv?.version ?? 0) + 1,
+    lease: 0n,
   });
   return true;
+}
+
+/** A view would keep the request, or the slab of 64 KiB that the answer came in, for as long as the key is owned. */
+function detached(kv: KeyValue): KeyValue {
+  return KeyValue.create({ ...kv, key: new Uint8Array(kv.key), value: new Uint8Array(kv.value) });
 }
 
 /** The answer to a read of one key. */

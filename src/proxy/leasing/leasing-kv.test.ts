@@ -442,3 +442,22 @@ test("nothing is owned once the watch has begun again: a restored cluster may be
   await nextTurn();
   assert.deepEqual([await proxy.isInMemory(), proxy.lease.revoke.mock.callCount()], [false, 1]);
 });
+
+test("an owned key does not keep the memory of the answer or the request that its value came in", async (t) => {
+  const proxy = await leasing(t);
+  const slab = new Uint8Array(65_536).fill(KEY[0]!);
+  const views = { key: slab.subarray(0, 1), value: slab.subarray(1, 101) };
+  const heldBytes = async (): Promise<number[]> => {
+    const { kvs } = await proxy.kv.range(rpc.RangeRequest.create({ key: KEY }), scope());
+    return [kvs[0]!.key.buffer.byteLength, kvs[0]!.value.buffer.byteLength];
+  };
+  void proxy.read();
+  const responseRange = rpc.RangeResponse.create({ kvs: [KeyValue.create(views)] });
+  const responses = [rpc.ResponseOp.create({ responseRange }), rpc.ResponseOp.create({})];
+  const header = rpc.ResponseHeader.create({ revision: 10 });
+  proxy.txns[0]!.resolve(rpc.TxnResponse.create({ header, responses, succeeded: true }));
+  await nextTurn();
+  assert.deepEqual(await heldBytes(), [1, 100]);
+  await Promise.all([proxy.kv.put(rpc.PutRequest.create(views), scope()), proxy.answer(1, 11)]);
+  assert.deepEqual(await heldBytes(), [1, 100]);
+});
