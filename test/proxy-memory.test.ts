@@ -12,7 +12,7 @@ import { hoard, MEGABYTE, streams } from "./support/hoarding.ts";
 import { SERVER_PROGRAM, SKIP_WITHOUT_PROGRAM } from "./support/server-program.ts";
 
 const EVICTED = "clients hold too much memory";
-const { put } = KVService;
+const { put, range } = KVService;
 
 for (const name of ["gets without a window", "watches", "transactions of many gets without a window"]) {
   test(`${name}: the proxy closes that connection, and serves others`, { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
@@ -57,4 +57,25 @@ test("pages without a window at --metrics-addr: the proxy closes that connection
   t.after(() => sockets.map((socket) => socket.destroy()));
   await proxy.until(EVICTED, 30_000);
   assert.equal((await fetch(`http://127.0.0.1:${port}/proxy/metrics`)).status, 200);
+});
+
+test("reads of long keys: what the proxy caches of them fits into its heap", {
+  skip: SKIP_WITHOUT_PROGRAM,
+}, async (t) => {
+  const etcd = await startEtcd();
+  t.after(() => etcd.close());
+  const address = `127.0.0.1:${await freePort()}`;
+  const proxy = await startProxy({
+    command: [process.execPath, "--max-old-space-size=64", SERVER_PROGRAM],
+    args: ["grpc-proxy", "start", `--endpoints=${etcd.clientUrl}`, `--listen-addr=${address}`],
+    address,
+    ready: "started gRPC proxy",
+  });
+  t.after(() => proxy.stop("SIGKILL"));
+  const client = await dial(`http://${address}`);
+  t.after(() => client.close());
+  for (let i = 1; i <= 60; i++) {
+    const key = new Uint8Array(MEGABYTE / 2).fill(i);
+    assert.ok((await client.unary(range.path, range.request.encode({ key }))).length > 0);
+  }
 });

@@ -206,9 +206,12 @@ function proxyServices(
   const layers = leasing ?? plain;
   const registered =
     resolverPrefix === "" ? undefined : new RegisteredProxies({ client, clock, logger, prefix: resolverPrefix });
+  const { memoryBytes, heapBytes } = memoryLimits();
+  // What was asked is kept as text, on the heap.
+  const cacheBytesMax = Math.min(memoryBytes, heapBytes) / 8;
   return {
     methods: new Map<string, GrpcMethod>([
-      ...kvProxy({ clock, upstream, layers, keepsOrder: options.keepsOrder, counters }),
+      ...kvProxy({ clock, upstream, layers, keepsOrder: options.keepsOrder, counters, cacheBytesMax }),
       ...watchProxy({
         start,
         kv: layers ?? bottom,

@@ -39,6 +39,8 @@ export interface KvProxyOptions {
   /** No answer is older than one that was given before (ordering-kv.ts): this holds for kept ones too. */
   readonly keepsOrder: boolean;
   readonly counters: ProxyCounters;
+  /** What the process can spare for kept replies. */
+  readonly cacheBytesMax?: number;
 }
 
 const NO_KEYS = new Uint8Array(0);
@@ -117,12 +119,12 @@ class KvProxy {
   /** The newest revision that an answer had; stays 0 when no order is kept. */
   #toldRevision: number;
 
-  constructor({ clock, upstream, layers, keepsOrder, counters }: KvProxyOptions) {
+  constructor({ clock, upstream, layers, keepsOrder, counters, cacheBytesMax }: KvProxyOptions) {
     this.#upstream = upstream;
     this.#layers = layers;
     this.#keepsOrder = keepsOrder;
     this.#counters = counters;
-    this.#cache = new RangeCache(clock);
+    this.#cache = new RangeCache(clock, undefined, cacheBytesMax);
     this.#toldRevision = 0;
   }
 
@@ -138,8 +140,7 @@ class KvProxy {
     }
     return this.#cache.reading(request.key, request.rangeEnd, async (read) => {
       const answer = await this.#ask(KVService.range, bytes, scope, (layers) => layers.range(request, scope));
-      // The message may hold a much larger buffer.
-      if (!read.isOld) this.#cache.add(request, token, answer.slice(), revisionOf(answer));
+      if (!read.isOld) this.#cache.add(request, token, answer, revisionOf(answer));
       this.#count();
       return answer;
     });

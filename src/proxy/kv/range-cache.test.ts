@@ -87,9 +87,15 @@ test("the least recently used go first, by count and by bytes", () => {
   byBytes.add(read("b"), "", new Uint8Array(600));
   byBytes.add(read("c"), "", new Uint8Array(1001));
   assert.deepEqual(["a", "b", "c"].map(isKept), [false, true, false]);
-  const long = "d".repeat(600);
+  const long = "d".repeat(200);
   byBytes.add(read(long), "", new Uint8Array(1));
-  assert.deepEqual(["b", long].map(isKept), [false, true], "what was asked takes memory too");
+  assert.deepEqual(["b", long].map(isKept), [false, true], "what was asked takes memory too, three times");
+});
+
+test("a reply does not keep the memory that it was cut from", () => {
+  const cache = new RangeCache(new HandClock());
+  cache.add(read("a"), "", new Uint8Array(65_536).subarray(0, 100));
+  assert.equal((cache.get(read("a"), "") as Uint8Array).buffer.byteLength, 100);
 });
 
 test("random reads and writes agree with a list that is searched from end to end", (t) => {

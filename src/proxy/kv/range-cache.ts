@@ -61,7 +61,7 @@ export class RangeCache {
     this.#writes = new RecentWrites(clock);
     this.#clock = clock;
     this.#entriesMax = entriesMax;
-    this.#bytesMax = bytesMax;
+    this.#bytesMax = Math.min(bytesMax, BYTES_MAX);
     this.#bytes = 0;
     this.#compaction = undefined;
   }
@@ -83,7 +83,7 @@ export class RangeCache {
 
   /**
    * Keeps the encoded reply to a read, serializable or not, unless it comes from before a write that is known here. `storeRevision`: of the store that
-   * gave it. The cache owns the bytes from now on.
+   * gave it. The bytes are copied: they may be a view of a much larger buffer.
    */
   add(request: RangeRequest, token: string, reply: Uint8Array, storeRevision: number = Number.POSITIVE_INFINITY): void {
     if (request.revision !== 0 && request.revision <= this.#compactRevision) return;
@@ -93,11 +93,11 @@ export class RangeCache {
     if (isCurrent && this.#writes.isBehind(start, end, storeRevision)) return;
     const id = entryId(request, token);
     this.#drop(this.#entries.get(id));
-    const bytes = reply.length + id.length;
+    const bytes = reply.length + id.length + start.length + end.length;
     if (bytes > this.#bytesMax) return;
     // Of an old revision too: a caller may lose its permission.
     const endMs = this.#clock.now() + AGE_MS_MAX;
-    const entry: Entry = { id, isCurrent, start, end, reply, endMs, bytes };
+    const entry: Entry = { id, isCurrent, start, end, reply: new Uint8Array(reply), endMs, bytes };
     this.#entries.set(id, entry);
     this.#bytes += bytes;
     if (isCurrent) {
@@ -175,7 +175,8 @@ export class RangeCache {
 
 function entryId(request: RangeRequest, token: string): string {
   const bytes = RangeRequest.encode(request.serializable ? request : { ...request, serializable: true });
-  return `${latin1(bytes)}\uffff${token}`;
+  // No separator beyond latin1: V8 would take two bytes for each character.
+  return `${token.length} ${token}${latin1(bytes)}`;
 }
 
 function interval(key: Uint8Array, rangeEnd: Uint8Array): { readonly start: string; readonly end: string } {
