@@ -1,4 +1,5 @@
 /** Puts gRPC messages on a stream: straight into the connection's output when the windows allow, else into the stream's queue. */
+import { SHARED_BYTES_MAX } from "../../../base/byte-slab.ts";
 import { ENVELOPE_BYTES, writeEnvelope } from "../../../codec/grpc/envelope.ts";
 import { FrameFlag } from "../../../codec/http2/frame.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
@@ -37,12 +38,18 @@ export function writeMessage(stream: Http2Stream, parts: readonly Uint8Array[], 
   return last;
 }
 
-/** Queues the message with its envelope. */
+/**
+ * Queues the message with its envelope. A server copies a first part that may be cut from a slab: it would keep 64 KiB for as long as its client likes,
+ * and count as its own bytes. Further parts may wait for many clients.
+ */
 export function queueMessage(stream: Http2Stream, parts: readonly Uint8Array[], bytes: number): void {
-  const envelope = new Uint8Array(ENVELOPE_BYTES);
-  writeEnvelope(envelope, 0, bytes);
-  stream.enqueue(envelope);
-  for (let i = 0; i < parts.length; i++) stream.enqueue(parts[i]!);
+  const first = parts[0];
+  const isCopied = first !== undefined && first.length <= SHARED_BYTES_MAX && stream.http2.account !== undefined;
+  const head = new Uint8Array(ENVELOPE_BYTES + (isCopied ? first.length : 0));
+  writeEnvelope(head, 0, bytes);
+  if (isCopied) head.set(first, ENVELOPE_BYTES);
+  stream.enqueue(head);
+  for (let i = isCopied ? 1 : 0; i < parts.length; i++) stream.enqueue(parts[i]!);
 }
 
 /** Writes or queues messages that lie in `run` one behind the other with their envelopes: one DATA frame for all. The bytes are copied. */

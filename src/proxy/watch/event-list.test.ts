@@ -1,0 +1,9 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Event, KeyValue } from "../../proto/generated/kv.ts";
+import { encodedEvents } from "./event-list.ts";
+
+test("events, which may wait for a slow client, keep no slab", () => {
+  const bytes = encodedEvents([Event.create({ kv: KeyValue.create({ value: new Uint8Array(100) }) })], false);
+  assert.equal(bytes.buffer.byteLength, bytes.length);
+});
