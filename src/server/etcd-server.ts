@@ -146,6 +146,7 @@ export class EtcdServer {
       "listen-client-urls": urlTexts(config.listenClientUrls),
       "listen-metrics-urls": urlTexts(config.listenMetricsUrls),
     });
+    // DIVERGES: until then connections of clients are refused. etcd accepts them, and lets them wait.
     const early = await Promise.race([member.ready, this.ended]);
     if (early !== undefined) throw early;
     const listening = await listenAll(client, config.listenClientUrls, tls.client, options);
