@@ -62,7 +62,9 @@ test("a database that has lost both meta pages is not taken for one that was nev
   await backend.close();
   const small = disk.contents(PATH).slice(0, backend.sizeBytes).fill(0, 0, 2048);
   const large = Buffer.concat([new Uint8Array(1 << 20), small]);
-  for (const image of [small, large]) assert.ok((await opened(image)) instanceof BoltDamagedError, `${image.length}`);
+  const halved = small.slice().fill(0, 0, small.length >> 1);
+  for (const image of [small, halved, large])
+    assert.ok((await opened(image)) instanceof BoltDamagedError, `${image.length}`);
 });
 
 function flipped(bytes: Uint8Array, at: number): Uint8Array {

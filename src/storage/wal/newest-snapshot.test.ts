@@ -127,3 +127,19 @@ test("a snapshot whose place the log has reached by entries afterwards does not 
     await s.clock.runUntil(check());
   }
 });
+
+test("a snapshot does not count once an entry at its very index follows, also after a later one was dropped", async () => {
+  const s = await simulation(1);
+  const check = async (): Promise<void> => {
+    const wal = await Wal.create(optionsOf(s), METADATA);
+    const [own, ...received] = [3, 10, 20].map((index) => ({ index, term: 1, confState: CONF_STATE }));
+    await wal.save({ term: 1, vote: 1n, commit: 5 }, entries(1, 14, 1, 1));
+    for (const snapshot of [own!, ...received]) await wal.saveSnapshot(snapshot);
+    await wal.save(undefined, entries(15, 1, 1, 1));
+    await wal.save({ term: 2, vote: 1n, commit: 10 }, entries(10, 1, 2, 1));
+    await wal.close();
+    const newest = await newestSnapshotEntry(s.disk, DIRECTORY, ALL);
+    assert.deepEqual(newest.ok && newest.snapshot, own);
+  };
+  await s.clock.runUntil(check());
+});

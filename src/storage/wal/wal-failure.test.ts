@@ -19,6 +19,7 @@ import { sleep } from "../../io/clock.ts";
 import { FileError } from "../../io/file-system.ts";
 import { type LogFields, SILENT_LOGGER } from "../../io/logger.ts";
 import { repairWal } from "./repair.ts";
+import { SegmentPipeline } from "./segment-pipeline.ts";
 import { Wal } from "./wal.ts";
 import { WalWriteError } from "./wal-problem.ts";
 import { readWal } from "./wal-reader.ts";
@@ -170,6 +171,22 @@ describe("Wal", () => {
     assert.equal(wal.outOfSpace, false);
     await wal.close();
   });
+
+  simulated(
+    "does not take its own segment, which has yet to get its name, for one that a killed process left",
+    async (s) => {
+      await s.disk.makeDirectory(DIRECTORY);
+      const pipeline = new SegmentPipeline({ ...optionsOf(s), segmentBytes: 4096 });
+      await sleep(s.clock, 100);
+      await s.disk.rename(pipeline.take()!.file.path, `${DIRECTORY}/${segmentFileName(0, 0)}`);
+      await sleep(s.clock, 100);
+      s.disk.capacityBytes = s.disk.usedBytes;
+      const { file } = pipeline.take()!;
+      await sleep(s.clock, 3000);
+      assert.deepEqual([pipeline.outOfSpace, await file.isAtPath()], [true, true]);
+      await pipeline.close();
+    },
+  );
 
   simulated("replaces a next segment that it may not open, as a killed process of root leaves it", async (s) => {
     await s.disk.makeDirectory(DIRECTORY);
