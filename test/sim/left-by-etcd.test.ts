@@ -5,6 +5,7 @@ import { databaseFileName, parseSnapshotFileName } from "../../src/codec/snap/sn
 import { saveMember } from "../../src/core/membership/membership-store.ts";
 import { saveConsistentIndex } from "../../src/server/apply/consistent-index.ts";
 import { SimulatedCluster } from "./cluster.ts";
+import { checkSame } from "./lagging-follower.ts";
 import { memberNetwork } from "./member-network.ts";
 import { clusterOf, put, settled } from "./serving-cluster.ts";
 
@@ -38,6 +39,25 @@ for (const members of [1, 3])
     await settled(cluster);
     for (const { running } of cluster.nodes) assert.equal(running!.member.state.cluster.members().length, members);
   });
+
+test("a first start is not made again where the database has more than that, though the log has nothing", async () => {
+  const cluster = new SimulatedCluster({ seed: 1, members: 3 });
+  const [node, ...others] = cluster.nodes;
+  const { onStart } = node!;
+  node!.onStart = (running) => {
+    node!.onStart = onStart;
+    running.member.raft.log.append = () => undefined;
+  };
+  cluster.startAll();
+  await cluster.run(5000);
+  await put(cluster, cluster.leader!, "key", "value");
+  await cluster.run(1000);
+  // All of them, so that no leader remembers what it had acknowledged.
+  for (const each of cluster.nodes) cluster.crash(each, true);
+  cluster.startAll();
+  await cluster.run(5000);
+  await checkSame(cluster, others[0]!, node!);
+});
 
 test("a received database that was passed over does not take the place of a newer one", async () => {
   const { cluster, leader } = await clusterOf(3, 1);

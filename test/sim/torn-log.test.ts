@@ -83,6 +83,21 @@ test("--force-new-cluster refuses a learner whose log does not say that its addi
   await assert.rejects(startForced(cluster, learner), /is a learner/);
 });
 
+test("--force-new-cluster refuses a learner whose promotion is in its log, but not known to be committed", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, WHOLE_LOG);
+  const service = leader.running!.cluster;
+  const learner = cluster.prepareJoin();
+  const added = createMember({ id: cluster.newMemberId(learner), peerURLs: learner.peerUrls, isLearner: true });
+  await cluster.await(service.addMember(added), 1000, "the addition");
+  cluster.start(learner);
+  assert.ok(await cluster.runUntil(() => learner.running?.member.isPublished === true, 30_000));
+  await cluster.run(1000);
+  const promoted = service.promoteMember(added.id, undefined);
+  await tear(cluster, learner, isChange);
+  await cluster.await(promoted, 1000, "the promotion");
+  await assert.rejects(startForced(cluster, learner), /is a learner/);
+});
+
 test("--force-new-cluster goes on behind the term of the last entry, which the hard state may lack", async () => {
   const { cluster, leader } = await clusterOf(3, 1, WHOLE_LOG);
   await cluster.run(1000);

@@ -8,7 +8,7 @@ import { type Entry, EntryType } from "../../core/raft/types.ts";
 import { ConfChange } from "../../proto/generated/raft.ts";
 import { dataDir } from "./data-dir.ts";
 import { forcedChanges } from "./force-new-cluster.ts";
-import { forceRefusal, restartRefusal } from "./own-membership.ts";
+import { forceRefusal, holdsOnlyFirstMember, restartRefusal } from "./own-membership.ts";
 
 const DIRS = dataDir("/data", "");
 const OWN = 0xan;
@@ -74,5 +74,13 @@ test("a member that its database does not know is added before the others go: a 
       [9, OTHER],
       [10, OWN],
     ],
+  );
+});
+
+test("only the member that the first entry added is taken for one whose first start was cut short behind it", () => {
+  const databases = [database(1, { 10: false }), database(1, { 11: false }), database(2, { 10: false })];
+  assert.deepEqual(
+    databases.map((each) => holdsOnlyFirstMember(each, OWN)),
+    [true, false, false],
   );
 });
