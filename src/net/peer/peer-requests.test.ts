@@ -6,8 +6,11 @@ import { type TestContext, test } from "node:test";
 import { CLUSTER_ID, startPeerNode } from "../../../test/support/peer-node.ts";
 import { until } from "../../../test/support/until.ts";
 import { etcdError } from "../../base/etcd-error.ts";
+import { encodeLeaseBatch } from "../../codec/lease-batch.ts";
+import { encodeInternalLeaseTime } from "../../core/lease/lease-time.ts";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
+import { LeaseKeepAliveResponse } from "../../proto/generated/rpc.ts";
 import { NodeDialer } from "./node-dialer.ts";
 import { PeerRequests } from "./peer-requests.ts";
 
@@ -86,7 +89,11 @@ test("a member is asked where its stream comes from, and what it refuses there i
 });
 
 /** Requests, and a member's only URL, at which a proxy gives this answer to everything. */
-async function behindProxy(t: TestContext, status: number, body: string): Promise<[PeerRequests, string[]]> {
+async function behindProxy(
+  t: TestContext,
+  status: number,
+  body: string | Uint8Array,
+): Promise<[PeerRequests, string[]]> {
   const clock = new NodeClock();
   const dialer = new NodeDialer({ clock, dialTimeoutMs: 5000 });
   t.after(() => dialer.close());
@@ -117,6 +124,32 @@ test("the JSON of a proxy is not taken for versions: the member's next URL is as
 test("a proxy's text of eight bytes is not taken for the TTL of a lease", async (t) => {
   const [requests, urls] = await behindProxy(t, 200, "healthy\n");
   assert.equal(await requests.renewLeases(urls, [9n]), undefined);
+});
+
+test("a batch is not answered by more or fewer TTLs than it has leases, nor by a negative one", async (t) => {
+  for (const ttls of [[], [5n, 5n], [-1n]]) {
+    const [requests, urls] = await behindProxy(t, 200, encodeLeaseBatch(ttls));
+    assert.equal(await requests.renewLeases(urls, [9n]), undefined, `${ttls.join()}`);
+  }
+});
+
+test("what is said of another lease is no answer", async (t) => {
+  const [requests, renewing] = await behindProxy(t, 200, LeaseKeepAliveResponse.encode({ id: 8n, ttl: 60 }));
+  await assert.rejects(requests.renewLease(renewing, 9n), /renew id mismatch/);
+  const [, telling] = await behindProxy(
+    t,
+    200,
+    encodeInternalLeaseTime({ id: 8n, ttl: 5, grantedTTL: 60, keys: new Uint8Array(0) }),
+  );
+  await assert.rejects(requests.leaseTimeToLive(telling, 9n, false), /TTL id mismatch/);
+});
+
+test("that a lease is gone is final, and another refusal is told rather than a lost connection", async (t) => {
+  const [requests, gone] = await behindProxy(t, 404, "lease not found\n");
+  const [, refusing] = await behindProxy(t, 400, "not a primary lessor\n");
+  const lost = await stranger(t, ({ socket }) => socket.destroy());
+  await assert.rejects(requests.renewLease([...gone, ...refusing], 9n), { kind: "LeaseNotFound" });
+  await assert.rejects(requests.renewLease([...refusing, lost], 9n), { status: 400 });
 });
 
 test("a hash at another revision, as a cache between members gives it, is no answer", async (t) => {
