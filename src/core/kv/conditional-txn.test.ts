@@ -66,3 +66,17 @@ test("a transaction that is given up before its branch is known holds back no co
   large.close();
   assert.equal(store.isHeldBelow(Number.POSITIVE_INFINITY), false);
 });
+
+test("until its branch is known, a transaction counts for the memory of every range of both branches", () => {
+  const { store } = planned({ isLastRewritten: false });
+  const heldBytes = (successes: number, failures: number): number => {
+    const ranges = (length: number) => Array.from({ length }, () => ({ requestRange: all }));
+    const compare = [{ ...all, target: CompareTarget.VERSION, version: 1 }];
+    const request = TxnRequest.encode({ compare, success: ranges(successes), failure: ranges(failures) });
+    const slice = { keys: 2, bytes: 1000, entries: 1000 };
+    return planReadonlyTxn(store, TxnRequest.decode(request), header, slice).large!.heldBytes;
+  };
+  const one = heldBytes(1, 0);
+  assert.ok(one > 0);
+  assert.equal(heldBytes(2, 3), 5 * one);
+});

@@ -105,6 +105,11 @@ test("sizes of old versions are looked up a slice's keys at a time, and fewer if
   }
 });
 
+test("an order by value counts for the values that it holds", () => {
+  const { heldBytes } = prepared({ sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND });
+  assert.ok(heldBytes > 3000 * HELD_KV_BYTES, `${heldBytes}`);
+});
+
 test("a range that is closed gives up its columns", () => {
   const large = prepared({});
   const { heldBytes } = large;

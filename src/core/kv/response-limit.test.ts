@@ -16,6 +16,7 @@ import { LargeRange } from "./large-range.ts";
 import { LargeRangeHits } from "./large-range-hits.ts";
 import { planRange } from "./range-plan.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
+import { ResponseRoom, refuseWriteResponse } from "./response-limit.ts";
 import { applyTxn, TxnInSteps } from "./txn.ts";
 
 const KEYS = 2500;
@@ -119,4 +120,15 @@ test("a staged write keeps no more for its response than the store allows, which
     assert.ok(totalLength(added.calls.map((call) => call.arguments[0])) <= 100_000);
   }
   assert.ok(loaded.callCount() < 20);
+});
+
+test("a response may be exactly as long as the store allows, and that of a deletion is no longer", () => {
+  const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c, responseBytesMax: 100 });
+  const room = new ResponseRoom(store);
+  assert.deepEqual([room.take(100), room.take(1), refuseWriteResponse(store, 100)], [true, false, undefined]);
+  store.beginWrite();
+  store.put("k", utf8("k"), new Uint8Array(100), 0n);
+  store.endWrite();
+  const { events, error } = applyDeleteRange(store, DeleteRangeRequest.create({ ...ALL, prevKv: true }), header);
+  assert.deepEqual([events.length, error?.code], [1, GrpcCode.ResourceExhausted]);
 });

@@ -245,6 +245,12 @@ test("a revision without keys has two hashes, as in etcd, and only such hashes a
   ]);
 });
 
+test("the hash of a first compaction is not called ambiguous, though it keeps no key", () => {
+  const store = freshStore();
+  compact(store, 1);
+  assert.equal(store.hashes.get(1)!.isAmbiguous, false);
+});
+
 test("a compaction that keeps nothing at all hashes what the one before it kept too, as in etcd", () => {
   const old = freshStore();
   put(old, "a", "1");

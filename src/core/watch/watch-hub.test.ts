@@ -408,3 +408,13 @@ test("a watcher that is 500,000 revisions behind catches up in one pass of slice
 });
 
 const ANY = watchSpec({ key: "" });
+
+test("the end of a watch counts too, and a very long single key twice, as the index holds it", () => {
+  const hub = new WatchHub(new EventHistory());
+  const long = "k".repeat(20_000);
+  for (const end of [undefined, "l".repeat(20_000)]) {
+    const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
+    hub.create(stream, { ...ANY, key: end === undefined ? long : "k", end });
+    assert.ok(stream.watcherBytes > (end === undefined ? 40_000 : 20_000), `${stream.watcherBytes}`);
+  }
+});
