@@ -75,7 +75,10 @@ test("a member that cannot tell whether it is up to date does not say who stands
 });
 
 test("the line of a lock is not shown to a caller that was identified before users or roles changed", async () => {
-  const local = localKvOf(() => Promise.resolve(), { enabled: false, refuseStale: () => "AuthOldRevision" });
+  const local = localKvOf(() => Promise.resolve(), {
+    enabled: false,
+    access: { refuseStale: () => "AuthOldRevision" },
+  });
   const reading = local.range(RangeRequest.create({ key: utf8("lock/1") }), { username: "alice", revision: 1 });
   await assert.rejects(reading, { kind: "AuthOldRevision" });
 });
