@@ -165,6 +165,15 @@ test("callbacks of calls are not functions written into an assignment, which V8 
   );
 });
 
+test("no test logs its seed, which the report of a failure would leave out", () => {
+  const logging = sources.filter(({ text, isTest }) => isTest && /console\.log\(.*seed/i.test(text));
+  assert.deepEqual(
+    logging.map(({ path }) => path),
+    [],
+    "use t.diagnostic()",
+  );
+});
+
 test("a file over 500 lines gives its reason in the header", () => {
   const wrong = sources
     .filter((s) => !s.isTest && !s.path.includes(join("proto", "generated")))

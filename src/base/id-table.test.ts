@@ -4,9 +4,9 @@ import { Prng } from "../../test/support/prng.ts";
 import { freshSeed } from "../../test/support/seed.ts";
 import { IdTable } from "./id-table.ts";
 
-test("IdTable answers as a Map does, with items that stay while others come and go", () => {
+test("IdTable answers as a Map does, with items that stay while others come and go", (t) => {
   const prng = new Prng(freshSeed());
-  console.log(`# seed ${prng.seed}`);
+  t.diagnostic(`SEED=${prng.seed}`);
   const table = new IdTable<{ readonly id: number }>();
   const twin = new Map<number, { readonly id: number }>();
   let next = 1;

@@ -51,9 +51,9 @@ function seen({ store }: Side, revision: number): string[] {
   return lines;
 }
 
-test("between the steps of a long deletion nothing of it is seen, and it ends as a deletion in one turn does", () => {
+test("between the steps of a long deletion nothing of it is seen, and it ends as a deletion in one turn does", (t) => {
   const seed = freshSeed();
-  console.log(`seed ${seed}`);
+  t.diagnostic(`SEED=${seed}`);
   const random = new Prng(seed);
   for (let round = 0; round < 60; round++) {
     const twin = newSide();

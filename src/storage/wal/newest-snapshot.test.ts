@@ -54,9 +54,9 @@ async function writeLog(options: WalOptions, random: SeededRandom): Promise<void
   await wal.close();
 }
 
-test("a log that is opened with what the look for its snapshot has read is as it is on disk", async () => {
+test("a log that is opened with what the look for its snapshot has read is as it is on disk", async (t) => {
   const seed = freshSeed();
-  console.log(`# SEED=${seed}`);
+  t.diagnostic(`SEED=${seed}`);
   let reused = 0;
   let ofSeveralSegments = 0;
   for (let round = 0; round < 300; round++) {

@@ -24,9 +24,9 @@ class Entry implements DeadlineEntry {
   }
 }
 
-test("deadlines fire once, not early and at most one slot late, as a naive list says", () => {
+test("deadlines fire once, not early and at most one slot late, as a naive list says", (t) => {
   const prng = new Prng(freshSeed());
-  console.log(`# seed ${prng.seed}`);
+  t.diagnostic(`SEED=${prng.seed}`);
   for (let round = 0; round < 30; round++) {
     const clock = new HandClock();
     clock.advance(prng.integer(100_000));

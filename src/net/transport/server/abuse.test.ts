@@ -567,9 +567,9 @@ test("streams beyond the announced limit are refused with REFUSED_STREAM", async
   raw.destroy();
 });
 
-test("garbage of any kind ends its own connection, and never the server", async () => {
+test("garbage of any kind ends its own connection, and never the server", async (t) => {
   const prng = new Prng(freshSeed());
-  console.log(`# seed ${prng.seed}`);
+  t.diagnostic(`SEED=${prng.seed}`);
   for (let round = 0; round < fuzzRounds(150); round++) {
     const socket = connect(server.port, "127.0.0.1");
     socket.on("error", () => {});
@@ -587,9 +587,9 @@ test("garbage of any kind ends its own connection, and never the server", async 
   }
 });
 
-test("mutated conversations of a real client do no harm", async () => {
+test("mutated conversations of a real client do no harm", async (t) => {
   const prng = new Prng(freshSeed());
-  console.log(`# seed ${prng.seed}`);
+  t.diagnostic(`SEED=${prng.seed}`);
   const paths = ["Unary", "Later", "Fail", "Metadata", "ClientStream", "ServerStream", "Bidi"];
   for (let round = 0; round < fuzzRounds(150); round++) {
     const raw = await RawHttp2.connect(server.port);
