@@ -90,7 +90,9 @@ test("a log that is opened with what the look for its snapshot has read is as it
         if (tail.paths.length > 1) ofSeveralSegments++;
       }
       // It can be written to, and what was read is out of date then.
-      const next: Entry = { type: 0, term: 99, index: withTail.wal.lastIndex + 1, data: new Uint8Array(3) };
+      // Not behind the entry that was saved last: a later leader's snapshot may have voided that (seed 208422).
+      const index = start.index + withTail.contents.entries.length + 1;
+      const next: Entry = { type: 0, term: 99, index, data: new Uint8Array(3) };
       await withTail.wal.save({ term: 99, vote: 1n, commit: 0 }, [next]);
       await withTail.wal.close();
       const later = await Wal.open(options, start, undefined, tail);
