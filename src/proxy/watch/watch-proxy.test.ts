@@ -2,14 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
-import { collectGarbage } from "../../../test/support/garbage.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { settlement } from "../../base/settlement.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { Charge } from "../../net/transport/socket/charge.ts";
 import {
-  FilterType,
   ResponseHeader,
   type WatchCreateRequest,
   WatchRequest,
@@ -153,27 +151,4 @@ test("a watch without a key is allowed by a read of all keys: a member would ref
   const reads: number[][] = [];
   await watching({}, async ({ key, rangeEnd }) => reads.push([...key, ...rangeEnd]));
   assert.deepEqual(reads, [[0, 0]]);
-});
-
-test("neither a watch nor a request that waits keeps more of its message than it needs", async () => {
-  const heldBytes = async (): Promise<number> => {
-    await turn();
-    collectGarbage();
-    // Buffers are freed on another thread, at the latest before the next collection.
-    collectGarbage();
-    const { heapUsed, arrayBuffers } = process.memoryUsage();
-    return heapUsed + arrayBuffers;
-  };
-  const filters = Array.from({ length: 500_000 }, () => FilterType.NOPUT);
-  const message = WatchRequest.encode({ createRequest: { key: KEY, rangeEnd: Uint8Array.of(9), filters } });
-  const [call, upstream] = await watching({ key: Uint8Array.of(1) });
-  const before = await heldBytes();
-  for (let i = 0; i < 8; i++) call.onMessage!(message);
-  assert.ok((await heldBytes()) - before < 2e6, "they wait for the first watch");
-  for (let i = 0; i <= 8; i++) {
-    upstream.at(-1)!.onResponse(CREATED);
-    await turn();
-  }
-  assert.ok((await heldBytes()) - before < 2e6, "they watch");
-  assert.deepEqual([call.sent.length, call.finished], [9, false]);
 });

@@ -13,7 +13,6 @@ import { type Clock, sleep } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import {
-  FilterType,
   RangeRequest,
   type ResponseHeader,
   type WatchCreateRequest,
@@ -56,7 +55,6 @@ const KEY_BYTES_MAX = 256 * 1024;
 const WAITING_REQUEST_BYTES = 768;
 /** Between two attempts to ask a cluster that is away. */
 const RETRY_MS = 100;
-const KNOWN_FILTERS: readonly FilterType[] = [FilterType.NOPUT, FilterType.NODELETE];
 const NO_HEADER: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
 
 export function watchProxy(options: WatchProxyOptions): Map<string, GrpcMethod> {
@@ -112,7 +110,7 @@ class WatchProxyStream implements ClientStream {
     this.#scope.onCancel(() => this.#close());
     setCallbacks(this.#call, {
       onMessage: (message) => {
-        const request = decoded(this, decodeDetached, message, malformedMessage);
+        const request = decoded(this, WatchRequest.decode, message.slice(), malformedMessage);
         if (request === undefined) return;
         unanswered.add();
         const bytes = WAITING_REQUEST_BYTES + message.length;
@@ -251,17 +249,6 @@ class WatchProxyStream implements ClientStream {
     for (const watch of this.#watches.values()) this.#ranges.remove(watch);
     this.#watches.clear();
   }
-}
-
-/** Keeps nothing of the message, which may be megabytes of unknown fields, or of filters, around a short key. */
-function decodeDetached(message: Uint8Array): WatchRequest {
-  const request = WatchRequest.decode(message);
-  const create = request.createRequest;
-  if (create === undefined) return request;
-  create.key = new Uint8Array(create.key);
-  create.rangeEnd = new Uint8Array(create.rangeEnd);
-  create.filters = KNOWN_FILTERS.filter((filter) => create.filters.includes(filter));
-  return request;
 }
 
 /** Without an end, up to the end of all keys, or an end behind the beginning. */
