@@ -14,7 +14,12 @@ import { SERVER_PROGRAM, SKIP_WITHOUT_PROGRAM } from "./support/server-program.t
 const EVICTED = "clients hold too much memory";
 const { put, range } = KVService;
 
-for (const name of ["gets without a window", "watches", "transactions of many gets without a window"]) {
+for (const name of [
+  "gets without a window",
+  "watches",
+  "renewals without a window",
+  "transactions of many gets without a window",
+]) {
   test(`${name}: the proxy closes that connection, and serves others`, { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
     const etcd = await startEtcd();
     t.after(() => etcd.close());

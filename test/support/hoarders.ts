@@ -7,7 +7,7 @@ import { utf8 } from "../../src/base/bytes.ts";
 import { FrameType } from "../../src/codec/http2/frame.ts";
 import type { CallOptions, GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
 import { ElectionService } from "../../src/proto/generated/election.ts";
-import { AuthService, KVService, WatchService } from "../../src/proto/generated/rpc.ts";
+import { AuthService, KVService, LeaseService, WatchService } from "../../src/proto/generated/rpc.ts";
 import {
   connectionsWith,
   enveloped,
@@ -51,6 +51,13 @@ function watches(count: number, keyBytes: number): Hoarder["begin"] {
   const body = (id: number): Uint8Array =>
     Buffer.concat(Array.from({ length: count }, (_, i) => request(`${id}/${i}`)));
   return streams(WatchService.watch.path, body, { windowBytes: WIDE_WINDOW_BYTES });
+}
+
+function renewals(count: number): Hoarder["begin"] {
+  const { path, request } = LeaseService.leaseKeepAlive;
+  const body = (id: number): Uint8Array =>
+    Buffer.concat(Array.from({ length: count }, (_, i) => enveloped(request.encode({ id: BigInt(id * count + i) }))));
+  return streams(path, body, { ends: false });
 }
 
 function observers(nameBytes: number): Hoarder["begin"] {
@@ -216,6 +223,7 @@ export const HOARDERS: readonly Hoarder[] = [
     begin: watches(1, 100_000),
   },
   { name: "watches", bytesPerRequest: 500_000, connections: 1, begin: watches(1000, 20) },
+  { name: "renewals without a window", bytesPerRequest: 500_000, connections: 1, begin: renewals(1000) },
   { name: "observers of elections", bytesPerRequest: 8000, connections: 1, begin: observers(20) },
   {
     name: "observers of elections with long names",

@@ -180,3 +180,35 @@ test("a lack of permission is not that of a lease whose later renewal is still u
   breakOff(GrpcCode.PermissionDenied);
   assert.deepEqual([twice.refusals, forbidden.refusals], [0, 1]);
 });
+
+test("many renewals whose clients have left are dropped with the stream, and those of the others are asked again", async () => {
+  const { link, asked, answer, client, settled } = world();
+  const staying = client();
+  link.renew(1n, staying);
+  await settled();
+  const askedOnLeaving = async (renewals: number): Promise<number> => {
+    const leaving = client();
+    for (let id = 1; id <= renewals; id++) link.renew(BigInt(id), leaving);
+    const before = asked();
+    link.leave(leaving);
+    await settled();
+    return asked() - before;
+  };
+  assert.deepEqual([await askedOnLeaving(10_000), await askedOnLeaving(10_000), await askedOnLeaving(1)], [0, 1, 0]);
+  answer();
+  assert.equal(staying.answers, 1);
+});
+
+test("renewals that were answered do not count as given up", async () => {
+  const { link, asked, answer, client, settled } = world();
+  const [staying, leaving] = [client(), client()];
+  link.renew(2n, staying);
+  await settled();
+  for (let i = 0; i < 20_000; i++) {
+    link.renew(1n, leaving);
+    answer();
+  }
+  link.leave(leaving);
+  await settled();
+  assert.equal(asked(), 20_001);
+});

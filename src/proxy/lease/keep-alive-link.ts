@@ -47,6 +47,8 @@ const LATE_MS = 750;
 /** For any answer. It doubles while none comes: the cluster may only be slow. */
 const PATIENCE_MIN_MS = 1000;
 const PATIENCE_MAX_MS = 8000;
+/** Renewals that count for nobody, since their clients have left: about 8 MB. */
+const ABANDONED_MAX = 16_384;
 
 export class KeepAliveLink implements StreamOwner {
   readonly #upstream: Upstream;
@@ -54,7 +56,10 @@ export class KeepAliveLink implements StreamOwner {
   readonly #onUnused: () => void;
   /** By lease, while a renewal is under way. */
   readonly #waiting: Map<bigint, Waiting>;
-  readonly #renewers: Set<Renewer>;
+  /** With the number of their renewals that are not answered. */
+  readonly #renewers: Map<Renewer, number>;
+  /** Renewals whose clients have left since the last time that they were dropped. Some may have been answered. */
+  #abandoned: number;
   #stream: SharedStream;
   #patience: Timer | undefined;
   #asks: number;
@@ -66,7 +71,8 @@ export class KeepAliveLink implements StreamOwner {
     this.#scope = scope;
     this.#onUnused = onUnused;
     this.#waiting = new Map();
-    this.#renewers = new Set();
+    this.#renewers = new Map();
+    this.#abandoned = 0;
     this.#stream = this.#newStream();
     this.#patience = undefined;
     this.#asks = 0;
@@ -80,18 +86,35 @@ export class KeepAliveLink implements StreamOwner {
   }
 
   join(renewer: Renewer): void {
-    this.#renewers.add(renewer);
+    this.#renewers.set(renewer, 0);
   }
 
-  /** What it waited for is not looked for: while the cluster does not answer thousands may wait, and leave together. */
+  /** What it waited for is not looked for each time: while the cluster does not answer thousands may wait, and leave together. */
   leave(renewer: Renewer): void {
-    if (!this.#renewers.delete(renewer) || this.#renewers.size > 0) return;
+    this.#abandoned += this.#renewers.get(renewer) ?? 0;
+    if (!this.#renewers.delete(renewer)) return;
+    if (this.#renewers.size > 0) {
+      if (this.#abandoned > Math.max(ABANDONED_MAX, this.#waiting.size / 2)) this.#dropAbandoned();
+      return;
+    }
     this.#patience?.cancel();
     this.#stream.close();
     this.#onUnused();
   }
 
+  /** With the stream: they may wait in it to be sent, and their answers would be taken for those of later renewals. */
+  #dropAbandoned(): void {
+    this.#abandoned = 0;
+    for (const [id, waiting] of this.#waiting) {
+      const renewers = this.#staying(allOf(waiting));
+      if (renewers.length === 0) this.#waiting.delete(id);
+      else this.#waiting.set(id, { underWay: [{ ...waiting.underWay[0]!, renewers }], next: [] });
+    }
+    this.#stream.move();
+  }
+
   renew(id: bigint, renewer: Renewer): void {
+    this.#count(renewer, 1);
     if (this.#patience === undefined) this.#expectAnswer(PATIENCE_MIN_MS);
     const waiting = this.#waiting.get(id);
     if (waiting === undefined) {
@@ -103,6 +126,11 @@ export class KeepAliveLink implements StreamOwner {
     if (isLate) waiting.underWay.push(this.#ask(id, waiting.next.splice(0)));
     // It may have broken when nobody needed it any more.
     this.#stream.wake();
+  }
+
+  #count(renewer: Renewer, more: number): void {
+    const count = this.#renewers.get(renewer);
+    if (count !== undefined) this.#renewers.set(renewer, count + more);
   }
 
   #expectAnswer(patienceMs: number): void {
@@ -147,7 +175,10 @@ export class KeepAliveLink implements StreamOwner {
     if (waiting === undefined) return;
     const { renewers } = waiting.underWay.shift()!;
     if (waiting.underWay.length === 0) this.#askFor(id, waiting.next);
-    for (const renewer of this.#staying(renewers)) renewer.onRenewed(message);
+    for (const renewer of this.#staying(renewers)) {
+      this.#count(renewer, -1);
+      renewer.onRenewed(message);
+    }
   }
 
   onRefused(status: { readonly code: GrpcCode; readonly message: string }): void {
@@ -155,7 +186,7 @@ export class KeepAliveLink implements StreamOwner {
       .map(({ underWay }) => underWay[0]!)
       .sort((a, b) => a.number - b.number);
     const isOfOneLease = status.code === GrpcCode.PermissionDenied && oldest !== undefined;
-    const refused = new Set(isOfOneLease ? this.#staying(oldest.renewers) : this.#renewers);
+    const refused = new Set(isOfOneLease ? this.#staying(oldest.renewers) : this.#renewers.keys());
     this.#stream = this.#newStream();
     // When the last one leaves, the new stream is closed before it was opened.
     for (const renewer of refused) this.leave(renewer);

@@ -16,7 +16,7 @@ import {
 } from "../../proto/generated/rpc.ts";
 import { CallScope } from "../call-scope.ts";
 import { forwardUnary } from "../grpc/forwarding.ts";
-import { chargeRequest } from "../held-bytes.ts";
+import { chargeRequest, RENEWAL_BYTES } from "../held-bytes.ts";
 import type { KeyNamespace } from "../kv/key-namespace.ts";
 import { SharedLinks } from "../shared-links.ts";
 import { UnansweredRequests } from "../unanswered-requests.ts";
@@ -57,7 +57,7 @@ function keepAlive(call: ServerCall, links: SharedLinks<KeepAliveLink>): void {
   };
   const renewer: Renewer = {
     onRenewed(response) {
-      if (call.send(response)) unanswered.answered();
+      if (call.send(response)) unanswered.answered(RENEWAL_BYTES);
       else unread++;
       endWhenDone();
     },
@@ -68,7 +68,7 @@ function keepAlive(call: ServerCall, links: SharedLinks<KeepAliveLink>): void {
   setCallbacks(call, {
     onDrain: () => {
       if (unread === 0) return;
-      for (; unread > 0; unread--) unanswered.answered();
+      for (; unread > 0; unread--) unanswered.answered(RENEWAL_BYTES);
       endWhenDone();
     },
     onMessage: (message) => {
@@ -80,7 +80,7 @@ function keepAlive(call: ServerCall, links: SharedLinks<KeepAliveLink>): void {
         call.fail(malformedMessage(error));
         return;
       }
-      unanswered.add();
+      unanswered.add(RENEWAL_BYTES);
       link.renew(id, renewer);
     },
     onHalfClose: () => {

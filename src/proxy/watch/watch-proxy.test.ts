@@ -2,12 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
+import { collectGarbage } from "../../../test/support/garbage.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { settlement } from "../../base/settlement.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
-import { Charge } from "../../net/transport/socket/charge.ts";
+import { Charge, type ChargeKind } from "../../net/transport/socket/charge.ts";
 import {
+  FilterType,
   ResponseHeader,
   type WatchCreateRequest,
   WatchRequest,
@@ -132,12 +134,16 @@ test("nothing stays at the cluster of a watch that is cancelled, or whose client
 
 test("a watch counts as held for its client until it is cancelled, and a request until it is answered", async (t) => {
   const { mock } = t.mock.method(Charge.prototype, "set");
-  const heldBytes = (): number => mock.calls.at(-1)!.arguments[1];
+  const setBytes = (kind: ChargeKind): number[] =>
+    mock.calls.filter((each) => each.arguments[0] === kind).map((each) => each.arguments[1]);
   const [call, upstream] = await watching({ key: new Uint8Array(10_000) });
   upstream[0]!.onResponse(CREATED);
-  assert.ok(heldBytes() > 10_000);
+  assert.ok(setBytes("watches").at(-1)! > 10_000);
   await answersTo(call, { cancelRequest: { watchId: 0 } });
-  assert.equal(heldBytes(), 0);
+  assert.equal(setBytes("watches").at(-1), 0);
+  const [ofStream, withRequest, ...later] = setBytes("request");
+  assert.ok(withRequest! > ofStream! + 10_000);
+  assert.equal(later.at(-1), ofStream);
 });
 
 test("a client that closes its side of the stream loses its watches, as with etcd's proxy", async () => {
@@ -151,4 +157,27 @@ test("a watch without a key is allowed by a read of all keys: a member would ref
   const reads: number[][] = [];
   await watching({}, async ({ key, rangeEnd }) => reads.push([...key, ...rangeEnd]));
   assert.deepEqual(reads, [[0, 0]]);
+});
+
+test("a request that waits is not decoded yet, and a watch keeps nothing of it but its keys", async () => {
+  const heldBytes = async (): Promise<number> => {
+    await turn();
+    collectGarbage();
+    // Buffers are freed on another thread, at the latest before the next collection.
+    collectGarbage();
+    const { heapUsed, arrayBuffers } = process.memoryUsage();
+    return heapUsed + arrayBuffers;
+  };
+  const filters = Array.from({ length: 500_000 }, () => FilterType.NOPUT);
+  const message = WatchRequest.encode({ createRequest: { key: KEY, rangeEnd: Uint8Array.of(9), filters } });
+  const [call, upstream] = await watching({ key: Uint8Array.of(1) });
+  const before = await heldBytes();
+  for (let i = 0; i < 8; i++) call.onMessage!(message);
+  assert.ok((await heldBytes()) - before < 8 * message.length + 2e6, "they wait for the first watch");
+  for (let i = 0; i <= 8; i++) {
+    upstream.at(-1)!.onResponse(CREATED);
+    await turn();
+  }
+  assert.ok((await heldBytes()) - before < 2e6, "they watch");
+  assert.deepEqual([call.sent.length, call.finished], [9, false]);
 });

@@ -13,6 +13,7 @@ import { type Clock, sleep } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import {
+  FilterType,
   RangeRequest,
   type ResponseHeader,
   type WatchCreateRequest,
@@ -21,7 +22,7 @@ import {
   WatchService,
 } from "../../proto/generated/rpc.ts";
 import { CallScope } from "../call-scope.ts";
-import { watchBytes } from "../held-bytes.ts";
+import { watchBytes, watchRequestBytes } from "../held-bytes.ts";
 import type { KvLayer } from "../kv/kv-layer.ts";
 import type { ProxyCounters } from "../proxy-counters.ts";
 import { UnansweredRequests } from "../unanswered-requests.ts";
@@ -51,10 +52,9 @@ const TOO_FAR_BEHIND = {
 };
 /** Of both ends of a range. Members take messages of 512 KiB at least, and end the stream that all watches of a token share at one that is too large. */
 const KEY_BYTES_MAX = 256 * 1024;
-/** Decoded, with its promises; beside its bytes. */
-const WAITING_REQUEST_BYTES = 768;
 /** Between two attempts to ask a cluster that is away. */
 const RETRY_MS = 100;
+const KNOWN_FILTERS: readonly FilterType[] = [FilterType.NOPUT, FilterType.NODELETE];
 const NO_HEADER: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
 
 export function watchProxy(options: WatchProxyOptions): Map<string, GrpcMethod> {
@@ -85,7 +85,7 @@ class WatchProxyStream implements ClientStream {
   #queue: Promise<void>;
   /** Of the newest watch. Nothing later is answered before it: a refusal names no watch, and clients take it for that of their oldest request. */
   #creation: Settlement<void> | undefined;
-  /** Of the watches, and of the requests in the queue. */
+  /** Of the watches. */
   #heldBytes: number;
   #nextId: number;
   #closed: boolean;
@@ -110,16 +110,10 @@ class WatchProxyStream implements ClientStream {
     this.#scope.onCancel(() => this.#close());
     setCallbacks(this.#call, {
       onMessage: (message) => {
-        const request = decoded(this, WatchRequest.decode, message.slice(), malformedMessage);
-        if (request === undefined) return;
-        unanswered.add();
-        const bytes = WAITING_REQUEST_BYTES + message.length;
-        this.#hold(bytes);
-        const answered = (): void => {
-          this.#hold(-bytes);
-          unanswered.answered();
-        };
-        this.#queue = this.#queue.then(() => this.#handle(request)).then(answered);
+        const request = message.slice();
+        const bytes = watchRequestBytes(request);
+        unanswered.add(bytes);
+        this.#queue = this.#queue.then(() => this.#handle(request)).then(() => unanswered.answered(bytes));
       },
       onHalfClose: () => {
         this.#queue = this.#queue.then(() => this.fail({ code: GrpcCode.Canceled, message: "context canceled" }));
@@ -146,8 +140,10 @@ class WatchProxyStream implements ClientStream {
     this.#call.fail(status);
   }
 
-  async #handle({ createRequest, cancelRequest, progressRequest }: WatchRequest): Promise<void> {
-    if (this.#closed) return;
+  async #handle(message: Uint8Array): Promise<void> {
+    const request = this.#closed ? undefined : decoded(this, decodeDetached, message, malformedMessage);
+    if (request === undefined) return;
+    const { createRequest, cancelRequest, progressRequest } = request;
     const refusal = createRequest === undefined ? undefined : await this.#refusal(createRequest);
     await this.#creation?.promise;
     if (this.#closed) return;
@@ -155,8 +151,8 @@ class WatchProxyStream implements ClientStream {
     else if (createRequest !== undefined) this.#create(createRequest);
     else if (cancelRequest !== undefined) this.#cancel(cancelRequest.watchId);
     else {
-      const request = progressRequest === undefined ? "" : "progress_request:{}";
-      this.#logger.error("not supported request type by gRPC proxy", { request });
+      const text = progressRequest === undefined ? "" : "progress_request:{}";
+      this.#logger.error("not supported request type by gRPC proxy", { request: text });
     }
   }
 
@@ -249,6 +245,17 @@ class WatchProxyStream implements ClientStream {
     for (const watch of this.#watches.values()) this.#ranges.remove(watch);
     this.#watches.clear();
   }
+}
+
+/** Keeps nothing of the message, which may be megabytes of unknown fields, or of filters, around a short key. */
+function decodeDetached(message: Uint8Array): WatchRequest {
+  const request = WatchRequest.decode(message);
+  const create = request.createRequest;
+  if (create === undefined) return request;
+  create.key = new Uint8Array(create.key);
+  create.rangeEnd = new Uint8Array(create.rangeEnd);
+  create.filters = KNOWN_FILTERS.filter((filter) => create.filters.includes(filter));
+  return request;
 }
 
 /** Without an end, up to the end of all keys, or an end behind the beginning. */
