@@ -178,6 +178,16 @@ test("a range is not deleted before its owners have let go, though the watch tha
   assert.equal(isDeleting(), true);
 });
 
+test("a write asks the owner again when its watch has begun again: a restored cluster may have deleted the leasing key at an earlier revision", async (t) => {
+  const proxy = await leasing(t);
+  void proxy.kv.put(PUT, scope());
+  await proxy.answer(0, 100, revoked(7, 6n));
+  await proxy.answer(1, 101);
+  proxy.watches[1]!.listener.onResumed?.();
+  await proxy.wait();
+  assert.deepEqual(proxy.txns[2]?.request, proxy.txns[1]!.request);
+});
+
 test("a key whose leasing key was deleted during its read is not owned: writers would ask nobody", async (t) => {
   const proxy = await leasing(t);
   void proxy.read();

@@ -7,8 +7,8 @@ import { localError } from "../upstream.ts";
 import type { StartWatch } from "../watch/watch-broadcast.ts";
 
 /**
- * After the revision. False when the watch is ended before, also by a member that is cut off from the others: the key may still be there. Rejects when the
- * client has gone or may not watch.
+ * After the revision. False when the watch is ended or interrupted before, also by a member that is cut off from the others: the key may still be there.
+ * Rejects when the client has gone or may not watch.
  */
 export function untilDeleted(start: StartWatch, key: Uint8Array, revision: number, scope: CallScope): Promise<boolean> {
   return new Promise((resolve, reject) => {
@@ -20,6 +20,8 @@ export function untilDeleted(start: StartWatch, key: Uint8Array, revision: numbe
           if (canceled && created) finish(localError(GrpcCode.PermissionDenied, cancelReason));
           else if (canceled || isGone) finish(isGone);
         },
+        // A cluster that was restored meanwhile may not have the key, or delete it before the revision.
+        onResumed: () => finish(false),
         onRefused: ({ code, message }) => finish(code === GrpcCode.Unavailable ? false : localError(code, message)),
       },
     );
