@@ -70,8 +70,15 @@ test("a write that a member has certainly not seen is sent again", () =>
 
 /** Without the pause between two attempts. */
 class ImpatientClock extends NodeClock {
+  readonly #pauseMs: number;
+
+  constructor(pauseMs = 25) {
+    super();
+    this.#pauseMs = pauseMs;
+  }
+
   override setTimer(delayMs: number, callback: () => void): Timer {
-    return super.setTimer(delayMs <= 25 ? 0 : delayMs, callback);
+    return super.setTimer(delayMs <= this.#pauseMs ? 0 : delayMs, callback);
   }
 }
 
@@ -179,6 +186,41 @@ test("a stream that had to be opened with the old token breaks when a login succ
   await answerLogin(2);
   await until(() => silent.finished);
   assert.deepEqual([heard, answered.finished], [[GrpcCode.Unavailable, "message", GrpcCode.Unavailable], false]);
+});
+
+test("a call without a deadline does not leave with a doubted token: it waits for a login, unless the password is refused", async (t) => {
+  let answers: (EtcdErrorName | "first" | "second")[] = ["first", "Timeout", "RequestTooManyRequests", "second"];
+  const tokens: unknown[] = [];
+  const login = (call: ServerCall): void => {
+    const token = answers.shift()!;
+    if (token === "first" || token === "second") call.reply(AuthenticateResponse.encode({ token }));
+    else call.fail(etcdError(token));
+  };
+  const put = (call: ServerCall): void => {
+    tokens.push(call.metadata("token"));
+    call.reply(new Uint8Array(0));
+  };
+  const router = new Map<string, GrpcMethod>([
+    [AuthService.authenticate.path, { kind: "unary", handle: login }],
+    [KVService.put.path, { kind: "unary", handle: put }],
+    ["/stream", { kind: "stream", clientStreams: true, open: () => way.cut() }],
+  ]);
+  const { transport, port } = await echoTransport({ router });
+  const way = await CutProxy.start(port);
+  const config = { ...PLAIN_CONNECTION, username: "ann", password: "secret", endpoints: [`127.0.0.1:${way.port}`] };
+  const connection = await Connection.open(config, new ImpatientClock(500));
+  t.after(() => {
+    connection.close();
+    return Promise.all([way.close(), transport.close(0)]);
+  });
+  const putAfterBreak = async (): Promise<unknown> => {
+    await new Promise((onEnd) => connection.open("/stream", { onMessage: () => undefined, onEnd }, undefined));
+    return await connection.call(KVService.put, {}, undefined);
+  };
+  await putAfterBreak();
+  answers = ["AuthFailed"];
+  await assert.rejects(putAfterBreak(), { kind: "AuthFailed" });
+  assert.deepEqual(tokens, ["second"]);
 });
 
 test("a user may be named before authentication is on", async (t) => {

@@ -122,7 +122,7 @@ export class Connection {
       if (attempt > 0) await this.#waitBeforeRetry(attempt, deadline);
       let channel: GrpcChannel | undefined;
       try {
-        channel = await (isLogin ? this.#endpoints.readyChannel(deadline) : this.#channelForToken(deadline));
+        channel = await (isLogin ? this.#endpoints.readyChannel(deadline) : this.#channelForToken(deadline, "call"));
         const reply = await channel.unary(method.path, bytes, this.#callOptions(method.path, deadline, undefined));
         if (isLogin) this.#login.answeredOn(channel);
         return method.response.decode(reply);
@@ -150,7 +150,7 @@ export class Connection {
     deadline: Deadline,
     metadata?: Readonly<Record<string, string>>,
   ): Promise<GrpcClientCall> {
-    const channel = await this.#channelForToken(deadline);
+    const channel = await this.#channelForToken(deadline, "stream");
     const open = (hearing: CallListener): GrpcClientCall =>
       channel.open(path, hearing, this.#callOptions(path, deadline, metadata));
     if (deadline !== undefined || !this.#login.isTokenInDoubt) return open(listener);
@@ -191,10 +191,11 @@ export class Connection {
    * For what has no deadline, a token whose connection has broken is replaced first; clientv3 logs in before each stream. A member does not refuse a simple
    * token whose login it has yet to apply, it waits: after a restore from a snapshot, in vain.
    */
-  async #channelForToken(deadline: Deadline): Promise<GrpcChannel> {
+  async #channelForToken(deadline: Deadline, use: "call" | "stream"): Promise<GrpcChannel> {
     const channel = await this.#endpoints.readyChannel(deadline);
     if (deadline !== undefined || !this.#login.isTokenInDoubt) return channel;
-    await this.#login.refreshBriefly();
+    // A stream can be opened again with a later token; a write cannot be sent again.
+    await (use === "stream" ? this.#login.refreshBriefly() : this.#login.insistOnToken());
     return channel.usable ? channel : await this.#endpoints.readyChannel(deadline);
   }
 }

@@ -1,4 +1,5 @@
 /** The auth token of a connection: when etcdctl logs in, and when it does so again. Source of behaviour: clientv3 (client.go, retry_interceptor.go). */
+import { GrpcCode } from "../../../base/grpc-code.ts";
 import { settlement } from "../../../base/settlement.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
 import type { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
@@ -20,7 +21,8 @@ type SendLogin = (
 
 /** A login that replaces a token as a precaution. Neither promise rejects. */
 interface Refresh {
-  readonly done: Promise<void>;
+  /** Resolves to why it failed, if it did. */
+  readonly done: Promise<ClientError | undefined>;
   /** Resolves when it is done, or waited for no longer. */
   readonly waitedFor: Promise<void>;
 }
@@ -97,17 +99,18 @@ export class Login {
     return this.#refresh().waitedFor;
   }
 
-  /** One login at a time. After a failure the old token serves. */
+  /** One login at a time. After a failure the old token stays. */
   #refresh(): Refresh {
     if (this.#refreshing !== undefined) return this.#refreshing;
     const { promise, resolve } = settlement<void>();
     const timer = this.#clock.setTimer(Math.max(REFRESH_WAIT_MS_MIN, this.#config.dialTimeoutMs / 2), resolve);
-    const onDone = (): void => {
+    const onDone = (failure?: ClientError): ClientError | undefined => {
       timer.cancel();
       this.#refreshing = undefined;
       resolve();
+      return failure;
     };
-    this.#refreshing = { waitedFor: promise, done: this.#authenticate(undefined).then(onDone, onDone) };
+    this.#refreshing = { waitedFor: promise, done: this.#authenticate(undefined).then(() => onDone(), onDone) };
     return this.#refreshing;
   }
 
@@ -116,5 +119,16 @@ export class Login {
     if (this.isTokenInDoubt) await this.#refresh().done;
     if (this.isTokenInDoubt) await sleep(this.#clock, REFRESH_RETRY_MS);
     return !this.isTokenInDoubt;
+  }
+
+  /** Logs in until that succeeds. Throws {@link ClientError} when the password is refused or the connection closed. */
+  async insistOnToken(): Promise<void> {
+    while (this.isTokenInDoubt) {
+      const failure = await this.#refresh().done;
+      // Also if the new token is in doubt at once: a proxy in between may end its connections after each call.
+      if (failure === undefined) return;
+      if (failure.kind === "AuthFailed" || failure.code === GrpcCode.Canceled) throw failure;
+      await sleep(this.#clock, REFRESH_RETRY_MS);
+    }
   }
 }
