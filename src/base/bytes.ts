@@ -75,6 +75,11 @@ export function contiguous(parts: readonly Uint8Array[]): Uint8Array {
   return parts.length === 1 ? parts[0]! : concatBytes(parts);
 }
 
+/** For bytes that are kept: a view of a much larger buffer, which it would keep too, is copied out of it. */
+export function ownBytes(bytes: Uint8Array): Uint8Array {
+  return bytes.buffer.byteLength > 2 * bytes.length + 256 ? new Uint8Array(bytes) : bytes;
+}
+
 /** Bytes of all parts. */
 export function totalLength(parts: readonly Uint8Array[]): number {
   let length = 0;

@@ -25,11 +25,6 @@ export function kept(data: Bytes): Bytes {
   return typeof data === "string" ? data : keptBytes(data);
 }
 
-/** A message that holds a much larger buffer is copied out of it: users keep keys and values. */
-export function ownBytes(message: Uint8Array): Uint8Array {
-  return message.buffer.byteLength > 2 * message.length + 256 ? message.slice() : message;
-}
-
 /** A key with its value at some revision. */
 export class KeyValue {
   readonly keyBytes: Uint8Array;

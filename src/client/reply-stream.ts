@@ -2,6 +2,8 @@
  * The replies of a server stream as an async iterator with backpressure: while the reader is behind, the connection's window for the call
  * stays closed. Leaving the loop cancels the call.
  */
+
+import { ownBytes } from "../base/bytes.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../net/transport/client/grpc-client-call.ts";
@@ -10,7 +12,6 @@ import type { CallOptions, Pin } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
 import { decodedReply } from "./decoded-reply.ts";
 import { abortedError, asEtcdError, closedError, EtcdError, errorOfStatus } from "./errors.ts";
-import { ownBytes } from "./key-value.ts";
 import { forgetAborted, whenAborted } from "./listeners.ts";
 import { repeated, settledOrAborted, withTimeout } from "./patience.ts";
 import { isStaleToken, RENEWALS_MAX } from "./token-keeper.ts";

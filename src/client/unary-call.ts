@@ -8,6 +8,8 @@
  * - a token that the server no longer takes is fetched anew, and the call made again at the member that gave it;
  * - at most 100 attempts, 25 ms apart (a tenth more or less), never beyond the call's timeout.
  */
+
+import { ownBytes } from "../base/bytes.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { Clock, Timer } from "../io/clock.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
@@ -18,7 +20,6 @@ import type { CallOptions, CallPolicy, Pin } from "./call-options.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
 import { decodedReply } from "./decoded-reply.ts";
 import { abortedError, closedError, EtcdError, errorOfStatus, timeoutError } from "./errors.ts";
-import { ownBytes } from "./key-value.ts";
 import { forgetAborted, whenAborted } from "./listeners.ts";
 import { isWorthAnotherTry } from "./patience.ts";
 import { isStaleToken, RENEWALS_MAX, type TokenKeeper } from "./token-keeper.ts";

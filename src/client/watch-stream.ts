@@ -8,6 +8,8 @@
  * etcd's grpc-proxy gives numbers of its own, from 0 on, and not in order. So the first creation of a stream is sent alone; when its answer has another
  * number, the others follow one by one, as in clientv3, and otherwise all at once.
  */
+
+import { ownBytes } from "../base/bytes.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import type { Timer } from "../io/clock.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
@@ -22,7 +24,6 @@ import type { Init } from "../proto/message-codec.ts";
 import { answeredCreation } from "./answered-creation.ts";
 import type { Caller } from "./caller.ts";
 import { asEtcdError, closedError, type EtcdError, errorOfStatus } from "./errors.ts";
-import { ownBytes } from "./key-value.ts";
 import { channelAfterLogin, reopenAfterLogin } from "./reply-stream.ts";
 import { isStaleToken } from "./token-keeper.ts";
 import type { WatchCarrier, Watcher } from "./watcher.ts";
