@@ -12,6 +12,8 @@ export const ExitCode = {
   Success: 0,
   Error: 1,
   BadConnection: 2,
+  /** Where the original panics. */
+  Crash: 2,
   InvalidInput: 3,
   BadFeature: 4,
   ServerError: 4,

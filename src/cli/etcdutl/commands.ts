@@ -5,16 +5,10 @@
 
 import { type CommandSpec, exactArgs, type ProgramSpec } from "../cobra/command.ts";
 import { COMPLETION_COMMAND } from "../cobra/completion-command.ts";
+import { ExitCode } from "../cobra/program.ts";
 import { outputForm, resultText } from "./result-output.ts";
 import { snapshotCommand } from "./snapshot-commands.ts";
-import {
-  type CommandSurroundings,
-  databasePath,
-  ExitStatus,
-  requireFile,
-  storageFailure,
-  ToolError,
-} from "./tool-environment.ts";
+import { type CommandSurroundings, databasePath, requireFile, storageFailure, ToolError } from "./tool-environment.ts";
 
 export function etcdutlProgram(surroundings: CommandSurroundings): ProgramSpec {
   return {
@@ -69,7 +63,7 @@ function defragCommand({ environment }: CommandSurroundings): CommandSpec {
       const fail = (error: unknown): never => {
         const failure = error instanceof ToolError ? error : storageFailure(error);
         if (failure === undefined) throw error;
-        throw new ToolError(`Failed to defragment etcd data[${dataDir}] (${failure.message})`, ExitStatus.Error, error);
+        throw new ToolError(`Failed to defragment etcd data[${dataDir}] (${failure.message})`, ExitCode.Error, error);
       };
       await requireFile(environment.fileSystem, databasePath(dataDir)).catch(fail);
       const { withDatabase } = await import("./member-database.ts");

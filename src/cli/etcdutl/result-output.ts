@@ -2,8 +2,9 @@
  * What `snapshot status` and `hashkv` print, in the forms of --write-out: simple, json, fields and table (etcdutl/printer*.go).
  * `protobuf` is a known form that neither supports.
  */
+import { ExitCode } from "../cobra/program.ts";
 import { renderTable } from "../print/table.ts";
-import { ExitStatus, ToolError } from "./tool-environment.ts";
+import { ToolError } from "./tool-environment.ts";
 
 /** One value under its names in the three forms. */
 interface ResultField {
@@ -20,7 +21,7 @@ const FORMS: readonly string[] = ["simple", "json", "fields", "table", "protobuf
 
 /** Throws ToolError for a form that does not exist. */
 export function outputForm(text: string): OutputForm {
-  if (!FORMS.includes(text)) throw new ToolError("unsupported output format", ExitStatus.BadFeature);
+  if (!FORMS.includes(text)) throw new ToolError("unsupported output format", ExitCode.BadFeature);
   return text as OutputForm;
 }
 
@@ -40,6 +41,6 @@ export function resultText(form: OutputForm, fields: readonly ResultField[]): st
         [short],
       );
     case "protobuf":
-      throw new ToolError("protobuf not supported as output format", ExitStatus.BadFeature);
+      throw new ToolError("protobuf not supported as output format", ExitCode.BadFeature);
   }
 }

@@ -1,8 +1,8 @@
 /** Runs one command line of etcdutl and gives its exit status: the program, and tests without a process. */
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
-import { runProgram } from "../cobra/program.ts";
+import { ExitCode, runProgram } from "../cobra/program.ts";
 import { etcdutlProgram } from "./commands.ts";
-import { type CommandSurroundings, ExitStatus, storageFailure, ToolError } from "./tool-environment.ts";
+import { type CommandSurroundings, storageFailure, ToolError } from "./tool-environment.ts";
 
 /** Exit statuses: 0, 1 failed, 2 the database is locked, 4 output form not supported, 128 wrong arguments. */
 export async function runEtcdutl(args: readonly string[], surroundings: CommandSurroundings): Promise<number> {
@@ -19,6 +19,6 @@ export async function runEtcdutl(args: readonly string[], surroundings: CommandS
     const failure = storageFailure(error);
     if (failure === undefined) throw error;
     stderr(`Error: ${failure.message}\n`);
-    return ExitStatus.Error;
+    return ExitCode.Error;
   }
 }

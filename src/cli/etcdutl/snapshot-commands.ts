@@ -1,14 +1,10 @@
 /** `etcdutl snapshot status|restore` as data for the command-line parser. Source of behaviour: etcd etcdutl/snapshot_command.go. */
+
 import { humanBytes } from "../../base/human-bytes.ts";
 import type { CommandSpec, Invocation } from "../cobra/command.ts";
+import { ExitCode } from "../cobra/program.ts";
 import { outputForm, resultText } from "./result-output.ts";
-import {
-  type CommandSurroundings,
-  ExitStatus,
-  requireFile,
-  type ToolEnvironment,
-  ToolError,
-} from "./tool-environment.ts";
+import { type CommandSurroundings, requireFile, type ToolEnvironment, ToolError } from "./tool-environment.ts";
 
 /** Size that bbolt's memory map would begin with: shown, without effect. */
 const INITIAL_MAP_BYTES = 10_737_418_240n;
@@ -30,8 +26,7 @@ function statusCommand({ environment, stdout }: CommandSurroundings): CommandSpe
 The items in the lists are hash, revision, total keys, total size.
 `,
     async run({ args, flags }) {
-      if (args.length !== 1)
-        throw new ToolError("snapshot status requires exactly one argument", ExitStatus.BadArguments);
+      if (args.length !== 1) throw new ToolError("snapshot status requires exactly one argument", ExitCode.BadArgs);
       await requireFile(environment.fileSystem, args[0]!);
       const form = outputForm(flags.text("write-out"));
       const { snapshotStatus } = await import("./snapshot-status.ts");
@@ -119,12 +114,12 @@ function restoreCommand({ environment }: CommandSurroundings): CommandSpec {
 }
 
 async function restore(environment: ToolEnvironment, { args, flags }: Invocation): Promise<void> {
-  if (args.length !== 1) throw new ToolError("snapshot restore requires exactly one argument", ExitStatus.BadArguments);
+  if (args.length !== 1) throw new ToolError("snapshot restore requires exactly one argument", ExitCode.BadArgs);
   const bump = flags.bigint("bump-revision");
   if (bump > 0n !== flags.bool("mark-compacted"))
-    throw new ToolError("--mark-compacted required if --revision-bump > 0", ExitStatus.BadArguments);
+    throw new ToolError("--mark-compacted required if --revision-bump > 0", ExitCode.BadArgs);
   if (bump > BigInt(Number.MAX_SAFE_INTEGER))
-    throw new ToolError(`revisions above ${Number.MAX_SAFE_INTEGER} are not supported`, ExitStatus.BadArguments);
+    throw new ToolError(`revisions above ${Number.MAX_SAFE_INTEGER} are not supported`, ExitCode.BadArgs);
   const name = flags.text("name");
   const dataDir = flags.text("data-dir");
   const { restoreSnapshot } = await import("./snapshot-restore.ts");

@@ -20,30 +20,25 @@ import { detectStorageVersion, migrateStorage, saveStorageVersion } from "../../
 import type { BoltBackend } from "../../storage/bolt/backend.ts";
 import { problemText } from "../../storage/wal/wal-problem.ts";
 import { readWal, validSnapshotEntries } from "../../storage/wal/wal-reader.ts";
-import { ExitStatus, joinPath, type ToolEnvironment, ToolError } from "./tool-environment.ts";
+import { ExitCode } from "../cobra/program.ts";
+import { joinPath, type ToolEnvironment, ToolError } from "./tool-environment.ts";
 
 /** Reads `X.Y`. Throws ToolError. */
 export function migrationTarget(text: string): Version {
   if (text.split(".").length !== 2) {
-    throw new ToolError(`wrong target version format, expected "X.Y", got ${goQuote(text)}`, ExitStatus.BadArguments);
+    throw new ToolError(`wrong target version format, expected "X.Y", got ${goQuote(text)}`, ExitCode.BadArgs);
   }
   for (const part of text.split(".")) {
     if (/^\d+$/.test(part) && Number.isSafeInteger(Number(part))) continue;
     const why = `strconv.ParseInt: parsing ${goQuote(part)}: ${/^\d+$/.test(part) ? "value out of range" : "invalid syntax"}`;
-    throw new ToolError(`failed to parse target version: ${why}`, ExitStatus.BadArguments);
+    throw new ToolError(`failed to parse target version: ${why}`, ExitCode.BadArgs);
   }
   const target = parseVersion(`${text}.0`);
   if (target === undefined) {
-    throw new ToolError(
-      `failed to parse target version: ${text}.0 is not in dotted-tri format`,
-      ExitStatus.BadArguments,
-    );
+    throw new ToolError(`failed to parse target version: ${text}.0 is not in dotted-tri format`, ExitCode.BadArgs);
   }
   if (versionLessThan(target, V3_5)) {
-    throw new ToolError(
-      `target version "${minorVersionText(target)}" not supported. Minimal "3.5"`,
-      ExitStatus.BadArguments,
-    );
+    throw new ToolError(`target version "${minorVersionText(target)}" not supported. Minimal "3.5"`, ExitCode.BadArgs);
   }
   return target;
 }

@@ -5,6 +5,7 @@ import { type Clock, sleep } from "../../io/clock.ts";
 import { FileError, type FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import { BoltDamagedError, BoltLockedError, BoltUnsupportedError } from "../../storage/bolt/errors.ts";
+import { ExitCode } from "../cobra/program.ts";
 
 export interface ToolEnvironment {
   readonly fileSystem: FileSystem;
@@ -22,16 +23,12 @@ export interface CommandSurroundings {
   readonly stderr: (text: string) => void;
 }
 
-/** The exit statuses of etcd's tools (pkg/cobrautl). */
-export const ExitStatus = { Error: 1, Crash: 2, BadFeature: 4, BadArguments: 128 } as const;
-export type ExitStatus = (typeof ExitStatus)[keyof typeof ExitStatus];
-
 /** Ends the program with `Error: <message>` and a status. */
 export class ToolError extends Error {
   override readonly name = "ToolError";
-  readonly status: ExitStatus;
+  readonly status: ExitCode;
 
-  constructor(message: string, status: ExitStatus = ExitStatus.Error, cause?: unknown) {
+  constructor(message: string, status: ExitCode = ExitCode.Error, cause?: unknown) {
     super(message, cause === undefined ? undefined : { cause });
     this.status = status;
   }
@@ -48,9 +45,9 @@ export async function withOpenErrors<T>(opening: Promise<T>): Promise<T> {
   try {
     return await opening;
   } catch (error) {
-    if (error instanceof BoltUnsupportedError) throw new ToolError(error.message, ExitStatus.Error, error);
+    if (error instanceof BoltUnsupportedError) throw new ToolError(error.message, ExitCode.Error, error);
     if (!(error instanceof BoltDamagedError)) throw error;
-    throw new ToolError(error.page < 0 ? "invalid database" : error.message, ExitStatus.Error, error);
+    throw new ToolError(error.page < 0 ? "invalid database" : error.message, ExitCode.Error, error);
   }
 }
 
@@ -66,7 +63,7 @@ export async function withLockWait<T>(clock: Clock, timeoutMs: number, open: () 
       if (!(error instanceof BoltLockedError)) throw error;
       if (timeoutMs !== 0 && clock.now() - start >= timeoutMs) {
         const message = `failed to open database: timeout: ${error.path} is locked by another process`;
-        throw new ToolError(message, ExitStatus.Crash, error);
+        throw new ToolError(message, ExitCode.Crash, error);
       }
       await sleep(clock, LOCK_RETRY_MS);
     }
