@@ -1,8 +1,11 @@
 /** What `etcdctl` asks of members, where its output does not show that, and what it makes of answers that a healthy cluster of one never gives. */
 
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { closeSync, constants, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";
+import { Socket } from "node:net";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
@@ -28,6 +31,7 @@ import type { Init, MethodInfo } from "../src/proto/message-codec.ts";
 import { echoTransport } from "./support/echo-transport.ts";
 import { repository } from "./support/repository.ts";
 import { SKIP_WITHOUT_PROGRAM as skip } from "./support/server-program.ts";
+import { until } from "./support/until.ts";
 
 /** A method that gives these answers in turn, the last one from then on, and keeps its requests. */
 function played<Q extends object, R extends object>(info: MethodInfo<Q, R>, ...answers: (Init<R> | "timeout")[]) {
@@ -301,6 +305,53 @@ for (const command of ["lock door", "elect office me"])
     isPrinting = true;
     await Promise.race([renewed.promise, once(child, "exit").then(() => assert.fail("no renewal"))]);
   });
+
+test("make-mirror mirrors on while nobody reads its reports", { skip }, async (t) => {
+  // A named pipe, which another writer has filled. Node's own are sockets, which take a few more short lines.
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-pipe-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const pipe = join(folder, "stdout");
+  assert.equal(spawnSync("mkfifo", [pipe]).status, 0);
+  const fd = openSync(pipe, constants.O_RDWR | constants.O_NONBLOCK);
+  writeSync(fd, new Uint8Array(2 << 20));
+  // Half a minute passes at once, and stderr tells when a report was made.
+  const preload = `import { writeSync } from "node:fs";
+    const wait = setTimeout;
+    const report = (callback) => wait(() => (callback(), writeSync(2, ".")), 10);
+    globalThis.setTimeout = (callback, ms) => (ms > 25_000 ? report(callback) : wait(callback, ms));`;
+  const watched = settlement<ServerCall>();
+  const open = (call: ServerCall): void => {
+    call.send(WatchResponse.encode({ created: true }));
+    watched.resolve(call);
+  };
+  const source = await member(t, {
+    path: WatchService.watch.path,
+    method: { kind: "stream", clientStreams: true, open },
+  });
+  const txn = played(KVService.txn, {});
+  const destination = (await member(t, txn)).replace("--endpoints=", "");
+  const program = [
+    `--import=data:text/javascript,${encodeURIComponent(preload)}`,
+    join(repository, "dist/cli/etcdctl.js"),
+  ];
+  const stdout = openSync(pipe, "w");
+  const child = spawn(process.execPath, [...program, source, "make-mirror", "--rev=2", destination], {
+    stdio: ["ignore", stdout, "pipe"],
+  });
+  closeSync(stdout);
+  t.after(() => child.kill("SIGKILL"));
+  let reports = "";
+  child.stderr!.on("data", (dots) => (reports += dots));
+  await until(() => reports.length >= 5);
+  (await watched.promise).send(WatchResponse.encode({ events: [{ kv: { key: utf8("k"), modRevision: 2 } }] }));
+  await until(() => txn.requests.length === 1);
+  let printed = "";
+  const reader = new Socket({ fd });
+  t.after(() => reader.destroy());
+  reader.on("data", (chunk) => (printed += String(chunk).replaceAll("\0", "")));
+  await until(() => printed.endsWith("1\n"));
+  assert.match(printed, /^(0\n){5,}(1\n)+$/);
+});
 
 test("lease keep-alive refuses a format that has no form for its lines, as other commands do", { skip }, async (t) => {
   const open = (call: ServerCall): void => void call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: 60 }));
