@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { type AddressInfo, connect, createServer, type Server, Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { closedSocket } from "../../../test/support/closed-socket.ts";
 import { freePort } from "../../../test/support/free-port.ts";
+import { settlement } from "../../base/settlement.ts";
 import type { LogFields, Logger } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeRandom } from "../../io/node/random.ts";
@@ -78,6 +79,24 @@ test("bytes pass both ways; the end of one direction leaves the other open until
   const client = connect({ port: own, host: "127.0.0.1", allowHalfOpen: true });
   client.end(sent);
   assert.ok((await allFrom(client)).equals(sent));
+});
+
+test("a member that has ended its direction and reads slowly still gets the client's last bytes", async (t) => {
+  const heard = settlement<Buffer>();
+  const { server, port } = await listening((socket) => void allFrom(socket.end()).then(heard.resolve));
+  t.after(() => server.close());
+  const { port: own } = await gateway(t, [port]);
+  // As if the system's buffers were full: nothing is written to the member until the client's connection is closed.
+  const { pipe } = Socket.prototype;
+  t.mock.method(Socket.prototype, "pipe", function (this: Socket, to: Socket) {
+    const write = to._write.bind(to);
+    if (to.remotePort === port) to._write = (...chunk) => void this.once("close", () => write(...chunk));
+    return pipe.call(this, to);
+  });
+  const client = connect({ port: own, host: "127.0.0.1", allowHalfOpen: true });
+  await allFrom(client);
+  client.end("last");
+  assert.equal((await heard.promise).toString(), "last");
 });
 
 test("a member that refuses is left out and told of, the connection goes to another; when it is back it is taken again", async (t) => {

@@ -114,7 +114,8 @@ export class TcpGateway {
     }
     client.pipe(member);
     member.pipe(client);
-    client.on("close", () => member.destroy());
+    // Without a failure both directions have ended, and what the client sent last may still be on its way to the member.
+    client.on("close", (hasFailed) => (hasFailed ? member.destroy() : member.destroySoon()));
     member.on("close", () => {
       // What the member sent last may still be on its way to the client.
       if (!client.writableEnded) client.end();
