@@ -15,7 +15,7 @@ export interface ClientStream {
   /** The client has the answer to its request for the watch: a confirmation or a refusal. */
   onCreated(): void;
   /** The cluster has ended the watch, and the client knows. */
-  forget(watch: ClientWatch): void;
+  onEnded(watch: ClientWatch, isCompacted: boolean): void;
   /** Ends the stream with this. */
   fail(status: { readonly code: GrpcCode; readonly message: string }): void;
 }

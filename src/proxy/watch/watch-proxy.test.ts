@@ -94,6 +94,19 @@ test("a cancellation is answered once, and the last one ends the watch at the cl
   assert.deepEqual([await cancel(2), upstream.length], [["2 canceled"], 0]);
 });
 
+test("a compacted watch stays until it is cancelled, which is answered as by a member; a refused one is gone", async () => {
+  for (const [end, answers] of [
+    [{ compactRevision: 9 }, ["0 canceled"]],
+    [{ cancelReason: "denied" }, []],
+  ] as const) {
+    const [call, upstream] = await watching({ key: KEY, startRevision: 5 });
+    upstream[0]!.onResponse(CREATED);
+    upstream[0]!.onResponse(WatchResponse.create({ canceled: true, ...end }));
+    const cancelRequest = { watchId: 0 };
+    assert.deepEqual(await answersTo(call, { cancelRequest }, { cancelRequest }), answers);
+  }
+});
+
 test("a number that is taken, an empty range and a negative revision are refused, and the stream goes on", async () => {
   const [call, upstream] = await watching({ key: KEY, watchId: 1 });
   upstream[0]!.onResponse(CREATED);

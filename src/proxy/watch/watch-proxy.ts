@@ -125,7 +125,12 @@ class WatchProxyStream implements ClientStream {
     this.#creation?.resolve();
   }
 
-  forget(watch: ClientWatch): void {
+  onEnded(watch: ClientWatch, isCompacted: boolean): void {
+    // As at a member, a compacted watch stays until it is cancelled: its client may wait for the answer to that.
+    if (!isCompacted) this.#forget(watch);
+  }
+
+  #forget(watch: ClientWatch): void {
     if (this.#watches.delete(watch.id)) this.#hold(-watchBytes(watch));
   }
 
@@ -190,7 +195,7 @@ class WatchProxyStream implements ClientStream {
     const watch = this.#watches.get(id);
     if (watch === undefined) return;
     this.#ranges.remove(watch);
-    this.forget(watch);
+    this.#forget(watch);
     this.#send({ header: watch.lastHeader, watchId: id, canceled: true });
   }
 

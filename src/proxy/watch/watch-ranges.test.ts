@@ -50,7 +50,7 @@ class Cluster {
       stream: {
         send: (...parts) => heard.push(described(WatchResponse.decode(Buffer.concat(parts)))),
         onCreated: () => undefined,
-        forget: (watch) => this.ended.push(watch),
+        onEnded: (watch) => this.ended.push(watch),
         fail: ({ message }) => this.refused.push(`${watch.id} ${message}`),
       },
     });

@@ -72,7 +72,7 @@ export class WatchRanges {
         for (const watch of this.#release(id, broadcast)) {
           if (watch.survives(last)) this.add(watch);
           else if (watch.needsNewToken(last)) watch.stream.fail(LOG_IN_AGAIN);
-          else watch.stream.forget(watch);
+          else watch.stream.onEnded(watch, last.response.compactRevision !== 0);
         }
       },
       onRefused: (broadcast, status) => {
