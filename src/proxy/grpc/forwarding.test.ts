@@ -12,10 +12,11 @@ import { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import type { CallListener } from "../../net/transport/client/grpc-client-call.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { ElectionService } from "../../proto/generated/election.ts";
+import { MaintenanceService } from "../../proto/generated/rpc.ts";
 import type { Upstream } from "../upstream.ts";
 import { forwardAll, forwardUnary } from "./forwarding.ts";
 
-const { path } = ElectionService.observe;
+const { path } = MaintenanceService.snapshot;
 const REFUSAL = etcdError("NotSupportedForLearner");
 
 const asLearner = (call: ServerCall): void => call.fail(REFUSAL);
@@ -30,10 +31,11 @@ async function heardFrom(
   t: TestContext,
   members: readonly ((call: ServerCall) => void)[],
   streamsAtOnce = 1,
+  method = path,
 ): Promise<Set<string>> {
   const endpoints: string[] = [];
   for (const open of members) {
-    const member = await echoTransport({ router: new Map<string, GrpcMethod>([[path, { kind: "stream", open }]]) });
+    const member = await echoTransport({ router: new Map<string, GrpcMethod>([[method, { kind: "stream", open }]]) });
     t.after(() => member.transport.close(0));
     endpoints.push(`127.0.0.1:${member.port}`);
   }
@@ -43,7 +45,7 @@ async function heardFrom(
   const hear = async (): Promise<void> => {
     let messages = 0;
     const end = await new Promise<string>((resolve) => {
-      const call = channel.open(path, { onMessage: () => messages++, onEnd: ({ message }) => resolve(message) });
+      const call = channel.open(method, { onMessage: () => messages++, onEnd: ({ message }) => resolve(message) });
       call.sendLast(new Uint8Array(0));
     });
     heard.add(`${messages} ${end || "OK"}`);
@@ -72,6 +74,10 @@ test("a stream that has begun is not begun again", async (t) => {
     asLearner(call);
   };
   assert.deepEqual(await heardFrom(t, [late, late]), new Set([`1 ${REFUSAL.message}`]));
+});
+
+test("an Observe that the member gives up ends with an error, as through etcd's proxy", async (t) => {
+  assert.deepEqual(await heardFrom(t, [asVoter], 1, ElectionService.observe.path), new Set(["1 EOF"]));
 });
 
 for (const { path, name, serverStreaming } of [ElectionService.campaign, ElectionService.observe])
@@ -105,7 +111,7 @@ test("a stream of replies is read no faster than its client reads: a snapshot wo
     opened.resolve(listener);
     return atMember;
   };
-  const method = forwardAll({ open } as unknown as Upstream, ElectionService).get(path);
+  const method = forwardAll({ open } as unknown as Upstream, MaintenanceService).get(path);
   assert.ok(method?.kind === "stream");
   const call = Object.assign(new FakeCall(), { room: 2 });
   method.open(call);

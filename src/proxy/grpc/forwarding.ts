@@ -2,14 +2,19 @@
  * Methods that the proxy passes on as they are: the bytes of requests and replies are not looked at. Streams of replies wait for slow clients.
  * Until its first reply, a stream goes to another endpoint where a unary call would.
  */
+import { GrpcCode } from "../../base/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { CallListener, GrpcClientCall } from "../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
 import type { GrpcMethod, ServerCall, UnaryMethod } from "../../net/transport/grpc/server-call.ts";
+import { ElectionService } from "../../proto/generated/election.ts";
 import type { MethodInfo } from "../../proto/message-codec.ts";
 import { CallScope } from "../call-scope.ts";
 import { chargeRequest } from "../held-bytes.ts";
 import { statusOf, type Upstream } from "../upstream.ts";
+
+/** A member ends an Observe with OK when it cannot go on. etcd's proxy makes an error of that, and its clients may begin again only after one. */
+const OBSERVE_ENDED = { code: GrpcCode.Unknown, message: "EOF" };
 
 /** Each method of a service, unary or with a stream of replies. */
 export function forwardAll(upstream: Upstream, methods: Readonly<Record<string, MethodInfo>>): Map<string, GrpcMethod> {
@@ -72,7 +77,8 @@ async function pass(
     },
     onEnd(status) {
       call.onDrain = undefined;
-      if (status.code === 0) call.end();
+      if (status.code === 0 && path === ElectionService.observe.path) call.fail(OBSERVE_ENDED);
+      else if (status.code === 0) call.end();
       else if (hasBegun || !upstream.goesToNext(path, new GrpcError(status), attempt, scope)) call.fail(status);
       else void pass(upstream, path, request, call, scope, attempt + 1);
     },
