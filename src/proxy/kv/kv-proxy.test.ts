@@ -197,3 +197,16 @@ test("a transaction of very many operations drops all that is kept in one pass, 
     assert.deepEqual(["before", "during", "after"].filter(isKept), []);
   }
 });
+
+test("a request that goes through layers counts for more than one that is passed on", (t) => {
+  const never = (): Promise<never> => new Promise(() => undefined);
+  const counted = (layers: KvLayer | undefined): number => {
+    const upstream = { unary: never } as unknown as Upstream;
+    const options = { clock: new HandClock(), upstream, layers, keepsOrder: false, counters: new ProxyCounters() };
+    const call = new FakeCall();
+    const { mock } = t.mock.method(call.charge, "set");
+    (kvProxy(options).get(KVService.put.path) as UnaryMethod).handle(call, PutRequest.encode({ key: utf8("k") }));
+    return mock.calls.at(-1)!.arguments[1];
+  };
+  assert.ok(counted({ put: never } as unknown as KvLayer) > 1.5 * counted(undefined));
+});

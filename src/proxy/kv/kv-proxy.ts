@@ -24,7 +24,7 @@ import {
 } from "../../proto/generated/rpc.ts";
 import type { MessageCodec, MethodInfo } from "../../proto/message-codec.ts";
 import { CallScope } from "../call-scope.ts";
-import { chargeRequest } from "../held-bytes.ts";
+import { chargeRequest, UPSTREAM_CALL_BYTES } from "../held-bytes.ts";
 import type { ProxyCounters } from "../proxy-counters.ts";
 import { statusOf, type Upstream } from "../upstream.ts";
 import type { KvLayer } from "./kv-layer.ts";
@@ -54,6 +54,7 @@ const FOLLOWED_OPERATIONS_MAX = 3 * 128;
 
 export function kvProxy(options: KvProxyOptions): Map<string, GrpcMethod> {
   const proxy = new KvProxy(options);
+  const method = options.layers === undefined ? unaryMethod : layeredMethod;
   return new Map<string, GrpcMethod>([
     [KVService.range.path, method(RangeRequest, (request, bytes, scope) => proxy.range(request, bytes, scope))],
     [KVService.put.path, method(PutRequest, (request, bytes, scope) => proxy.put(request, bytes, scope))],
@@ -80,7 +81,11 @@ export function kvProxy(options: KvProxyOptions): Map<string, GrpcMethod> {
   ]);
 }
 
-function method<Q extends object>(
+/** Layers make another request of it, and have promises of their own. */
+const layeredMethod: typeof unaryMethod = (codec, answer, decodedBytes) =>
+  unaryMethod(codec, answer, (request) => UPSTREAM_CALL_BYTES + 2 * (decodedBytes?.(request) ?? 0));
+
+function unaryMethod<Q extends object>(
   codec: MessageCodec<Q>,
   answer: (request: Q, bytes: Uint8Array, scope: CallScope) => Promise<Uint8Array>,
   decodedBytes?: (request: Q) => number,
