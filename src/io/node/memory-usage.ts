@@ -18,7 +18,17 @@ export function memoryLimit(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 }
 
-/** {@link memoryLimit}, and what V8's heap may take of it. */
+/** {@link memoryLimit}, and what objects that last may take of it on V8's heap. */
 export function memoryLimits(): { readonly memoryBytes: number; readonly heapBytes: number } {
-  return { memoryBytes: memoryLimit(), heapBytes: getHeapStatistics().heap_size_limit };
+  const oldBytes = chosenOldSpaceBytes([process.env.NODE_OPTIONS ?? "", ...process.execArgv]);
+  return { memoryBytes: memoryLimit(), heapBytes: Math.min(getHeapStatistics().heap_size_limit, oldBytes) };
+}
+
+/**
+ * Of the last `--max-old-space-size` among Node's options; Infinity without one. The limit that V8 tells includes the young generation, which that flag
+ * does not make smaller: 48 MiB in Node 20, 192 in Node 24.
+ */
+export function chosenOldSpaceBytes(options: readonly string[]): number {
+  const last = [...options.join(" ").matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1);
+  return Number(last?.[1]) * 2 ** 20 || Number.POSITIVE_INFINITY;
 }
