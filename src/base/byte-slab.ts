@@ -10,17 +10,31 @@ const SLAB_BYTES = 64 * 1024;
 /** Longer ones have memory of their own. */
 export const SHARED_BYTES_MAX: number = 8 * 1024;
 
+interface SlabSizes {
+  readonly slabBytes?: number;
+  readonly sharedBytesMax?: number;
+}
+
 export class ByteSlab {
-  #slab: ArrayBuffer = new ArrayBuffer(0);
-  #used = 0;
+  readonly #slabBytes: number;
+  readonly #sharedBytesMax: number;
+  #slab: ArrayBuffer;
+  #used: number;
+
+  constructor({ slabBytes = SLAB_BYTES, sharedBytesMax = SHARED_BYTES_MAX }: SlabSizes = {}) {
+    this.#slabBytes = slabBytes;
+    this.#sharedBytesMax = sharedBytesMax;
+    this.#slab = new ArrayBuffer(0);
+    this.#used = 0;
+  }
 
   /** Bytes that the caller owns, and writes in full. */
   take(bytes: number): Uint8Array {
     // A size of NaN (a length of undefined) would make every later piece the same bytes.
     assert(bytes >= 0, "a size is a number");
-    if (bytes > SHARED_BYTES_MAX) return new Uint8Array(unfilledBuffer(bytes));
+    if (bytes > this.#sharedBytesMax) return new Uint8Array(unfilledBuffer(bytes));
     if (this.#used + bytes > this.#slab.byteLength) {
-      this.#slab = unfilledBuffer(SLAB_BYTES);
+      this.#slab = unfilledBuffer(this.#slabBytes);
       this.#used = 0;
     }
     const view = new Uint8Array(this.#slab, this.#used, bytes);

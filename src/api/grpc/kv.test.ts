@@ -50,3 +50,27 @@ for (const [name, request] of Object.entries(READS)) {
     assert.deepEqual(callers, [now, now]);
   });
 }
+
+test("transactions that wait, for their caller or to be read, are not changed by what arrives next", () => {
+  const waiting: (() => void)[] = [];
+  const seen: Uint8Array[] = [];
+  const gate = new OpenGate();
+  gate.identify = (_call, settle) => void waiting.push(() => settle(undefined, undefined));
+  const server: Partial<KvServer> = {
+    txnOpsMax: 128,
+    hasRoomForTxn: () => true,
+    now: () => 0,
+    waitRead: (_settle, _call, read) => void waiting.push(() => seen.push(TxnRequest.encode(read as TxnRequest))),
+    propose: (_field, write) => void seen.push(write),
+  };
+  const method = kvMethods(gate, server as KvServer).get("/etcdserverpb.KV/Txn") as UnaryMethod;
+  const requests = [READS["Txn"]!, TxnRequest.encode({ success: [{ requestPut: { key: utf8("a") } }] })];
+  const received = new Uint8Array(100);
+  for (const request of requests) {
+    received.set(request, 10);
+    method.handle(new FakeCall(), received.subarray(10, 10 + request.length));
+    received.fill(0);
+  }
+  for (const goOn of waiting) goOn();
+  assert.deepEqual(seen, requests);
+});

@@ -166,8 +166,8 @@ function txnMethod(gate: CallGate, server: KvServer, reads: KvReads): UnaryMetho
         if (isAdmitted(gate, call)) call.fail(etcdError("TooManyOps"));
         return;
       }
-      const bytes = copied(message);
-      const request = decoded(call, TxnRequest.decode, bytes);
+      // Not from a copy: a write seldom needs one, and that of a few kilobytes takes microseconds.
+      const request = decoded(call, TxnRequest.decode, message);
       if (request === undefined) return;
       const startMs = server.now();
       if (!server.hasRoomForTxn(request)) {
@@ -175,18 +175,23 @@ function txnMethod(gate: CallGate, server: KvServer, reads: KvReads): UnaryMetho
         return;
       }
       if (!isAdmitted(gate, call, () => checkTxnRequest(request, server.txnOpsMax))) return;
-      if (isTxnReadonly(request)) reads.txn(call, request, startMs);
-      else proposeTxn(gate, server, call, bytes);
+      if (isTxnReadonly(request)) reads.txn(call, TxnRequest.decode(copied(message)), startMs);
+      else proposeTxn(gate, server, call, message);
     },
   };
 }
 
 /** Keeps only the bytes while a token is waited for: decoded, they may take forty times as much. */
-function proposeTxn(gate: CallGate, server: KvServer, call: ServerCall, bytes: Uint8Array): void {
+function proposeTxn(gate: CallGate, server: KvServer, call: ServerCall, message: Uint8Array): void {
+  let bytes = message;
+  let isIdentified = false;
   identified(gate, call, (identity) => {
+    isIdentified = true;
     const span = call.span && txnSpan(call.span, TxnRequest.decode(bytes));
     server.propose(RequestField.Txn, bytes, identity, new ProposedCall(call, span));
   });
+  // The receive buffer will be used again before a token is verified.
+  if (!isIdentified) bytes = copied(message);
 }
 
 function compactMethod(gate: CallGate, server: KvServer): UnaryMethod {

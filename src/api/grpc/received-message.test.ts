@@ -9,3 +9,10 @@ test("what lies in a receive buffer is copied, and a long message with memory of
   assert.deepEqual(copy, new Uint8Array(80).fill(1));
   assert.equal(copied(buffer), buffer);
 });
+
+test("a copy that waits keeps no more than a call counts for, or its own bytes", () => {
+  for (const bytes of [40, 512, 513, 8000, 20_000]) {
+    const { buffer } = copied(new Uint8Array(10 + bytes).subarray(10));
+    assert.ok(buffer.byteLength <= Math.max(2048, bytes), `${bytes} bytes keep ${buffer.byteLength}`);
+  }
+});

@@ -1,13 +1,13 @@
 /** Messages are views of a receive buffer, valid until their handler returns: what has to last is copied. */
 import type { EtcdError } from "../../base/etcd-error.ts";
 import { isGathered } from "../../codec/grpc/envelope.ts";
-import { allocateForViews } from "../../proto/slab.ts";
+import { allocateForRequest } from "../../proto/slab.ts";
 import { malformedRequest } from "./malformed-message.ts";
 
 /** A copy from a slab: most messages are small, and an ArrayBuffer of its own for each would cost more than the copy. */
 export function copied(message: Uint8Array): Uint8Array {
   if (isGathered(message)) return message;
-  const copy = allocateForViews(message.length);
+  const copy = allocateForRequest(message.length);
   copy.set(message);
   return copy;
 }

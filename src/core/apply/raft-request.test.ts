@@ -5,7 +5,7 @@ import { utf8 } from "../../base/bytes.ts";
 import { allocateWithHeadroom } from "../../base/headroom.ts";
 import { InternalRaftRequest } from "../../proto/generated/raft-internal.ts";
 import { AuthUserAddRequest, PutRequest } from "../../proto/generated/rpc.ts";
-import { allocateForViews } from "../../proto/slab.ts";
+import { allocate } from "../../proto/slab.ts";
 import { encodeRaftRequest, RaftRequestReader, RequestField } from "./raft-request.ts";
 
 test("a spliced request equals the generated encoding and reads back the same", () => {
@@ -104,7 +104,7 @@ test("entries, which stay in the log, keep no memory of the reads that came betw
   const buffers = new Set<ArrayBufferLike>();
   for (let id = 1n; id <= 100n; id++) {
     buffers.add(encodeRaftRequest(RequestField.Put, PutRequest.encode({ key: utf8("k") }), id).buffer);
-    for (let read = 0; read < 64; read++) allocateForViews(1000);
+    for (let read = 0; read < 64; read++) allocate(1000);
   }
   assert.ok(buffers.size <= 2, `${buffers.size} slabs`);
 });
