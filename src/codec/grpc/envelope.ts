@@ -87,9 +87,9 @@ export class MessageReader {
     return this.#prefixHave > 0 && this.#prefixHave < ENVELOPE_BYTES;
   }
 
-  /** Bytes held for the message that is being gathered. */
-  get bufferedBytes(): number {
-    return this.#have;
+  /** For the message that is being gathered, with the room for more of it. */
+  get heldBytes(): number {
+    return this.#buffer?.length ?? 0;
   }
 
   /** Drops what was gathered and ignores everything that follows. */

@@ -94,7 +94,7 @@ test("a prefix that promises much reserves little memory", (t) => {
   const prefix = new Uint8Array(6);
   writeEnvelope(prefix, 0, 0x7fffffff);
   reader.push(prefix, 0, 6, new Messages());
-  assert.equal(reader.bufferedBytes, 1);
+  assert.equal(reader.heldBytes, 16_384);
   assert.ok(reader.incomplete);
   assert.ok(sizes.length === 1 && sizes[0]! < 20_000, `allocated ${sizes.join()}`);
 });

@@ -54,7 +54,7 @@ export class Inflater {
     const inProportion = Math.max(SYNC_GROWTH_MAX * bytes.length, SYNC_OUTPUT_BYTES_MIN);
     const maxOutputLength = Math.min(inProportion, SYNC_OUTPUT_BYTES_MAX, this.#messageBytesMax);
     try {
-      return { ok: true, message: gunzipSync(bytes, { maxOutputLength }) };
+      return inflated(gunzipSync(bytes, { maxOutputLength }));
     } catch (error) {
       const mayFit = isTooLarge(error) && maxOutputLength < this.#messageBytesMax;
       return mayFit ? undefined : failure(error, this.#messageBytesMax);
@@ -69,9 +69,14 @@ export class Inflater {
     gunzip(bytes, { maxOutputLength: this.#messageBytesMax }, (error, message) => {
       this.#running--;
       this.#runNext();
-      done(!error ? { ok: true, message } : failure(error, this.#messageBytesMax));
+      done(!error ? inflated(message) : failure(error, this.#messageBytesMax));
     });
   }
+}
+
+/** A short one is copied: it is a view of zlib's 16 KiB, and counts as its own bytes while it waits. */
+function inflated(message: Uint8Array): InflateResult {
+  return { ok: true, message: message.length < message.buffer.byteLength ? new Uint8Array(message) : message };
 }
 
 /** zlib's words and those of Go, which clients of etcd know. */

@@ -132,10 +132,10 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
       this.#receive(bytes[start]!, bytes.subarray(start + ENVELOPE_BYTES, end), last);
     } else {
       if (reader === undefined) this.#reader = reader = new MessageReader(this.http2.limits.messageBytesMax);
-      const before = reader.bufferedBytes;
+      const before = reader.heldBytes;
       reader.push(bytes, start, end, this);
       if (this.finished) return;
-      this.gather(reader.bufferedBytes - before);
+      this.gather(reader.heldBytes - before);
     }
     if (!last) this.credit(length);
   }
