@@ -51,6 +51,8 @@ export class KeepAliveCall {
   #ended: boolean;
   #blocked: boolean;
   #receivingPaused: boolean;
+  /** Requests that wait have been charged. Most are answered at once. */
+  #isCounted: boolean;
 
   constructor(gate: CallGate, server: LeaseServer, call: ServerCall, streams: OpenStreams) {
     this.#gate = gate;
@@ -65,6 +67,7 @@ export class KeepAliveCall {
     this.#ended = false;
     this.#blocked = false;
     this.#receivingPaused = false;
+    this.#isCounted = false;
   }
 
   start(): void {
@@ -93,8 +96,13 @@ export class KeepAliveCall {
       this.#receivingPaused = true;
       this.#call.pauseReceiving();
     }
-    if (this.#receivingPaused) this.#call.charge.set("request", this.#waiting.length * WAITING_BYTES);
     this.#next();
+    if (this.#waiting.length > 0) this.#count();
+  }
+
+  #count(): void {
+    this.#isCounted = this.#waiting.length > 0;
+    this.#call.charge.set("request", this.#waiting.length * WAITING_BYTES);
   }
 
   /** Answers and begins renewals until all have to wait. A loop, not a recursion: most are settled at once. */
@@ -115,12 +123,12 @@ export class KeepAliveCall {
   }
 
   #onAllBegun(): void {
+    if (this.#isCounted) this.#count();
     if (this.#halfClosed && this.#begun.length === 0) {
       this.#end();
       this.#call.end();
     } else if (this.#receivingPaused) {
       this.#receivingPaused = false;
-      this.#call.charge.set("request", 0);
       this.#call.resumeReceiving();
     }
   }

@@ -63,6 +63,8 @@ export class WatchCall implements WatchSignals {
   /** Requests that came while the caller of the one before them is being verified; undefined when none waits. */
   #backlog: MessageBacklog | undefined;
   #isVerifying: boolean;
+  /** The memory that the last request lies in: it is kept while its caller is being verified. */
+  #requestBytes: number;
   /** Of watches that run, when the call is traced. */
   #spans: Map<number, Span> | undefined;
 
@@ -82,6 +84,7 @@ export class WatchCall implements WatchSignals {
     this.#progressTimer = undefined;
     this.#backlog = undefined;
     this.#isVerifying = false;
+    this.#requestBytes = 0;
     this.#spans = undefined;
     setCallbacks(call, {
       onMessage: (message) => this.#receive(message),
@@ -176,8 +179,8 @@ export class WatchCall implements WatchSignals {
 
   /** Replies to requests are queued too: a client that sends requests and reads no replies is not read from. What its requests hold counts as its memory. */
   #regulateReceiving(): void {
-    this.#charge.set("watches", this.#stream.watcherBytes);
-    this.#charge.set("request", this.#backlog?.heldBytes ?? 0);
+    this.#charge.set("watches", this.#stream.watcherBytes + this.#stream.replyBytes);
+    this.#charge.set("request", (this.#backlog?.heldBytes ?? 0) + (this.#isVerifying ? this.#requestBytes : 0));
     const pause = this.#stream.full || this.#backlog !== undefined;
     if (this.#ended || pause === this.#receivingPaused) return;
     if (pause) {
@@ -213,6 +216,7 @@ export class WatchCall implements WatchSignals {
   #handle(message: Uint8Array): void {
     const request = decoded(this, WatchRequest.decode, message, malformedMessage);
     if (request === undefined) return;
+    this.#requestBytes = message.buffer.byteLength;
     // A message with none of them is passed over, as etcd does: newer clients may know more.
     if (request.createRequest !== undefined) this.#create(request.createRequest);
     else if (request.cancelRequest !== undefined) {

@@ -66,6 +66,7 @@ export class WatchStream {
   #count: number;
   #queuedResponses: number;
   #queuedBytes: number;
+  #replyBytes: number;
   #barriers: number;
   #signaled: boolean;
   #newestCharged: EncodedEvent | undefined;
@@ -85,6 +86,7 @@ export class WatchStream {
     this.#count = 0;
     this.#queuedResponses = 0;
     this.#queuedBytes = 0;
+    this.#replyBytes = 0;
     this.#barriers = 0;
     this.#signaled = false;
     this.#newestCharged = undefined;
@@ -99,6 +101,11 @@ export class WatchStream {
   /** Charged bytes of queued responses and of those being gathered. */
   get queuedBytes(): number {
     return this.#queuedBytes;
+  }
+
+  /** Of those, the replies without events. The bound does not stop them: the requests that have come are answered. */
+  get replyBytes(): number {
+    return this.#replyBytes;
   }
 
   /** Messages that wait: a response counts once per recipient. */
@@ -219,6 +226,7 @@ export class WatchStream {
   enqueueControl(response: WatchResponse): void {
     response.chargedBytes = RESPONSE_BYTES;
     this.#hold(RESPONSE_BYTES);
+    this.#replyBytes += RESPONSE_BYTES;
     this.#barriers++;
     this.#enqueue(response, 1);
   }
@@ -249,6 +257,7 @@ export class WatchStream {
     this.#head = (this.#head + 1) & (this.#ring.length - 1);
     this.#count--;
     this.#hold(-response.chargedBytes);
+    if (response.events.length === 0) this.#replyBytes -= RESPONSE_BYTES;
     return response;
   }
 
@@ -261,6 +270,7 @@ export class WatchStream {
     this.#count = 0;
     this.#queuedResponses = 0;
     this.#hold(-this.#queuedBytes);
+    this.#replyBytes = 0;
     this.#newestCharged = undefined;
     this.watchers.clear();
     this.waiting.clear();
