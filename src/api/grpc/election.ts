@@ -31,8 +31,18 @@ import {
 import { type CallGate, wireError } from "./call-gate.ts";
 import { CallerKv } from "./caller-kv.ts";
 import { DrainSignal } from "./drain-signal.ts";
-import { firstKv, lineKey, linePrefix, oldestBelow, putOp, rangeOp, WaitScope, waitDeletes } from "./key-wait.ts";
-import type { LocalKv, LocalWatch } from "./local-kv.ts";
+import {
+  firstKv,
+  lineKey,
+  linePrefix,
+  oldestBelow,
+  putOp,
+  rangeOp,
+  WaitScope,
+  waitDeletes,
+  watchOfKey,
+} from "./key-wait.ts";
+import type { LocalKv, LocalWatch, LocalWatchRange } from "./local-kv.ts";
 import { isStopped, localError, localMethod } from "./local-method.ts";
 import { malformedMessage } from "./malformed-message.ts";
 import { PlacesInLine } from "./places-in-line.ts";
@@ -93,20 +103,13 @@ async function campaign(
   const prefix = linePrefix(name);
   const key = lineKey(prefix, lease);
   return await places.at(key, async (place) => {
-    const entered = await kv.txn(
-      TxnRequest.create({
-        compare: [isCreatedAt(key, 0)],
-        success: [putOp(key, value, lease)],
-        failure: [rangeOp(RangeRequest.create({ key }))],
-      }),
-    );
+    const entered = await enterLine(kv, { key, value, lease });
     scope.throwIfOver();
     const waiting = kv.lasting();
     const afterwards = waiting.outsideOfCall();
-    const own = entered.succeeded ? undefined : firstKv(entered.responses[0]!.responseRange)!;
-    const createRevision = own?.createRevision ?? entered.header!.revision;
+    const { createRevision } = entered;
     const giveUp = (): Promise<unknown> => resign(afterwards, { key, createRevision, lease });
-    if (own !== undefined && !equalBytes(own.value, value)) {
+    if (entered.hasOtherValue) {
       try {
         await proclaim(waiting, { key, createRevision, lease }, value);
       } catch (error) {
@@ -121,13 +124,29 @@ async function campaign(
       present = firstKv(await scope.answered(afterwards.range(RangeRequest.create({ key }))));
     } catch (error) {
       // DIVERGES: after an error etcd leaves the key, which then leads without anybody knowing. One that was there before may be that of the leader.
-      if (entered.succeeded || scope.isOver || isStopped(error)) place.giveUp = giveUp;
+      if (entered.isNew || scope.isOver || isStopped(error)) place.giveUp = giveUp;
       throw error;
     }
     if (present?.createRevision !== createRevision) throw notLeader();
     const leader = LeaderKey.create({ name, key, rev: createRevision, lease });
     return CampaignResponse.create({ header: entered.header, leader });
   });
+}
+
+async function enterLine(
+  kv: CallerKv,
+  { key, value, lease }: { readonly key: Uint8Array; readonly value: Uint8Array; readonly lease: bigint },
+): Promise<{ header: ResponseHeader | undefined; createRevision: number; isNew: boolean; hasOtherValue: boolean }> {
+  const { header, succeeded, responses } = await kv.txn(
+    TxnRequest.create({
+      compare: [isCreatedAt(key, 0)],
+      success: [putOp(key, value, lease)],
+      failure: [rangeOp(RangeRequest.create({ key }))],
+    }),
+  );
+  if (succeeded) return { header, createRevision: header!.revision, isNew: true, hasOtherValue: false };
+  const own = firstKv(responses[0]!.responseRange)!;
+  return { header, createRevision: own.createRevision, isNew: false, hasOtherValue: !equalBytes(own.value, value) };
 }
 
 async function proclaim(
@@ -183,8 +202,17 @@ class ObserveSink {
     this.#drain = new DrainSignal(call);
   }
 
-  send(header: ResponseHeader | undefined, kv: KeyValue): Promise<void> {
+  send(header: ResponseHeader | undefined, kv: KeyValue): void {
     this.#drain.sent(this.call.send(LeaderResponse.encode({ header, kv })));
+  }
+
+  /** Gives the watch for what becomes of this leader afterwards. */
+  sendLeader(header: ResponseHeader, leader: KeyValue): LocalWatchRange {
+    this.send(header, leader);
+    return watchOfKey(leader, header.revision + 1);
+  }
+
+  drained(): Promise<void> {
     return this.#drain.wait();
   }
 }
@@ -199,17 +227,16 @@ async function observe(kv: CallerKv, name: Uint8Array, sink: ObserveSink): Promi
   try {
     let caller = kv;
     while (!scope.isOver) {
-      const response = await caller.range(oldestBelow(prefix));
+      let { leader, revision } = await sendPresentLeader(caller, prefix, sink);
       caller = kv.lasting();
-      let header = response.header ?? ResponseHeader.create();
-      let leader = response.kvs[0];
       if (leader === undefined) {
-        const range = { key: prefix, rangeEnd: prefixRangeEnd(prefix), startRevision: header.revision + 1 };
-        ({ header, leader } = await scope.watching(caller.watch(range), nextLeader));
+        const line = { key: prefix, rangeEnd: prefixRangeEnd(prefix), startRevision: revision + 1 };
+        leader = await scope.watching(caller, line, (watch) => sendNextLeader(watch, sink));
       }
-      await sink.send(header, leader);
-      const range = { key: leader.key, rangeEnd: new Uint8Array(0), startRevision: header.revision + 1 };
-      await scope.watching(caller.watch(range), (watch) => sendUntilDeleted(watch, sink));
+      await sink.drained();
+      await scope.watching(caller, leader, async (watch) => {
+        while (await sendNextValues(watch, sink));
+      });
     }
   } catch (error) {
     if (call.cancelled) return;
@@ -219,21 +246,32 @@ async function observe(kv: CallerKv, name: Uint8Array, sink: ObserveSink): Promi
   }
 }
 
+/** If there is one, at the revision of the read. */
+async function sendPresentLeader(
+  kv: CallerKv,
+  prefix: Uint8Array,
+  sink: ObserveSink,
+): Promise<{ leader: LocalWatchRange | undefined; revision: number }> {
+  const { header = ResponseHeader.create(), kvs } = await kv.range(oldestBelow(prefix));
+  return { leader: kvs[0] && sink.sendLeader(header, kvs[0]), revision: header.revision };
+}
+
 /** The first key that is put into an empty line, with a header of that revision. */
-async function nextLeader(watch: LocalWatch): Promise<{ header: ResponseHeader; leader: KeyValue }> {
+async function sendNextLeader(watch: LocalWatch, sink: ObserveSink): Promise<LocalWatchRange> {
   for (;;) {
     const { header, events } = await watch.next();
     const put = events.find((event) => !event.isDelete);
-    if (put !== undefined) return { header: { ...header, revision: put.kv.modRevision }, leader: put.kv };
+    if (put !== undefined) return sink.sendLeader({ ...header, revision: put.kv.modRevision }, put.kv);
   }
 }
 
-async function sendUntilDeleted(watch: LocalWatch, sink: ObserveSink): Promise<void> {
-  for (;;) {
-    const { header, events } = await watch.next();
-    for (const event of events) {
-      if (event.isDelete) return;
-      await sink.send(header, event.kv);
-    }
+/** False when the key was deleted. */
+async function sendNextValues(watch: LocalWatch, sink: ObserveSink): Promise<boolean> {
+  const { header, events } = await watch.next();
+  for (const event of events) {
+    if (event.isDelete) return false;
+    sink.send(header, event.kv);
+    await sink.drained();
   }
+  return true;
 }

@@ -1,8 +1,11 @@
 /**
  * Waiting in line for a key of one's own to be the oldest below a prefix: what locks and elections are made of (etcd
  * client/v3/concurrency/key.go). Each waiter watches only the key just before its own.
+ *
+ * An async function keeps all that it has seen while it waits, and a value may have a megabyte. So responses and events are looked at in functions that
+ * end before the wait (`test/counted-memory.test.ts`).
  */
-import { concatBytes, prefixRangeEnd, utf8 } from "../../base/bytes.ts";
+import { concatBytes, EMPTY_BYTES, prefixRangeEnd, utf8 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
@@ -17,7 +20,7 @@ import {
   SortTarget,
 } from "../../proto/generated/rpc.ts";
 import type { CallerKv } from "./caller-kv.ts";
-import type { LocalWatch } from "./local-kv.ts";
+import type { LocalWatch, LocalWatchRange } from "./local-kv.ts";
 
 /** What a waiting call holds: its watch and promises, and its name in prefixes, keys and the ends of ranges (`test/client-memory.test.ts`). */
 const WAIT_BYTES = 6144;
@@ -26,14 +29,21 @@ const NAME_COPIES = 4;
 /** Ends the waiting of a call whose client went away, or that was failed for want of a leader. */
 export class WaitScope {
   readonly #call: ServerCall;
+  readonly #nameBytes: number;
   #watch: LocalWatch | undefined;
 
   /** `name`: of the lock or election. */
   constructor(call: ServerCall, name: Uint8Array) {
-    call.charge.set("watches", WAIT_BYTES + NAME_COPIES * name.length);
     this.#call = call;
+    this.#nameBytes = name.length;
     this.#watch = undefined;
+    this.#count(0);
     setCallbacks(call, { onCancel: () => this.#watch?.close() });
+  }
+
+  /** The key that is watched begins with the name, and may be far longer. */
+  #count(keyBytes: number): void {
+    this.#call.charge.set("watches", WAIT_BYTES + NAME_COPIES * Math.max(this.#nameBytes, keyBytes));
   }
 
   get isOver(): boolean {
@@ -55,9 +65,11 @@ export class WaitScope {
     return value;
   }
 
-  /** Runs `use` over the watch, which is closed afterwards and when the call is over. */
-  async watching<T>(watch: LocalWatch, use: (watch: LocalWatch) => Promise<T>): Promise<T> {
+  /** Runs `use` over a watch of the range, which is closed afterwards and when the call is over. */
+  async watching<T>(kv: CallerKv, range: LocalWatchRange, use: (watch: LocalWatch) => Promise<T>): Promise<T> {
+    const watch = kv.watch(range);
     this.#watch = watch;
+    this.#count(range.key.length);
     try {
       this.throwIfOver();
       return await use(watch);
@@ -110,24 +122,33 @@ export async function waitDeletes(
   scope: WaitScope,
 ): Promise<void> {
   for (;;) {
-    const newest = RangeRequest.create({
+    const last = await scope.answered(newestBelow(kv, prefix, createRevisionMax));
+    if (last === undefined) return;
+    await scope.watching(kv, last, async (watch) => {
+      while (!(await watch.next().then(({ events }) => events.some((event) => event.isDelete))));
+    });
+  }
+}
+
+async function newestBelow(
+  kv: CallerKv,
+  prefix: Uint8Array,
+  createRevisionMax: number,
+): Promise<LocalWatchRange | undefined> {
+  const { header, kvs } = await kv.range(
+    RangeRequest.create({
       key: prefix,
       rangeEnd: prefixRangeEnd(prefix),
       limit: 1,
       sortOrder: SortOrder.DESCEND,
       sortTarget: SortTarget.CREATE,
       maxCreateRevision: createRevisionMax,
-    });
-    const response = await scope.answered(kv.range(newest));
-    const last = response.kvs[0];
-    if (last === undefined) return;
-    const startRevision = response.header!.revision;
-    const watch = kv.watch({ key: last.key, rangeEnd: new Uint8Array(0), startRevision });
-    await scope.watching(watch, async () => {
-      for (;;) {
-        const { events } = await watch.next();
-        if (events.some((event) => event.isDelete)) return;
-      }
-    });
-  }
+    }),
+  );
+  return kvs[0] && watchOfKey(kvs[0], header!.revision);
+}
+
+/** With a copy of the key: a view would keep the value too. */
+export function watchOfKey({ key }: KeyValue, startRevision: number): LocalWatchRange {
+  return { key: new Uint8Array(key), rangeEnd: EMPTY_BYTES, startRevision };
 }

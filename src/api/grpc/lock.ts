@@ -13,6 +13,7 @@ import {
   CompareTarget,
   DeleteRangeRequest,
   RangeRequest,
+  type ResponseHeader,
   TxnRequest,
 } from "../../proto/generated/rpc.ts";
 import type { CallGate } from "./call-gate.ts";
@@ -39,38 +40,50 @@ async function lock(request: LockRequest, kv: CallerKv, call: ServerCall, places
   const lease = await kv.sessionLease(request.lease);
   const prefix = linePrefix(request.name);
   const key = lineKey(prefix, lease);
-  const owner = rangeOp(oldestBelow(prefix));
   return await places.at(key, async (place) => {
-    const acquired = await kv.txn(
-      TxnRequest.create({
-        compare: [
-          Compare.create({ key, result: CompareResult.EQUAL, target: CompareTarget.CREATE, createRevision: 0 }),
-        ],
-        success: [putOp(key, EMPTY_BYTES, lease), owner],
-        // The session has the key already: it stands in line where it stood.
-        failure: [rangeOp(RangeRequest.create({ key })), owner],
-      }),
-    );
+    const entered = await enterLine(kv, { prefix, key, lease });
     scope.throwIfOver();
-    let own = acquired.succeeded
-      ? acquired.header!.revision
-      : firstKv(acquired.responses[0]!.responseRange)!.createRevision;
-    const first = firstKv(acquired.responses[1]!.responseRange);
-    if (first === undefined || first.createRevision === own)
-      return LockResponse.create({ header: acquired.header, key });
+    if (entered.isFirst) return LockResponse.create({ header: entered.header, key });
 
+    let own = entered.createRevision;
     const waiting = kv.lasting();
     // Who stops waiting leaves the line, outside of the call, which may be over.
     place.giveUp = () => waiting.outsideOfCall().deleteRange(DeleteRangeRequest.create({ key }));
     for (;;) {
       await waitDeletes(waiting, prefix, own - 1, scope);
-      const { kvs, header } = await scope.answered(waiting.range(RangeRequest.create({ key })));
-      if (kvs[0] === undefined) break;
-      if (kvs[0].createRevision === own) return LockResponse.create({ header, key });
+      const { createRevision, header } = await scope.answered(creationOf(waiting, key));
+      if (createRevision === undefined) break;
+      if (createRevision === own) return LockResponse.create({ header, key });
       // DIVERGES: the key was deleted and written again, maybe behind others. etcd gives the lock to this call, and to the first of those.
-      own = kvs[0].createRevision;
+      own = createRevision;
     }
     place.giveUp = undefined;
     throw textError(GrpcCode.Unknown, "mutex: session is expired");
   });
+}
+
+async function enterLine(
+  kv: CallerKv,
+  { prefix, key, lease }: { readonly prefix: Uint8Array; readonly key: Uint8Array; readonly lease: bigint },
+): Promise<{ header: ResponseHeader | undefined; createRevision: number; isFirst: boolean }> {
+  const owner = rangeOp(oldestBelow(prefix));
+  const { header, succeeded, responses } = await kv.txn(
+    TxnRequest.create({
+      compare: [Compare.create({ key, result: CompareResult.EQUAL, target: CompareTarget.CREATE, createRevision: 0 })],
+      success: [putOp(key, EMPTY_BYTES, lease), owner],
+      // The session has the key already: it stands in line where it stood.
+      failure: [rangeOp(RangeRequest.create({ key })), owner],
+    }),
+  );
+  const createRevision = succeeded ? header!.revision : firstKv(responses[0]!.responseRange)!.createRevision;
+  const first = firstKv(responses[1]!.responseRange);
+  return { header, createRevision, isFirst: first === undefined || first.createRevision === createRevision };
+}
+
+async function creationOf(
+  kv: CallerKv,
+  key: Uint8Array,
+): Promise<{ header: ResponseHeader | undefined; createRevision: number | undefined }> {
+  const { header, kvs } = await kv.range(RangeRequest.create({ key }));
+  return { header, createRevision: kvs[0]?.createRevision };
 }
