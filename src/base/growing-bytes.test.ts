@@ -48,3 +48,14 @@ test("announced bytes end in memory of their length, of which no more is taken t
   }
   assert.deepEqual([...held], [1000, 16_000, 100_000]);
 });
+
+test("what was dropped counts as held until the rest is moved or dropped too", () => {
+  const growing = new GrowingBytes();
+  const heldAfter = (change: () => void): number => {
+    change();
+    return growing.heldBytes;
+  };
+  growing.append(new Uint8Array(1000));
+  const changes = [() => growing.drop(990), () => growing.append(new Uint8Array(5)), () => growing.drop(1)];
+  assert.deepEqual([...changes, () => growing.drop()].map(heldAfter), [1000, 20, 20, 0]);
+});

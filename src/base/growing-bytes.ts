@@ -8,14 +8,16 @@ export class GrowingBytes {
   #bytes: Uint8Array = EMPTY_BYTES;
   /** Free bytes of our own behind them. */
   #room = 0;
+  /** Those before them, which stay for as long as they do. */
+  #dropped = 0;
 
   get bytes(): Uint8Array {
     return this.#bytes;
   }
 
-  /** With the room for more. */
+  /** With the room for more, and what was dropped from the same memory. */
   get heldBytes(): number {
-    return this.#bytes.length + this.#room;
+    return this.#dropped + this.#bytes.length + this.#room;
   }
 
   /** The piece must not change afterwards: a first one is not copied. `announcedBytes`: how many there will be in the end, as far as is known. */
@@ -32,6 +34,7 @@ export class GrowingBytes {
       grown.set(this.#bytes);
       this.#bytes = grown;
       this.#room = grown.length - length;
+      this.#dropped = 0;
     }
     this.#bytes = new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset, total);
     this.#bytes.set(piece, length);
@@ -40,10 +43,13 @@ export class GrowingBytes {
 
   /** Forgets the first `count` bytes, or all. */
   drop(count: number = this.#bytes.length): void {
-    if (count < this.#bytes.length) this.#bytes = this.#bytes.subarray(count);
-    else {
+    if (count < this.#bytes.length) {
+      this.#bytes = this.#bytes.subarray(count);
+      this.#dropped += count;
+    } else {
       this.#bytes = EMPTY_BYTES;
       this.#room = 0;
+      this.#dropped = 0;
     }
   }
 }

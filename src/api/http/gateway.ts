@@ -113,9 +113,14 @@ class GatewayRequest {
       const call = this.#begin();
       if (call === undefined) return await this.#input.discard();
       method.open(call);
-      await this.#feed(call);
-      return;
-    }
+      while (await this.#feed(call));
+    } else await this.#serveFirst(method);
+    // Also of a body that was refused: the next request of the connection comes behind it.
+    await this.#input.discard();
+  }
+
+  /** The rest of the body may take long. Neither the message nor the call and its answer are kept for that: they count no more. */
+  async #serveFirst(method: GrpcMethod): Promise<void> {
     const timer = this.#options.clock.setTimer(BODY_TIMEOUT_MS, () => this.#exchange.abort());
     let input: InputResult;
     try {
@@ -125,8 +130,7 @@ class GatewayRequest {
     }
     const message = this.#messageOf(input);
     if (message !== undefined) this.#serve(method, message);
-    // Also of a body that was refused: the next request of the connection comes behind it.
-    await this.#input.discard();
+    this.#call = undefined;
   }
 
   #serve(method: GrpcMethod, message: Uint8Array): void {
@@ -174,22 +178,19 @@ class GatewayRequest {
     return undefined;
   }
 
-  /** Passes on the values of the body until it ends or cannot be read. */
-  async #feed(call: GatewayCall): Promise<void> {
-    for (;;) {
-      const input = await this.#input.next();
-      if (input.kind === "message" && input.bytes.length <= this.#options.messageBytesMax) {
-        call.deliver(input.bytes);
-        await call.receiving();
-        continue;
-      }
-      if (input.kind === "error")
-        this.#options.logger.debug("the gateway could not decode a request", { error: input.reason });
-      if (input.kind === "end" || input.kind === "error") call.halfClose();
-      else call.refuse(this.#oversized(input));
-      await this.#input.discard();
-      return;
+  /** Passes on the next value; false when the body ends or cannot be read. A loop in here would keep each message until the next one comes. */
+  async #feed(call: GatewayCall): Promise<boolean> {
+    const input = await this.#input.next();
+    if (input.kind === "message" && input.bytes.length <= this.#options.messageBytesMax) {
+      call.deliver(input.bytes);
+      await call.receiving();
+      return true;
     }
+    if (input.kind === "error")
+      this.#options.logger.debug("the gateway could not decode a request", { error: input.reason });
+    if (input.kind === "end" || input.kind === "error") call.halfClose();
+    else call.refuse(this.#oversized(input));
+    return false;
   }
 
   /** Undefined for a body that was refused. */

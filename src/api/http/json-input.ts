@@ -103,7 +103,10 @@ export class JsonInput {
         return this.#messageOf(bytes.subarray(found.start, found.end));
       }
       if (found.blank) this.#drop(end);
-      else this.#scanned = end;
+      else {
+        this.#scanned = end;
+        this.#count();
+      }
       if (!isAll) continue;
       if (this.#final) return { kind: "end" };
       const piece = await this.#source.next();
@@ -125,7 +128,11 @@ export class JsonInput {
 
   #append(piece: Uint8Array): void {
     this.#buffer.append(piece, this.#announcedBytes);
-    this.#charge.set("request", this.#buffer.heldBytes);
+    this.#count();
+  }
+
+  #count(): void {
+    this.#charge.set("body", this.#buffer.heldBytes + this.#scanner.heldBytes);
   }
 
   #drop(bytes: number): void {

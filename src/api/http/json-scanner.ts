@@ -66,6 +66,11 @@ export class JsonScanner {
     this.#hexLeft = 0;
   }
 
+  /** For the arrays and objects that are open. */
+  get heldBytes(): number {
+    return 8 * this.#enclosing.length;
+  }
+
   /** Continues at `at`; bytes before belong to the value begun. `final`: nothing follows `bytes`. */
   scan(bytes: Uint8Array, at: number, final: boolean): ScanResult {
     for (let i = at; i < bytes.length; i++) {

@@ -24,6 +24,8 @@ const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 const NEWLINE = Uint8Array.of(10);
 /** Messages that wait for the method before the socket is read no further. */
 const QUEUE_MAX = 64;
+/** What each entry of that queue takes beside its bytes. One read may bring ten thousand empty messages. */
+const QUEUED_OVERHEAD_BYTES = 128;
 /** A read of so many bytes may be thousands of frames: the next one waits for another turn. */
 const FULL_READ_BYTES = 16_384;
 /** For the client to close, once everything was sent. */
@@ -169,7 +171,7 @@ class WebSocketExchange implements HttpExchange {
   }
 
   #countFrames(): void {
-    this.charge.set("frames", this.#reader.heldBytes + this.#queuedBytes);
+    this.charge.set("frames", this.#reader.heldBytes + this.#queuedBytes + QUEUED_OVERHEAD_BYTES * this.#queue.length);
   }
 
   #pauseForTurn(clock: Clock): void {

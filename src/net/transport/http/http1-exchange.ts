@@ -82,6 +82,8 @@ export class Http1Exchange implements HttpExchange {
     response.on("close", () => {
       this.charge.end();
       if (!response.writableFinished) this.cancel();
+      // An idle connection keeps its last exchange, and through this it would keep the call and its answer.
+      this.onCancel = undefined;
     });
   }
 

@@ -11,9 +11,15 @@ import type { RequestHead } from "./request-head.ts";
 
 /** An open call without its headers: a stream of watches that has none yet (`test/client-memory.test.ts`). */
 const CALL_BYTES = 2048;
+/** The same as JSON (`test/counted-memory.test.ts`). */
+const PLAIN_CALL_BYTES = 6144;
 /** Unsent replies from which on large reads wait, and their share of a small budget. The kernel has further megabytes. */
 const UNSENT_BYTES_MAX = 2 << 20;
 const UNSENT_SHARE = 1 / 256;
+
+function callBytes(head: RequestHead): number {
+  return (head.isGrpc ? CALL_BYTES : PLAIN_CALL_BYTES) + head.ordinaryBytes;
+}
 
 export class HeldMemory {
   readonly #account: MemoryAccount;
@@ -38,12 +44,12 @@ export class HeldMemory {
   }
 
   opened(head: RequestHead): void {
-    this.#account.add(CALL_BYTES + head.ordinaryBytes);
+    this.#account.add(callBytes(head));
   }
 
   /** Once for each stream that was {@link opened}. */
   closed(stream: Http2Stream, head: RequestHead): void {
-    this.#account.add(-CALL_BYTES - head.ordinaryBytes);
+    this.#account.add(-callBytes(head));
     this.#charges?.take(stream)?.end();
     this.#replies?.ended(stream);
   }

@@ -3,13 +3,14 @@ import type { MemoryAccount } from "./client-memory.ts";
 
 /**
  * - `frames`: of HTTP/2 or WebSocket, that have arrived and were not taken
- * - `request`: as it arrives, or while it waits
+ * - `body`: JSON as it arrives
+ * - `request`: while it waits
  * - `watches`: those of a stream, or the wait of a lock or an election
  * - `list`: what an answer in pieces is made from, or the piece of a snapshot
  * - `unsent`: messages of an answer, where the transport does not queue them itself
  * - `json`: the part of a long answer that has been converted, while its client does not take it
  */
-export type ChargeKind = "frames" | "request" | "watches" | "list" | "unsent" | "json";
+export type ChargeKind = "frames" | "body" | "request" | "watches" | "list" | "unsent" | "json";
 
 export class Charge {
   #account: MemoryAccount | undefined;
@@ -18,7 +19,7 @@ export class Charge {
   /** Without an account nothing counts. */
   constructor(account?: MemoryAccount) {
     this.#account = account;
-    this.#bytes = { frames: 0, request: 0, watches: 0, list: 0, unsent: 0, json: 0 };
+    this.#bytes = { frames: 0, body: 0, request: 0, watches: 0, list: 0, unsent: 0, json: 0 };
   }
 
   /** So many bytes of that kind are held now. */
