@@ -9,7 +9,7 @@ import type { CallOptions, GrpcChannel } from "../src/net/transport/client/grpc-
 import { KVService } from "../src/proto/generated/rpc.ts";
 import { startEtcd } from "../src/server/index.ts";
 import { dial } from "./bench/dial.ts";
-import { collectGarbage } from "./support/garbage.ts";
+import { liveBytes } from "./support/garbage.ts";
 import { fillForHoarders, HOARDERS } from "./support/hoarders.ts";
 import { type Hoarder, hoard } from "./support/hoarding.ts";
 import { http1 } from "./support/http-client.ts";
@@ -45,14 +45,6 @@ async function filledMember(
   const counted = async (): Promise<Counted> =>
     JSON.parse((await http1(`${etcd.clientUrl}/debug/vars`)).body).client_memory;
   return { url: etcd.clientUrl, port: etcd.port, channel, asUser, counted };
-}
-
-function liveBytes(): number {
-  collectGarbage();
-  // Buffers that the first one found are given back by now.
-  collectGarbage();
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
-  return heapUsed + arrayBuffers;
 }
 
 async function untilSteady(counted: () => Promise<Counted>): Promise<void> {

@@ -10,6 +10,15 @@ export function collectGarbage(): void {
   gc();
 }
 
+/** Of the heap and of array buffers, without garbage. */
+export function liveBytes(): number {
+  collectGarbage();
+  // Buffers that the first one found are given back by now.
+  collectGarbage();
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
+}
+
 /** How many objects of a class are no garbage. */
 export function instancesOf(kind: { readonly prototype: object }): number {
   return queryObjects(kind as () => void, { format: "count" });

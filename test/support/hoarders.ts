@@ -78,7 +78,7 @@ const LONG_TEXT = "x".repeat(MEGABYTE);
 const putOf = (bytes: number): Uint8Array =>
   enveloped(put.request.encode({ key: utf8("k"), value: new Uint8Array(bytes) }));
 /** The member waits for the login behind it. */
-const FUTURE_TOKEN = ["token", "aaaaaaaaaaaaaaaa.1000000000"];
+export const FUTURE_TOKEN: readonly string[] = ["token", "aaaaaaaaaaaaaaaa.1000000000"];
 const loginOf = (password: string): Uint8Array => enveloped(authenticate.request.encode({ name: "root", password }));
 const EMPTY_GETS = {
   requestTxn: { success: Array.from({ length: 60 }, () => ({ requestRange: { key: utf8("k") } })) },
@@ -87,7 +87,7 @@ const LONG_HEAD = `GET /version HTTP/1.1\r\nHost: test\r\nLong: ${LONG_TEXT}`;
 const ENDLESS_WATCH = '{"create_request":{"key":"aw=="}}';
 const GETS_AS_JSON = JSON.stringify({ success: Array(16).fill({ request_range: { key: btoa("large") } }) });
 const EACH = Number.POSITIVE_INFINITY;
-const WEBSOCKET =
+export const WEBSOCKET: string =
   "GET /v3/watch HTTP/1.1\r\nHost: test\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n" +
   "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n";
 
