@@ -49,7 +49,7 @@ export class WatchCall implements WatchSignals {
   readonly #hub: WatchHub;
   readonly #stream: WatchStream;
   readonly #caller: WatchCaller;
-  /** Messages of a response of which the call took only a part so far. */
+  /** Messages of a response for which the turn was too short. */
   #unsent: Uint8Array[][];
   /** Taken from the queue when the call asked to wait. */
   #held: WatchResponse | undefined;
@@ -104,8 +104,13 @@ export class WatchCall implements WatchSignals {
     this.#service.scheduleCatchUp();
   }
 
+  /** Not within a response: that has left the bounded queue, may be a whole revision, and counts only once the call has it (ADR 0053). */
+  get #awaitsDrain(): boolean {
+    return this.#blocked && this.#unsent.length === 0;
+  }
+
   #list(isBacklogged = false): void {
-    if (this.#listed || this.#blocked || this.#ended) return;
+    if (this.#listed || this.#awaitsDrain || this.#ended) return;
     this.#listed = true;
     this.#service.callReady(this, isBacklogged);
   }
@@ -122,7 +127,7 @@ export class WatchCall implements WatchSignals {
     const startMs = clock.now();
     const sent = new SentCounts();
     run.begin(this.#call);
-    while (!this.#blocked && !this.#ended) {
+    while (!this.#awaitsDrain && !this.#ended) {
       if (sent.cost >= budget) {
         this.#list(true);
         break;

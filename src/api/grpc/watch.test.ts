@@ -347,6 +347,22 @@ test("a big response is split for a watch that asked for fragments", () => {
   assert.deepEqual(received(call), ["0:2 fragment ka@2 kb@2", "0:2 kc@2 kd@2", "1:2 ka@2 kb@2 kc@2 kd@2"]);
 });
 
+test("the fragments of a response wait in the call, which counts them, and the next response in the stream's queue", () => {
+  const w = new World();
+  const call = w.open();
+  request(call, create({ rangeEnd: utf8("l"), fragment: true }));
+  w.clock.settle();
+  received(call);
+  call.room = 1;
+  w.put(...["ka", "kb", "kc", "kd", "ke"].map((key) => ({ key, value: "x".repeat(150) })));
+  w.put({ key: "kf", value: "x" });
+  w.clock.settle();
+  assert.deepEqual(received(call), ["0:2 fragment ka@2 kb@2", "0:2 fragment kc@2 kd@2", "0:2 ke@2"]);
+  call.drain(10);
+  w.clock.settle();
+  assert.deepEqual(received(call), ["0:3 kf@3"]);
+});
+
 test("a deletion of hundreds of thousands of keys is one message", () => {
   const world = new World();
   const call = world.open();
