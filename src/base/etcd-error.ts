@@ -188,9 +188,10 @@ export class EtcdError extends Error {
 export function etcdError(kind: EtcdErrorName): EtcdError {
   const { code, message } = ETCD_ERRORS[kind];
   const limit = V8Error.stackTraceLimit;
-  V8Error.stackTraceLimit = 0;
+  // With --frozen-intrinsics an assignment would throw.
+  Reflect.set(V8Error, "stackTraceLimit", 0);
   const error = new EtcdError(kind, code, message);
-  V8Error.stackTraceLimit = limit;
+  Reflect.set(V8Error, "stackTraceLimit", limit);
   return error;
 }
 
