@@ -282,6 +282,33 @@ test("a thousand streams that nobody reads have less than twice the bound queued
   assert.equal(hub.pendingEvents, 0);
 });
 
+test("short events, which take ten times their bytes on the heap, are bounded by their number: for a stream, and for all", () => {
+  const history = new EventHistory();
+  const hub = new WatchHub(history, { totalEventsMax: 30_000 });
+  const open = (): WatchStream => {
+    const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
+    hub.create(stream, { ...ANY, key: "k" });
+    return stream;
+  };
+  // The history of these tests is too slow for so many revisions. The hub reads it only to catch up.
+  const [event] = history.write([{ key: "k", value: "v" }]);
+  hub.restore();
+  const queuedOf25000 = (): number => {
+    const before = hub.pendingEvents;
+    for (let i = 0; i < 25_000; i++) hub.notify([{ ...event!, modRevision: hub.revision + 1 }], hub.revision + 1);
+    return hub.pendingEvents - before;
+  };
+  const [first, second, third] = [0, 1, 2].map(() => ({ stream: open(), queued: queuedOf25000() }));
+  assert.deepEqual([first!.queued, second!.queued, third!.queued], [20_000, 10_000, 1000]);
+
+  assert.equal(first!.stream.hasRoom, false);
+  while (hub.take(first!.stream) !== undefined);
+  assert.equal(first!.stream.hasRoom, true);
+  hub.closeStream(second!.stream);
+  open();
+  assert.equal(queuedOf25000(), 20_000);
+});
+
 test("a request for progress does not go through all watches of its stream", () => {
   const history = new EventHistory();
   const hub = new WatchHub(history);

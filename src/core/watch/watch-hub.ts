@@ -48,6 +48,8 @@ export interface WatchHubOptions {
   readonly queuedBytesMax?: number;
   /** Bytes queued for all streams from which on each takes little more; default {@link TOTAL_BYTES_MAX}. */
   readonly totalBytesMax?: number;
+  /** The same for the number of events; no bound by default. */
+  readonly totalEventsMax?: number;
   /** Messages that a stream has waiting from which on further revisions join them; default {@link JOIN_FROM}. */
   readonly joinFrom?: number;
   /** Pairs of a change and a stream's watchers of a range around it that one turn looks at, about; default {@link LOOKS_MAX}. */
@@ -75,8 +77,9 @@ export class WatchHub {
     this.#streamOptions = {
       queuedBytesMax: options?.queuedBytesMax ?? QUEUED_BYTES_MAX,
       totalBytesMax: options?.totalBytesMax ?? TOTAL_BYTES_MAX,
+      totalEventsMax: options?.totalEventsMax ?? Number.POSITIVE_INFINITY,
       joinFrom: options?.joinFrom ?? JOIN_FROM,
-      total: { bytes: 0 },
+      total: { bytes: 0, events: 0 },
     };
     this.#streams = new TransientSet();
     this.#synced = new SyncedWatchers(source, (watcher) => this.#unsynced.add(watcher), {

@@ -28,8 +28,9 @@ export class WatchResponse {
   eventCount: number;
   /** Bytes of all encoded events. */
   eventsBytes: number;
-  /** What the stream's bound was charged for it. */
+  /** What the stream's bounds were charged for it. */
   chargedBytes: number;
+  chargedEvents: number;
   /** The bundle whose newest response this is. */
   bundle: WatcherBundle | undefined;
   /** Watchers that get it one after the other; empty when it is for `watcher` alone. */
@@ -53,6 +54,7 @@ export class WatchResponse {
     this.eventCount = 0;
     this.eventsBytes = 0;
     this.chargedBytes = 0;
+    this.chargedEvents = 0;
     this.bundle = undefined;
     this.recipients = NO_RECIPIENTS;
     this.given = 0;

@@ -1,5 +1,5 @@
 /**
- * The state of one client's watch stream: its watchers by id and the queue of responses that wait to be sent, bounded in bytes.
+ * The state of one client's watch stream: its watchers by id and the queue of responses that wait to be sent, bounded in bytes and in events.
  *
  * What one change means for a hundred watchers of one bundle is one entry here. While a stream is behind, further changes join the newest
  * entry of their bundle, and each watcher gets them in one message: the slower the reader, the less its messages cost. A control reply is
@@ -9,7 +9,8 @@
  * `take()` gives undefined, pausing as it likes. What a slow client leaves in the queue holds up nobody: beyond the bound its watchers
  * leave the live path and catch up from the store once the queue is below half of it.
  *
- * Charging: every entry costs a constant, every shared event its bytes once per stream while it is the newest one queued.
+ * Charging: every entry costs a constant, every shared event its bytes once per stream while it is the newest one queued. Events are counted
+ * in the same way, a block as one: the objects of one of 30 bytes take 370 on the heap.
  */
 import { filledArray } from "../../base/filled-array.ts";
 import type { EncodedEvent } from "./event-bytes.ts";
@@ -32,6 +33,9 @@ const JOINED_EVENTS_MAX = 200;
 const JOINED_BYTES_MAX = 12 * 1024;
 /** See {@link WatchStreamOptions.totalBytesMax}. */
 const SHARE_BYTES = 64 * 1024;
+/** Events of one stream, 8 MB of objects; and its share, see {@link WatchStreamOptions.totalEventsMax}. */
+const QUEUED_EVENTS_MAX = 20_000;
+const SHARE_EVENTS = 1000;
 /** A ring that grew beyond this is given back when it is empty. */
 const RING_SLOTS_KEPT = 64;
 const RING_SLOTS_MIN = 4;
@@ -41,10 +45,12 @@ export interface WatchStreamOptions {
   readonly queuedBytesMax: number;
   /** When all streams together have so much queued, none takes more than its share: two thousand that nobody reads could fill any heap. */
   readonly totalBytesMax: number;
+  /** The same for the number of events. */
+  readonly totalEventsMax: number;
   /** Messages waiting from which on changes of further revisions join those queued. */
   readonly joinFrom: number;
   /** What all streams of the hub have queued. Changed by them. */
-  readonly total: { bytes: number };
+  readonly total: { bytes: number; events: number };
 }
 
 export class WatchStream {
@@ -66,6 +72,7 @@ export class WatchStream {
   #count: number;
   #queuedResponses: number;
   #queuedBytes: number;
+  #queuedEvents: number;
   #replyBytes: number;
   #barriers: number;
   #signaled: boolean;
@@ -86,6 +93,7 @@ export class WatchStream {
     this.#count = 0;
     this.#queuedResponses = 0;
     this.#queuedBytes = 0;
+    this.#queuedEvents = 0;
     this.#replyBytes = 0;
     this.#barriers = 0;
     this.#signaled = false;
@@ -115,12 +123,12 @@ export class WatchStream {
 
   /** At its bound: takes no event of a further revision. */
   get full(): boolean {
-    return this.#queuedBytes >= this.#bytesMax;
+    return this.#queuedBytes >= this.#bytesMax || this.#queuedEvents >= this.#eventsMax;
   }
 
   /** Low enough for watchers to catch up again. */
   get hasRoom(): boolean {
-    return this.#queuedBytes * 2 < this.#bytesMax;
+    return this.#queuedBytes * 2 < this.#bytesMax && this.#queuedEvents * 2 < this.#eventsMax;
   }
 
   get #bytesMax(): number {
@@ -128,9 +136,17 @@ export class WatchStream {
     return total.bytes < totalBytesMax ? queuedBytesMax : Math.min(queuedBytesMax, SHARE_BYTES);
   }
 
-  #hold(bytes: number): void {
+  get #eventsMax(): number {
+    const { totalEventsMax, total } = this.#options;
+    return total.events < totalEventsMax ? QUEUED_EVENTS_MAX : SHARE_EVENTS;
+  }
+
+  #hold(bytes: number, events: number): void {
+    const { total } = this.#options;
     this.#queuedBytes += bytes;
-    this.#options.total.bytes += bytes;
+    this.#queuedEvents += events;
+    total.bytes += bytes;
+    total.events += events;
   }
 
   /** Lowest id not in use, counting on from the last one given. */
@@ -145,7 +161,7 @@ export class WatchStream {
     response.eventCount = first.count;
     response.eventsBytes = first.bytes;
     response.chargedBytes = RESPONSE_BYTES;
-    this.#hold(RESPONSE_BYTES);
+    this.#hold(RESPONSE_BYTES, 0);
     this.#charge(response, first);
     return response;
   }
@@ -189,12 +205,13 @@ export class WatchStream {
     if (this.#newestCharged === encoded) return;
     this.#newestCharged = encoded;
     response.chargedBytes += encoded.bytes;
-    this.#hold(encoded.bytes);
+    response.chargedEvents++;
+    this.#hold(encoded.bytes, 1);
   }
 
   /** Gives back what a response was charged that will not be sent. */
   dropResponse(response: WatchResponse): void {
-    this.#hold(-response.chargedBytes);
+    this.#hold(-response.chargedBytes, -response.chargedEvents);
     this.#newestCharged = undefined;
   }
 
@@ -225,7 +242,7 @@ export class WatchStream {
   /** Queues a reply that carries no events. */
   enqueueControl(response: WatchResponse): void {
     response.chargedBytes = RESPONSE_BYTES;
-    this.#hold(RESPONSE_BYTES);
+    this.#hold(RESPONSE_BYTES, 0);
     this.#replyBytes += RESPONSE_BYTES;
     this.#barriers++;
     this.#enqueue(response, 1);
@@ -256,7 +273,7 @@ export class WatchStream {
     this.#ring[this.#head] = undefined;
     this.#head = (this.#head + 1) & (this.#ring.length - 1);
     this.#count--;
-    this.#hold(-response.chargedBytes);
+    this.#hold(-response.chargedBytes, -response.chargedEvents);
     if (response.events.length === 0) this.#replyBytes -= RESPONSE_BYTES;
     return response;
   }
@@ -269,7 +286,7 @@ export class WatchStream {
     this.#head = 0;
     this.#count = 0;
     this.#queuedResponses = 0;
-    this.#hold(-this.#queuedBytes);
+    this.#hold(-this.#queuedBytes, -this.#queuedEvents);
     this.#replyBytes = 0;
     this.#newestCharged = undefined;
     this.watchers.clear();

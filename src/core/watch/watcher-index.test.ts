@@ -16,7 +16,13 @@ test("an index finds exactly its watchers, each in a bundle of its like, and wha
   const seed = freshSeed();
   const random = new Prng(seed);
   const signals = { streamReady() {}, catchUpReady() {} };
-  const options = { queuedBytesMax: 1, totalBytesMax: 1, joinFrom: 1, total: { bytes: 0 } };
+  const options = {
+    queuedBytesMax: 1,
+    totalBytesMax: 1,
+    totalEventsMax: 1,
+    joinFrom: 1,
+    total: { bytes: 0, events: 0 },
+  };
   const streams = Array.from({ length: 30 }, (_, i) => new WatchStream(i, signals, options));
   const index = new WatcherIndex();
   const naive = new Set<Watcher>();
