@@ -7,7 +7,7 @@ import { urlTexts } from "../base/go-url.ts";
 import { settlement } from "../base/settlement.ts";
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
 import { AcceptingTurns } from "../io/accepting-turns.ts";
-import { memoryLimit } from "../io/node/memory-usage.ts";
+import { memoryLimits } from "../io/node/memory-usage.ts";
 import { ServingStatus } from "../proto/generated/health.ts";
 import { walExists } from "../storage/wal/wal-reader.ts";
 import { dataDir } from "./bootstrap/data-dir.ts";
@@ -79,14 +79,14 @@ export async function startEtcdServer(settings: ServerConfig, outside: Outside):
 
 /** A member with data knows its cluster, and starts whatever is configured: that counts only when the first start was cut short. */
 async function configAtStart(settings: ServerConfig, hasData: boolean, { logger }: Outside): Promise<MemberConfig> {
-  if (!hasData) return memberConfig(await planInitialCluster(settings, MACHINE_RESOLVER, logger), memoryLimit());
+  if (!hasData) return memberConfig(await planInitialCluster(settings, MACHINE_RESOLVER, logger), memoryLimits());
   if (settings.discovery.endpoints.length > 0) {
     logger.warn("discovery token is ignored since cluster already initialized; valid logs are found", {
       "wal-dir": dataDir(settings.dataDir, settings.walDir).wal,
     });
   }
   const initialCluster = parseUrlsMap(settings.initialCluster).ok ? settings.initialCluster : "";
-  return memberConfig({ ...settings, initialCluster }, memoryLimit());
+  return memberConfig({ ...settings, initialCluster }, memoryLimits());
 }
 
 /** A member behind its listeners: in which order they begin and end. */

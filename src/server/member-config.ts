@@ -1,16 +1,18 @@
 /** The settings of a server as its member reads them: the same names, but parsed, judged as a whole, and without zeros that stand for a default. */
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
 import { LOOKS_MAX } from "../core/watch/watch-hub.ts";
+import type { MemoryLimits } from "../io/node/memory-usage.ts";
 import { CONNECTION_TIMEOUT_MS } from "../net/peer/stall-watch.ts";
 import { serverIntervalMs } from "../net/transport/http2/keepalive.ts";
 import { BootstrapError } from "./bootstrap/bootstrap-error.ts";
 import { electionTicks, type ServerConfig, timingRefusal } from "./config.ts";
-import { type MemoryBudget, memoryBudget } from "./memory-budget.ts";
+import { type HeapBudget, heapBudget, type MemoryBudget, memoryBudget } from "./memory-budget.ts";
 import { type AutoCompactionPolicy, compactionPolicy } from "./upkeep/compaction-policy.ts";
 
 export interface MemberConfig
   extends Omit<ServerConfig, "initialCluster" | "electionTimeoutMs" | "autoCompaction">,
-    MemoryBudget {
+    MemoryBudget,
+    HeapBudget {
   /** Name -> peer URLs of every initial member, this one included. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
   /** Heartbeats that make an election timeout. */
@@ -36,18 +38,19 @@ export interface MemberConfig
 
 export const DEFAULT_QUOTA_BYTES: number = 2 * 1024 * 1024 * 1024;
 
-/** `memoryBytes`: what the process may use. Throws BootstrapError that says what does not fit. */
-export function memberConfig(config: ServerConfig, memoryBytes: number): MemberConfig {
+/** `limits`: what the process may use. Throws BootstrapError that says what does not fit. */
+export function memberConfig(config: ServerConfig, limits: MemoryLimits): MemberConfig {
   const timing = timingRefusal(config);
   if (timing !== undefined) throw new BootstrapError(timing);
   const initialCluster = parseUrlsMap(config.initialCluster);
   if (!initialCluster.ok) throw new BootstrapError(`error setting up initial cluster: ${initialCluster.reason}`);
   const compaction = compactionPolicy(config.autoCompaction);
   if (!compaction.ok) throw new BootstrapError(compaction.reason);
-  const budget = memoryBudget(memoryBytes);
+  const budget = memoryBudget(limits.memoryBytes);
   return {
     ...config,
     ...budget,
+    ...heapBudget(limits),
     initialCluster: initialCluster.members,
     electionTicks: electionTicks(config),
     autoCompaction: compaction.policy,

@@ -118,6 +118,7 @@ export class Member implements MemberHost {
       secret: random.integer(2 ** 32),
       queuedBytesMax: config.watchQueuedBytes,
       totalBytesMax: config.watchTotalBytes,
+      totalEventsMax: config.watchTotalEvents,
       looksMax: config.watchLooksMax,
     });
 

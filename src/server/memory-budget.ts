@@ -4,11 +4,15 @@
  * DIVERGES: etcd counts entries, whatever their size, and is killed in a container that they fill. Its pages are a mapped file, which the system takes back;
  * ours are memory of the process (ADR 0045).
  */
+import type { MemoryLimits } from "../io/node/memory-usage.ts";
 import type { ClientMemoryLimits } from "../net/transport/socket/client-memory.ts";
 import { CACHE_BYTES_MAX } from "../storage/bolt/backend-options.ts";
 
 /** What an entry of the log takes in memory beside its data: its object, its view and their places in lists. */
 export const ENTRY_OVERHEAD_BYTES = 256;
+
+/** What the objects of a queued watch event take on the heap, with their part of a response. */
+const EVENT_OVERHEAD_BYTES = 512;
 
 /** All in bytes. */
 export interface MemoryBudget {
@@ -44,6 +48,23 @@ export function memoryBudget(memoryBytes: number): MemoryBudget {
     proposalWindowBytes: share(256, 2 << 20),
     waitingProposalBytes: share(6, 320 << 20),
     writeResponseBytes: share(2, Number.POSITIVE_INFINITY),
+  };
+}
+
+/** Of short entries and events, nearly all is on V8's heap. That has a limit of its own: 4 GB however large the machine, or what the operator chose. */
+export interface HeapBudget extends Pick<MemoryBudget, "catchupBytes"> {
+  /** Beside `watchTotalBytes`. */
+  readonly watchTotalEvents: number;
+  /** Beside `catchupAfterSnapshotBytes`. */
+  readonly catchupAfterSnapshotEntries: number;
+}
+
+export function heapBudget({ memoryBytes, heapBytes }: MemoryLimits): HeapBudget {
+  const quarter = Math.floor(Math.min(heapBytes, memoryBytes / 2) / 4);
+  return {
+    catchupBytes: Math.min(quarter, memoryBudget(memoryBytes).catchupBytes),
+    watchTotalEvents: Math.floor(quarter / 2 / EVENT_OVERHEAD_BYTES),
+    catchupAfterSnapshotEntries: Math.floor(quarter / ENTRY_OVERHEAD_BYTES),
   };
 }
 

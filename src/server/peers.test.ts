@@ -56,7 +56,7 @@ test("a stream may be silent for --raft-read-timeout, a third of which etcd lets
   };
   const config = memberConfig(
     { ...DEFAULT_SERVER_CONFIG, initialCluster: "m=http://a:1", raftReadTimeoutMs: 30_000 },
-    2 ** 30,
+    { memoryBytes: 2 ** 30, heapBytes: 2 ** 29 },
   );
   const { network } = createPeers({ config, clock, logger: SILENT_LOGGER, dialer });
   const transport = network.connect({ memberId: 1n, clusterId: CLUSTER_ID } as MemberHost);

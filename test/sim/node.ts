@@ -27,7 +27,7 @@ const TOY_BCRYPT: Bcrypt = {
 };
 
 const DISCONNECTED_MS = 100;
-const MEMORY_BYTES = 8 * 2 ** 30;
+const MEMORY_LIMITS = { memoryBytes: 8 * 2 ** 30, heapBytes: 4 * 2 ** 30 };
 
 export interface LogLine {
   readonly atMs: number;
@@ -159,7 +159,7 @@ export class SimulatedNode {
           advertiseClientUrls: [hostUrl("http", `${name}:2379`)],
           walSegmentBytes: 256 * 1024,
         },
-        MEMORY_BYTES,
+        MEMORY_LIMITS,
       ),
       // Steps take no time here, so all of a write would be in one turn.
       writeStepsMs: 0,

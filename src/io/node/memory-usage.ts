@@ -18,8 +18,14 @@ export function memoryLimit(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 }
 
-/** {@link memoryLimit}, and what objects that last may take of it on V8's heap. */
-export function memoryLimits(): { readonly memoryBytes: number; readonly heapBytes: number } {
+export interface MemoryLimits {
+  /** See {@link memoryLimit}. */
+  readonly memoryBytes: number;
+  /** What objects that last may take of it on V8's heap. */
+  readonly heapBytes: number;
+}
+
+export function memoryLimits(): MemoryLimits {
   const oldBytes = chosenOldSpaceBytes([process.env.NODE_OPTIONS ?? "", ...process.execArgv]);
   return { memoryBytes: memoryLimit(), heapBytes: Math.min(getHeapStatistics().heap_size_limit, oldBytes) };
 }

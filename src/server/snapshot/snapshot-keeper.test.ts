@@ -58,7 +58,8 @@ test("of large entries fewer stay in memory: 256 MB for followers, 16 MB where t
   assert.equal(keptEntries({ voters }, 5000, { largeBytes: 1 << 20, largeFrom: 2900 }), 3000);
 });
 
-test("a follower that was given a snapshot has the entries behind it for a while and up to a size, without a timer that outlives the member", async () => {
+/** A leader that has just given its follower a snapshot. */
+async function afterSnapshot(bounds: { catchupAfterSnapshotBytes: number; catchupAfterSnapshotEntries: number }) {
   const clock = new HandClock();
   const storage = new MemoryStorage();
   const reader = { get: () => undefined, scan: () => true };
@@ -69,7 +70,7 @@ test("a follower that was given a snapshot has the entries behind it for a while
       snapshotCount: 10_000,
       snapshotCatchupEntries: 10,
       snapshotReleaseMs: 30_000,
-      catchupAfterSnapshotBytes: 500 * (1 + ENTRY_OVERHEAD_BYTES),
+      ...bounds,
     },
     confState: { voters: [1n, 2n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false },
     logger: SILENT_LOGGER,
@@ -90,6 +91,14 @@ test("a follower that was given a snapshot has the entries behind it for a while
     }
   };
   assert.equal(await keeper.send(newMessage(MessageType.MsgSnap, 2n)), true);
+  return { clock, storage, apply };
+}
+
+test("a follower that was given a snapshot has the entries behind it for a while and up to a size, without a timer that outlives the member", async () => {
+  const { clock, storage, apply } = await afterSnapshot({
+    catchupAfterSnapshotBytes: 500 * (1 + ENTRY_OVERHEAD_BYTES),
+    catchupAfterSnapshotEntries: 1000,
+  });
   clock.advance(29_000);
   apply(300);
   assert.equal(storage.firstIndex(), 1);
@@ -99,6 +108,12 @@ test("a follower that was given a snapshot has the entries behind it for a while
   clock.advance(1000);
   apply(300);
   assert.ok(storage.firstIndex() > 700, `${storage.firstIndex()}`);
+});
+
+test("no more entries stay behind a snapshot than the heap has room for, however few their bytes", async () => {
+  const { storage, apply } = await afterSnapshot({ catchupAfterSnapshotBytes: 1e9, catchupAfterSnapshotEntries: 500 });
+  apply(606);
+  assert.equal(storage.firstIndex(), 107);
 });
 
 test("a member goes on when a snapshot finds no room, or no folder", async () => {

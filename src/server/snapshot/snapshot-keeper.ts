@@ -165,7 +165,7 @@ export class SnapshotKeeper {
   #kept(): Kept {
     const { clock, config, confState } = this.#member;
     if (this.#inFlight > 0 || clock.now() < this.#keptUntilMs)
-      return { entries: Number.POSITIVE_INFINITY, bytes: config.catchupAfterSnapshotBytes };
+      return { entries: config.catchupAfterSnapshotEntries, bytes: config.catchupAfterSnapshotBytes };
     const isAlone = confState.voters.length === 1 && confState.learners.length === 0;
     if (!isAlone) return { entries: config.snapshotCatchupEntries, bytes: config.catchupBytes };
     return { entries: Math.min(config.snapshotCatchupEntries, KEPT_ALONE.entries), bytes: KEPT_ALONE.bytes };
