@@ -67,7 +67,7 @@ async function afterSnapshot(bounds: { catchupAfterSnapshotBytes: number; catchu
     appliedIndex: 0,
     clock,
     config: {
-      snapshotCount: 10_000,
+      snapshotCount: 100_000,
       snapshotCatchupEntries: 10,
       snapshotReleaseMs: 30_000,
       ...bounds,
@@ -114,6 +114,19 @@ test("no more entries stay behind a snapshot than the heap has room for, however
   const { storage, apply } = await afterSnapshot({ catchupAfterSnapshotBytes: 1e9, catchupAfterSnapshotEntries: 500 });
   apply(606);
   assert.equal(storage.firstIndex(), 107);
+});
+
+test("a long log at its bound is not cut for each hundred entries: a cut moves all that stay", async (t) => {
+  for (const [entries, bytes] of [
+    [16_000, 1e9],
+    [1e9, 16_000 * (1 + ENTRY_OVERHEAD_BYTES)],
+  ] as const) {
+    const kept = await afterSnapshot({ catchupAfterSnapshotBytes: bytes, catchupAfterSnapshotEntries: entries });
+    kept.apply(16_000);
+    const compact = t.mock.method(kept.storage, "compact");
+    kept.apply(1000);
+    assert.equal(compact.mock.callCount(), 3);
+  }
 });
 
 test("a member goes on when a snapshot finds no room, or no folder", async () => {

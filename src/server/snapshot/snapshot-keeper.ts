@@ -17,6 +17,8 @@ import { SentDatabases } from "./sent-databases.ts";
 /** Applied entries between compactions of raft's log in memory, and their bytes. */
 const MEMORY_COMPACTION_ENTRIES = 100;
 const MEMORY_COMPACTION_BYTES = 8 << 20;
+/** What is kept may exceed its bound by a 64th before it is cut. A cut moves all entries that stay: 2 to 6 ms for a million. */
+const KEPT_EXCESS = 1 + 1 / 64;
 /** What stays in memory where there is no follower that could need it. */
 const KEPT_ALONE: Kept = { entries: 100, bytes: 8 << 20 };
 
@@ -152,6 +154,7 @@ export class SnapshotKeeper {
   #compact(applied: number): void {
     const { entries, bytes } = this.#kept();
     const lengths = this.#lengths;
+    if (lengths.length <= entries * KEPT_EXCESS && this.#keptBytes <= bytes * KEPT_EXCESS) return;
     let drop = 0;
     while (lengths.length - drop > entries || this.#keptBytes > bytes) this.#keptBytes -= lengths[drop++]!;
     lengths.splice(0, drop);
