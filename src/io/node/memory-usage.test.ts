@@ -1,12 +1,33 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { Worker } from "node:worker_threads";
 import { chosenOldSpaceBytes, memoryLimits } from "./memory-usage.ts";
 
+const SOURCE = fileURLToPath(new URL("memory-usage.ts", import.meta.url));
+
 test("the size of the old generation is that of the last option, in either spelling; 0 leaves it to V8", () => {
-  const megabytes = (...options: string[]): number => chosenOldSpaceBytes(options) / 2 ** 20;
+  const megabytes = (...options: string[]): number => chosenOldSpaceBytes(options, 1000 * 2 ** 20) / 2 ** 20;
   assert.equal(megabytes("--no-warnings --max-old-space-size=64", "--max_old_space_size=96", "--expose-gc"), 96);
   assert.equal(megabytes("--max-semi-space-size=64"), Number.POSITIVE_INFINITY);
   assert.equal(megabytes("--max-old-space-size=64", "--max-old-space-size=0"), Number.POSITIVE_INFINITY);
+});
+
+test("a percentage of the memory goes before a size, wherever it stands", () => {
+  const megabytes = (...options: string[]): number => chosenOldSpaceBytes(options, 1000 * 2 ** 20) / 2 ** 20;
+  assert.equal(megabytes("--max-old-space-size-percentage=12.5", "--max-old-space-size=500"), 125);
+  assert.equal(megabytes("--max-old-space-size-percentage=50", "--max-old-space-size-percentage", "25"), 250);
+});
+
+test("in a worker thread, the heap is the old generation of its resource limits", async () => {
+  const program = `
+    require("tsx/cjs");
+    require("node:worker_threads").parentPort.postMessage(require(${JSON.stringify(SOURCE)}).memoryLimits());`;
+  const worker = new Worker(program, { eval: true, execArgv: [], resourceLimits: { maxOldGenerationSizeMb: 96 } });
+  const [limits] = await once(worker, "message");
+  await worker.terminate();
+  assert.equal(limits.heapBytes, 96 * 2 ** 20);
 });
 
 test("the heap that budgets are shares of is no larger than the old generation that was chosen", (t) => {

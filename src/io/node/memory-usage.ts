@@ -1,6 +1,7 @@
 /** Memory that this process has and may have, also where Node does not say. */
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
+import { resourceLimits } from "node:worker_threads";
 
 const UNKNOWN: NodeJS.MemoryUsage = { rss: 0, heapTotal: 0, heapUsed: 0, external: 0, arrayBuffers: 0 };
 
@@ -25,16 +26,20 @@ export interface MemoryLimits {
   readonly heapBytes: number;
 }
 
+/** The limit that V8 tells includes the young generation, which does not shrink with the old one: 48 MiB in Node 20, 192 in Node 24. */
 export function memoryLimits(): MemoryLimits {
-  const oldBytes = chosenOldSpaceBytes([process.env.NODE_OPTIONS ?? "", ...process.execArgv]);
-  return { memoryBytes: memoryLimit(), heapBytes: Math.min(getHeapStatistics().heap_size_limit, oldBytes) };
+  const memoryBytes = memoryLimit();
+  const chosenBytes = chosenOldSpaceBytes([process.env.NODE_OPTIONS ?? "", ...process.execArgv], memoryBytes);
+  // In a worker thread too, the options of the process go first.
+  const workerBytes = (resourceLimits.maxOldGenerationSizeMb ?? Number.POSITIVE_INFINITY) * 2 ** 20;
+  const oldBytes = Number.isFinite(chosenBytes) ? chosenBytes : workerBytes;
+  return { memoryBytes, heapBytes: Math.min(getHeapStatistics().heap_size_limit, oldBytes) };
 }
 
-/**
- * Of the last `--max-old-space-size` among Node's options; Infinity without one. The limit that V8 tells includes the young generation, which that flag
- * does not make smaller: 48 MiB in Node 20, 192 in Node 24.
- */
-export function chosenOldSpaceBytes(options: readonly string[]): number {
-  const last = [...options.join(" ").matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1);
-  return Number(last?.[1]) * 2 ** 20 || Number.POSITIVE_INFINITY;
+/** Of the last `--max-old-space-size-percentage` among Node's options, or else of the last `--max-old-space-size`; Infinity without one. */
+export function chosenOldSpaceBytes(options: readonly string[], memoryBytes: number): number {
+  const last = (option: RegExp): number => Number([...options.join(" ").matchAll(option)].at(-1)?.[1]);
+  const percent = last(/--max[-_]old[-_]space[-_]size[-_]percentage[= ]([\d.]+)/g);
+  const megabytes = last(/--max[-_]old[-_]space[-_]size=(\d+)/g);
+  return Math.floor((memoryBytes * percent) / 100) || megabytes * 2 ** 20 || Number.POSITIVE_INFINITY;
 }
