@@ -13,3 +13,19 @@ test("streams keep their order when the round grows, wherever in its ring it is"
   while (!round.empty) taken.push(round.take().id);
   assert.deepEqual(taken, [...Array(100).keys()]);
 });
+
+test("closed streams do not pile up in a round that stands still, and the others keep their order", () => {
+  const round = new SendRound();
+  for (let id = 0; id < 10_000; id++) {
+    const stream = { id, scheduled: false, closed: false } as Http2Stream;
+    round.add(stream);
+    stream.closed = id % 1000 !== 0;
+  }
+  const taken: Http2Stream[] = [];
+  while (!round.empty) taken.push(round.take());
+  assert.ok(taken.length < 100, `${taken.length} streams`);
+  assert.deepEqual(
+    taken.filter(({ closed }) => !closed).map(({ id }) => id / 1000),
+    [...Array(10).keys()],
+  );
+});

@@ -21,8 +21,7 @@ export class SendRound {
   add(stream: Http2Stream): void {
     if (stream.scheduled) return;
     stream.scheduled = true;
-    const size = this.#ring.length;
-    if (this.#count === size) this.#grow();
+    if (this.#count === this.#ring.length) this.#makeRoom();
     this.#ring[(this.#head + this.#count) & (this.#ring.length - 1)] = stream;
     this.#count++;
   }
@@ -41,10 +40,15 @@ export class SendRound {
     while (this.#count > 0) this.take();
   }
 
-  #grow(): void {
-    const larger: (Http2Stream | undefined)[] = filledArray(this.#ring.length * 2, undefined);
-    for (let i = 0; i < this.#count; i++) larger[i] = this.#ring[(this.#head + i) & (this.#ring.length - 1)];
-    this.#ring = larger;
-    this.#head = 0;
+  /** Closed streams leave first. While the peer gives no window nobody's turn comes, and each call that was given up would stay here with its request. */
+  #makeRoom(): void {
+    const open: Http2Stream[] = [];
+    const size = this.#ring.length;
+    while (this.#count > 0) {
+      const stream = this.take();
+      if (!stream.closed) open.push(stream);
+    }
+    if (open.length * 2 > size) this.#ring = filledArray(size * 2, undefined);
+    for (const stream of open) this.add(stream);
   }
 }
