@@ -203,3 +203,16 @@ test("a watch that is begun on hearing of a loss waits like the others: a member
     }
   }
 });
+
+test("watches that are given up while the server is silent do not pile up, and one that stays begins once it answers", async () => {
+  const { watch, requests, answer } = world();
+  watch("first");
+  await new Promise(setImmediate);
+  answer(created(1));
+  for (let i = 0; i < 2000; i++) void watch("gone").watcher.cancel();
+  watch("stays");
+  const asked = requests.length;
+  assert.ok(asked < 1100, `${asked} requests`);
+  for (let id = 2; id <= asked; id++) answer(created(id));
+  assert.equal(requests.filter((request) => request.startsWith("stays")).length, 1);
+});

@@ -21,7 +21,7 @@ import {
   WatchService,
 } from "../proto/generated/rpc.ts";
 import type { Init } from "../proto/message-codec.ts";
-import { answeredCreation } from "./answered-creation.ts";
+import { answeredCreation, creationWaits } from "./answered-creation.ts";
 import type { Caller } from "./caller.ts";
 import { asEtcdError, closedError, type EtcdError, errorOfStatus } from "./errors.ts";
 import { channelAfterLogin, reopenAfterLogin } from "./reply-stream.ts";
@@ -132,7 +132,7 @@ export class WatchStream implements WatchCarrier, CallListener {
 
   #sendCreations(): void {
     for (const watcher of this.#unsent) {
-      if (!this.#takesNumbers && this.#creating.size > 0) return;
+      if (creationWaits(this.#creating.size, this.#watchers.size, this.#takesNumbers)) return;
       this.#unsent.delete(watcher);
       const id = this.#nextId++;
       this.#creating.set(id, watcher);

@@ -226,3 +226,15 @@ test("a watch that leaves before a new stream has confirmed it cancels no number
   first!.cancel();
   assert.deepEqual(server.requests, []);
 });
+
+test("watches that are given up while the member is silent do not pile up, and one that stays begins once it answers", async () => {
+  const server = new Server(false);
+  watchOf(server, "first");
+  await settled();
+  server.answer();
+  for (let i = 0; i < 2000; i++) watchOf(server, "gone").cancel();
+  watchOf(server, "stays");
+  assert.ok(server.requests.length < 1100, `${server.requests.length} requests`);
+  server.answer();
+  assert.ok(server.requests.includes("create stays"));
+});

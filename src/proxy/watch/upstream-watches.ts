@@ -6,7 +6,7 @@
  * alone, and when its answer has another number the others follow one by one (as in client/watch-stream.ts).
  */
 import type { GrpcCode } from "../../base/grpc-code.ts";
-import { answeredCreation } from "../../client/answered-creation.ts";
+import { answeredCreation, creationWaits } from "../../client/answered-creation.ts";
 import { WatchRequest, WatchResponse, WatchService } from "../../proto/generated/rpc.ts";
 import type { CallScope } from "../call-scope.ts";
 import { SharedLinks } from "../shared-links.ts";
@@ -103,7 +103,7 @@ class WatchLink implements StreamOwner {
 
   #sendCreations(): void {
     for (const watch of this.#unsent) {
-      if (!this.#takesNumbers && this.#creating.size > 0) return;
+      if (creationWaits(this.#creating.size, this.#watches.size, this.#takesNumbers)) return;
       this.#unsent.delete(watch);
       const watchId = this.#nextId++;
       this.#creating.set(watchId, watch);
