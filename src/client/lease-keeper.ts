@@ -21,8 +21,8 @@ import { asEtcdError, closedError, EtcdError, errorOfStatus } from "./errors.ts"
 import { Lease, type LeaseRenewals } from "./lease.ts";
 import { PassingTime } from "./passing-time.ts";
 import { repeated, withTimeout } from "./patience.ts";
-import { channelAfterLogin, channelFor, reopenAfterLogin, replies } from "./reply-stream.ts";
-import { isStaleToken } from "./token-keeper.ts";
+import { channelAfterLogin, channelFor, replies } from "./reply-stream.ts";
+import { isStaleToken, reopenAfterLogin } from "./token-keeper.ts";
 
 const TICK_MS = 500;
 /** A renewal is overdue after this share of its lease's time, which leaves half of it. */

@@ -108,8 +108,8 @@ async function* streamed(
     // `serializable` others may not have that revision yet.
     const { key, serializable } = request;
     const left = { ...options, timeoutMs: beginByMs === undefined ? undefined : beginByMs - caller.clock.now() };
-    // As a write, which is not repeated on this connection: the member may be cut off, and the next attempt goes to another one.
-    const now = await caller.unary(KVService.range, { key, serializable, countOnly: true }, "write", left, channel);
+    // Not repeated on this connection: the member may be cut off, and the next attempt goes to another one.
+    const now = await caller.unary(KVService.range, { key, serializable, countOnly: true }, "probe", left, channel);
     yield now;
     revision = now.header?.revision;
   }

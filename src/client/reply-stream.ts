@@ -14,7 +14,7 @@ import { decodedReply } from "./decoded-reply.ts";
 import { abortedError, asEtcdError, closedError, EtcdError, errorOfStatus } from "./errors.ts";
 import { forgetAborted, whenAborted } from "./listeners.ts";
 import { repeated, settledOrAborted, withTimeout } from "./patience.ts";
-import { isStaleToken, RENEWALS_MAX } from "./token-keeper.ts";
+import { isStaleToken, RENEWALS_MAX, reopenAfterLogin } from "./token-keeper.ts";
 
 /** Replies that may wait before the server is held back. */
 const QUEUE_MAX = 4;
@@ -62,24 +62,6 @@ export async function channelAfterLogin(caller: Caller, failed: GrpcChannel | un
   return channel;
 }
 
-/**
- * For such a stream, just opened. If its token is still in doubt, it may never be answered: as long as it `isSilent`, logins go on, and with a new token
- * it is opened again. After a restore all clients log in at once, which takes its time.
- */
-export async function reopenAfterLogin(
-  caller: Caller,
-  channel: GrpcChannel,
-  stream: { readonly isSilent: () => boolean; readonly reopen: () => void },
-): Promise<void> {
-  const { tokens } = caller;
-  if (tokens?.isInDoubt !== true) return;
-  for (let attempt = 1; tokens.isInDoubt && stream.isSilent(); attempt++) {
-    await tokens.refresh(channel);
-    if (tokens.isInDoubt) await caller.pause(attempt);
-  }
-  if (stream.isSilent()) stream.reopen();
-}
-
 export interface ReplyOptions extends CallOptions {
   /** While no endpoint can be reached it tries again, as calls with one reply do. Not with a pin. */
   readonly waits?: boolean;
@@ -107,6 +89,11 @@ export async function* replies<Q extends object, R extends object>(
     const stream = new ReplyStream(caller, options.signal);
     stream.open(connection, method.path, method.request.encode(request), options.timeoutMs);
     let begun = false;
+    if (renewals < RENEWALS_MAX)
+      void reopenAfterLogin(caller, connection, {
+        isSilent: () => stream.isSilent,
+        reopen: () => stream.closeWith(new EtcdError("InvalidAuthToken", GrpcCode.Unauthenticated, "a token in doubt")),
+      });
     try {
       for (let reply = await stream.next(); reply !== undefined; reply = await stream.next()) {
         begun = true;
@@ -144,6 +131,7 @@ class ReplyStream implements CallListener {
   readonly #onAbort: () => void;
   #call: GrpcClientCall | undefined;
   #error: EtcdError | undefined;
+  #hasReply: boolean;
   #ended: boolean;
   #paused: boolean;
   #wake: (() => void) | undefined;
@@ -155,9 +143,15 @@ class ReplyStream implements CallListener {
     this.#onAbort = () => this.closeWith(abortedError(signal!));
     this.#call = undefined;
     this.#error = undefined;
+    this.#hasReply = false;
     this.#ended = false;
     this.#paused = false;
     this.#wake = undefined;
+  }
+
+  /** It still waits for its first reply. */
+  get isSilent(): boolean {
+    return !this.#hasReply && !this.#ended;
   }
 
   open(channel: GrpcChannel, path: string, request: Uint8Array, timeoutMs: number | undefined): void {
@@ -173,6 +167,7 @@ class ReplyStream implements CallListener {
   }
 
   onMessage(message: Uint8Array): void {
+    this.#hasReply = true;
     this.#queue.push(message);
     if (this.#queue.length >= QUEUE_MAX && !this.#paused) {
       this.#paused = true;
@@ -187,7 +182,7 @@ class ReplyStream implements CallListener {
     this.#end();
   }
 
-  /** The client was closed. */
+  /** Gives it up: its reader hears this. */
   closeWith(error: EtcdError): void {
     this.#error ??= error;
     this.cancel();

@@ -7,11 +7,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { CutProxy } from "../../test/support/cut-proxy.ts";
 import { echoTransport } from "../../test/support/echo-transport.ts";
 import { freePort } from "../../test/support/free-port.ts";
 import { until } from "../../test/support/until.ts";
 import { utf8 } from "../base/bytes.ts";
-import { etcdError, textError } from "../base/etcd-error.ts";
+import { type EtcdErrorName, etcdError, textError } from "../base/etcd-error.ts";
 import { GrpcCode } from "../base/grpc-code.ts";
 import { setCallbacks } from "../base/set-callbacks.ts";
 import { settlement } from "../base/settlement.ts";
@@ -440,4 +441,60 @@ test("a stream of renewals that was replaced is cancelled", async (t) => {
   await once(streams, "opened");
   client.setEndpoints([silent, good]);
   await once(streams, "cancelled", { signal: AbortSignal.timeout(10_000) });
+});
+
+/** A client whose connection has just broken, at a member that never answers its first token. Later logins get `refusals` first. */
+async function withIgnoredToken(t: TestContext, refusals: EtcdErrorName[]) {
+  const writtenWith: unknown[] = [];
+  let logins = 0;
+  const login = (call: ServerCall): void => {
+    const refusal = logins++ === 0 ? undefined : refusals.shift();
+    if (refusal !== undefined) call.fail(etcdError(refusal));
+    else call.reply(AuthenticateResponse.encode({ token: logins === 1 ? "old" : "new" }));
+  };
+  const handle = (call: ServerCall): void => {
+    if (call.method === KVService.put.path) writtenWith.push(call.metadata("token"));
+    if (call.metadata("token") === "new") call.reply(new Uint8Array(0));
+  };
+  const router = new Map<string, GrpcMethod>([
+    [AuthService.authenticate.path, { kind: "unary", handle: login }],
+    [KVService.put.path, { kind: "unary", handle }],
+    [KVService.range.path, { kind: "unary", handle }],
+    [MaintenanceService.snapshot.path, { kind: "stream", open: handle }],
+    [MaintenanceService.defragment.path, { kind: "unary", handle: (call) => call.reply(new Uint8Array(0)) }],
+    [LeaseService.leaseLeases.path, { kind: "unary", handle: (call) => call.reply(new Uint8Array(0)) }],
+    [KVService.deleteRange.path, { kind: "unary", handle: () => way.cut() }],
+  ]);
+  const { transport, port } = await echoTransport({ router });
+  const way = await CutProxy.start(port);
+  const client = new EtcdClient({ endpoints: `127.0.0.1:${way.port}`, auth, retryDelayMs: 1 });
+  t.after(() => Promise.all([client.close(), way.close(), transport.close(0)]));
+  await assert.rejects(client.delete("a"));
+  // A signal is no timeout to the client.
+  return { client, writtenWith, options: { signal: AbortSignal.timeout(10_000) } };
+}
+
+test("a read without a timeout, which a restored etcd never answers, is made again after a login", async (t) => {
+  const { client, options } = await withIgnoredToken(t, ["Timeout"]);
+  await client.get("a", options);
+});
+
+test("so are snapshot() and entries()", async (t) => {
+  const first = await withIgnoredToken(t, ["Timeout"]);
+  await first.client.maintenance.snapshot(first.options).next();
+  const second = await withIgnoredToken(t, ["Timeout"]);
+  await second.client.entries({ prefix: "a" }, second.options).next();
+});
+
+test("a write without a timeout does not leave with a doubted token: it waits for a login, unless the password is refused", async (t) => {
+  const { client, options, writtenWith } = await withIgnoredToken(t, ["AuthFailed", "Timeout"]);
+  await assert.rejects(client.put("a", "", options), { kind: "AuthFailed" });
+  await client.put("a", "", options);
+  assert.deepEqual(writtenWith, ["new"]);
+});
+
+test("while no login succeeds, a doubted token still serves for what needs no quorum", async (t) => {
+  const { client, options } = await withIgnoredToken(t, Array(1000).fill("Timeout"));
+  await client.leases.list(options);
+  await client.maintenance.defragment({ ...options, endpoint: client.endpoints[0]! });
 });

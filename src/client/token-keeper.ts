@@ -55,9 +55,9 @@ export class TokenKeeper {
     if (this.#token === refused) this.#token = undefined;
   }
 
-  /** One exchange at a time, however many ask. Without `at`, with the next endpoint in turn. Rejects with EtcdError. */
+  /** For a token that is missing or in doubt. One exchange at a time, however many ask. Without `at`, with the next endpoint in turn. Rejects with EtcdError. */
   renew(at?: GrpcChannel): Promise<void> {
-    return this.#token === undefined ? this.#exchange(at) : Promise.resolve();
+    return this.isMissing || this.isInDoubt ? this.#exchange(at) : Promise.resolve();
   }
 
   /** The connection that gave the token has broken. A member does not refuse a simple token whose login it has yet to apply, it waits: after a restore, in vain. */
@@ -123,4 +123,22 @@ export class TokenKeeper {
 /** A new token may help. `UserEmpty`: there was none to be had before authentication was switched on. */
 export function isStaleToken(error: EtcdError): boolean {
   return error.kind === "InvalidAuthToken" || error.kind === "AuthOldRevision" || error.kind === "UserEmpty";
+}
+
+/**
+ * For a stream or a read, just begun. If its token is still in doubt, it may never be answered: as long as it `isSilent`, logins go on, and with a new token
+ * it is begun again. After a restore all clients log in at once, which takes its time.
+ */
+export async function reopenAfterLogin(
+  caller: { readonly tokens: TokenKeeper | undefined; pause(attempt: number): Promise<void> },
+  channel: GrpcChannel,
+  stream: { readonly isSilent: () => boolean; readonly reopen: () => void },
+): Promise<void> {
+  const { tokens } = caller;
+  if (tokens?.isInDoubt !== true) return;
+  for (let attempt = 1; tokens.isInDoubt && stream.isSilent(); attempt++) {
+    await tokens.refresh(channel);
+    if (tokens.isInDoubt) await caller.pause(attempt);
+  }
+  if (stream.isSilent()) stream.reopen();
 }

@@ -6,6 +6,7 @@
  *   said goodbye before it;
  * - what a learner refuses goes to another endpoint, if there is one;
  * - a token that the server no longer takes is fetched anew, and the call made again at the member that gave it;
+ * - a token in doubt may never be answered. Without a timeout, a write waits for a new one, and a read is made again when that comes first;
  * - at most 100 attempts, 25 ms apart (a tenth more or less), never beyond the call's timeout.
  */
 
@@ -22,7 +23,7 @@ import { decodedReply } from "./decoded-reply.ts";
 import { abortedError, closedError, EtcdError, errorOfStatus, timeoutError } from "./errors.ts";
 import { forgetAborted, whenAborted } from "./listeners.ts";
 import { isWorthAnotherTry } from "./patience.ts";
-import { isStaleToken, RENEWALS_MAX, type TokenKeeper } from "./token-keeper.ts";
+import { isStaleToken, RENEWALS_MAX, reopenAfterLogin, type TokenKeeper } from "./token-keeper.ts";
 
 /** Attempts without a connection before a call without a timeout speaks up: after some six seconds. */
 const SILENT_ATTEMPTS = 10;
@@ -37,6 +38,7 @@ export interface CallHost {
   readonly isClosed: boolean;
   retryDelayMs(): number;
   setPause(delayMs: number, callback: () => void): Timer;
+  pause(attempt: number): Promise<void>;
   /** A call without a timeout has found nobody for a while. */
   warn(error: EtcdError): void;
 }
@@ -134,11 +136,18 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
     this.#fail(abortedError(signal));
   }
 
-  #attempt(): void {
+  /** A token that is in doubt `afterLogin` is used all the same: a proxy in between may end its connections after each call. */
+  #attempt(afterLogin = false): void {
     if (this.#done) return;
     const { tokens } = this.#caller;
     if (tokens?.isMissing === true) {
       this.#renewToken(tokens);
+      return;
+    }
+    if (tokens?.isInDoubt === true && !afterLogin && this.#policy === "write" && this.#deadlineMs === undefined) {
+      // What is asked of one member, such as to defragment, must also work without the quorum that a login needs.
+      if (this.#pinned === undefined) this.#renewToken(tokens);
+      else void tokens.refresh(this.#pinned).then(this.#attempt.bind(this, true));
       return;
     }
     this.#attempts++;
@@ -174,6 +183,19 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
     const call = channel.open(this.#method.path, this, options);
     this.#call = call;
     call.sendLast(this.#request);
+    if (this.#caller.tokens?.isInDoubt === true && this.#policy !== "write" && options === undefined)
+      this.#repeatAfterLogin(channel, call);
+  }
+
+  #repeatAfterLogin(channel: GrpcChannel, call: GrpcClientCall): void {
+    void reopenAfterLogin(this.#caller, channel, {
+      isSilent: () => this.#call === call,
+      reopen: () => {
+        this.#call = undefined;
+        call.cancel();
+        this.#attempt();
+      },
+    });
   }
 
   onMessage(message: Uint8Array): void {
@@ -182,8 +204,9 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
   }
 
   onEnd(status: CallStatus): void {
+    // One that was given up here says no more.
+    if (this.#call === undefined) return;
     this.#call = undefined;
-    if (this.#done) return;
     if (status.code !== GrpcCode.OK) {
       this.#failed(errorOfStatus(status));
       return;
@@ -247,7 +270,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
     tokens.renew().then(
       () => {
         this.#disarm();
-        this.#attempt();
+        this.#attempt(true);
       },
       (shared: EtcdError) => {
         this.#disarm();

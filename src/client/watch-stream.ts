@@ -24,8 +24,8 @@ import type { Init } from "../proto/message-codec.ts";
 import { answeredCreation, creationWaits } from "./answered-creation.ts";
 import type { Caller } from "./caller.ts";
 import { asEtcdError, closedError, type EtcdError, errorOfStatus } from "./errors.ts";
-import { channelAfterLogin, reopenAfterLogin } from "./reply-stream.ts";
-import { isStaleToken } from "./token-keeper.ts";
+import { channelAfterLogin } from "./reply-stream.ts";
+import { isStaleToken, reopenAfterLogin } from "./token-keeper.ts";
 import type { WatchCarrier, Watcher } from "./watcher.ts";
 
 const BACKOFF_MIN_MS = 20;
