@@ -1,9 +1,10 @@
 /** The connection below a channel: how it is made and ends, and calls that wait for a stream or are given up. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { constants, createServer } from "node:http2";
-import type { AddressInfo } from "node:net";
-import { test } from "node:test";
+import { type AddressInfo, createServer as createTcpServer, type Socket } from "node:net";
+import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { queryObjects } from "node:v8";
 import { CutProxy } from "../../../../test/support/cut-proxy.ts";
@@ -12,7 +13,9 @@ import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { HandClock } from "../../../../test/support/fake-call.ts";
 import { until } from "../../../../test/support/until.ts";
 import { GrpcCode } from "../../../base/grpc-code.ts";
+import { windowUpdateFrame } from "../../../codec/http2/frame.ts";
 import { PreparedBlock } from "../../../codec/http2/hpack-encoder.ts";
+import { SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { MACHINE_SOURCES } from "../socket/host-lookup.ts";
 import { GrpcChannel } from "./grpc-channel.ts";
@@ -224,8 +227,7 @@ test("dialling nobody, and somebody who does not speak HTTP/2, fails as Unavaila
   await server.transport.close(0);
   const nobody = await failure(dial(server.port));
   assert.equal(nobody.code, GrpcCode.Unavailable);
-  const { createServer } = await import("node:net");
-  const mute = createServer(() => {}).listen(0, "127.0.0.1");
+  const mute = createTcpServer(() => {}).listen(0, "127.0.0.1");
   await new Promise((resolve) => mute.once("listening", resolve));
   const address = mute.address() as { port: number };
   const silent = await failure(dial(address.port, { dialTimeoutMs: 50 }));
@@ -240,8 +242,7 @@ test("of a name with several addresses the first says why none was reached", asy
 });
 
 test("a connection that was never made is not told as closed: the reason of the failure would be lost", async () => {
-  const { createServer } = await import("node:net");
-  const refusing = createServer((socket) => socket.once("data", () => socket.resetAndDestroy()));
+  const refusing = createTcpServer((socket) => socket.once("data", () => socket.resetAndDestroy()));
   await new Promise<void>((resolve) => void refusing.listen(0, "127.0.0.1", resolve));
   const closed: string[] = [];
   const { port } = refusing.address() as AddressInfo;
@@ -266,9 +267,8 @@ test("a Unix socket works as well as a port", async () => {
 });
 
 test("keepalive pings find a server that has gone silent", async () => {
-  const { createServer } = await import("node:net");
   // Speaks just enough HTTP/2 to be dialled, then nothing more.
-  const mute = createServer((socket) => {
+  const mute = createTcpServer((socket) => {
     socket.on("error", () => {});
     socket.write(Buffer.from("000000040000000000", "hex"));
   }).listen(0, "127.0.0.1");
@@ -340,3 +340,50 @@ test("a stream that the server cancels at the deadline has exceeded it, one canc
     server.close();
   }
 });
+
+/** A channel whose socket is full and has no calls: its server gives all the window there is, and does not read. */
+async function fullChannel(t: TestContext) {
+  const clock = new HandClock();
+  const keepalive = { intervalMs: 30_000, timeoutMs: 10_000 };
+  const server = createTcpServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const dialled = dial((server.address() as AddressInfo).port, { clock, keepalive });
+  const [socket] = (await once(server, "connection")) as [Socket];
+  socket.on("error", () => undefined);
+  socket.write(Buffer.concat([settingsFrame([[SettingId.InitialWindowSize, 2 ** 30]]), windowUpdateFrame(0, 2 ** 30)]));
+  const channel = await dialled;
+  t.after(() => {
+    channel.close();
+    socket.destroy();
+    server.close();
+  });
+  const large = channel.open("/large", new Collector());
+  large.sendLast(new Uint8Array(64 * 1024 * 1024));
+  await until(() => {
+    clock.settle();
+    return large.http2.output.blocked;
+  });
+  large.cancel();
+  return { channel, socket, clock };
+}
+
+test("a call is not begun while the socket is full, so one that is given up leaves nothing in it", async (t) => {
+  const { channel, socket } = await fullChannel(t);
+  const collector = new Collector();
+  channel.open("/gone", collector).cancel();
+  assert.equal((await collector.ended).unprocessed, true);
+  channel.open("/stays", new Collector());
+  socket.resume();
+  await until(() => channel.activeCalls === 1);
+});
+
+for (const givesUp of [false, true])
+  test(`keepalive pings go on for calls that ${givesUp ? "give up" : "wait"} before a full socket`, async (t) => {
+    const { channel, clock } = await fullChannel(t);
+    if (!givesUp) channel.open("/stays", new Collector());
+    for (let second = 0; second < 60; second++) {
+      if (givesUp) channel.open("/gone", new Collector()).cancel();
+      clock.advance(1000);
+    }
+    await until(() => !channel.usable, "the end of the connection");
+  });

@@ -54,7 +54,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   readonly #events: ClientConnectionEvents;
   readonly #pinger: Pinger;
   readonly #permitWithoutStream: boolean;
-  /** Calls that wait for one of the streams that the server allows at once. Thousands may be given up together. */
+  /** Calls that wait for one of the streams that the server allows at once, or for the socket. Thousands may be given up together. */
   readonly #waiting: Set<GrpcClientCall>;
   /**
    * The oldest of them, the first one last, and some that were given up. A Set finds its first member by going through all that were deleted in front of it: 5 us of
@@ -103,7 +103,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     this.queueFlush();
   }
 
-  /** Starts a call, at once or when the server allows another stream. */
+  /** Starts a call, at once or when there is room for another stream. */
   call(
     head: PreparedBlock,
     timeout: string | undefined,
@@ -120,9 +120,17 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
       call.deadlineMs = deadlineMs;
       this.deadlines.add(call);
     }
-    if (this.streams.size < this.peer.maxConcurrentStreams && this.#waiting.size === 0) this.#open(call);
-    else this.#waiting.add(call);
+    if (this.#hasRoom && this.#waiting.size === 0) this.#open(call);
+    else {
+      this.#waiting.add(call);
+      this.#pinger.onCall();
+    }
     return call;
+  }
+
+  /** Not while the socket is full: behind a server that does not read, the head and the reset of each call that is given up would stay there, in 5 KB. */
+  get #hasRoom(): boolean {
+    return this.streams.size < this.peer.maxConcurrentStreams && !this.output.blocked;
   }
 
   #open(call: GrpcClientCall): void {
@@ -143,7 +151,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   #openWaiting(): void {
     // Calls that end with the connection make room for nobody: those that wait hear of it last.
     if (this.ended || this.draining) return;
-    while (this.#waiting.size > 0 && this.streams.size < this.peer.maxConcurrentStreams) {
+    while (this.#waiting.size > 0 && this.#hasRoom) {
       if (this.#inTurn.length === 0) this.#inTurn = [...this.#waiting].reverse();
       const call = this.#inTurn.pop()!;
       if (this.#waiting.delete(call)) this.#open(call);
@@ -182,6 +190,10 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
       this.#ready = true;
       this.#events.onReady();
     }
+    this.#openWaiting();
+  }
+
+  protected override onDrained(): void {
     this.#openWaiting();
   }
 
@@ -267,7 +279,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   }
 
   wantsKeepalive(): boolean {
-    return this.streams.size > 0 || this.#permitWithoutStream;
+    return this.streams.size > 0 || this.#waiting.size > 0 || this.#permitWithoutStream;
   }
 
   onKeepaliveTimeout(): void {

@@ -53,6 +53,8 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
 
   /** The socket is closed; the streams have not been told yet. */
   protected onLost(_error: Error | undefined): void {}
+  /** The socket has passed on all that it held. */
+  protected onDrained(): void {}
   /** Once, when the socket is closed and all streams have been told. */
   protected abstract onClosed(): void;
   /** The last stream that the peer opened and we took up, for GOAWAY. */
@@ -69,6 +71,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
         this.readPaused = false;
         socket.resume();
       }
+      this.onDrained();
       this.flush();
     });
     socket.on("error", (error: Error) => {
