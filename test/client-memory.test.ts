@@ -10,15 +10,16 @@ import { KVService } from "../src/proto/generated/rpc.ts";
 import { startEtcd } from "../src/server/index.ts";
 import { dial } from "./bench/dial.ts";
 import { liveBytes } from "./support/garbage.ts";
+import { text64 } from "./support/gateway-client.ts";
 import { fillForHoarders, HOARDERS } from "./support/hoarders.ts";
-import { type Hoarder, hoard } from "./support/hoarding.ts";
+import { type Hoarder, hoard, streams } from "./support/hoarding.ts";
 import { http1 } from "./support/http-client.ts";
 import { until } from "./support/until.ts";
 
 const MIB = 2 ** 20;
 const BUDGET_BYTES = 32 * MIB;
 const LARGE_GET = KVService.range.request.encode({ key: utf8("large") });
-const { put, range } = KVService;
+const { deleteRange, put, range } = KVService;
 
 interface Counted {
   readonly bytes: number;
@@ -131,6 +132,25 @@ test("an answer above the budget is given, also to several watchers, and an even
   await writer.delete({ prefix: "giant/" });
   await Promise.all(giant);
   assert.equal((await counted()).closed_connections, 0);
+});
+
+test("the fragments of one revision count once for all who watch as JSON", async (t) => {
+  const { url, port, channel, counted } = await filledMember(t);
+  const value = new Uint8Array(MIB);
+  for (let i = 0; i < 16; i++) await channel.unary(put.path, put.request.encode({ key: utf8(`w${i}`), value }));
+  const request = { key: text64("w"), range_end: text64("x"), prev_kv: true, fragment: true };
+  const body = utf8(JSON.stringify({ create_request: request }));
+  const begin = streams("/v3/watch", body, { windowBytes: 1000 });
+  const sockets = await hoard({ name: "", bytesPerRequest: MIB, connections: 5, begin }, port, 5 * MIB);
+  t.after(() => sockets.map((socket) => socket.destroy()));
+  await until(async () => (await http1(`${url}/metrics`)).body.includes("mvcc_watcher_total 5"));
+  await channel.unary(deleteRange.path, deleteRange.request.encode({ key: utf8("w"), rangeEnd: utf8("x") }));
+  await untilSteady(counted);
+  const { bytes, closed_connections } = await counted();
+  assert.equal(closed_connections, 0);
+  assert.ok(bytes > 16 * MIB, `${bytes} bytes are counted`);
+  for (const socket of sockets) socket.destroy();
+  await until(async () => (await counted()).bytes === 0);
 });
 
 // What llhttp holds is in no count of V8's.

@@ -64,8 +64,12 @@ export class GatewayAnswer implements GatewayReceiver {
     const json = this.#unwritten > 0 ? undefined : wholeJson(codec, parts);
     if (json === undefined) {
       const message = ArrivingMessage.of(parts);
+      const unshare = this.#unwritten > 0 ? this.#call.share(parts) : undefined;
       this.#unwritten++;
-      this.#lastWritten = this.#lastWritten.then(() => this.#writeLarge(codec, message));
+      this.#lastWritten = this.#lastWritten.then(() => {
+        unshare?.();
+        return this.#writeLarge(codec, message);
+      });
       return message.length;
     }
     const line = streamLine("result", json);

@@ -61,6 +61,8 @@ export class GatewayCall implements ServerCall {
   readonly #gathered: Uint8Array[];
   #missingBytes: number;
   #long: ArrivingMessage | undefined;
+  /** Of the buffered bytes, those that count by their parts. */
+  #sharedBytes: number;
   #wantsDrain: boolean;
   #finished: boolean;
   #isUnary: boolean;
@@ -100,6 +102,7 @@ export class GatewayCall implements ServerCall {
     this.#gathered = [];
     this.#missingBytes = 0;
     this.#long = undefined;
+    this.#sharedBytes = 0;
     this.#wantsDrain = false;
     this.#finished = false;
     this.#isUnary = false;
@@ -160,10 +163,29 @@ export class GatewayCall implements ServerCall {
   /** The client took bytes that {@link GatewayReceiver.message} had kept. */
   taken(bytes: number): void {
     this.bufferedBytes -= bytes;
-    this.charge.set("unsent", this.bufferedBytes);
+    this.#countUnsent();
     if (!this.#wantsDrain || this.bufferedBytes * 4 > HIGH_WATER_BYTES || this.#finished) return;
     this.#wantsDrain = false;
     this.onDrain?.();
+  }
+
+  /**
+   * The message that the receiver is being given has to wait as it is, until the result is called. Meanwhile its parts count once for all calls: each
+   * watcher of a large revision has the same ones in its fragments.
+   */
+  share(parts: readonly Uint8Array[]): () => void {
+    const bytes = totalLength(parts);
+    this.#sharedBytes += bytes;
+    const unshare = this.charge.share(parts, this.bufferedBytes + bytes);
+    return () => {
+      unshare();
+      this.#sharedBytes -= bytes;
+      this.#countUnsent();
+    };
+  }
+
+  #countUnsent(comingBytes = 0): void {
+    this.charge.set("unsent", this.bufferedBytes - this.#sharedBytes + comingBytes);
   }
 
   /** Resolves when the method takes messages. */
@@ -205,7 +227,7 @@ export class GatewayCall implements ServerCall {
   /** False when the method is to wait for onDrain. */
   #buffer(bytes: number): boolean {
     this.bufferedBytes += bytes;
-    this.charge.set("unsent", this.bufferedBytes);
+    this.#countUnsent();
     // A whole answer is not written before its call ends, so nothing would drain.
     if (this.bufferedBytes < HIGH_WATER_BYTES || (this.#isUnary && this.#long === undefined)) return true;
     this.#wantsDrain = true;
@@ -238,7 +260,7 @@ export class GatewayCall implements ServerCall {
     }
     this.#missingBytes = messageBytes;
     // Before it is made: HTTP/1.0 has every answer gathered.
-    this.charge.set("unsent", this.bufferedBytes + messageBytes);
+    this.#countUnsent(messageBytes);
     return messageBytes > 0 || this.#handOver([]);
   }
 

@@ -30,6 +30,13 @@ export class Charge {
     this.#account?.memory.sawAnswer(held.list + held.unsent);
   }
 
+  /** A message waits whose parts may wait for others too, and then count once. They count until the result is called, also after the end. */
+  share(parts: readonly Uint8Array[], answerBytes: number): () => void {
+    const account = this.#account;
+    account?.share(parts, answerBytes);
+    return () => account?.unshare(parts);
+  }
+
   /** What is set afterwards does not count. */
   end(): void {
     for (const bytes of Object.values(this.#bytes)) this.#account?.add(-bytes);

@@ -75,6 +75,24 @@ test("a part that waits for many counts once, until the last has released it", (
   assert.equal(memory.bytes, 0);
 });
 
+test("a shared message counts until it is given back or its account is closed, which may be before its socket is", () => {
+  const { memory, open } = world();
+  const part = new Uint8Array(1000);
+  const evicted = open("evicted");
+  const late = new Charge(evicted);
+  const unshareEvicted = late.share([part], 0);
+  const once = memory.bytes;
+  const unshareOther = new Charge(open("other")).share([part], 0);
+  assert.ok(once > 1000 && memory.bytes === once);
+  unshareOther();
+  assert.equal(memory.bytes, once);
+  evicted.close();
+  late.share([part], 0);
+  assert.equal(memory.bytes, 0);
+  unshareEvicted();
+  assert.equal(memory.bytes, 0);
+});
+
 test("one answer comes on top of the budget, while it is held and up to its limit", () => {
   const { memory, clock, evicted, open } = world();
   const first = new Charge(open("first"));

@@ -165,6 +165,8 @@ export class MemoryAccount {
   #ownBytes: number;
   /** Of parts, which others may retain too. */
   #partBytes: number;
+  /** Made for the first of {@link share}. */
+  #shared: Set<readonly Uint8Array[]> | undefined;
   #weighedBytes: number;
   #isClosed: boolean;
 
@@ -174,6 +176,7 @@ export class MemoryAccount {
     this.connection = connection;
     this.#ownBytes = 0;
     this.#partBytes = 0;
+    this.#shared = undefined;
     this.#weighedBytes = 0;
     this.#isClosed = false;
   }
@@ -209,8 +212,20 @@ export class MemoryAccount {
     this.memory.release(part);
   }
 
+  /** Retains the parts of a message outside of a stream's queue, until {@link unshare} gets the same list or the account is closed. */
+  share(parts: readonly Uint8Array[], answerBytes: number): void {
+    if (this.#isClosed) return;
+    (this.#shared ??= new Set()).add(parts);
+    for (const part of parts) this.retain(part, answerBytes);
+  }
+
+  unshare(parts: readonly Uint8Array[]): void {
+    if (this.#shared?.delete(parts)) for (const part of parts) this.release(part);
+  }
+
   /** Repeated calls do nothing. */
   close(): void {
+    for (const parts of this.#shared ?? []) this.unshare(parts);
     this.add(-this.#ownBytes);
     this.#isClosed = true;
     this.memory.closed(this);
