@@ -130,6 +130,7 @@ export class CatchUpBatch implements EventVisitor {
     this.#gathering = kept;
     const long = kept.filter(({ open }) => open!.eventCount > SEPARATE_EVENTS_MAX).map(({ open }) => open!.events);
     joinShortTails(long, partial);
+    for (const { stream, open } of kept) stream.recount(open!);
     for (const watcher of this.#leaving) this.remove(watcher);
     for (const watcher of this.members) {
       if (watcher.open === undefined && watcher.minRevision < position.revision)

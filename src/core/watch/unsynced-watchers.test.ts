@@ -199,3 +199,16 @@ test("a revision of which half was read when a snapshot came is read anew, whole
     ["of the snapshot", "of the snapshot"],
   );
 });
+
+test("a long revision that is caught up with counts by its blocks, and the other watchers of the stream stay current", () => {
+  const history = new EventHistory();
+  history.write(Array.from({ length: 25_000 }, (_, i) => ({ key: `k${i}`, value: "v" })));
+  const hub = new WatchHub(history);
+  const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
+  hub.create(stream, watchSpec({ key: "k", end: "l", startRevision: 2 }));
+  const current = hub.create(stream, watchSpec({ key: "other" }))!;
+  while (hub.catchUp());
+  hub.notify(history.write([{ key: "other", value: "v" }]), history.revision);
+  assert.equal(current.state, WatcherState.Synced);
+  assert.equal(hub.pendingEvents, 25_001);
+});

@@ -209,6 +209,13 @@ export class WatchStream {
     this.#hold(encoded.bytes, 1);
   }
 
+  /** Events of a response that is being gathered were joined into blocks. */
+  recount(response: WatchResponse): void {
+    const fewer = Math.max(0, response.chargedEvents - response.events.length);
+    response.chargedEvents -= fewer;
+    this.#hold(0, -fewer);
+  }
+
   /** Gives back what a response was charged that will not be sent. */
   dropResponse(response: WatchResponse): void {
     this.#hold(-response.chargedBytes, -response.chargedEvents);
