@@ -88,6 +88,11 @@ test("the memory of a reply serves later calls, also on other connections", asyn
   assert.ok(memories.size <= 5, `${memories.size} memories`);
 });
 
+test("a short part keeps only its own bytes, which is what it counts for while it waits", async (t) => {
+  const { call } = await (await callsByHand(t))();
+  assert.equal(call.lend(4096).buffer.byteLength, 4096);
+});
+
 test("the memory of a call that failed goes to no other: its handler may still be filling it", async (t) => {
   const open = await callsByHand(t);
   const failing = await open();

@@ -8,6 +8,7 @@
  * A part has left the stream when what is queued there is no more than what was lent after it; the socket held it at the latest when
  * everything gathered then was handed over, and is done with it when it has written that far.
  */
+import { unfilledBuffer } from "../../../base/platform.ts";
 import type { SpareMemory } from "../../../base/spare-memory.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 
@@ -44,6 +45,8 @@ export class LentMemory {
     this.#passedBytes += this.#lastBytes;
     this.#lastBytes = bytes;
     this.#reclaim();
+    // Lists begin with short pieces, and on a slow disk all are: each would keep a whole grain, and count as its own bytes.
+    if (bytes < GRAIN_BYTES / 2) return new Uint8Array(unfilledBuffer(bytes));
     const memory = this.#spare.take(Math.ceil(bytes / GRAIN_BYTES) * GRAIN_BYTES);
     this.#lent.push({ memory, lentEnd: this.#passedBytes + bytes, handedEnd: -1 });
     return memory.subarray(0, bytes);
