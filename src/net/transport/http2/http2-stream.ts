@@ -105,6 +105,11 @@ export abstract class Http2Stream {
     return this.queuedBytes > 0 || this.#endQueued;
   }
 
+  /** In how many arrays `queuedBytes` are. */
+  get queuedParts(): number {
+    return this.#queue.length - this.#head;
+  }
+
   /** Appends bytes for DATA frames. They must not change until sent. */
   enqueue(bytes: Uint8Array): void {
     if (bytes.length === 0 || this.closed) return;

@@ -18,6 +18,9 @@ import type { Charge } from "../socket/charge.ts";
 import type { RequestHead } from "./request-head.ts";
 import type { ServerConnection } from "./server-connection.ts";
 
+/** Runs that wait, however short. Events that come one by one would make 1400 of them, with 400 kB of objects, before their bytes are too many. */
+const QUEUED_RUNS_MAX = 64;
+
 export abstract class GrpcServerReply extends Http2Stream {
   readonly server: ServerConnection;
   readonly head: RequestHead;
@@ -118,7 +121,9 @@ export abstract class GrpcServerReply extends Http2Stream {
     writeRun(this, run, messages);
     this.#pace ??= new RunPace(this.server.roundTrips, () => this.onQueueShrunk());
     this.#pace.count(run.length);
-    return this.#hasRoom();
+    if (this.queuedParts < QUEUED_RUNS_MAX) return this.#hasRoom();
+    this.#wantsDrain = true;
+    return false;
   }
 
   #sendMessage(parts: Uint8Array[]): void {

@@ -76,6 +76,19 @@ test("runs that nobody takes stay within the call's bound", async () => {
   raw.destroy();
 });
 
+test("few short runs wait in a call, as each keeps several times its bytes, and the rest follow when they have left", async (t) => {
+  const own = await echoTransport();
+  t.after(() => own.transport.destroy());
+  const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 0]]);
+  raw.send(raw.callHeaders(1, "/test.Echo/Runs"), raw.message(1, Buffer.from("500 45 1")));
+  await raw.settle();
+  const [call] = own.open;
+  assert.equal(call?.bufferedBytes, 64 * 50);
+  raw.openWindow(1, 25_000);
+  await ended(raw);
+  expectMessages(raw, 500, 45);
+});
+
 test("a client that takes runs and does not come to acknowledge a PING gets 64 KiB, and the rest once it does", async () => {
   const raw = await RawHttp2.connect(server.port, [[SettingId.InitialWindowSize, 1_000_000]]);
   raw.acknowledges = false;

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HandClock } from "../../../../test/support/fake-call.ts";
+import { liveBytes } from "../../../../test/support/garbage.ts";
 import { type LogFields, SILENT_LOGGER } from "../../../io/logger.ts";
 import { Charge } from "./charge.ts";
-import { ClientMemory, type MemoryAccount } from "./client-memory.ts";
+import { ClientMemory, type MemoryAccount, UNLIMITED } from "./client-memory.ts";
 
 /** A budget of a million bytes, and eight for one answer. */
 function world(): {
@@ -128,4 +129,13 @@ test("a charge replaces its amounts by kind, and counts nothing after its end or
   other.end();
   account.close();
   assert.equal(memory.bytes, 0);
+});
+
+test("short parts count for about what they keep on the heap", () => {
+  const memory = new ClientMemory(UNLIMITED, { clock: new HandClock(), logger: SILENT_LOGGER });
+  const account = memory.open({ remoteAddress: "", evict: () => undefined });
+  const before = liveBytes();
+  for (let i = 0; i < 20_000; i++) account.retain(new Uint8Array(45), 45);
+  const kept = liveBytes() - before;
+  assert.ok(kept < 1.2 * memory.bytes, `${kept} bytes are kept, and ${memory.bytes} counted`);
 });

@@ -18,8 +18,8 @@ import type { Logger } from "../../../io/logger.ts";
 
 /** From this share of the budget on, memory is tight. */
 const TIGHT_SHARE = 3 / 4;
-/** An array and its place in a queue, beside its bytes. */
-const PART_OVERHEAD_BYTES = 128;
+/** An array and its place in a queue, beside its bytes: one of 45 bytes takes 290 on the heap. */
+const PART_OVERHEAD_BYTES = 256;
 const EVICTION_TOLD_EVERY_MS = 1000;
 
 /** The connection of an account. */
