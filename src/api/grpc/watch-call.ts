@@ -53,8 +53,6 @@ export class WatchCall implements WatchSignals {
   #unsent: Uint8Array[][];
   /** Taken from the queue when the call asked to wait. */
   #held: WatchResponse | undefined;
-  /** The call asked to wait for onDrain. */
-  #blocked: boolean;
   /** In the service's list of ready calls. */
   #listed: boolean;
   #receivingPaused: boolean;
@@ -77,7 +75,6 @@ export class WatchCall implements WatchSignals {
     this.#caller = new WatchCaller(service, call, this.#stream);
     this.#unsent = [];
     this.#held = undefined;
-    this.#blocked = false;
     this.#listed = false;
     this.#receivingPaused = false;
     this.#ended = false;
@@ -90,7 +87,7 @@ export class WatchCall implements WatchSignals {
       onMessage: (message) => this.#receive(message),
       onCancel: () => this.#end(),
       onDrain: () => {
-        this.#blocked = false;
+        this.#stream.blocked = false;
         this.#list();
       },
     });
@@ -106,7 +103,7 @@ export class WatchCall implements WatchSignals {
 
   /** Not within a response: that has left the bounded queue, may be a whole revision, and counts only once the call has it (ADR 0053). */
   get #awaitsDrain(): boolean {
-    return this.#blocked && this.#unsent.length === 0;
+    return this.#stream.blocked && this.#unsent.length === 0;
   }
 
   #list(isBacklogged = false): void {
@@ -151,7 +148,7 @@ export class WatchCall implements WatchSignals {
       }
       if (!run.fits(bytes)) {
         this.#sendRun(run);
-        if (this.#blocked || this.#ended) {
+        if (this.#stream.blocked || this.#ended) {
           this.#held = response;
           break;
         }
@@ -172,14 +169,14 @@ export class WatchCall implements WatchSignals {
   }
 
   #sendRun(run: MessageRun): void {
-    if (!run.send(this.#call)) this.#blocked = true;
+    if (!run.send(this.#call)) this.#stream.blocked = true;
   }
 
   #sendParts(parts: readonly Uint8Array[], sent: SentCounts): void {
     sent.cost++;
     for (const part of parts) sent.cost += part.length / COST_BYTES;
     const takesMore = parts.length > PIECES_AT_ONCE ? sendPieces(this.#call, parts) : this.#call.send(...parts);
-    if (!takesMore) this.#blocked = true;
+    if (!takesMore) this.#stream.blocked = true;
   }
 
   /** Replies to requests are queued too: a client that sends requests and reads no replies is not read from. What its requests hold counts as its memory. */

@@ -363,6 +363,24 @@ test("the fragments of a response wait in the call, which counts them, and the n
   assert.deepEqual(received(call), ["0:3 kf@3"]);
 });
 
+test("when all streams together hold too many events, one that is not read takes few more, and loses none", () => {
+  const w = new World({ totalEventsMax: 10 });
+  const [stalled, reading] = [w.open(), w.open()];
+  stalled.room = 1;
+  for (const call of [stalled, reading]) request(call, create({}));
+  w.clock.settle();
+  for (let i = 0; i < 100; i++) w.put({ key: "k", value: "v" });
+  assert.equal(w.hub.slowWatcherCount, 1);
+  w.clock.settle();
+  assert.equal(w.hub.pendingEvents, 16);
+  stalled.drain(Number.POSITIVE_INFINITY);
+  w.clock.settle();
+  const all = Array.from({ length: 100 }, (_, i) => `k@${i + 2}`);
+  for (const call of [stalled, reading]) assert.deepEqual(received(call).join(" ").match(/k@\d+/g), all);
+  for (let i = 0; i < 100; i++) w.put({ key: "k", value: "v" });
+  assert.equal(w.hub.slowWatcherCount, 0);
+});
+
 test("a deletion of hundreds of thousands of keys is one message", () => {
   const world = new World();
   const call = world.open();

@@ -36,6 +36,8 @@ const SHARE_BYTES = 64 * 1024;
 /** Events of one stream, 8 MB of objects; and its share, see {@link WatchStreamOptions.totalEventsMax}. */
 const QUEUED_EVENTS_MAX = 20_000;
 const SHARE_EVENTS = 1000;
+/** The share while its client takes nothing: three hundred such streams with a thousand each filled a heap of 96 MB. */
+const BLOCKED_SHARE_EVENTS = 16;
 /** A ring that grew beyond this is given back when it is empty. */
 const RING_SLOTS_KEPT = 64;
 const RING_SLOTS_MIN = 4;
@@ -64,6 +66,8 @@ export class WatchStream {
   readonly waiting: Set<Watcher>;
   /** Those that are behind the present, or began with a revision that was still to come. Changed by the hub only. */
   readonly notCurrent: Set<Watcher>;
+  /** Its client takes nothing for now. Changed by the owner, who takes responses again afterwards. */
+  blocked: boolean;
   readonly signals: WatchSignals;
   readonly #options: WatchStreamOptions;
   /** Ring of a power of two slots, `#count` of them used from `#head` on. */
@@ -86,6 +90,7 @@ export class WatchStream {
     this.watcherBytes = 0;
     this.waiting = new Set();
     this.notCurrent = new Set();
+    this.blocked = false;
     this.signals = signals;
     this.#options = options;
     this.#ring = filledArray(RING_SLOTS_MIN, undefined);
@@ -138,7 +143,8 @@ export class WatchStream {
 
   get #eventsMax(): number {
     const { totalEventsMax, total } = this.#options;
-    return total.events < totalEventsMax ? QUEUED_EVENTS_MAX : SHARE_EVENTS;
+    if (total.events < totalEventsMax) return QUEUED_EVENTS_MAX;
+    return this.blocked ? BLOCKED_SHARE_EVENTS : SHARE_EVENTS;
   }
 
   #hold(bytes: number, events: number): void {
