@@ -39,6 +39,8 @@ export interface Config {
   readonly maxInflightMsgs: number;
   /** Payload bytes in flight per member. Unset or 0: no limit. */
   readonly maxInflightBytes?: number;
+  /** What each entry counts for there beside its payload. Unset: 0, as in etcd-io/raft. */
+  readonly inflightEntryBytes?: number;
   /** The leader steps down when it has not heard from a quorum for an election timeout, and voters ignore candidates while they hear a leader. */
   readonly checkQuorum?: boolean;
   /** Ask before standing for election (Raft thesis, 9.6). */
@@ -96,6 +98,7 @@ export function resolveConfig(config: Config): ResolvedConfig {
     maxUncommittedEntriesSize: config.maxUncommittedEntriesSize || NO_LIMIT,
     maxInflightMsgs: config.maxInflightMsgs,
     maxInflightBytes: maxInflightBytes || NO_LIMIT,
+    inflightEntryBytes: config.inflightEntryBytes ?? 0,
     checkQuorum: config.checkQuorum ?? false,
     preVote: config.preVote ?? false,
     readOnlyOption: config.readOnlyOption ?? ReadOnlyOption.ReadOnlySafe,

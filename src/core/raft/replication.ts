@@ -38,7 +38,7 @@ export function maybeSendAppend(raft: RaftState, progress: Progress, sendIfEmpty
   message.entries = entries;
   message.commit = log.committed;
   raft.send(message);
-  progress.sentEntries(entries.length, payloadsSize(entries));
+  progress.sentEntries(entries.length, payloadsSize(entries) + entries.length * raft.config.inflightEntryBytes);
   progress.sentCommit = log.committed;
   return true;
 }

@@ -5,6 +5,7 @@ import type { Logger } from "../../io/logger.ts";
 import type { Random } from "../../io/random.ts";
 import type { BootstrappedRaft } from "../bootstrap/bootstrap.ts";
 import type { MemberConfig } from "../member-config.ts";
+import { ENTRY_OVERHEAD_BYTES } from "../memory-budget.ts";
 
 const MAX_SIZE_PER_MESSAGE = 1024 * 1024;
 const MAX_INFLIGHT_MESSAGES = 512;
@@ -32,6 +33,7 @@ export function createRaftNode(
     maxInflightMsgs: MAX_INFLIGHT_MESSAGES,
     // DIVERGES: etcd has no such bound. A follower like this member would pass over more (`backlog.ts`).
     maxInflightBytes: Math.max(MAX_SIZE_PER_MESSAGE, config.catchupBytes),
+    inflightEntryBytes: ENTRY_OVERHEAD_BYTES,
     checkQuorum: true,
     preVote: config.preVote,
   });
