@@ -453,6 +453,23 @@ test("a leader whose database is behind takes a bounded amount of its followers'
   assert.ok(heldMax >= 15 && heldMax <= 25, `${heldMax} entries waited`);
 });
 
+test("a leader whose followers answer but write nothing takes a bounded amount of proposals, and more once they write", async () => {
+  const { cluster, leader } = await clusterOf(3, 1, { catchupBytes: 20_000 });
+  for (const node of cluster.nodes.filter((other) => other !== leader)) {
+    node.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 3000 });
+    cluster.blameDisk(node);
+  }
+  const puts: Promise<unknown>[] = [];
+  for (let i = 0; i < 90; i++) {
+    puts.push(requestPut(leader, "key", 1000));
+    await cluster.run(20);
+  }
+  const { node } = leader.running!.member;
+  const held = node.lastIndex - node.basicStatus().hardState.commit;
+  assert.ok(held >= 15 && held <= 25, `${held} entries are not committed`);
+  await cluster.await(Promise.all(puts), 3000, "all puts");
+});
+
 test("a leader whose database stands still hands over before the proposals that it holds are given up", async () => {
   const { cluster, leader } = await clusterOf(3, 1, { catchupBytes: 200_000, backendBatchBytes: 20_000 });
   const follower = cluster.nodes.find((node) => node !== leader)!;

@@ -145,6 +145,11 @@ export class RawNode {
     return this.#raft.lead;
   }
 
+  /** Of this node's log, stable or not. */
+  get lastIndex(): number {
+    return this.#raft.log.lastIndex();
+  }
+
   /** In the configuration that is applied; of a joint one, in its incoming half. */
   get voterCount(): number {
     return this.#raft.tracker.voterCount;

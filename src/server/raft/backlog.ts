@@ -19,7 +19,7 @@ export class Backlog {
   readonly #hasWork: () => boolean;
   #bytes: number;
 
-  /** `hasWork`: whether entries are being written, or committed ones are still to be applied. */
+  /** `hasWork`: whether entries are being written, committed ones are still to be applied, or a leader waits for its followers. */
   constructor(bytesMax: number, hasWork: () => boolean) {
     this.#bytesMax = bytesMax;
     this.#hasWork = hasWork;

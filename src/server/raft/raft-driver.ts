@@ -95,7 +95,9 @@ export class RaftDriver {
     });
     this.#backlog = new Backlog(options.backlogBytes, () => {
       const { applied, hardState } = this.#node.basicStatus();
-      return this.#writes.isWriting || applied < hardState.commit;
+      // A leader needs no further proposal to commit what it has: its term begins with an entry of its own.
+      const last = this.#node.leader === this.#id ? this.#node.lastIndex : hardState.commit;
+      return this.#writes.isWriting || applied < last;
     });
     this.#transport = options.transport;
     this.#consumer = options.consumer;
