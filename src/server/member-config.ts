@@ -46,15 +46,14 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
   if (!initialCluster.ok) throw new BootstrapError(`error setting up initial cluster: ${initialCluster.reason}`);
   const compaction = compactionPolicy(config.autoCompaction);
   if (!compaction.ok) throw new BootstrapError(compaction.reason);
-  const budget = memoryBudget(limits.memoryBytes);
+  const budget = { ...memoryBudget(limits.memoryBytes), ...heapBudget(limits) };
   return {
     ...config,
     ...budget,
-    ...heapBudget(limits),
     initialCluster: initialCluster.members,
     electionTicks: electionTicks(config),
     autoCompaction: compaction.policy,
-    snapshotCount: config.snapshotCount || 10_000,
+    snapshotCount: Math.min(config.snapshotCount || 10_000, budget.snapshotCountMax),
     snapshotCatchupEntries: config.snapshotCatchupEntries || 5000,
     quotaBackendBytes: config.quotaBackendBytes || DEFAULT_QUOTA_BYTES,
     backendCacheBytes: config.backendCacheBytes || budget.backendCacheBytes,

@@ -69,6 +69,7 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
     batchIntervalMs: config.backendBatchIntervalMs,
     batchLimit: config.backendBatchLimit,
     batchBytes: config.backendBatchBytes,
+    waitingWritesMax: config.backendWaitingWrites,
     unsafeNoFsync: config.unsafeNoFsync,
     cacheBytes: config.backendCacheBytes,
     onFatal: environment.onFatal,

@@ -14,6 +14,12 @@ export const ENTRY_OVERHEAD_BYTES = 256;
 /** What the objects of a queued watch event take on the heap, with their part of a response. */
 const EVENT_OVERHEAD_BYTES = 512;
 
+/** What the key and the value of a write take on the heap while they wait for a commit. */
+const WRITE_OVERHEAD_BYTES = 256;
+
+/** What a simple token takes there. */
+const TOKEN_BYTES = 256;
+
 /** All in bytes. */
 export interface MemoryBudget {
   /** Pages of the database. */
@@ -57,6 +63,12 @@ export interface HeapBudget extends Pick<MemoryBudget, "catchupBytes"> {
   readonly watchTotalEvents: number;
   /** Beside `catchupAfterSnapshotBytes`. */
   readonly catchupAfterSnapshotEntries: number;
+  /** Beside `snapshotBytes`. */
+  readonly snapshotCountMax: number;
+  /** Beside `backendBatchBytes`, for what gathers behind a slow commit. That commit may hold as many. */
+  readonly backendWaitingWrites: number;
+  /** Every member keeps the token of every login. */
+  readonly simpleTokensMax: number;
 }
 
 export function heapBudget({ memoryBytes, heapBytes }: MemoryLimits): HeapBudget {
@@ -65,6 +77,9 @@ export function heapBudget({ memoryBytes, heapBytes }: MemoryLimits): HeapBudget
     catchupBytes: Math.min(quarter, memoryBudget(memoryBytes).catchupBytes),
     watchTotalEvents: Math.floor(quarter / 2 / EVENT_OVERHEAD_BYTES),
     catchupAfterSnapshotEntries: Math.floor(quarter / ENTRY_OVERHEAD_BYTES),
+    snapshotCountMax: Math.floor(quarter / ENTRY_OVERHEAD_BYTES),
+    backendWaitingWrites: Math.floor(quarter / 4 / WRITE_OVERHEAD_BYTES),
+    simpleTokensMax: Math.floor(quarter / 2 / TOKEN_BYTES),
   };
 }
 

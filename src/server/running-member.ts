@@ -60,6 +60,7 @@ export async function runMember(
     ...outside,
     text: config.authToken,
     simpleTtlMs: config.authTokenTtlSeconds * 1000,
+    simpleTokensMax: config.simpleTokensMax,
     appliedIndex: appliedIndexOf(() => member),
     readFile,
   });

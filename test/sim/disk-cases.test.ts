@@ -470,6 +470,25 @@ test("a leader whose followers answer but write nothing takes a bounded amount o
   await cluster.await(Promise.all(puts), 3000, "all puts");
 });
 
+test("short writes that gather behind a slow commit are bounded by their number", async () => {
+  const { cluster, leader } = await clusterOf(1, 1, { backendBatchBytes: 1 << 24, backendWaitingWrites: 20 });
+  await cluster.run(500);
+  leader.disk.inject({ operations: ["datasync"], path: "snap/db", stallMs: 3000 });
+  cluster.blameDisk(leader);
+  await put(cluster, leader, "key", "value");
+  await cluster.run(1500);
+  const { store } = leader.running!.member.state;
+  const before = store.revision;
+  const puts: Promise<unknown>[] = [];
+  for (let i = 0; i < 40; i++) {
+    puts.push(requestPut(leader, "key"));
+    await cluster.run(20);
+  }
+  const applied = store.revision - before;
+  assert.ok(applied >= 5 && applied <= 20, `${applied} were applied`);
+  await cluster.await(Promise.all(puts), 3000, "all puts");
+});
+
 test("a leader whose database stands still hands over before the proposals that it holds are given up", async () => {
   const { cluster, leader } = await clusterOf(3, 1, { catchupBytes: 200_000, backendBatchBytes: 20_000 });
   const follower = cluster.nodes.find((node) => node !== leader)!;

@@ -148,3 +148,20 @@ test("a token of a user that was deleted and made anew lives on its own", () => 
   clock.advance(SIMPLE_TOKEN_TTL_MS / 2 + 2000);
   assert.notEqual(identify("a.1").answer, undefined, "the first one's end does not end the second");
 });
+
+test("beyond their bound, tokens that were not used for longest end early", () => {
+  const random = { integer: () => 0, u64: () => 0n, bytes: (length: number) => new Uint8Array(length) };
+  tokens = new SimpleTokens({ clock, random, appliedIndex: log, tokensMax: 50 });
+  tokens.enable();
+  log.apply(1000);
+  const [used, held] = [tokens.assign("alice", "used", 0), tokens.assign("alice", "held", 0)];
+  tokens.hold(held);
+  for (let i = 0; i < 200; i++) {
+    tokens.assign("alice", "once", i);
+    identify(used);
+    clock.advance(100);
+    assert.ok(tokens.size <= 51, `${tokens.size} tokens`);
+  }
+  const isValid = (token: string): boolean => identify(token).answer !== undefined;
+  assert.deepEqual([used, held, "once.140", "once.170"].map(isValid), [true, true, false, true]);
+});

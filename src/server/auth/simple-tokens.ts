@@ -32,6 +32,8 @@ export interface SimpleTokensOptions {
   readonly appliedIndex: AppliedIndex;
   /** Time without use after which a token ends; 0 or less means the default. */
   readonly ttlMs?: number;
+  /** From so many on, those that were not used for longest end early. No bound by default. */
+  readonly tokensMax?: number | undefined;
 }
 
 interface Token {
@@ -48,6 +50,7 @@ export class SimpleTokens implements TokenProvider {
   readonly #random: Random;
   readonly #appliedIndex: AppliedIndex;
   readonly #ttlMs: number;
+  readonly #tokensMax: number;
   readonly #tokens: Map<string, Token>;
   readonly #byUser: Map<string, Set<Token>>;
   /** Second of the clock -> tokens that may end then. */
@@ -61,6 +64,7 @@ export class SimpleTokens implements TokenProvider {
     this.#appliedIndex = options.appliedIndex;
     const ttlMs = options.ttlMs ?? 0;
     this.#ttlMs = ttlMs > 0 ? ttlMs : SIMPLE_TOKEN_TTL_MS;
+    this.#tokensMax = options.tokensMax ?? Number.POSITIVE_INFINITY;
     this.#tokens = new Map();
     this.#byUser = new Map();
     this.#buckets = new Map();
@@ -104,6 +108,7 @@ export class SimpleTokens implements TokenProvider {
   assign(username: string, prefix: string, index: number): string {
     const text = `${prefix}.${index}`;
     if (this.#sweep === undefined) return text;
+    if (this.#tokens.size >= this.#tokensMax) this.#endOldest();
     const token: Token = { text, username, expiresMs: this.#clock.now() + this.#ttlMs, holders: 0, isVoid: false };
     this.#tokens.set(text, token);
     let own = this.#byUser.get(username);
@@ -179,10 +184,25 @@ export class SimpleTokens implements TokenProvider {
       this.#buckets.delete(this.#nextSecond);
       for (const token of bucket) due.push(token);
     }
+    this.#end(due, nowMs);
+  }
+
+  /** DIVERGES: in etcd bcrypt keeps logins few. Here a repeated one is cheap, and five minutes of them can fill the heap of every member (ADR 0045). */
+  #endOldest(): void {
+    let first = Number.POSITIVE_INFINITY;
+    for (const second of this.#buckets.keys()) first = Math.min(first, second);
+    const due = this.#buckets.get(first) ?? [];
+    this.#buckets.delete(first);
+    this.#end(due, first * SWEEP_MS);
+  }
+
+  /** Those whose deadline has moved to `beforeMs` or beyond go into a later bucket. */
+  #end(due: readonly Token[], beforeMs: number): void {
+    const nowMs = this.#clock.now();
     for (const token of due) {
       if (token.isVoid) continue;
       if (token.holders > 0) token.expiresMs = nowMs + this.#ttlMs;
-      if (token.expiresMs >= nowMs) this.#schedule(token);
+      if (token.holders > 0 || token.expiresMs >= beforeMs) this.#schedule(token);
       else this.#remove(token);
     }
   }

@@ -14,6 +14,7 @@ export interface TokenProviderOptions {
   readonly text: string;
   /** --auth-token-ttl in milliseconds: the life of simple tokens. */
   readonly simpleTtlMs: number;
+  readonly simpleTokensMax?: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -42,7 +43,7 @@ export async function createTokenProvider(options: TokenProviderOptions): Promis
     case "simple": {
       logger.warn("simple token is not cryptographically signed");
       const { clock, random, appliedIndex, simpleTtlMs: ttlMs } = options;
-      return new SimpleTokens({ clock, random, appliedIndex, ttlMs });
+      return new SimpleTokens({ clock, random, appliedIndex, ttlMs, tokensMax: options.simpleTokensMax });
     }
     case "jwt": {
       // Its library costs a start 60 ms of CPU.

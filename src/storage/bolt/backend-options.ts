@@ -25,6 +25,8 @@ export interface BackendOptions {
   readonly batchLimit?: number;
   /** The same for bytes of writes; when as much gathers behind a slow commit, the backend is behind. Default 16 MiB. */
   readonly batchBytes?: number;
+  /** It is behind as well when so many writes gather there, however short. No bound by default. */
+  readonly waitingWritesMax?: number;
   /** No sync at all (etcd --unsafe-no-fsync). */
   readonly unsafeNoFsync?: boolean;
   /** Memory for pages; default {@link CACHE_BYTES_MAX}. Reserved in two steps, used as needed. */

@@ -114,8 +114,10 @@ export class GroupCommit {
 
   /** The disk is slower than the writers: a full batch waits behind a commit that has been under way for long. */
   get isBehind(): boolean {
-    if (this.#committing === undefined || this.#outOfSpace || this.#buffer.bytes < this.#batchBytes) return false;
-    return this.#options.clock.now() - this.#committingSinceMs > SLOW_COMMIT_MS;
+    if (this.#committing === undefined || this.#outOfSpace) return false;
+    const { clock, waitingWritesMax = Number.POSITIVE_INFINITY } = this.#options;
+    if (this.#buffer.bytes < this.#batchBytes && this.#buffer.writes < waitingWritesMax) return false;
+    return clock.now() - this.#committingSinceMs > SLOW_COMMIT_MS;
   }
 
   /** A null value deletes. Throws when the backend is closed or takes no more writes. */
