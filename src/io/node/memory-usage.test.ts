@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import { chosenOldSpaceBytes, memoryLimits } from "./memory-usage.ts";
 
-const SOURCE = fileURLToPath(new URL("memory-usage.ts", import.meta.url));
+const SOURCE = fileURLToPath(import.meta.url.replace(".test.", "."));
 
 test("the size of the old generation is that of the last option, in either spelling; 0 leaves it to V8", () => {
   const megabytes = (...options: string[]): number => chosenOldSpaceBytes(options, 1000 * 2 ** 20) / 2 ** 20;
