@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
-import { collectGarbage } from "../../../test/support/garbage.ts";
+import { liveBytes } from "../../../test/support/garbage.ts";
 import { etcdError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { settlement } from "../../base/settlement.ts";
@@ -175,11 +175,7 @@ test("a watch without a key is allowed by a read of all keys: a member would ref
 test("a request that waits is not decoded yet, and a watch keeps nothing of it but its keys", async () => {
   const heldBytes = async (): Promise<number> => {
     await turn();
-    collectGarbage();
-    // Buffers are freed on another thread, at the latest before the next collection.
-    collectGarbage();
-    const { heapUsed, arrayBuffers } = process.memoryUsage();
-    return heapUsed + arrayBuffers;
+    return liveBytes();
   };
   const filters = Array.from({ length: 500_000 }, () => FilterType.NOPUT);
   const message = WatchRequest.encode({ createRequest: { key: KEY, rangeEnd: Uint8Array.of(9), filters } });
