@@ -1,5 +1,5 @@
 /**
- * How much a member keeps in memory by choice, given what its machine or container has. From 2 GiB on, only `catchupAfterSnapshotBytes` and `writeResponseBytes` grow.
+ * How much a member keeps in memory by choice, given what its machine or container has, and what V8's heap may take of that.
  *
  * DIVERGES: etcd counts entries, whatever their size, and is killed in a container that they fill. Its pages are a mapped file, which the system takes back;
  * ours are memory of the process (ADR 0045).
@@ -20,7 +20,7 @@ const WRITE_OVERHEAD_BYTES = 256;
 /** What a simple token takes there. */
 const TOKEN_BYTES = 256;
 
-/** All in bytes. */
+/** All in bytes. From 2 GiB of memory on, only `catchupAfterSnapshotBytes` and `writeResponseBytes` grow. */
 export interface MemoryBudget {
   /** Pages of the database. */
   readonly backendCacheBytes: number;
