@@ -10,7 +10,8 @@ export async function discard(fileSystem: FileSystem, file: File, path: string):
   await fileSystem.remove(path).catch(passFileError);
 }
 
-function passFileError(error: unknown): void {
+/** For the `catch` of a cleanup whose FileError would hide what went wrong before. */
+export function passFileError(error: unknown): void {
   if (!(error instanceof FileError)) throw error;
 }
 

@@ -6,7 +6,8 @@ import { RecordType } from "../../codec/wal/record.ts";
 import { encodeSnapshot } from "../../codec/wal/record-data.ts";
 import { RecordEncoder } from "../../codec/wal/record-encoder.ts";
 import { allEnded } from "../../io/all-ended.ts";
-import { discard } from "../../io/discard.ts";
+import { closeAll } from "../../io/close-all.ts";
+import { discard, passFileError } from "../../io/discard.ts";
 import { FileError, isOutOfSpace } from "../../io/file-system.ts";
 import type { HardState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
@@ -125,7 +126,7 @@ export async function openLog(
     isOpen = true;
     return { ok: true, log: { segments, tail: { ...end, isNew: false }, metadata, hardState, lastIndex }, contents };
   } finally {
-    if (!isOpen) for (const { file } of files) await file.close();
+    if (!isOpen) await closeAll(files).catch(passFileError);
   }
 }
 

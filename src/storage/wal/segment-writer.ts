@@ -12,6 +12,7 @@ import { type Settlement, settlement } from "../../base/settlement.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { SECTOR_BYTES } from "../../codec/wal/record.ts";
 import type { EncodedBatch } from "../../codec/wal/record-encoder.ts";
+import { closeAll } from "../../io/close-all.ts";
 import { BLOCK_BYTES, type File, isOutOfSpace } from "../../io/file-system.ts";
 import { BRIEF_BYTES_MAX, BriefWrites } from "./brief-writes.ts";
 import { LastBlock } from "./last-block.ts";
@@ -218,8 +219,7 @@ export class SegmentWriter {
     const next = this.#segments.findIndex((segment) => segment.index >= index);
     const keepFrom = (next < 0 ? this.#segments.length : next) - 1;
     if (keepFrom <= 0) return;
-    const released = this.#segments.splice(0, keepFrom);
-    for (const segment of released) await segment.file.close();
+    await closeAll(this.#segments.splice(0, keepFrom));
   }
 
   /** See `Wal.purge`. */
@@ -254,7 +254,8 @@ export class SegmentWriter {
     return this.#gaveUp;
   }
 
-  async close(): Promise<void> {
-    for (const segment of this.#segments) await segment.file.close();
+  /** `target`: the segment that was written to last, which after a failed write may not have its name yet. */
+  close(target: Segment): Promise<void> {
+    return closeAll(target === this.tail ? this.#segments : [...this.#segments, target]);
   }
 }

@@ -7,6 +7,8 @@ import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { decodeEntry, decodeHardState, decodeSnapshot, type WalSnapshot } from "../../codec/wal/record-data.ts";
 import { entryRecordBytesMax } from "../../codec/wal/record-encoder.ts";
+import { closeAll } from "../../io/close-all.ts";
+import { passFileError } from "../../io/discard.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import type { Entry, HardState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
@@ -77,7 +79,7 @@ export async function validSnapshotEntries(fileSystem: FileSystem, directory: st
   });
 }
 
-/** Opens the files for reading while `read` runs. */
+/** Opens the files for reading while `read` runs. Nothing was written, so a failure to close them is not told. */
 export async function reading<R>(
   fileSystem: FileSystem,
   paths: readonly string[],
@@ -88,7 +90,7 @@ export async function reading<R>(
     for (const path of paths) segments.push({ path, file: await fileSystem.open(path, "read") });
     return await read(segments);
   } finally {
-    for (const { file } of segments) await file.close();
+    await closeAll(segments).catch(passFileError);
   }
 }
 

@@ -209,13 +209,8 @@ export class Wal {
     try {
       await (givesUp ? flushed.catch(() => undefined) : flushed);
     } finally {
-      await this.#pipeline.close().finally(() => this.#closeSegments());
+      await this.#pipeline.close().finally(() => this.#writer.close(this.#target));
     }
-  }
-
-  async #closeSegments(): Promise<void> {
-    await this.#writer.close();
-    if (this.#target !== this.#writer.tail) await this.#target.file.close();
   }
 
   /** Begins the next segment when the batch may not fit into what is reserved of this one. */
