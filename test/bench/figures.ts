@@ -2,10 +2,23 @@
 import type { ChildProcess } from "node:child_process";
 import { readFileSync } from "node:fs";
 
+/** Of /proc/PID/stat, counted from behind the name. The system time follows each. */
+const UTIME_FIELD = 11;
+const CUTIME_FIELD = 13;
+
 /** Of all threads of the process, also those that have ended, in steps of 0.01. Linux. */
 export function cpuSeconds({ child }: { readonly child: ChildProcess }): number {
-  const fields = readFileSync(`/proc/${child.pid}/stat`, "utf8").split(") ")[1]!.split(" ");
-  return (Number(fields[11]) + Number(fields[12])) / 100;
+  return userAndSystemSeconds(child.pid!, UTIME_FIELD);
+}
+
+/** As {@link cpuSeconds}, of all children of this process that have ended. */
+export function endedChildrenCpuSeconds(): number {
+  return userAndSystemSeconds(process.pid, CUTIME_FIELD);
+}
+
+function userAndSystemSeconds(pid: number, userField: number): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]!.split(" ");
+  return (Number(fields[userField]) + Number(fields[userField + 1])) / 100;
 }
 
 /** `share` is from 0 to 1. NaN without values. */

@@ -6,6 +6,9 @@
  * In each start all servers are new. They take turns in three rounds of each workload, and the median round counts. So a ratio includes V8's warm-up, and
  * depends on the workloads before it. The table has geometric means over the starts. With `--no-etcd` and two programs it compares two builds.
  *
+ * Two figures take the load generator's CPU for a request as their unit of time, in percent: `relativeRate` and `relativeCpu`. A machine whose speed changes
+ * moves them less. They are for comparing builds, and hide what a build costs or saves the client.
+ *
  * Needs dist/ and the reference programs, and nothing else running. A start of two servers takes three minutes.
  */
 import { execFile } from "node:child_process";
@@ -13,7 +16,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs, promisify } from "node:util";
 import { utf8 } from "../../src/base/bytes.ts";
-import { cpuSeconds, quantile } from "./figures.ts";
+import { cpuSeconds, endedChildrenCpuSeconds, quantile } from "./figures.ts";
 import { fill, killAll, REAL_ETCD, type Server, start, work } from "./measured-server.ts";
 
 const { values: options } = parseArgs({
@@ -53,21 +56,27 @@ const WORKLOADS: readonly (readonly [string, number, string])[] = [
   ],
 ];
 
-const FIGURES = ["rate", "cpu", "p99"] as const;
+const FIGURES = ["rate", "cpu", "p99", "relativeRate", "relativeCpu"] as const;
 type Figures = Record<(typeof FIGURES)[number], number>;
 
 async function round(server: Server, total: number, command: string): Promise<Figures> {
   const flags = [...command.replace("=N", `=${total}`).split(" "), "--precise", `--endpoints=127.0.0.1:${server.port}`];
   const beforeSeconds = cpuSeconds(server);
+  const clientBeforeSeconds = endedChildrenCpuSeconds();
   const { stdout } = await promisify(execFile)(join(dirname(REAL_ETCD), "benchmark"), flags, { maxBuffer: 1 << 26 });
   if (stdout.includes("Error distribution"))
     throw new Error(`${server.name} failed requests of ${command}:\n${stdout}`);
   // Of several reports, the last is that of the events. A rate of a million is printed with an exponent.
   const last = (pattern: RegExp): number => Number([...stdout.matchAll(pattern)].at(-1)?.[1]);
+  const rate = last(/Requests\/sec:\s+([\d.e+]+)/g);
+  const serverSeconds = cpuSeconds(server) - beforeSeconds;
+  const clientSeconds = endedChildrenCpuSeconds() - clientBeforeSeconds;
   return {
-    rate: last(/Requests\/sec:\s+([\d.e+]+)/g),
-    cpu: (1e6 * (cpuSeconds(server) - beforeSeconds)) / total,
+    rate,
+    cpu: (1e6 * serverSeconds) / total,
     p99: 1000 * last(/99% in ([\d.e-]+)/g),
+    relativeRate: (100 * rate * clientSeconds) / total,
+    relativeCpu: (100 * serverSeconds) / clientSeconds,
   };
 }
 
@@ -133,7 +142,7 @@ const rounded = (value: number): string => value.toFixed(value < 10 ? 1 : 0);
 function ratioText(ratios: readonly number[]): string {
   const middle = geometricMean(ratios);
   const error = middle * Math.sqrt(mean(ratios.map((ratio) => Math.log(ratio / middle) ** 2)) / (ratios.length - 1));
-  return `${middle.toFixed(2)} ± ${error.toFixed(2)} | ${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)}`;
+  return `${middle.toFixed(3)} ± ${error.toFixed(3)} | ${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)}`;
 }
 
 try {
