@@ -83,6 +83,8 @@ process.once("exit", () => void killAll());
 export async function start(name: string, command: readonly string[], port: number): Promise<Server> {
   const client = `http://127.0.0.1:${port}`;
   const peer = `http://127.0.0.1:${port + 1}`;
+  const health = (): Promise<Response | undefined> => fetch(`${client}/health`).catch(() => undefined);
+  if ((await health()) !== undefined) throw new Error(`${name} cannot be started: another server answers at ${client}`);
   const child = spawn(
     command[0]!,
     [
@@ -112,12 +114,7 @@ export async function start(name: string, command: readonly string[], port: numb
   );
   running.add(child);
   child.once("exit", () => running.delete(child));
-  for (let i = 0; ; i++) {
-    const healthy = await fetch(`${client}/health`).then(
-      (r) => r.ok,
-      () => false,
-    );
-    if (healthy) break;
+  for (let i = 0; (await health())?.ok !== true; i++) {
     if (i > 1000) throw new Error(`${name} did not become healthy`);
     await sleep(20);
   }
