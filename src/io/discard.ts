@@ -1,4 +1,4 @@
-/** Cleaning up behind temporary files that could not be finished. */
+/** Cleaning up behind a failure, mostly temporary files that could not be finished. */
 import { type File, FileError, type FileSystem } from "./file-system.ts";
 
 /**
