@@ -230,6 +230,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#openOn(channel);
     const call = this.#call;
     const answers = this.#answers;
+    // Also with a refused password: leases end by their TTL, and until then the old token may serve.
     void reopenAfterLogin(this.#caller, channel, {
       isSilent: () => call !== undefined && this.#call === call && this.#answers === answers,
       reopen: () => this.#openOn(channel),

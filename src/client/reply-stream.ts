@@ -93,6 +93,7 @@ export async function* replies<Q extends object, R extends object>(
       void reopenAfterLogin(caller, connection, {
         isSilent: () => stream.isSilent,
         reopen: () => stream.closeWith(new EtcdError("InvalidAuthToken", GrpcCode.Unauthenticated, "a token in doubt")),
+        fail: (error) => stream.closeWith(error),
       });
     try {
       for (let reply = await stream.next(); reply !== undefined; reply = await stream.next()) {

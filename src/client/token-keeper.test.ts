@@ -461,6 +461,7 @@ async function withIgnoredToken(t: TestContext, refusals: EtcdErrorName[]) {
     [KVService.put.path, { kind: "unary", handle }],
     [KVService.range.path, { kind: "unary", handle }],
     [MaintenanceService.snapshot.path, { kind: "stream", open: handle }],
+    [WatchService.watch.path, { kind: "stream", open: handle }],
     [MaintenanceService.defragment.path, { kind: "unary", handle: (call) => call.reply(new Uint8Array(0)) }],
     [LeaseService.leaseLeases.path, { kind: "unary", handle: (call) => call.reply(new Uint8Array(0)) }],
     [KVService.deleteRange.path, { kind: "unary", handle: () => way.cut() }],
@@ -491,6 +492,18 @@ test("a write without a timeout does not leave with a doubted token: it waits fo
   await assert.rejects(client.put("a", "", options), { kind: "AuthFailed" });
   await client.put("a", "", options);
   assert.deepEqual(writtenWith, ["new"]);
+});
+
+test("reads and watches that a restored etcd never answers fail when it refuses the password", async (t) => {
+  for (const read of [
+    (client, options) => client.get("a", options),
+    (client, options) => client.watch("a", options).established,
+    (client, options) => client.maintenance.snapshot(options).next(),
+    (client, options) => client.entries({ prefix: "a" }, options).next(),
+  ] satisfies ((client: EtcdClient, options: { signal: AbortSignal }) => Promise<unknown>)[]) {
+    const { client, options } = await withIgnoredToken(t, Array(10_000).fill("AuthFailed"));
+    await assert.rejects(read(client, options), { kind: "AuthFailed" });
+  }
 });
 
 test("while no login succeeds, a doubted token still serves for what needs no quorum", async (t) => {

@@ -6,7 +6,7 @@ import { AuthenticateRequest, AuthenticateResponse, AuthService } from "../proto
 import { checkedText } from "./argument-checks.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
 import { decodedReply } from "./decoded-reply.ts";
-import { EtcdError, errorOfStatus } from "./errors.ts";
+import { asEtcdError, EtcdError, errorOfStatus } from "./errors.ts";
 
 /** A user and its password. */
 export interface Credentials {
@@ -65,9 +65,9 @@ export class TokenKeeper {
     return this.#issuer?.usable === false && this.#token !== "";
   }
 
-  /** Replaces a token that is in doubt. Never rejects, and the old token serves meanwhile: without a quorum there is no other. */
-  async refresh(at?: GrpcChannel): Promise<void> {
-    if (this.isInDoubt) await this.#exchange(at).catch(() => undefined);
+  /** Replaces a token that is in doubt. Resolves to the error of a login that fails, and the old token serves on: without a quorum there is no other. */
+  async refresh(at?: GrpcChannel): Promise<EtcdError | undefined> {
+    return this.isInDoubt ? await this.#exchange(at).then(() => undefined, asEtcdError) : undefined;
   }
 
   #exchange(at: GrpcChannel | undefined): Promise<void> {
@@ -127,17 +127,23 @@ export function isStaleToken(error: EtcdError): boolean {
 
 /**
  * For a stream or a read, just begun. If its token is still in doubt, it may never be answered: as long as it `isSilent`, logins go on, and with a new token
- * it is begun again. After a restore all clients log in at once, which takes its time.
+ * it is begun again. After a restore all clients log in at once, which takes its time. If the password is refused, no token will come: `fail` is told,
+ * and without it logins go on.
  */
 export async function reopenAfterLogin(
   caller: { readonly tokens: TokenKeeper | undefined; pause(attempt: number): Promise<void> },
   channel: GrpcChannel,
-  stream: { readonly isSilent: () => boolean; readonly reopen: () => void },
+  stream: { readonly isSilent: () => boolean; readonly reopen: () => void; readonly fail?: (error: EtcdError) => void },
 ): Promise<void> {
   const { tokens } = caller;
   if (tokens?.isInDoubt !== true) return;
   for (let attempt = 1; tokens.isInDoubt && stream.isSilent(); attempt++) {
-    await tokens.refresh(channel);
+    const refusal = await tokens.refresh(channel);
+    if (refusal?.kind === "AuthFailed" && stream.fail !== undefined && stream.isSilent()) {
+      // One for each caller: its stack is theirs.
+      stream.fail(new EtcdError(refusal.kind, refusal.code, refusal.message, { cause: refusal }));
+      return;
+    }
     if (tokens.isInDoubt) await caller.pause(attempt);
   }
   if (stream.isSilent()) stream.reopen();

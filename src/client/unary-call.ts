@@ -195,6 +195,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
         call.cancel();
         this.#attempt();
       },
+      fail: (error) => this.#fail(error),
     });
   }
 

@@ -176,6 +176,10 @@ export class WatchStream implements WatchCarrier, CallListener {
         this.#stop();
         this.#open();
       },
+      fail: (error) => {
+        this.#stop();
+        this.#lost(error);
+      },
     });
   }
 
