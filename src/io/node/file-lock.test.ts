@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, writeFileSync } from "node:fs";
+import fs, { mkdirSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { smallFileSystem } from "../../../test/support/small-file-system.ts";
@@ -24,4 +26,26 @@ test("without flock(1), files have locks of their own though their inode numbers
   const locks = await Promise.all(files.map((file) => file.lock()));
   for (const file of files) await file.close();
   assert.deepEqual(locks, [true, true]);
+});
+
+test("without flock(1), a file whose lock file cannot be removed is closed all the same, and so is its socket", async (t) => {
+  const folder = fs.mkdtempSync(join(tmpdir(), "etcd-ts-lock-"));
+  t.after(() => fs.rmSync(folder, { recursive: true }));
+  const fileSystem = new NodeFileSystem({ flockProgram: null });
+  const file = await fileSystem.open(join(folder, "db"), "write");
+  assert.ok(await file.lock());
+  const closes = t.mock.method(fs, "close");
+  t.mock.method(fs.promises, "unlink", () => Promise.reject(Object.assign(new Error("EROFS"), { code: "EROFS" })));
+  syncBuiltinESMExports();
+  try {
+    await assert.rejects(file.close(), { code: "EROFS" });
+  } finally {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  }
+  assert.equal(closes.mock.callCount(), 1);
+  assert.deepEqual(
+    fs.readdirSync(folder).filter((name) => name.endsWith(".s")),
+    [],
+  );
 });

@@ -103,8 +103,7 @@ async function flock(program: string, { fd, shared, thread, next }: LockTarget):
 /** Gives back a lock file that {@link takeLock} took. The descriptor must still be open. */
 export async function releaseLock(target: Pick<LockTarget, "fd" | "path" | "inode">, held: LockFile): Promise<void> {
   const lockFile = await lockFilePath(target);
-  await succeeds(() => unlink(systemPath(lockFile)), "ENOENT", lockFile);
-  held.socket?.close();
+  await succeeds(() => unlink(systemPath(lockFile)), "ENOENT", lockFile).finally(() => held.socket?.close());
   await removeSocket(lockFile, held.socketName);
 }
 

@@ -234,10 +234,10 @@ export class NodeFile implements File {
     const released = typeof this.#lock === "object" ? releaseLock(this.#lockTarget(), this.#lock) : undefined;
     this.#fd = CLOSED_FD;
     this.#durable = undefined;
-    await released;
+    await Promise.allSettled([released]);
     const descriptors = [...((await this.#durableOpening)?.descriptors ?? []), fd];
     // Each of them, also if one fails: one of them holds the lock.
-    await allEnded(descriptors.map((each) => closeDescriptor(each, this.path)));
+    await allEnded([released, ...descriptors.map((each) => closeDescriptor(each, this.path))]);
   }
 }
 
