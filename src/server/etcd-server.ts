@@ -7,6 +7,7 @@ import { urlTexts } from "../base/go-url.ts";
 import { settlement } from "../base/settlement.ts";
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
 import { AcceptingTurns } from "../io/accepting-turns.ts";
+import { closeAfterFailure } from "../io/closing.ts";
 import { memoryLimits } from "../io/node/memory-usage.ts";
 import { ServingStatus } from "../proto/generated/health.ts";
 import { walExists } from "../storage/wal/wal-reader.ts";
@@ -71,7 +72,7 @@ export async function startEtcdServer(settings: ServerConfig, outside: Outside):
   try {
     await server.open();
   } catch (error) {
-    await server.close();
+    await closeAfterFailure(server);
     throw error;
   }
   return server;

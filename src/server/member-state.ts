@@ -20,6 +20,7 @@ import type { Store, StoreParts } from "../core/mvcc/store.ts";
 import { StoreRestore } from "../core/mvcc/store-restore.ts";
 import { detectStorageVersion } from "../core/version/storage-version.ts";
 import { inTurns, yieldTurn } from "../io/clock.ts";
+import { closeAfterFailure } from "../io/closing.ts";
 import type { ResponseHeader } from "../proto/generated/rpc.ts";
 import { BoltBackend } from "../storage/bolt/backend.ts";
 import type { BackendOptions } from "../storage/bolt/backend-options.ts";
@@ -87,6 +88,21 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
   };
   const backend = await BoltBackend.open(options, entryCheck(path, restore));
   logger.info("opened backend db", { path, took: `${(clock.now() - startMs).toFixed(3)}ms` });
+  try {
+    return await loadDatabase(environment, backend, restore, parts);
+  } catch (error) {
+    await closeAfterFailure(backend);
+    throw error;
+  }
+}
+
+/** What follows the pass over the keys: the leases, and the store. */
+async function loadDatabase(
+  { config, clock, logger }: MemberEnvironment,
+  backend: BoltBackend,
+  restore: StoreRestore,
+  parts: LateParts,
+): Promise<OpenDatabase> {
   const lessor = new Lessor({
     backend,
     minTtlSeconds: minLeaseTtlSeconds(config),

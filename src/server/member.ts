@@ -16,6 +16,7 @@ import { type ConfState, type Entry, NONE, type Snapshot } from "../core/raft/ty
 import { SERVER_VERSION_TEXT } from "../core/version/server-version.ts";
 import { WatchHub } from "../core/watch/watch-hub.ts";
 import type { Clock } from "../io/clock.ts";
+import { allTried, closeAfterFailure } from "../io/closing.ts";
 import type { Logger } from "../io/logger.ts";
 import type { Random } from "../io/random.ts";
 import { MemberRemovedError } from "../net/peer/peer-error.ts";
@@ -270,7 +271,7 @@ export class Member implements MemberHost {
       correctMembers(database, { snapshot: metadata, entries: [], commit: metadata.index }, NONE);
       this.#state = this.#openState(database, undefined, this.#state.auth);
     } catch (error) {
-      await database.backend.close();
+      await closeAfterFailure(database.backend);
       throw error;
     }
     return this.#state;
@@ -317,11 +318,7 @@ export class Member implements MemberHost {
     this.peers.stop();
     await this.compactions.stop();
     await this.#snapshots.idle;
-    try {
-      await this.raft.log.close();
-    } finally {
-      await this.#closeDatabase();
-    }
+    await allTried([() => this.raft.log.close(), () => this.#closeDatabase()]);
   }
 
   async #closeDatabase(): Promise<void> {

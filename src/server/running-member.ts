@@ -3,6 +3,7 @@
  * front. The simulation runs the same over an outside of its own.
  */
 import { readFile } from "node:fs/promises";
+import { closeAfterFailure } from "../io/closing.ts";
 import type { Tracer } from "../net/tracing/tracer.ts";
 import { whenApplied } from "./apply/when-applied.ts";
 import { tokenKeeper } from "./auth/authenticator.ts";
@@ -70,8 +71,8 @@ export async function runMember(
     member = new Member({ ...environment, raft, dataDirWatch, tokens: keeper, network, tracer, onEnd }, database);
   } catch (error) {
     tokens.disable();
-    await raft.wal.close();
-    await database.backend.close();
+    await closeAfterFailure(raft.wal);
+    await closeAfterFailure(database.backend);
     throw error;
   }
   const services = memberServices(member, { passwords, tokens, requests: network.requests });

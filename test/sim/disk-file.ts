@@ -160,14 +160,16 @@ export class SimulatedFile implements File {
   }
 
   close(): Promise<void> {
-    return this.#disk.operations.run("close", this.path, () => {
+    const release = (): (() => void) => {
       // Else they may reach the next file that gets the descriptor.
       assert.equal(this.#changes, 0, `${this.path} is closed while it is written to`);
       this.#closed = true;
       this.#disk.closed(this);
       if (this.#node.lockedBy === this) this.#node.lockedBy = undefined;
       return () => undefined;
-    });
+    };
+    // As on Linux, a close that fails gives back the descriptor too.
+    return this.#disk.operations.run("close", this.path, release, release);
   }
 
   #check(operation: string, writes: boolean): void {

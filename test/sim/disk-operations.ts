@@ -6,21 +6,23 @@ import type { Clock } from "../../src/io/clock.ts";
 import { FileError } from "../../src/io/file-system.ts";
 import type { SeededRandom } from "./random.ts";
 
-export type DiskOperation =
-  | "open"
-  | "read"
-  | "readSync"
-  | "write"
-  | "datasync"
-  | "truncate"
-  | "preallocate"
-  | "rename"
-  | "remove"
-  | "makeDirectory"
-  | "syncDirectory"
-  | "list"
-  | "stat"
-  | "close";
+export const DISK_OPERATIONS = [
+  "open",
+  "read",
+  "readSync",
+  "write",
+  "datasync",
+  "truncate",
+  "preallocate",
+  "rename",
+  "remove",
+  "makeDirectory",
+  "syncDirectory",
+  "list",
+  "stat",
+  "close",
+] as const;
+export type DiskOperation = (typeof DISK_OPERATIONS)[number];
 
 /** Something to go wrong. */
 export interface DiskFault {
@@ -36,6 +38,9 @@ export interface DiskFault {
   readonly code?: string;
   /** The operation takes this much longer. */
   readonly stallMs?: number;
+  /** Is injected when this one has struck for the last time. */
+  readonly followedBy?: DiskFault | undefined;
+  readonly onStrike?: () => void;
 }
 
 interface ActiveFault {
@@ -169,6 +174,8 @@ export class DiskOperations {
         continue;
       }
       active.times--;
+      fault.onStrike?.();
+      if (active.times === 0 && fault.followedBy !== undefined) this.inject(fault.followedBy);
       return fault;
     }
     return undefined;

@@ -26,9 +26,12 @@ const COMMANDS = [
   ["defrag", "--data-dir", "data"],
   ["migrate", "--data-dir", "data", "--target-version", "3.6"],
 ];
+/** As on NFS, whose files do not close either once it has failed. */
+const followedBy: DiskFault = { code: "ESTALE", operations: ["close"], times: Number.POSITIVE_INFINITY };
 const FAULTS: readonly DiskFault[] = [
   { code: "ENOSPC", operations: ["write", "datasync", "preallocate"], times: Number.POSITIVE_INFINITY },
   { code: "EIO", operations: ["open", "read", "write", "datasync", "rename", "syncDirectory"] },
+  { code: "EIO", operations: ["read", "write", "rename", "syncDirectory"], followedBy },
 ];
 
 let snapshot: Uint8Array;
@@ -97,6 +100,7 @@ for (const command of COMMANDS) {
             `${where}: ${result.text}`,
           );
         }
+        assert.deepEqual(disk.openPaths("all"), [], where);
         disk.clearFaults();
         assert.deepEqual(await etcdutl("hashkv", DATABASE), hash, where);
       }

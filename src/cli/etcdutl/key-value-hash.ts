@@ -14,6 +14,7 @@ import type { LeaseHooks } from "../../core/mvcc/lease-hooks.ts";
 import { mainOf } from "../../core/mvcc/revision-key.ts";
 import { StoreRestore } from "../../core/mvcc/store-restore.ts";
 import { yieldTurn } from "../../io/clock.ts";
+import { withClosing } from "../../io/closing.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import type { BoltPinnedReader } from "../../storage/bolt/pinned-reader.ts";
 import { crc32c } from "../../storage/crc32c.ts";
@@ -37,16 +38,22 @@ export async function hashKeyValues(environment: ToolEnvironment, options: HashO
   const bolt = await withOpenErrors(
     withLockWait(clock, options.lockTimeoutMs, () => OfflineBolt.open({ fileSystem, clock, path })),
   );
+  return await withClosing(bolt, () => hashDatabase(environment, bolt.reader, revision));
+}
+
+async function hashDatabase(
+  environment: ToolEnvironment,
+  reader: BoltPinnedReader,
+  revision: number,
+): Promise<KeyValueHash> {
   try {
-    const { scheduled = 0, finished = -1 } = readCompactionMarks(bolt.reader);
+    const { scheduled = 0, finished = -1 } = readCompactionMarks(reader);
     // Without a compaction all entries count, and the index of keys is not needed.
-    if (scheduled <= 0 && finished <= 0) return await hashAll(bolt.reader, revision, finished);
-    return await hashWithIndex(environment, bolt.reader, revision);
+    if (scheduled <= 0 && finished <= 0) return await hashAll(reader, revision, finished);
+    return await hashWithIndex(environment, reader, revision);
   } catch (error) {
     if (error instanceof EtcdError) throw new ToolError(error.message.replace(/^etcdserver: /, ""), undefined, error);
     throw error;
-  } finally {
-    await bolt.close();
   }
 }
 

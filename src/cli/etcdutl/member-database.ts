@@ -1,4 +1,6 @@
 /** The database of a stopped member, opened for writing. */
+
+import { withClosing } from "../../io/closing.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
 import { databasePath, type ToolEnvironment, withLockWait, withOpenErrors } from "./tool-environment.ts";
 
@@ -14,9 +16,5 @@ export async function withDatabase(
   const { fileSystem, clock, logger } = environment;
   const options = { fileSystem, clock, logger, path: databasePath(dataDir), cacheBytes: CACHE_BYTES };
   const backend = await withOpenErrors(withLockWait(clock, lockTimeoutMs, () => BoltBackend.open(options)));
-  try {
-    await use(backend);
-  } finally {
-    await backend.close();
-  }
+  await withClosing(backend, () => use(backend));
 }

@@ -9,6 +9,7 @@
  */
 import { goQuote } from "../../base/go-quote.ts";
 import { parentOf } from "../../base/parent-path.ts";
+import { closeAfterFailure } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { LOCK_FILE_PREFIX } from "../../io/node/file-lock.ts";
 import { makeDurableDirectory, RESTORE_MARK } from "../../server/bootstrap/data-dir.ts";
@@ -54,7 +55,7 @@ export class RestoreStaging {
       await fileSystem.syncDirectory(dataDir);
       return new RestoreStaging(fileSystem, dataDir, mark);
     } catch (error) {
-      await mark.close();
+      await closeAfterFailure(mark);
       throw error;
     }
   }

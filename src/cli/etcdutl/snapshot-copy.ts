@@ -8,6 +8,7 @@
  */
 import { createHash } from "node:crypto";
 import { equalBytes } from "../../base/bytes.ts";
+import { closeAfterFailure, withClosing } from "../../io/closing.ts";
 import { type File, FileError, type FileSystem } from "../../io/file-system.ts";
 import { wasNeverCreated } from "../../storage/bolt/database-path.ts";
 import { ToolError } from "./tool-environment.ts";
@@ -42,7 +43,7 @@ export async function openSnapshot(
     if (!hasHash && !skipHashCheck) throw new ToolError("snapshot missing hash but --skip-hash-check=false");
     return { file, bytes: hasHash ? size - HASH_BYTES : size, hash: skipHashCheck ? undefined : hash };
   } catch (error) {
-    await file.close();
+    await closeAfterFailure(file);
     throw error;
   }
 }
@@ -54,15 +55,13 @@ export async function copySnapshot(
   path: string,
 ): Promise<void> {
   const target = await fileSystem.open(path, "truncate");
-  try {
+  await withClosing(target, async () => {
     const found = await copyBytes(file, target, bytes, hash !== undefined);
     if (hash !== undefined && !equalBytes(found, hash))
       throw new ToolError(`expected sha256 [${hash.join(" ")}], got [${found.join(" ")}]`);
     // A member would take it for a database that it has yet to make.
     if (await wasNeverCreated(target)) throw new ToolError("invalid database");
-  } finally {
-    await target.close();
-  }
+  });
 }
 
 /** Returns the SHA-256 of what was copied, empty unless asked for. */

@@ -20,6 +20,7 @@ import { encodeV2Membership } from "../../core/membership/v2-snapshot.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { writeScheduledCompact } from "../../core/mvcc/compaction-marks.ts";
 import { isRevisionKey, mainOf, revisionKey } from "../../core/mvcc/revision-key.ts";
+import { withClosing } from "../../io/closing.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import { ConfChange, Entry, EntryType } from "../../proto/generated/raft.ts";
 import { saveConsistentIndex } from "../../server/apply/consistent-index.ts";
@@ -77,18 +78,16 @@ export async function restoreSnapshot(environment: ToolEnvironment, options: Res
   };
   logger.info("restoring snapshot", fields);
   const source = await openSnapshot(fileSystem, options.snapshotPath, options.skipHashCheck);
-  let staging: RestoreStaging | undefined;
-  try {
-    staging = await RestoreStaging.claim(fileSystem, dataDir);
-    await copySnapshot(fileSystem, source, staging.databasePath);
-    await rewriteDatabase(environment, staging.databasePath, plan, options.revisionBump);
-    await staging.install(databasePath(dataDir));
-    await writeLog(environment, { walDir, snapDir }, plan);
-    await staging.finish();
-  } finally {
-    await staging?.close();
-    await source.file.close();
-  }
+  await withClosing(source.file, async () => {
+    const staging = await RestoreStaging.claim(fileSystem, dataDir);
+    await withClosing(staging, async () => {
+      await copySnapshot(fileSystem, source, staging.databasePath);
+      await rewriteDatabase(environment, staging.databasePath, plan, options.revisionBump);
+      await staging.install(databasePath(dataDir));
+      await writeLog(environment, { walDir, snapDir }, plan);
+      await staging.finish();
+    });
+  });
   logger.info("restored snapshot", fields);
 }
 
@@ -121,7 +120,7 @@ async function rewriteDatabase(
   };
   const options = { fileSystem, clock, logger, path, cacheBytes: CACHE_BYTES };
   const backend = await withOpenErrors(BoltBackend.open(options, revisionBump > 0 ? noteLatest : undefined));
-  try {
+  await withClosing(backend, async () => {
     const revision = latest + revisionBump;
     // Before the first write: a backend cannot be closed in the middle of a batch.
     if (!Number.isSafeInteger(revision)) throw new ToolError(`revision ${latest} cannot grow by ${revisionBump}`);
@@ -151,9 +150,7 @@ async function rewriteDatabase(
     }
     saveConsistentIndex(backend, plan.members.length, TERM);
     backend.endBatch();
-  } finally {
-    await backend.close();
-  }
+  });
 }
 
 async function writeLog(
@@ -171,7 +168,7 @@ async function writeLog(
   const metadata = Metadata.encode({ nodeID: local.id, clusterID: clusterId });
   await makeDurableDirectory(fileSystem, parentOf(walDir));
   const wal = await Wal.create({ fileSystem, clock, log: logger, directory: walDir, failsWhenFull: true }, metadata);
-  try {
+  await withClosing(wal, async () => {
     const entries = members.map((member, i) =>
       Entry.create({
         type: EntryType.EntryConfChange,
@@ -189,7 +186,5 @@ async function writeLog(
       metadata: { confState, index: commit, term: TERM },
     });
     await wal.saveSnapshot({ index: commit, term: TERM, confState });
-  } finally {
-    await wal.close();
-  }
+  });
 }

@@ -10,6 +10,7 @@ import { KeyMap } from "../../core/mvcc/key-map.ts";
 import { KeyValueReader } from "../../core/mvcc/key-value.ts";
 import { isRevisionKey, isTombstoneKey, mainOf } from "../../core/mvcc/revision-key.ts";
 import { loadStorageVersion } from "../../core/version/storage-version.ts";
+import { withClosing } from "../../io/closing.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { crc32c } from "../../storage/crc32c.ts";
 import { requireFile, type ToolEnvironment, ToolError, withLockWait, withOpenErrors } from "./tool-environment.ts";
@@ -31,7 +32,7 @@ export async function snapshotStatus(environment: ToolEnvironment, path: string)
   await requireFile(fileSystem, path);
   environment.makeRoomForKeys?.(path);
   const bolt = await withOpenErrors(withLockWait(clock, 0, () => OfflineBolt.open({ fileSystem, clock, path })));
-  try {
+  return await withClosing(bolt, async () => {
     const { problems } = await bolt.check();
     if (problems.length > 0) {
       const head = `snapshot file integrity check failed. ${problems.length} errors found.`;
@@ -57,9 +58,7 @@ export async function snapshotStatus(environment: ToolEnvironment, path: string)
       totalSizeBytes: reader.sizeBytes,
       version: version === undefined ? "" : versionText(version),
     };
-  } finally {
-    await bolt.close();
-  }
+  });
 }
 
 /** Counts the keys that live after the last entry. Entries come in order of revision. */

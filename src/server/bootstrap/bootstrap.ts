@@ -16,6 +16,7 @@ import { memberText } from "../../core/membership/member.ts";
 import { loadMembers } from "../../core/membership/membership-store.ts";
 import { MemoryStorage } from "../../core/raft/memory-storage.ts";
 import { type Entry, EntryType, type HardState, NONE, type Peer } from "../../core/raft/types.ts";
+import { closeAfterFailure } from "../../io/closing.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import type { ConfState } from "../../proto/generated/raft.ts";
 import { newestSnapshotEntry, type ReadTail } from "../../storage/wal/newest-snapshot.ts";
@@ -139,7 +140,7 @@ export async function bootstrapRestart(
   try {
     return await restartFromLog(environment, start, log, database);
   } catch (error) {
-    await log.wal.close();
+    await closeAfterFailure(log.wal);
     throw error;
   }
 }

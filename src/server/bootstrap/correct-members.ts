@@ -17,6 +17,7 @@ import {
 } from "../../core/membership/logged-roles.ts";
 import { loadMembers, loadRemovedIds, saveMember } from "../../core/membership/membership-store.ts";
 import { type Backend, Bucket } from "../../core/mvcc/backend.ts";
+import { withClosing } from "../../io/closing.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import type { ConfState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../../storage/crc32c.ts";
@@ -31,13 +32,11 @@ export async function confStateOfSnapshot(
   const found = confState === undefined ? await fileSystem.stat(path) : undefined;
   if (found === undefined) return confState;
   const file = await fileSystem.open(path, "read");
-  try {
+  return await withClosing(file, async () => {
     const bytes = new Uint8Array(found.size);
     await file.read(bytes, 0);
     return decodeSnapshotFile(bytes, crc32c)?.metadata?.confState;
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 /** Makes the members of the database those of the log, where that knows better. `ownId`: of the member that starts, which is never dropped; or NONE. */

@@ -6,6 +6,7 @@ import { humanBytes } from "../../base/human-bytes.ts";
 import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
 import { loadMembers } from "../../core/membership/membership-store.ts";
 import { validateStorageVersion } from "../../core/version/storage-version.ts";
+import { withClosing } from "../../io/closing.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import { BoltDamagedError, BoltLockedError } from "../../storage/bolt/errors.ts";
@@ -35,30 +36,25 @@ export async function adoptReceivedDatabase(
   const path = `${dirs.snap}/${databaseFileName(index)}`;
   if ((await fileSystem.stat(path)) === undefined) return;
   const present = await fileSystem.open(dirs.db, "write");
-  try {
+  await withClosing(present, async () => {
     // Else the member that runs here is about to install it.
     if (!(await present.lock({ flockOnly: true }))) throw new BoltLockedError(dirs.db);
     // A copy that was sent twice, or came too late.
     if ((await appliedIndexOf({ fileSystem, clock, path: dirs.db })) >= index) return;
     await syncLog();
     await installReceivedDatabase(fileSystem, dirs, index);
-  } finally {
-    await present.close();
-  }
-  logger.info("recovered v3 backend from a received snapshot", { path, "snapshot-index": index });
+    logger.info("recovered v3 backend from a received snapshot", { path, "snapshot-index": index });
+  });
 }
 
 /** The consistent index of a database that the caller has locked; 0 if it is empty or damaged. */
 async function appliedIndexOf(options: OfflineOptions): Promise<number> {
-  let database: OfflineBolt | undefined;
   try {
-    database = await OfflineBolt.open({ ...options, lock: false });
-    return loadConsistentIndex(database.reader).index;
+    const database = await OfflineBolt.open({ ...options, lock: false });
+    return await withClosing(database, async () => loadConsistentIndex(database.reader).index);
   } catch (error) {
     if (error instanceof BoltDamagedError) return 0;
     throw error;
-  } finally {
-    await database?.close();
   }
 }
 

@@ -1,4 +1,6 @@
 /** From a data directory, which may be empty, to the database and the raft that a member goes on with (etcd server/etcdserver/bootstrap.go). */
+
+import { closeAfterFailure } from "../../io/closing.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { MemberNetwork } from "../member-parts.ts";
 import { type OpenDatabase, openDatabase } from "../member-state.ts";
@@ -36,7 +38,7 @@ export async function openDataDir(
       : await bootstrapNew({ ...environment, config: { ...config, initialCluster } }, network);
     return { database, raft, isRestarted: haveWal };
   } catch (error) {
-    await database.backend.close();
+    await closeAfterFailure(database.backend);
     throw error;
   }
 }

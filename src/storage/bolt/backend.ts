@@ -10,6 +10,7 @@ import { assert } from "../../base/assert.ts";
 import { parentOf } from "../../base/parent-path.ts";
 import { type Backend, BUCKET_KEY_BYTES_MAX, Bucket, type SortedEntries } from "../../core/mvcc/backend.ts";
 import type { Clock } from "../../io/clock.ts";
+import { allTried, closeAfterFailure } from "../../io/closing.ts";
 import type { Logger } from "../../io/logger.ts";
 import { type HashIgnore, hashOf } from "./backend-hash.ts";
 import { type BackendOptions, CACHE_BYTES_MAX } from "./backend-options.ts";
@@ -84,7 +85,7 @@ export class BoltBackend implements Backend {
       else if (bolt.damagedMeta !== undefined) await bolt.commit(new Map(), { bothMetaPages: true });
       return new BoltBackend(bolt, options);
     } catch (error) {
-      await file.close();
+      await closeAfterFailure(file);
       throw error;
     }
   }
@@ -274,12 +275,12 @@ export class BoltBackend implements Backend {
   async #close(): Promise<void> {
     this.#writes.stop();
     await this.#defragmenter.stop();
-    try {
-      await this.#writes.finish();
-    } finally {
-      const { file } = this.#writes;
-      this.#isLeftToReaders = this.#retired && file.readerCount > 0;
-      if (!this.#isLeftToReaders) await file.close();
-    }
+    await allTried([() => this.#writes.finish(), () => this.#leaveFile()]);
+  }
+
+  async #leaveFile(): Promise<void> {
+    const { file } = this.#writes;
+    this.#isLeftToReaders = this.#retired && file.readerCount > 0;
+    if (!this.#isLeftToReaders) await file.close();
   }
 }

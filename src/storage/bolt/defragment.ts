@@ -8,6 +8,7 @@
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { parentOf } from "../../base/parent-path.ts";
 import type { Clock } from "../../io/clock.ts";
+import { closeAfterFailure } from "../../io/closing.ts";
 import { type File, FileError, type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
 import { Slices } from "../../io/slices.ts";
 import { BoltFile } from "./bolt-file.ts";
@@ -200,7 +201,7 @@ export class Defragmentation {
       await BoltFile.create(file, pageSize, [], false);
       return await BoltFile.open(file, { clock, cache: this.#source.pager.cache, unsafeNoFsync: true });
     } catch (error) {
-      await file.close();
+      await closeAfterFailure(file);
       throw error;
     }
   }

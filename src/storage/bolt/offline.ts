@@ -1,5 +1,6 @@
 /** A bbolt file opened for reading while no server has it: for etcdutl, a start and tests. */
 import type { Clock } from "../../io/clock.ts";
+import { closeAfterFailure } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { BoltFile } from "./bolt-file.ts";
 import type { EntryVisitor } from "./bolt-open.ts";
@@ -41,7 +42,7 @@ export class OfflineBolt {
       const bolt = await BoltFile.open(file, settings, options.visit);
       return new OfflineBolt(file, options.clock, bolt);
     } catch (error) {
-      await file.close();
+      await closeAfterFailure(file);
       throw error;
     }
   }

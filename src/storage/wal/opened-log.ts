@@ -6,7 +6,7 @@ import { RecordType } from "../../codec/wal/record.ts";
 import { encodeSnapshot } from "../../codec/wal/record-data.ts";
 import { RecordEncoder } from "../../codec/wal/record-encoder.ts";
 import { allEnded } from "../../io/all-ended.ts";
-import { closeAll } from "../../io/close-all.ts";
+import { closeAll } from "../../io/closing.ts";
 import { discard, passFileError } from "../../io/discard.ts";
 import { FileError, isOutOfSpace } from "../../io/file-system.ts";
 import type { HardState } from "../../proto/generated/raft.ts";

@@ -4,6 +4,7 @@
  * DIVERGES: not on a full disk, where etcd does not start. A write that found no room is what tears a log there (ADR 0032).
  */
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
+import { withClosing } from "../../io/closing.ts";
 import { type File, type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import { crc32c } from "../crc32c.ts";
@@ -25,7 +26,7 @@ export async function repairWal(fileSystem: FileSystem, directory: string, log: 
     return { ok: false, problem: { kind: "noFiles", path: directory, offset: undefined, reason: "no segment file" } };
   const path = `${directory}/${name}`;
   const file = await fileSystem.open(path, "write");
-  try {
+  return await withClosing(file, async () => {
     if (!(await file.lock()))
       return { ok: false, problem: { kind: "locked", path, offset: undefined, reason: "locked by another process" } };
     log.info("repairing", { path });
@@ -45,15 +46,13 @@ export async function repairWal(fileSystem: FileSystem, directory: string, log: 
     await fileSystem.syncDirectory(directory);
     log.info("repaired", { path, "truncated-at": problem.offset, reason: problem.reason });
     return { ok: true, path, truncatedAt: problem.offset };
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 async function keepCopy(fileSystem: FileSystem, from: File, path: string): Promise<void> {
   const size = await from.size();
   const copy = await fileSystem.open(path, "truncate");
-  try {
+  await withClosing(copy, async () => {
     await copy.truncate(size);
     const piece = new Uint8Array(Math.min(COPY_PIECE_BYTES, size));
     for (let at = 0; at < size; at += piece.length) {
@@ -62,7 +61,5 @@ async function keepCopy(fileSystem: FileSystem, from: File, path: string): Promi
       if (!isAllZero(bytes)) await copy.writev([bytes], at);
     }
     await copy.datasync();
-  } finally {
-    await copy.close();
-  }
+  });
 }

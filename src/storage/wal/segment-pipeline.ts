@@ -4,7 +4,7 @@
  */
 
 import type { Clock, Timer } from "../../io/clock.ts";
-import { discard } from "../../io/discard.ts";
+import { discard, passFileError } from "../../io/discard.ts";
 import { type File, FileError, type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 
@@ -87,7 +87,8 @@ export class SegmentPipeline {
     const left = this.#ready;
     this.#ready = undefined;
     if (left === undefined) return;
-    await left.file.close();
+    // It holds no record.
+    await left.file.close().catch(passFileError);
     await this.#options.fileSystem.remove(left.file.path);
   }
 

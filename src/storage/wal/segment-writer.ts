@@ -12,7 +12,7 @@ import { type Settlement, settlement } from "../../base/settlement.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { SECTOR_BYTES } from "../../codec/wal/record.ts";
 import type { EncodedBatch } from "../../codec/wal/record-encoder.ts";
-import { closeAll } from "../../io/close-all.ts";
+import { closeAll } from "../../io/closing.ts";
 import { BLOCK_BYTES, type File, isOutOfSpace } from "../../io/file-system.ts";
 import { BRIEF_BYTES_MAX, BriefWrites } from "./brief-writes.ts";
 import { LastBlock } from "./last-block.ts";

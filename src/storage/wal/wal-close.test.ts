@@ -27,7 +27,7 @@ describe("a log whose oldest segment does not close", () => {
     const wal = await threeSegments(optionsOf(s));
     s.disk.inject(FAILING_CLOSE);
     await assert.rejects(wal.close(), { operation: "close", path: OLDEST });
-    assert.deepEqual(s.disk.openPaths("all"), [OLDEST]);
+    assert.deepEqual(s.disk.openPaths("all"), []);
   });
 
   simulated("releases the others behind a snapshot", async (s) => {
@@ -35,7 +35,7 @@ describe("a log whose oldest segment does not close", () => {
     s.disk.inject(FAILING_CLOSE);
     await assert.rejects(wal.releaseTo(4), { operation: "close", path: OLDEST });
     await wal.close();
-    assert.deepEqual(s.disk.openPaths("all"), [OLDEST]);
+    assert.deepEqual(s.disk.openPaths("all"), []);
   });
 
   simulated("tells why it could not be opened, and closes the others", async (s) => {
@@ -43,7 +43,7 @@ describe("a log whose oldest segment does not close", () => {
     s.disk.inject({ operations: ["read"], code: "EIO" });
     s.disk.inject(FAILING_CLOSE);
     await assert.rejects(Wal.open(optionsOf(s), ALL), { operation: "read" });
-    assert.deepEqual(s.disk.openPaths("all"), [OLDEST]);
+    assert.deepEqual(s.disk.openPaths("all"), []);
   });
 
   simulated("tells why it could not be read, and closes the others", async (s) => {
@@ -51,6 +51,6 @@ describe("a log whose oldest segment does not close", () => {
     s.disk.inject({ operations: ["read"], code: "EIO" });
     s.disk.inject(FAILING_CLOSE);
     await assert.rejects(validSnapshotEntries(s.disk, DIRECTORY), { operation: "read" });
-    assert.deepEqual(s.disk.openPaths("all"), [OLDEST]);
+    assert.deepEqual(s.disk.openPaths("all"), []);
   });
 });

@@ -52,6 +52,14 @@ describe("Wal", () => {
     await wal.close();
   });
 
+  simulated("gives back the room of a prepared segment at its end, although that does not close", async (s) => {
+    const wal = await Wal.create(optionsOf(s), METADATA);
+    await sleep(s.clock, 500);
+    s.disk.inject({ operations: ["close"], path: "/0.tmp", code: "EIO" });
+    await wal.close();
+    assert.deepEqual(await s.disk.list(DIRECTORY), [segmentFileName(0, 0)]);
+  });
+
   simulated("is made where a killed process had begun to make one", async (s) => {
     await s.disk.makeDirectory(DIRECTORY);
     await (await s.disk.open(`${DIRECTORY}/${segmentFileName(0, 0)}.tmp`, "create")).close();

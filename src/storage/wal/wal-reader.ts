@@ -7,7 +7,7 @@ import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { decodeEntry, decodeHardState, decodeSnapshot, type WalSnapshot } from "../../codec/wal/record-data.ts";
 import { entryRecordBytesMax } from "../../codec/wal/record-encoder.ts";
-import { closeAll } from "../../io/close-all.ts";
+import { closeAll } from "../../io/closing.ts";
 import { passFileError } from "../../io/discard.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import type { Entry, HardState } from "../../proto/generated/raft.ts";

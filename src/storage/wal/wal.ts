@@ -13,12 +13,14 @@
  *   goes in) and the log goes on beyond the segment's end, where a write may have to wait for room.
  * - After the first failure nothing is written any more and every call rejects with WalWriteError.
  */
+
 import { assert } from "../../base/assert.ts";
 import { type Settlement, settlement } from "../../base/settlement.ts";
 import { segmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { encodeSnapshot, type WalSnapshot } from "../../codec/wal/record-data.ts";
 import { entryRecordBytesMax, RECORD_OVERHEAD_BYTES_MAX, RecordEncoder } from "../../codec/wal/record-encoder.ts";
+import { allTried } from "../../io/closing.ts";
 import type { File } from "../../io/file-system.ts";
 import type { Entry, HardState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
@@ -206,11 +208,11 @@ export class Wal {
     const flushed = this.#failure === undefined ? this.sync() : DONE;
     this.#closed = true;
     const givesUp = this.endWaits();
-    try {
-      await (givesUp ? flushed.catch(() => undefined) : flushed);
-    } finally {
-      await this.#pipeline.close().finally(() => this.#writer.close(this.#target));
-    }
+    await allTried([
+      () => (givesUp ? flushed.catch(() => undefined) : flushed),
+      () => this.#pipeline.close(),
+      () => this.#writer.close(this.#target),
+    ]);
   }
 
   /** Begins the next segment when the batch may not fit into what is reserved of this one. */
