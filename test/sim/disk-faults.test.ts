@@ -18,46 +18,21 @@ import {
   TxnRequest,
 } from "../../src/proto/generated/rpc.ts";
 import { BootstrapError } from "../../src/server/bootstrap/bootstrap-error.ts";
-import type { MemberConfig } from "../../src/server/member-config.ts";
 import { BackendFatalError, BoltDamagedError, BoltUnsupportedError } from "../../src/storage/bolt/errors.ts";
 import { WalWriteError } from "../../src/storage/wal/wal-problem.ts";
 import { SimulatedClock } from "./clock.ts";
 import { MemberEndedError, runLife } from "./life.ts";
+import { machine, seedOr, statesOf } from "./lone-member.ts";
 import { LogRing, SimulatedNode } from "./node.ts";
 import { PiecesCall } from "./pieces-call.ts";
 import { SeededRandom } from "./random.ts";
-import { dumpState, makeScript, referenceStates, type Step } from "./script.ts";
+import { dumpState, makeScript } from "./script.ts";
 
 // The same every time, so that the counts at the end hold; SIM_SEED (a number or "random") explores.
-const SEED =
-  process.env.SIM_SEED === "random" ? Math.floor(Math.random() * 2 ** 31) : Number(process.env.SIM_SEED ?? 4242);
-const CONFIG = { snapshotCount: 25, snapshotCatchupEntries: 5, backendBatchIntervalMs: 20, compactionBatchLimit: 7 };
+const SEED = seedOr(4242);
 
 /** One of the two is enough. */
 const META_PAGES_BYTES = 8192;
-
-function machine(
-  seed: number,
-  config: Partial<MemberConfig> = {},
-): { world: SimulatedClock; node: SimulatedNode; log: LogRing } {
-  const world = new SimulatedClock();
-  const log = new LogRing();
-  const node = new SimulatedNode({
-    name: "n1",
-    world,
-    log,
-    random: new SeededRandom(seed),
-    config: { ...CONFIG, ...config },
-  });
-  return { world, node, log };
-}
-
-async function statesOf(script: readonly Step[]): Promise<string[]> {
-  const { world, node } = machine(1);
-  const running = await world.runUntil(node.start());
-  await world.runUntil(running.member.ready);
-  return world.runUntil(referenceStates(running, script));
-}
 
 /** A member that refused to start or to go on because of its disk. */
 function isEnd(error: unknown): boolean {

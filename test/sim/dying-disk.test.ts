@@ -8,23 +8,15 @@ import { utf8 } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { LeaseGrantRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
 import type { MemberConfig } from "../../src/server/member-config.ts";
-import { SimulatedClock } from "./clock.ts";
 import { DISK_OPERATIONS, type DiskFault } from "./disk-operations.ts";
 import { checkSame, laggingFollower } from "./lagging-follower.ts";
 import { runLife } from "./life.ts";
-import { LogRing, SimulatedNode } from "./node.ts";
-import { SeededRandom } from "./random.ts";
-import { dumpState, makeScript, referenceStates, type Step } from "./script.ts";
+import { machine, seedOr, statesOf } from "./lone-member.ts";
+import { dumpState, makeScript, type Step } from "./script.ts";
 
-const SEED = Number(process.env.SIM_SEED ?? 4242);
+const SEED = seedOr(4242);
 const SCRIPT = [...makeScript(SEED, 12).filter(({ kind }) => kind === "request"), { kind: "defragment" } as const];
-const CONFIG = {
-  snapshotCount: 10,
-  snapshotCatchupEntries: 5,
-  backendBatchIntervalMs: 20,
-  backendCacheBytes: 1 << 20,
-  walSegmentBytes: 16_384,
-};
+const CONFIG = { snapshotCount: 10, backendCacheBytes: 1 << 20, walSegmentBytes: 16_384 };
 /** By `disk.operations`. */
 const COUNTED = DISK_OPERATIONS.filter((kind) => kind !== "readSync");
 const INJECTED = /input\/output error|stale file handle/;
@@ -32,24 +24,16 @@ const STALE = { code: "ESTALE", times: Number.POSITIVE_INFINITY };
 const FAILING_CLEANUP: DiskFault = { ...STALE, operations: ["close", "remove"] };
 const FAILING_ALL: DiskFault = { ...STALE, operations: DISK_OPERATIONS };
 
-function machine(changes: Partial<MemberConfig> = {}) {
-  const world = new SimulatedClock();
-  const log = new LogRing();
-  const node = new SimulatedNode({
-    name: "n1",
-    world,
-    log,
-    random: new SeededRandom(SEED),
-    config: { ...CONFIG, ...changes },
-  });
+function newMember(changes: Partial<MemberConfig> = {}) {
+  const { world, node, log } = machine(SEED, { ...CONFIG, ...changes });
   return { world, node, log, life: { world, from: 0, progress: { proposed: 0, answered: 0 }, isDead: () => false } };
 }
 
-type Machine = ReturnType<typeof machine>;
+type Scripted = ReturnType<typeof newMember>;
 
 /** Killed after the script, in the middle of a record. */
-async function withTornLog(): Promise<Machine> {
-  const made = machine();
+async function withTornLog(): Promise<Scripted> {
+  const made = newMember();
   const { world, node, life } = made;
   await runLife(node, SCRIPT, life);
   await world.run(400);
@@ -65,7 +49,7 @@ async function withTornLog(): Promise<Machine> {
 }
 
 /** Gives the error of the start, or else that of the stop. */
-async function startRunStop({ world, node, life }: Machine): Promise<string | undefined> {
+async function startRunStop({ world, node, life }: Scripted): Promise<string | undefined> {
   let failure: string | undefined;
   try {
     await runLife(node, SCRIPT, life);
@@ -86,20 +70,13 @@ async function startRunStop({ world, node, life }: Machine): Promise<string | un
   return failure;
 }
 
-async function statesOfScript(): Promise<string[]> {
-  const { world, node } = machine();
-  const running = await world.runUntil(node.start());
-  await world.runUntil(running.member.ready);
-  return world.runUntil(referenceStates(running, SCRIPT));
-}
-
 for (const [name, prepare, logged] of [
-  ["a new member", machine, "finished defragmenting directory"],
+  ["a new member", newMember, "finished defragmenting directory"],
   ["a member with a torn log", withTornLog, "repaired WAL"],
 ] as const)
   test(`${name} tells the first failure of its disk, keeps nothing open, and starts again in the same process`, async (t) => {
     t.diagnostic(`SIM_SEED=${SEED}`);
-    const states = await statesOfScript();
+    const states = await statesOf(SCRIPT);
     const sound = await prepare();
     assert.equal(await startRunStop(sound), undefined);
     assert.ok(sound.log.lines.some(({ message }) => message === logged));
@@ -118,7 +95,9 @@ for (const [name, prepare, logged] of [
         assert.equal(dumpState(node.running!), states.at(-1));
         return failure;
       } catch (cause) {
-        throw new Error(`operation ${skip}, then ${followedBy?.operations}: ${cause}\n${log.text(10)}`, { cause });
+        throw new Error(`operation ${skip}, then ${followedBy?.operations.join()}: ${String(cause)}\n${log.text(10)}`, {
+          cause,
+        });
       }
     };
     let failures = 0;
@@ -134,7 +113,7 @@ for (const [name, prepare, logged] of [
   });
 
 test("a start that cannot read a page of its database again keeps nothing open", async () => {
-  const made = machine({ walSegmentBytes: 4 << 20, snapshotCount: 100 });
+  const made = newMember({ walSegmentBytes: 4 << 20, snapshotCount: 100 });
   const { world, node, life } = made;
   // So much that the pages which a start reads first have left the cache at its end.
   const puts = Array.from({ length: 600 }, (_, i): Step => {
@@ -182,7 +161,7 @@ test("a follower whose disk fails while it takes a snapshot keeps nothing open, 
         await checkSame(cluster, leader, follower);
         cluster.findings.raise();
       } catch (cause) {
-        throw new Error(`operation ${skip}, then ${followedBy?.operations}: ${cause}`, { cause });
+        throw new Error(`operation ${skip}, then ${followedBy?.operations.join()}: ${String(cause)}`, { cause });
       }
     }
   }

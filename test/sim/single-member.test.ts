@@ -7,9 +7,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DATABASE, damageMetaPage } from "./bit-rot.ts";
-import { SimulatedClock } from "./clock.ts";
 import { runLife } from "./life.ts";
-import { LogRing, SimulatedNode } from "./node.ts";
+import { type Machine, machine, seedOr } from "./lone-member.ts";
+import type { SimulatedNode } from "./node.ts";
 import { SeededRandom } from "./random.ts";
 import {
   checkDatabase,
@@ -22,30 +22,9 @@ import {
 } from "./script.ts";
 
 // The same every time; SIM_SEED (a number or "random") explores.
-const SEED =
-  process.env.SIM_SEED === "random" ? Math.floor(Math.random() * 2 ** 31) : Number(process.env.SIM_SEED ?? 77);
+const SEED = seedOr(77);
 const EVERY = Number(process.env.SIM_EVERY ?? 0);
 const ONLY = Number(process.env.SIM_OPERATION ?? 0);
-const CONFIG = { snapshotCount: 25, snapshotCatchupEntries: 5, backendBatchIntervalMs: 20, compactionBatchLimit: 7 };
-
-interface Machine {
-  readonly world: SimulatedClock;
-  readonly node: SimulatedNode;
-  readonly log: LogRing;
-}
-
-function machine(seed: number): Machine {
-  const world = new SimulatedClock();
-  const log = new LogRing();
-  const node = new SimulatedNode({
-    name: "n1",
-    world,
-    log,
-    random: new SeededRandom(seed),
-    config: CONFIG,
-  });
-  return { world, node, log };
-}
 
 async function startServing({ world, node }: Machine): Promise<NonNullable<SimulatedNode["running"]>> {
   const running = await world.runUntil(node.start());
