@@ -10,7 +10,7 @@ import { PageCache } from "./page-cache.ts";
 import { Pager } from "./pager.ts";
 import type { BoltPinnedReader } from "./pinned-reader.ts";
 
-/** Bytes of a piece of the stream: for 128 KiB each, sending a database took twice the CPU time. */
+/** Usual bytes of a piece of the stream: for 128 KiB each, sending a database took twice the CPU time. */
 export const SNAPSHOT_PIECE_BYTES = 524288;
 
 export class BoltSnapshot {
@@ -20,6 +20,8 @@ export class BoltSnapshot {
   readonly reader: BoltPinnedReader;
   /** Where the memory of pieces comes from; a piece is used up when the next one is asked for. Fresh memory unless set. */
   allocate: (bytes: number) => Uint8Array;
+  /** Bytes of the pieces behind the meta pages; the last may have fewer. */
+  pieceBytes: number;
   readonly #onClose: () => void;
   #at: number;
   #hasFailed: boolean;
@@ -28,6 +30,7 @@ export class BoltSnapshot {
   constructor(reader: BoltPinnedReader, onClose: () => void) {
     this.reader = reader;
     this.allocate = (bytes) => new Uint8Array(bytes);
+    this.pieceBytes = SNAPSHOT_PIECE_BYTES;
     this.#onClose = onClose;
     this.sizeBytes = reader.sizeBytes;
     this.#at = 0;
@@ -52,7 +55,7 @@ export class BoltSnapshot {
       this.#at = pages.length;
       return pages;
     }
-    const piece = this.allocate(Math.min(SNAPSHOT_PIECE_BYTES, this.sizeBytes - this.#at));
+    const piece = this.allocate(Math.min(this.pieceBytes, this.sizeBytes - this.#at));
     const got = await this.reader.file.file.read(piece, this.#at);
     if (got < piece.length) throw new FileError("read", this.reader.file.file.path, "EOF");
     this.#at += piece.length;
