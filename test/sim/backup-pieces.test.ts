@@ -1,8 +1,9 @@
+/** Each piece of a backup is hashed on the event loop, so its size decides how long puts wait beside it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clusterOf, put } from "./serving-cluster.ts";
 
-test("a backup hashes and sends at most 128 KiB in a turn of the loop", async () => {
+test("a backup comes in pieces of at most 128 KiB", async () => {
   const { cluster, leader } = await clusterOf(1, 1);
   for (let i = 0; i < 10; i++) await put(cluster, leader, `k${i}`, "v".repeat(100_000));
   const backup = await cluster.await(leader.running!.maintenance.snapshot(), 1000, "a backup");

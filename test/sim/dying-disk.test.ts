@@ -101,6 +101,7 @@ for (const [name, prepare, logged] of [
       }
     };
     let failures = 0;
+    // Until a life has ended before the operation that was to fail.
     for (let skip = 0; skip === struck; skip++) {
       await failureAt(skip, FAILING_ALL);
       const failure = await failureAt(skip, undefined);

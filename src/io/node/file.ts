@@ -234,6 +234,7 @@ export class NodeFile implements File {
     const released = typeof this.#lock === "object" ? releaseLock(this.#lockTarget(), this.#lock) : undefined;
     this.#fd = CLOSED_FD;
     this.#durable = undefined;
+    // It needs the descriptor. Its failure is told below.
     await Promise.allSettled([released]);
     const descriptors = [...((await this.#durableOpening)?.descriptors ?? []), fd];
     // Each of them, also if one fails: one of them holds the lock.
