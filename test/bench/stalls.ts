@@ -12,7 +12,7 @@
  * virtual machine gave to others during the phase: with more than a few percent the row says little. "sync" is the longest sync of an unrelated file on
  * the same disk, in milliseconds: a put may wait for two such syncs. Linux.
  */
-import { fork, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -30,6 +30,7 @@ import { SEGMENT_BYTES } from "../../src/storage/wal/wal-options.ts";
 import { quantile } from "./figures.ts";
 import { fill, loopDelays, probe, REAL_ETCD, readStream, type Server, sleep, start, work } from "./measured-server.ts";
 import { scattered } from "./scattered.ts";
+import { writeDuring } from "./write-during.ts";
 
 const { values: options } = parseArgs({
   options: {
@@ -43,42 +44,13 @@ const { values: options } = parseArgs({
 });
 const keys = Number(options.keys);
 const value = new Uint8Array(Number(options.value)).fill(120);
-const rate = Number(options.rate);
+const load = { putsPerSecond: Number(options.rate), valueBytes: value.length };
 const text = new TextEncoder();
 const ALL = { key: text.encode("/"), rangeEnd: text.encode("0") };
 
 function keyOf(i: number): Uint8Array {
   const name = options.scattered ? `${scattered(i)}/status` : String(i).padStart(8, "0");
   return text.encode(`/registry/pods/${name}`);
-}
-
-/** Latencies in milliseconds, sorted, and how many puts of them failed. */
-interface Written {
-  readonly latencies: number[];
-  readonly failures: number;
-  /** The longest sync of the writer's own file. */
-  readonly syncMs: number;
-}
-
-/**
- * Puts at a steady rate from a process of its own until `until` settles; latencies in milliseconds. Puts are started on time, whether earlier
- * ones came back or not. A process of its own, because what this one receives in a phase would hold up a writer on the same loop.
- */
-async function writeDuring(server: Server, until: () => Promise<unknown>): Promise<Written> {
-  const writer = fork(
-    new URL("./steady-writer.ts", import.meta.url),
-    [String(server.port), String(rate), String(value.length), join(work, "synced")],
-    {
-      execArgv: ["--import", "tsx"],
-    },
-  );
-  await once(writer, "message");
-  const result = once(writer, "message") as Promise<[Written]>;
-  await until();
-  writer.send("stop");
-  const [written] = await result;
-  writer.kill();
-  return written;
 }
 
 /** Tells the percentage of the cores' time that was stolen since this call. */
@@ -178,7 +150,7 @@ try {
     for (const server of servers) {
       let took = 0;
       const stolen = stolenFromNow();
-      const { latencies, failures, syncMs } = await writeDuring(server, async () => {
+      const { latencies, failures, syncMs } = await writeDuring(server, load, async () => {
         if (server.name === "ours") await loopDelays(server);
         const began = performance.now();
         await phase(server).catch((error: unknown) => {
