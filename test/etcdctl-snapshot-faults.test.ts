@@ -10,6 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
+import { EtcdClient } from "../src/client/index.ts";
 import { SnapshotResponse } from "../src/proto/generated/rpc.ts";
 import { startEtcd } from "../src/server/index.ts";
 import { repository } from "./support/repository.ts";
@@ -18,9 +19,17 @@ import { SKIP_WITHOUT_PROGRAM } from "./support/server-program.ts";
 const OPTIONS = { skip: SKIP_WITHOUT_PROGRAM };
 
 /** Saves a snapshot with a program in which `fault` has changed `fs`; `stale` rejects as NFS does. Asserts that it fails with this text. */
-async function assertRefused(t: TestContext, fault: string, reason: (path: string) => string): Promise<void> {
+async function assertRefused(
+  t: TestContext,
+  fault: string,
+  reason: (path: string) => string,
+  megabytes = 0,
+): Promise<void> {
   const etcd = await startEtcd();
   t.after(() => etcd.close());
+  const client = new EtcdClient({ endpoints: [etcd.clientUrl] });
+  for (let i = 0; i < megabytes; i++) await client.put(`key${i}`, new Uint8Array(1 << 20));
+  await client.close();
   const path = join(etcd.dataDir, "saved.db");
   const source = `
     import fs from "node:fs/promises";
@@ -60,6 +69,23 @@ test("a backup names the file that cannot be closed", OPTIONS, (t) =>
 
 test("a backup says why it failed, though its file cannot be closed either", OPTIONS, (t) =>
   assertRefused(t, failing("sync: stale, close: stale"), () => "could not fsync snapshot: stale file handle"),
+);
+
+for (const megabytes of [9, 30]) {
+  test(
+    `a backup of ${megabytes} MiB is synced while it is written, and fails with that sync though the last would succeed`,
+    OPTIONS,
+    (t) => assertRefused(t, failing("datasync: stale"), () => "could not fsync snapshot: stale file handle", megabytes),
+  );
+}
+
+test("a backup to FUSE is synced at its end only", OPTIONS, (t) =>
+  assertRefused(
+    t,
+    `fs.statfs = async () => ({ type: 0x65735546 }); ${failing("datasync: () => process.exit(99), sync: stale")}`,
+    () => "could not fsync snapshot: stale file handle",
+    9,
+  ),
 );
 
 test("a backup that does not match its checksum fails, and the one before it stays", OPTIONS, async (t) => {

@@ -5,11 +5,11 @@ import { setImmediate } from "node:timers/promises";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { copySnapshot } from "./snapshot-copy.ts";
 
-/** More pieces than the copy has memory for. */
-const DATABASE = randomBytes((3 << 20) + 512);
+/** More pieces than the copy has memory for, and enough for one sync on the way. */
+const DATABASE = randomBytes((9 << 20) + 512);
 
 /** Copies to a disk that takes the bytes of a write only after a while, as the thread pool does. */
-async function copied(bytes: number): Promise<Buffer> {
+async function copied(bytes: number, datasync: File["datasync"] = () => setImmediate()): Promise<Buffer> {
   const written = Buffer.alloc(bytes);
   const source: Partial<File> = {
     path: "snapshot.db",
@@ -21,6 +21,7 @@ async function copied(bytes: number): Promise<Buffer> {
       written.set(piece!, at);
     },
     read: async (into, at) => written.copy(into, 0, at),
+    datasync,
     size: async () => bytes,
     close: async () => undefined,
   };
@@ -36,4 +37,12 @@ test("a snapshot is copied whole to a disk that writes more slowly than it is re
 
 test("a snapshot that shrinks while it is copied is refused", async () => {
   await assert.rejects(copied(DATABASE.length + 512), { message: "unexpected end of snapshot.db" });
+});
+
+test("a copy is synced while it is written, and fails with that sync", async () => {
+  const lost = new Error("lost pages");
+  await assert.rejects(
+    copied(DATABASE.length, () => Promise.reject(lost)),
+    lost,
+  );
 });

@@ -10,6 +10,7 @@ import { createHash } from "node:crypto";
 import { equalBytes } from "../../base/bytes.ts";
 import { closeAfterFailure, withClosing } from "../../io/closing.ts";
 import { type File, FileError, type FileSystem } from "../../io/file-system.ts";
+import { IncrementalSync } from "../../io/incremental-sync.ts";
 import { wasNeverCreated } from "../../storage/bolt/database-path.ts";
 import { ToolError } from "./tool-environment.ts";
 
@@ -48,7 +49,7 @@ export async function openSnapshot(
   }
 }
 
-/** Writes over what is at `path`, and does not sync. Throws ToolError when the hash is wrong. */
+/** Writes over what is at `path`, and leaves the last sync to the caller. Throws ToolError when the hash is wrong. */
 export async function copySnapshot(
   fileSystem: FileSystem,
   { file, bytes, hash }: SnapshotSource,
@@ -56,7 +57,9 @@ export async function copySnapshot(
 ): Promise<void> {
   const target = await fileSystem.open(path, "truncate");
   await withClosing(target, async () => {
-    const found = await copyBytes(file, target, bytes, hash !== undefined);
+    const syncs = new IncrementalSync(() => target.datasync());
+    const write: Write = (piece, at) => target.writev([piece], at).then(() => syncs.wrote(piece.length));
+    const found = await withClosing(syncs, () => copyBytes(file, write, bytes, hash !== undefined));
     if (hash !== undefined && !equalBytes(found, hash))
       throw new ToolError(`expected sha256 [${hash.join(" ")}], got [${found.join(" ")}]`);
     // A member would take it for a database that it has yet to make.
@@ -64,8 +67,10 @@ export async function copySnapshot(
   });
 }
 
+type Write = (piece: Uint8Array, at: number) => Promise<void>;
+
 /** Returns the SHA-256 of what was copied, empty unless asked for. */
-async function copyBytes(source: File, target: File, bytes: number, hashes: boolean): Promise<Uint8Array> {
+async function copyBytes(source: File, write: Write, bytes: number, hashes: boolean): Promise<Uint8Array> {
   const hash = createHash("sha256");
   // Three pieces of memory: one being read, one being hashed, one being written.
   const pieces = [new Uint8Array(PIECE_BYTES), new Uint8Array(PIECE_BYTES), new Uint8Array(PIECE_BYTES)] as const;
@@ -76,14 +81,15 @@ async function copyBytes(source: File, target: File, bytes: number, hashes: bool
   let reading = read(0, 0);
   let writing: Promise<void> = Promise.resolve();
   for (let at = 0, turn = 0; at < bytes; turn++) {
+    // Also when the read fails: no write may be under way when the file is closed.
+    await writing;
     const length = await reading;
     if (length === 0) throw new ToolError(`unexpected end of ${source.path}`);
     const piece = pieces[turn % 3]!.subarray(0, length);
     reading = read(at + length, turn + 1);
     // Should the write fail first, the failure of this read is of no interest.
     reading.catch(() => undefined);
-    await writing;
-    writing = target.writev([piece], at);
+    writing = write(piece, at);
     writing.catch(() => undefined);
     if (hashes) hash.update(piece);
     at += length;

@@ -10,6 +10,7 @@ import { parentOf } from "../../base/parent-path.ts";
 import type { Clock } from "../../io/clock.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
 import { type File, FileError, type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
+import { SYNC_STEP_BYTES } from "../../io/incremental-sync.ts";
 import { Slices } from "../../io/slices.ts";
 import { BoltFile } from "./bolt-file.ts";
 import type { TransactionState } from "./bucket-state.ts";
@@ -32,11 +33,6 @@ const BATCH_BYTES = 1 << 20;
  */
 const BATCH_KEYS_MIN = 32;
 const BATCH_BYTES_MAX = 16 << 20;
-/**
- * So much of the copy is made durable at a time. Writes of the log wait for the disk meanwhile: all of 250 MB at the end held writers for 100 ms
- * (test/bench/stalls.ts).
- */
-const SYNC_BYTES = 8 << 20;
 /** So few changed keys are copied while commits wait. */
 const LAST_ROUND_KEYS = 2000;
 const ROUNDS_MAX = 16;
@@ -279,7 +275,7 @@ export class Defragmentation {
     const target = this.#target!;
     // No meta page names the transaction before, a smaller part of the copy: its pages are free for the next batch.
     await target.commit(batch, { bothMetaPages: true });
-    if (!this.#options.sync || target.sizeBytes < this.#syncedBytes + SYNC_BYTES) return;
+    if (!this.#options.sync || target.sizeBytes < this.#syncedBytes + SYNC_STEP_BYTES) return;
     const { sizeBytes } = target;
     await target.file.datasync();
     this.#syncedBytes = sizeBytes;

@@ -13,17 +13,16 @@ import {
   snapshotFileName,
 } from "../../codec/snap/snapshot-file.ts";
 import type { Clock } from "../../io/clock.ts";
+import { withClosing } from "../../io/closing.ts";
 import { discard } from "../../io/discard.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
+import { IncrementalSync } from "../../io/incremental-sync.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { Snapshot } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
 
-/**
- * Of a received database, so much is written at most before it is synced: gigabytes that the system still holds in memory at the end take minutes on a
- * slow disk, and hold up the log's own syncs meanwhile.
- */
-const UNSYNCED_BYTES_MAX = 64 << 20;
+/** So much of a received database is synced at a time: its sender gives up when the last sync takes a minute. */
+const RECEIVED_STEP_BYTES = 32 << 20;
 
 export interface SnapshotterOptions {
   readonly fileSystem: FileSystem;
@@ -82,25 +81,16 @@ export class Snapshotter {
     check?: (path: string) => Promise<void>,
   ): Promise<number> {
     let bytes = 0;
-    let syncedBytes = 0;
     const startMs = this.#now();
     const syncSeconds = await this.#create(`tmp${this.#temporaryFiles++}`, databaseFileName(index), async (file) => {
-      let syncing = Promise.resolve();
-      try {
+      const syncs = new IncrementalSync(() => file.datasync(), RECEIVED_STEP_BYTES);
+      await withClosing(syncs, async () => {
         for await (const chunk of chunks) {
-          if (bytes + chunk.length - syncedBytes > UNSYNCED_BYTES_MAX / 2) {
-            await syncing;
-            // What comes meanwhile is written beside it.
-            syncing = file.datasync();
-            syncing.catch(() => undefined);
-            syncedBytes = bytes;
-          }
           await file.writev([chunk], bytes);
           bytes += chunk.length;
+          await syncs.wrote(chunk.length);
         }
-      } finally {
-        await syncing;
-      }
+      });
       await check?.(file.path);
     });
     this.#observer?.databaseSync(syncSeconds);

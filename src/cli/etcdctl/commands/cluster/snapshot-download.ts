@@ -9,6 +9,7 @@ import { GrpcCode } from "../../../../base/grpc-code.ts";
 import { humanBytes } from "../../../../base/human-bytes.ts";
 import { settlement } from "../../../../base/settlement.ts";
 import { sleep } from "../../../../io/clock.ts";
+import type { IncrementalSync } from "../../../../io/incremental-sync.ts";
 import { fileErrorText } from "../../../../io/node/file-error.ts";
 import type { GrpcClientCall } from "../../../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../../../net/transport/client/grpc-error.ts";
@@ -34,6 +35,7 @@ export function refusal(reason: string): CommandExit {
 export class SnapshotDownload {
   readonly #file: FileHandle;
   readonly #path: string;
+  readonly #syncs: IncrementalSync;
   readonly #hash: ReturnType<typeof createHash>;
   readonly #progress: Progress;
   #queue: Uint8Array[];
@@ -41,16 +43,18 @@ export class SnapshotDownload {
   #writing: Promise<void> | undefined;
   #call: GrpcClientCall | undefined;
   #paused: boolean;
-  #failure: Error | undefined;
+  #failure: CommandExit | undefined;
   #remainingBytes: number;
   /** The last 32 bytes so far: not part of what the checksum covers. */
   #tail: Uint8Array;
   bytes: number;
   version: string;
 
-  constructor(file: FileHandle, path: string) {
+  /** A failure of `syncs` has to be a {@link refusal}. */
+  constructor(file: FileHandle, path: string, syncs: IncrementalSync) {
     this.#file = file;
     this.#path = path;
+    this.#syncs = syncs;
     this.#hash = createHash("sha256");
     this.#progress = new Progress(clock);
     this.#queue = [];
@@ -87,9 +91,9 @@ export class SnapshotDownload {
     this.#call.sendLast(SnapshotRequest.encode({}));
     try {
       await promise;
-    } catch (error) {
-      const cause = this.#failure ?? error;
-      if (this.bytes === 0 && this.#failure === undefined) {
+    } catch (cause) {
+      if (this.#failure !== undefined) throw this.#failure;
+      if (this.bytes === 0) {
         if (cause instanceof ClientError && cause.code === GrpcCode.Unavailable) return false;
         // The stream's own status is shown as it came.
         throw cause instanceof ClientError && cause.cause instanceof GrpcError ? refusal(cause.cause.message) : cause;
@@ -99,7 +103,7 @@ export class SnapshotDownload {
       while (this.#writing !== undefined) await this.#writing;
       this.#progress.end();
     }
-    if (this.#failure !== undefined) throw refusal(`could not write snapshot: ${this.#failure.message}`);
+    if (this.#failure !== undefined) throw this.#failure;
     return true;
   }
 
@@ -128,17 +132,22 @@ export class SnapshotDownload {
     try {
       while (this.#queue.length > 0) {
         const chunks = this.#queue;
+        const bytes = this.#queueBytes;
         this.#queue = [];
         this.#queueBytes = 0;
         for (const chunk of chunks) this.#digest(chunk);
         await writeAll(this.#file, chunks);
+        await this.#syncs.wrote(bytes);
         if (this.#paused) {
           this.#paused = false;
           this.#call?.resumeReceiving();
         }
       }
     } catch (error) {
-      this.#failure = new Error(`write ${this.#path}: ${fileErrorText(error)}`, { cause: error });
+      this.#failure =
+        error instanceof CommandExit
+          ? error
+          : refusal(`could not write snapshot: write ${this.#path}: ${fileErrorText(error)}`);
       this.#queue = [];
       this.#call?.cancel();
     } finally {

@@ -3,8 +3,10 @@
  * is synced too: etcdctl says of a file that it is saved, and a power failure may take it away again.
  */
 import { constants } from "node:fs";
-import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
+import { type FileHandle, open, rename, rm, stat, statfs } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
+import { withClosing } from "../../../../io/closing.ts";
+import { IncrementalSync, SYNC_STEP_BYTES } from "../../../../io/incremental-sync.ts";
 import { runOnDescriptor } from "../../../../io/node/descriptor-program.ts";
 import { fileErrorText, isAbsent } from "../../../../io/node/file-error.ts";
 import { NodeFileSystem } from "../../../../io/node/file-system.ts";
@@ -18,6 +20,8 @@ import { badArgs, clientSettings, commandDeadline, connect, failed } from "../..
 import { refusal, SHA256_BYTES, SnapshotDownload } from "./snapshot-download.ts";
 
 const SECTOR_BYTES = 512;
+/** statfs(2) on Linux. */
+const FUSE_SUPER_MAGIC = 0x65735546;
 
 export async function runSnapshotSave(invocation: Invocation): Promise<void> {
   if (invocation.args.length !== 1) throw badArgs("snapshot save expects one argument <filename>");
@@ -66,18 +70,29 @@ async function refuseDevice(path: string): Promise<void> {
     throw refusal(`could not save to ${path}: not a regular file, and the snapshot would take its place`);
 }
 
+function unsynced(error: unknown): never {
+  throw refusal(`could not fsync snapshot: ${fileErrorText(error)}`);
+}
+
+/**
+ * DIVERGES: etcdctl syncs once, at the end, and a member on the same disk waits for all of it. On FUSE so does this one: an object store that is mounted
+ * there may upload the whole file at each sync.
+ */
+async function syncStepBytes(path: string): Promise<number> {
+  const found = await statfs(systemPath(path)).catch(() => undefined);
+  return found?.type === FUSE_SUPER_MAGIC ? Number.POSITIVE_INFINITY : SYNC_STEP_BYTES;
+}
+
 async function save(connection: Connection, path: string, deadline: Deadline): Promise<string> {
   const partPath = `${path}.part`;
   const file = await openPart(partPath);
-  const download = new SnapshotDownload(file, partPath);
+  const syncs = new IncrementalSync(() => file.datasync().catch(unsynced), await syncStepBytes(partPath));
+  const download = new SnapshotDownload(file, partPath, syncs);
   try {
-    await download.run(connection, deadline);
+    await withClosing(syncs, () => download.run(connection, deadline));
     if (download.bytes % SECTOR_BYTES !== SHA256_BYTES)
       throw refusal(`sha256 checksum not found [bytes: ${download.bytes}]`);
     if (!download.checksumMatches()) throw refusal("sha256 checksum does not match the received data");
-    const unsynced = (error: unknown): never => {
-      throw refusal(`could not fsync snapshot: ${fileErrorText(error)}`);
-    };
     await file.sync().catch(unsynced);
     await rename(systemPath(partPath), systemPath(path)).catch((error: unknown) => {
       throw refusal(`could not rename ${partPath} to ${path} (rename ${partPath} ${path}: ${renameErrorText(error)})`);

@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { type Settlement, settlement } from "../base/settlement.ts";
+import { IncrementalSync } from "./incremental-sync.ts";
+
+/** With steps of ten bytes, and syncs that end when the test says so. */
+function heldSyncs(): { syncs: IncrementalSync; begun: Settlement<void>[] } {
+  const begun: Settlement<void>[] = [];
+  const sync = (): Promise<void> => {
+    begun.push(settlement());
+    return begun.at(-1)!.promise;
+  };
+  return { syncs: new IncrementalSync(sync, 10), begun };
+}
+
+const waits = (promise: Promise<void>): Promise<boolean> =>
+  Promise.race([promise.then(() => false), setImmediate(true)]);
+
+test("a writer gets one step ahead of the disk, and no further", async () => {
+  const { syncs, begun } = heldSyncs();
+  assert.deepEqual([await waits(syncs.wrote(9)), begun.length], [false, 0]);
+  assert.deepEqual([await waits(syncs.wrote(1)), begun.length], [false, 1]);
+  assert.deepEqual([await waits(syncs.wrote(9)), begun.length], [false, 1]);
+  const held = syncs.wrote(1);
+  assert.deepEqual([await waits(held), begun.length], [true, 1]);
+  begun[0]!.resolve();
+  assert.deepEqual([await waits(held), begun.length], [false, 2]);
+  assert.equal(await waits(syncs.close()), true);
+  begun[1]!.resolve();
+  assert.equal(await waits(syncs.close()), false);
+});
+
+test("a sync that fails while nobody waits is told later, and is the last", async () => {
+  const { syncs, begun } = heldSyncs();
+  const lost = new Error("lost pages");
+  await syncs.wrote(10);
+  begun[0]!.reject(lost);
+  await setImmediate();
+  await assert.rejects(syncs.wrote(10), lost);
+  await assert.rejects(syncs.close(), lost);
+  assert.equal(begun.length, 1);
+});
