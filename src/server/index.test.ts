@@ -1,9 +1,11 @@
 /** `etcd-ts/server` as programs use it. */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, type RmOptions, rmSync, writeFileSync } from "node:fs";
+import fs from "node:fs/promises";
 import { get } from "node:https";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { json } from "node:stream/consumers";
 import { test } from "node:test";
 import { freePort } from "../../test/support/free-port.ts";
@@ -144,15 +146,34 @@ test("startEtcd() rejects when the disk fails before the member serves", { timeo
   await assert.rejects(startEtcd({ port: await freePort() }), /write wal: input\/output error/);
 });
 
+const FAILS_AT_CLOSE: Logger = {
+  ...SILENT_LOGGER,
+  info(message) {
+    if (message === "closed etcd server") throw new Error("no space left on device");
+  },
+  with: () => FAILS_AT_CLOSE,
+};
+
+test("a failure to remove a temporary folder is told, unless the start or the stop has failed before", async (t) => {
+  const [sound, failing] = [await startEtcd(), await startEtcd({ logger: FAILS_AT_CLOSE })];
+  const { rm } = fs;
+  t.mock.method(fs, "rm", async (path: string, options: RmOptions) => {
+    await rm(path, options);
+    if (dirname(path) === tmpdir()) throw new Error("folder is busy");
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+  const start = await startEtcd({ port: sound.port }).catch(String);
+  const stops = [await failing.close().catch(String), await sound.close().catch(String)];
+  assert.match(String(start), /address already in use/);
+  assert.deepEqual(stops, ["Error: no space left on device", "Error: folder is busy"]);
+});
+
 test("a temporary folder goes with its member, also when that does not end well", async () => {
-  const logger: Logger = {
-    ...SILENT_LOGGER,
-    info(message) {
-      if (message === "closed etcd server") throw new Error("no space left on device");
-    },
-    with: () => logger,
-  };
-  const etcd = await startEtcd({ logger });
+  const etcd = await startEtcd({ logger: FAILS_AT_CLOSE });
   assert.ok(existsSync(etcd.dataDir));
   await assert.rejects(etcd.close(), /no space left/);
   assert.ok(!existsSync(etcd.dataDir));

@@ -16,6 +16,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { joinHostPort } from "../base/go-address.ts";
 import { type GoUrl, hostUrl } from "../base/go-url.ts";
+import { closeAfterFailure, withClosing } from "../io/closing.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { NodeFileSystem } from "../io/node/file-system.ts";
@@ -84,8 +85,10 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
     walDir: given.walDir ? resolve(given.walDir) : "",
   };
   const logger = options.logger ?? SILENT_LOGGER;
-  const removeIfTemporary = async (): Promise<void> => {
-    if (isTemporary) await rm(dataDir, { recursive: true, force: true });
+  const folder = {
+    async close(): Promise<void> {
+      if (isTemporary) await rm(dataDir, { recursive: true, force: true });
+    },
   };
   try {
     const server = await startEtcdServer(config, {
@@ -95,13 +98,7 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
       logger,
     });
     const port = server.clientPorts[0] ?? 0;
-    const close = async (): Promise<void> => {
-      try {
-        await server.close();
-      } finally {
-        await removeIfTemporary();
-      }
-    };
+    const close = (): Promise<void> => withClosing(folder, () => server.close());
     const url = reachableUrl(config.listenClientUrls[0] ?? clientUrl, port);
     const ended = server.ended.then(async (reason) => {
       // What fails in it is for who calls close().
@@ -113,7 +110,7 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
     if (isPortUnknown && !(await publish(server.running.member, [url]))) throw await ended;
     return { clientUrl: url, port, dataDir, ended, close, [Symbol.asyncDispose]: close };
   } catch (error) {
-    await removeIfTemporary();
+    await closeAfterFailure(folder);
     throw error;
   }
 }
