@@ -166,9 +166,9 @@ test("a failure to remove a temporary folder is told, unless the start or the st
     t.mock.restoreAll();
     syncBuiltinESMExports();
   });
-  const start = await startEtcd({ port: sound.port }).catch(String);
+  const start = await startEtcd({ port: sound.port }).then(() => "started", String);
   const stops = [await failing.close().catch(String), await sound.close().catch(String)];
-  assert.match(String(start), /address already in use/);
+  assert.match(start, /address already in use/);
   assert.deepEqual(stops, ["Error: no space left on device", "Error: folder is busy"]);
 });
 

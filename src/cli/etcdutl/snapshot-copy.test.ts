@@ -11,13 +11,16 @@ const DATABASE = randomBytes((9 << 20) + 512);
 /** Copies to a disk that takes the bytes of a write only after a while, as the thread pool does. */
 async function copied(bytes: number, datasync: File["datasync"] = () => setImmediate()): Promise<Buffer> {
   const written = Buffer.alloc(bytes);
+  let isWriting = false;
   const source: Partial<File> = {
     path: "snapshot.db",
     read: async (into, at) => DATABASE.copy(into, 0, at),
   };
   const target: Partial<File> = {
     async writev([piece], at) {
+      isWriting = true;
       await setImmediate();
+      isWriting = false;
       written.set(piece!, at);
     },
     read: async (into, at) => written.copy(into, 0, at),
@@ -27,7 +30,9 @@ async function copied(bytes: number, datasync: File["datasync"] = () => setImmed
   };
   const disk: Partial<FileSystem> = { open: async () => target as File };
   const hash = createHash("sha256").update(DATABASE).digest();
-  await copySnapshot(disk as FileSystem, { file: source as File, bytes, hash }, "restore.db");
+  await copySnapshot(disk as FileSystem, { file: source as File, bytes, hash }, "restore.db").finally(() =>
+    assert.ok(!isWriting, "a write outlasts the copy"),
+  );
   return written;
 }
 
