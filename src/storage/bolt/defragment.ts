@@ -275,6 +275,7 @@ export class Defragmentation {
     const target = this.#target!;
     // No meta page names the transaction before, a smaller part of the copy: its pages are free for the next batch.
     await target.commit(batch, { bothMetaPages: true });
+    // The log waits behind a sync: all of 250 MB at the end held writers for 100 ms (test/bench/stalls.ts).
     if (!this.#options.sync || target.sizeBytes < this.#syncedBytes + SYNC_STEP_BYTES) return;
     const { sizeBytes } = target;
     await target.file.datasync();
