@@ -68,12 +68,10 @@ const phases: readonly (readonly [string, (server: Server) => Promise<unknown>])
   ["list all keys and values", (s) => list(s, false)],
   ["list all keys only", (s) => list(s, true)],
   ["list all as a stream", (s) => readStream(s, "/etcdserverpb.KV/RangeStream", RangeRequest.encode(ALL))],
-  [
-    "HashKV",
-    (s) => s.channel.unary("/etcdserverpb.Maintenance/HashKV", HashKVRequest.encode({}), { timeoutMs: 300_000 }),
-  ],
+  ["HashKV", hashKv],
   ["snapshot", snapshot],
   ["overwrite a tenth, compact (physical)", compact],
+  ["HashKV after that", hashKv],
   [
     "defragment",
     (s) => s.channel.unary("/etcdserverpb.Maintenance/Defragment", new Uint8Array(0), { timeoutMs: 300_000 }),
@@ -101,6 +99,10 @@ function list(server: Server, keysOnly: boolean): Promise<unknown> {
   if (options.etcdctl) return etcdctl(server, ["get", "/", "--prefix", `--keys-only=${keysOnly}`, "-w", "protobuf"]);
   const request = RangeRequest.encode({ ...ALL, keysOnly });
   return server.channel.unary("/etcdserverpb.KV/Range", request, { timeoutMs: 300_000 });
+}
+
+function hashKv(server: Server): Promise<unknown> {
+  return server.channel.unary("/etcdserverpb.Maintenance/HashKV", HashKVRequest.encode({}), { timeoutMs: 300_000 });
 }
 
 function snapshot(server: Server): Promise<void> {

@@ -4,14 +4,17 @@
  * the target.
  *
  * etcd gathers the revisions to keep in a set. Here the index tells: once compacted, it knows no others at or below the target.
+ * It is asked only about keys that may have had more (`history-filter.ts`).
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../codec/crc32c.ts";
 import { type Backend, Bucket } from "./backend.ts";
 import { writeFinishedCompact } from "./compaction-marks.ts";
 import { type KeyValueHash, KeyValueHasher } from "./hash.ts";
+import { HistoryFilter } from "./history-filter.ts";
 import type { KeyIndex } from "./key-index.ts";
 import { KeyValueReader } from "./key-value.ts";
+import type { IndexCompaction } from "./ordered-keys.ts";
 import { isTombstoneKey, mainOf, revisionKey, subOf } from "./revision-key.ts";
 
 /** What the driver does after a step. */
@@ -58,7 +61,7 @@ export class CompactionJob {
   #plan: CompactionPlan;
   readonly #hasher: KeyValueHasher;
   readonly #kv: KeyValueReader = new KeyValueReader();
-  readonly #kept = { kept: 0 };
+  readonly #found: IndexCompaction = { kept: 0, history: undefined };
   #indexKey: string | undefined;
   #indexStarted: boolean;
   /** Entries seen since the last batch of deletions, and the keys among them to delete. */
@@ -125,9 +128,10 @@ export class CompactionJob {
     if (!this.#indexStarted) {
       if (this.#store.isHeldBelow(this.revision)) return CompactionStep.Waiting;
       this.#indexStarted = true;
+      this.#found.history = new HistoryFilter(this.#store.index.size);
     }
     if (this.#indexKey === undefined) return CompactionStep.Entries;
-    this.#indexKey = this.#store.index.compactSome(this.#indexKey, this.revision, INDEX_ENTRIES_PER_STEP, this.#kept);
+    this.#indexKey = this.#store.index.compactSome(this.#indexKey, this.revision, INDEX_ENTRIES_PER_STEP, this.#found);
     return CompactionStep.Again;
   }
 
@@ -164,17 +168,26 @@ export class CompactionJob {
   #visit(key: Uint8Array, value: Uint8Array): boolean {
     const main = mainOf(key);
     assert(main <= this.revision, "compaction stays below its target");
-    const parsed = this.#kv.parse(value);
-    const entry = parsed ? this.#store.index.get(this.#kv.key) : undefined;
-    const stays = entry?.retains(main, subOf(key)) === true;
-    this.#keepsAny ||= stays && entry.keepsAt(this.revision, main, subOf(key));
+    const stays = this.#kv.parse(value) && this.#stays(key, main);
     const { previous } = this.#plan;
     if (main <= previous) {
-      if (!stays && this.#kept.kept > 0) return true;
+      if (!stays && this.#found.kept > 0) return true;
       if (main === previous && isTombstoneKey(key)) return !stays;
     }
     this.#hasher.add(key);
     this.#hasher.add(value);
     return !stays;
+  }
+
+  /** Of the entry whose value was parsed last. */
+  #stays(key: Uint8Array, main: number): boolean {
+    if (this.#found.history!.isSolePut(key, this.#kv)) {
+      this.#keepsAny = true;
+      return true;
+    }
+    const entry = this.#store.index.get(this.#kv.key);
+    if (entry?.retains(main, subOf(key)) !== true) return false;
+    this.#keepsAny ||= entry.keepsAt(this.revision, main, subOf(key));
+    return true;
   }
 }

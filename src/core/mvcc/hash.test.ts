@@ -298,3 +298,28 @@ test("the history keeps the ten newest revisions (TestHasherStoreFull)", () => {
   assert.equal(history.get(100), undefined);
   assert.equal(history.list().length, 10);
 });
+
+test("a compaction and a hash look up hardly a key that has not changed", async (t) => {
+  const store = freshStore();
+  for (let i = 0; i < 1000; i++) put(store, `key${i}`, "1");
+  compact(store, store.revision);
+  for (let i = 0; i < 1000; i += 100) put(store, `key${i}`, "2");
+  const { mock } = t.mock.method(store.index, "get");
+  const hash = await hashAt(store, 0);
+  compact(store, store.revision);
+  assert.deepEqual(store.hashes.get(store.revision), hash);
+  assert.ok(mock.callCount() < 100, `${mock.callCount()} look-ups`);
+});
+
+test("a hash leaves out what a compaction has yet to delete, also if that ends before the hash is prepared", async () => {
+  const store = freshStore();
+  for (const key of "abab") put(store, key, "1");
+  const compaction = store.scheduleCompaction(store.revision);
+  store.backend.endBatch();
+  const job = store.startHash(0);
+  const reader = await store.backend.pin();
+  for (let i = 0; i < 10; i++) compactionStep(store, 100, compaction);
+  assert.ok(compaction.isDone && job.prepare(1000));
+  reader.scan(Bucket.Key, EMPTY_BYTES, job.end, (key, value) => job.add(key, value));
+  assert.deepEqual(job.result, await hashAt(store, 0));
+});

@@ -10,7 +10,8 @@
 import { assert } from "../../base/assert.ts";
 import { utf8 } from "../../base/bytes.ts";
 import type { Crc32c } from "../../codec/crc32c.ts";
-import type { FoundRevision, KeyEntry } from "./key-entry.ts";
+import { HistoryFilter } from "./history-filter.ts";
+import { FoundRevision } from "./key-entry.ts";
 import type { KeyIndex } from "./key-index.ts";
 import { KeyValueReader } from "./key-value.ts";
 import { FROM_KEY } from "./ordered-keys.ts";
@@ -73,6 +74,8 @@ export interface HashTarget {
 /** What a hash asks of the store. */
 export interface HashedStore {
   readonly index: KeyIndex;
+  /** Undefined when all compactions have ended. */
+  readonly compaction: object | undefined;
   hold(revision: number): void;
   release(revision: number): void;
 }
@@ -94,7 +97,9 @@ export class HashJob {
   readonly #store: HashedStore;
   readonly #hasher: KeyValueHasher;
   readonly #kv: KeyValueReader = new KeyValueReader();
-  /** Where the search for a key that is kept goes on; undefined when it is over. */
+  /** Undefined before the first compaction, and while one has yet to delete what the index has forgotten. */
+  readonly #history: HistoryFilter | undefined;
+  /** Where the search of the index goes on, for keys with a history and for one that is kept; undefined when it is over. */
   #searchFrom: string | undefined;
   #keepsAny: boolean;
 
@@ -106,6 +111,8 @@ export class HashJob {
     // Clients may ask for negative revisions, which hold nothing.
     this.end = revisionKey(Math.max(target.revision + 1, 0), 0).subarray(0, 8);
     this.#searchFrom = target.compactRevision > 0 ? "" : undefined;
+    const isCompacted = target.compactRevision > 0 && store.compaction === undefined;
+    this.#history = isCompacted ? new HistoryFilter(store.index.size) : undefined;
     this.#keepsAny = false;
     store.hold(target.compactRevision);
   }
@@ -114,26 +121,30 @@ export class HashJob {
   prepare(keysMax: number): boolean {
     if (this.#searchFrom === undefined) return true;
     const { revision } = this.target;
-    const add = (entry: KeyEntry, { main, sub }: FoundRevision): void => {
-      this.#keepsAny ||= entry.keepsAt(revision, main, sub);
-    };
-    const rest = this.#store.index.collect(this.#searchFrom, FROM_KEY, revision, 0, { add }, keysMax);
-    this.#searchFrom = this.#keepsAny ? undefined : rest;
+    const found = new FoundRevision();
+    const rest = this.#store.index.scan(this.#searchFrom, FROM_KEY, keysMax, (entry) => {
+      this.#history?.note(entry);
+      this.#keepsAny ||= entry.find(revision, found) && entry.keepsAt(revision, found.main, found.sub);
+    });
+    this.#searchFrom = this.#keepsAny && this.#history === undefined ? undefined : rest;
     return this.#searchFrom === undefined;
   }
 
   /** The next entry of the backend, from the first one on. */
   add(key: Uint8Array, value: Uint8Array): void {
-    const { compactRevision, revision } = this.target;
-    const main = mainOf(key);
-    if (main <= compactRevision) {
-      if (main === compactRevision && isTombstoneKey(key)) return;
-      if (!this.#kv.parse(value)) return;
-      const entry = this.#store.index.get(this.#kv.key);
-      if (entry?.keepsAt(this.#keepsAny ? revision : compactRevision, main, subOf(key)) !== true) return;
-    }
+    if (!this.#covers(key, value)) return;
     this.#hasher.add(key);
     this.#hasher.add(value);
+  }
+
+  #covers(key: Uint8Array, value: Uint8Array): boolean {
+    const { compactRevision, revision } = this.target;
+    const main = mainOf(key);
+    if (main > compactRevision) return true;
+    if ((main === compactRevision && isTombstoneKey(key)) || !this.#kv.parse(value)) return false;
+    if (this.#history?.isSolePut(key, this.#kv) === true) return true;
+    const entry = this.#store.index.get(this.#kv.key);
+    return entry?.keepsAt(this.#keepsAny ? revision : compactRevision, main, subOf(key)) === true;
   }
 
   /** The hash, once all entries before {@link end} were added. */

@@ -82,6 +82,11 @@ export class KeyEntry {
     return this.version !== DEAD;
   }
 
+  /** It knows a tombstone, or more than one revision. */
+  get hasHistory(): boolean {
+    return this.#older !== undefined || this.#closed !== undefined;
+  }
+
   /** True when compaction left nothing; the owner then forgets the entry. */
   get isEmpty(): boolean {
     return this.version === DEAD && this.#closed === undefined;

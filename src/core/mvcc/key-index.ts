@@ -8,7 +8,7 @@
 import { assert } from "../../base/assert.ts";
 import { FoundRevision, type KeyEntry } from "./key-entry.ts";
 import { KeyMap } from "./key-map.ts";
-import { CountCursor, FROM_KEY, OrderedKeys } from "./ordered-keys.ts";
+import { CountCursor, FROM_KEY, type IndexCompaction, OrderedKeys } from "./ordered-keys.ts";
 
 /** Takes what {@link KeyIndex.collect} finds; `found` is reused for the next key. */
 export interface HitSink {
@@ -124,9 +124,9 @@ export class KeyIndex {
 
   /**
    * Compacts the keys from one on until about `entriesMax` entries were seen. Returns the key to go on from, undefined at the end,
-   * and adds to `result` how many revisions at or below the target stay.
+   * and adds to `result`.
    */
-  compactSome(from: string, atRevision: number, entriesMax: number, result: { kept: number }): string | undefined {
+  compactSome(from: string, atRevision: number, entriesMax: number, result: IndexCompaction): string | undefined {
     return this.#order.compactSome(from, atRevision, entriesMax, result, (entry) => this.#entries.delete(entry.key));
   }
 

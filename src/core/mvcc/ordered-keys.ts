@@ -11,6 +11,7 @@
  * Ranges: key <= k < end, and with {@link FROM_KEY} as their end everything from the key on. Walks that are cut into slices go on from a key; what is
  * put or deleted between slices does not disturb them.
  */
+import type { HistoryFilter } from "./history-filter.ts";
 import { KeyBlock } from "./key-block.ts";
 import type { KeyEntry } from "./key-entry.ts";
 
@@ -22,6 +23,14 @@ const KNOWN_COUNT_ENTRIES = 0.25;
 
 /** The end that means "no upper bound". */
 export const FROM_KEY = "\0";
+
+/** What a compaction of the index finds out. */
+export interface IndexCompaction {
+  /** Revisions at or below the target that stay. */
+  kept: number;
+  /** Is shown each entry as it was before. */
+  history?: HistoryFilter | undefined;
+}
 
 export class OrderedKeys {
   readonly #blocks: KeyBlock[] = [];
@@ -172,13 +181,13 @@ export class OrderedKeys {
 
   /**
    * Compacts the blocks from a key on until about `entriesMax` entries were seen. Returns the key to go on from, undefined at the end,
-   * and adds to `result` how many revisions at or below the target stay. Told of entries with nothing left: `forget`.
+   * and adds to `result`. Told of entries with nothing left: `forget`.
    */
   compactSome(
     from: string,
     atRevision: number,
     entriesMax: number,
-    result: { kept: number },
+    result: IndexCompaction,
     forget: (entry: KeyEntry) => void,
   ): string | undefined {
     const blocks = this.#blocks;
@@ -192,6 +201,7 @@ export class OrderedKeys {
       let kept = 0;
       for (let i = 0; i < entries.length; i++) {
         const entry = entries[i]!;
+        result.history?.note(entry);
         if (entry.compact(atRevision)) result.kept++;
         if (entry.isEmpty) forget(entry);
         else entries[kept++] = entry;

@@ -1,0 +1,46 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { HistoryFilter } from "./history-filter.ts";
+import { KeyEntry } from "./key-entry.ts";
+import { encodeKeyValue, KeyValueReader } from "./key-value.ts";
+import { revisionKey, tombstoneKey } from "./revision-key.ts";
+
+function parsed(key: string): KeyValueReader {
+  const kv = new KeyValueReader();
+  assert.ok(kv.parse(encodeKeyValue(undefined, Buffer.from(key, "latin1"), 2, 2, 1, EMPTY_BYTES, 0n)));
+  return kv;
+}
+
+function entryOf(key: string, laterChanges: readonly ("put" | "tombstone")[]): KeyEntry {
+  const entry = new KeyEntry(key, 2, 0, 2, 1, 0);
+  for (const [i, change] of laterChanges.entries()) entry[change](3 + i, 0, 0);
+  return entry;
+}
+
+test("a put is not the sole one of a key that has changed since, whatever its bytes and the size of the filter", () => {
+  const long = [255, 256, 257, 20_000].map((length) => "".padEnd(length, "abcdefg"));
+  for (const size of [0, 1, 1000, 2 ** 31])
+    for (const key of ["a", "\0", "\xff\x80", ...long])
+      for (const changes of [[], ["put"], ["tombstone"], ["tombstone", "put"]] as const) {
+        const filter = new HistoryFilter(size);
+        filter.note(entryOf(key, changes));
+        assert.equal(filter.isSolePut(revisionKey(2, 0), parsed(key)), changes.length === 0);
+      }
+});
+
+test("entries that an index may have left out are no sole puts", () => {
+  const filter = new HistoryFilter(10);
+  for (const key of [tombstoneKey(2, 0), revisionKey(0, 1)]) assert.equal(filter.isSolePut(key, parsed("a")), false);
+});
+
+test("few keys are mistaken for those that have changed, also if all begin or end alike", () => {
+  const count = 20_000;
+  for (const pattern of ["/registry/pods/#", "/services/#/status", `${"x".repeat(300)}#`]) {
+    const keys = Array.from({ length: count }, (_, i) => pattern.replace("#", String(i)));
+    const filter = new HistoryFilter(count);
+    for (const [i, key] of keys.entries()) filter.note(entryOf(key, i % 5 === 0 ? ["put"] : []));
+    const mistaken = keys.filter((key) => !filter.isSolePut(revisionKey(2, 0), parsed(key))).length - count / 5;
+    assert.ok(mistaken >= 0 && mistaken < count / 40, `${mistaken} of ${pattern}`);
+  }
+});
