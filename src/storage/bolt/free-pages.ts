@@ -53,16 +53,16 @@ export class FreePages {
    * of the file with as many new ones as it needs.
    */
   allocate(count: number): number {
+    const end = this.#pageCount;
     let first = this.#isFreeRun(this.#next, count) ? this.#next : this.#free.firstRun(count);
     if (first < 0) {
-      const end = this.#pageCount;
       first = end;
       while (this.isFree(first - 1)) first--;
       this.#pageCount = first + count;
       this.#free.reserve(this.#pageCount);
-      this.add(end, this.#pageCount - end);
     }
-    this.#take(first, count);
+    // New pages were never free.
+    this.#take(first, Math.min(count, end - first));
     this.#next = first + count;
     return first;
   }
