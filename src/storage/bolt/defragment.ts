@@ -5,7 +5,6 @@
  *
  * A crash at any moment leaves a whole database: the old file gets every commit until the switch, and the new one is durable before it.
  */
-import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { parentOf } from "../../base/parent-path.ts";
 import type { Clock } from "../../io/clock.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
@@ -14,15 +13,17 @@ import { SYNC_STEP_BYTES } from "../../io/incremental-sync.ts";
 import { Slices } from "../../io/slices.ts";
 import { BoltFile } from "./bolt-file.ts";
 import type { TransactionState } from "./bucket-state.ts";
+import { CopyBatch } from "./copy-batch.ts";
 import { CopyPace } from "./copy-pace.ts";
 import { BoltLockedError } from "./errors.ts";
 import { KeyLog } from "./key-log.ts";
+import type { BucketChanges } from "./next-transaction.ts";
 import { TreeLookup } from "./tree-lookup.ts";
 import { TreeWalk } from "./tree-walk.ts";
 import { BucketBuffer, type WriteBuffer } from "./write-buffer.ts";
 
 /**
- * etcd's batches have 10000 keys. The objects of a batch live until it is written: with 10000 every scavenge meanwhile copied megabytes,
+ * etcd's batches have 10000 keys. The objects of a batch of changes live until it is written: with 10000 every scavenge meanwhile copied megabytes,
  * 10 to 40 ms each on a busy machine (test/bench/stalls.ts).
  */
 const BATCH_KEYS = 2000;
@@ -46,36 +47,6 @@ export interface DefragmentationOptions {
   readonly sync: boolean;
 }
 
-/** Memory for the entries of a batch, used again for the next one: one allocation per entry costs the garbage collector most. */
-class EntrySlab {
-  /** What the last {@link copy} wrote into. */
-  bytes: Uint8Array;
-  #at: number;
-
-  constructor() {
-    this.bytes = new Uint8Array(BATCH_BYTES);
-    this.#at = 0;
-  }
-
-  /** Returns where in `bytes` the copy starts. */
-  copy(from: Uint8Array, start: number, length: number): number {
-    // Views of what was full stay as they are.
-    if (this.#at + length > this.bytes.length) {
-      this.bytes = new Uint8Array(Math.max(BATCH_BYTES, length));
-      this.#at = 0;
-    }
-    const at = this.#at;
-    this.bytes.set(from.subarray(start, start + length), at);
-    this.#at += length;
-    return at;
-  }
-
-  /** Nobody looks at what was copied any more. */
-  reset(): void {
-    this.#at = 0;
-  }
-}
-
 function isFull(keys: number, bytes: number): boolean {
   return keys >= BATCH_KEYS || (bytes >= BATCH_BYTES && keys >= BATCH_KEYS_MIN) || bytes >= BATCH_BYTES_MAX;
 }
@@ -91,7 +62,6 @@ export class Defragmentation {
   #temporaryPath: string;
   #target: BoltFile | undefined;
   #changed: KeyLog;
-  readonly #slab: EntrySlab;
   readonly #pace: CopyPace;
   /** Length of the copy when it was made durable last. */
   #syncedBytes: number;
@@ -103,7 +73,6 @@ export class Defragmentation {
     this.#temporaryPath = "";
     this.#target = undefined;
     this.#changed = new KeyLog();
-    this.#slab = new EntrySlab();
     this.#pace = new CopyPace();
     this.#syncedBytes = 0;
     this.#cancelled = false;
@@ -204,35 +173,14 @@ export class Defragmentation {
 
   async #copyBucket(state: TransactionState, name: string): Promise<void> {
     const tree = state.buckets.get(name)!;
-    const slab = this.#slab;
-    let batch = new BucketBuffer();
-    let bytes = 0;
-    const flush = async (): Promise<void> => {
-      this.#pace.copied(batch.keys.length, bytes);
-      const full = batch;
-      batch = new BucketBuffer();
-      bytes = 0;
-      await this.#write(name, full);
-      // Its entries are in the pages of the new file by now. Emptied, because V8 takes the lists for long-lived ones: once they are in the
-      // old generation, what they hold stays until the next full collection, 200 MB for a million keys.
-      full.keys.fill(EMPTY_BYTES);
-      full.values.fill(null);
-      slab.reset();
+    const batch = new CopyBatch();
+    const flush = (): Promise<void> => {
+      this.#pace.copied(batch.count, batch.bytes);
+      return this.#writeAll(new Map([[name, batch.take()]]));
     };
     const walk = new TreeWalk(this.#source.pager, this.#options.clock, {
-      leaf(page, from, to) {
-        for (let i = from; i < to; i++) {
-          // Key and value lie side by side.
-          const start = page.keyStart(i);
-          const length = page.dataSize(i);
-          const at = slab.copy(page.bytes, start, length);
-          const keyEnd = at + page.keyLength(i);
-          batch.keys.push(slab.bytes.subarray(at, keyEnd));
-          batch.values.push(slab.bytes.subarray(keyEnd, at + length));
-          bytes += length;
-        }
-      },
-      pause: () => (isFull(batch.keys.length, bytes) ? flush() : undefined),
+      leaf: (page, from, to) => batch.add(page, from, to),
+      pause: () => (isFull(batch.count, batch.bytes) ? flush() : undefined),
     });
     await walk.run(tree);
     // Empty buckets are copied too.
@@ -266,11 +214,7 @@ export class Defragmentation {
     await this.#writeAll(batch);
   }
 
-  async #write(name: string, ops: BucketBuffer): Promise<void> {
-    await this.#writeAll(new Map([[name, ops]]));
-  }
-
-  async #writeAll(batch: Map<string, BucketBuffer>): Promise<void> {
+  async #writeAll(batch: BucketChanges): Promise<void> {
     if (this.#cancelled) throw new DefragmentationCancelledError("defragmentation was cancelled");
     const target = this.#target!;
     // No meta page names the transaction before, a smaller part of the copy: its pages are free for the next batch.

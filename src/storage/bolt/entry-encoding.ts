@@ -1,7 +1,7 @@
 /** The entries of a node as bbolt has them on a page: a table of elements, then their keys and values. */
 import { ELEMENT_BYTES, LOW_WORD, PAGE_HEADER_BYTES } from "../../codec/bolt/layout.ts";
 import type { NodeContent } from "./node-content.ts";
-import { lengthOfKey, lengthOfValue, SHORT_BYTES, type TreeOps, writeKey, writeValue } from "./tree-ops.ts";
+import { copyRange, lengthOfKey, lengthOfValue, type TreeOps, writeKey, writeValue } from "./tree-ops.ts";
 
 interface EntryRange {
   readonly from: number;
@@ -45,14 +45,14 @@ export function encodeEntries(
       words[element + 1] = data - (element << 2);
       words[element + 2] = source.words[sourceElement + 2]!;
       words[element + 3] = source.words[sourceElement + 3]!;
-      data = move(bytes, data, source.bytes, start, content.dataSize[i]!);
+      data = copyRange(bytes, data, source.bytes, start, content.dataSize[i]!);
     } else {
       const start = source.keyStart(index);
       const length = source.keyLength(index);
       words[element] = data - (element << 2);
       words[element + 1] = length;
       putChild(words, element + 2, content.child[i]!);
-      data = move(bytes, data, source.bytes, start, length);
+      data = copyRange(bytes, data, source.bytes, start, length);
     }
   }
   return data;
@@ -61,11 +61,4 @@ export function encodeEntries(
 function putChild(words: Uint32Array, at: number, id: number): void {
   words[at + LOW_WORD] = id;
   words[at + 1 - LOW_WORD] = 0;
-}
-
-function move(into: Uint8Array, at: number, source: Uint8Array, start: number, n: number): number {
-  if (n < SHORT_BYTES) for (let i = 0; i < n; i++) into[at + i] = source[start + i]!;
-  else if (into === source) into.copyWithin(at, start, start + n);
-  else into.set(source.subarray(start, start + n), at);
-  return at + n;
 }

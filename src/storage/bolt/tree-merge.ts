@@ -76,17 +76,15 @@ export class TreeMerge {
     let at = 0;
     for (let op = from; op < to; op++) {
       if (this.#isPauseDue(op - from)) yield undefined;
-      const key = bytesOfKey(ops.keys[op]!);
-      let next = at;
+      let exists = false;
       if (at < page.count) {
+        const key = bytesOfKey(ops.keys[op]!);
         // Appending is the rule: one comparison tells.
-        if (page.compareKey(page.count - 1, key) < 0) next = page.count;
-        else next = Math.max(at, page.lowerBound(key));
+        const next = page.compareKey(page.count - 1, key) < 0 ? page.count : Math.max(at, page.lowerBound(key));
+        content.addLeafEntries(page, at, next);
+        exists = next < page.count && page.compareKey(next, key) === 0;
+        at = exists ? next + 1 : next;
       }
-      if (next > at) content.addLeafEntries(page, at, next);
-      at = next;
-      const exists = at < page.count && page.compareKey(at, key) === 0;
-      if (exists) at++;
       if (ops.values[op] !== null) {
         content.addOp(ops, op);
         changed = true;

@@ -13,7 +13,7 @@ export interface TreeOps {
 }
 
 /** Keys shorter than this are copied byte by byte: quicker than a call. */
-export const SHORT_BYTES = 24;
+const SHORT_BYTES = 24;
 
 /** Those of a lazy entry are made anew. */
 export function bytesOfKey(key: OpKey): Uint8Array {
@@ -55,6 +55,14 @@ function copy(into: Uint8Array, at: number, bytes: Uint8Array): void {
   const n = bytes.length;
   if (n < SHORT_BYTES) for (let i = 0; i < n; i++) into[at + i] = bytes[i]!;
   else into.set(bytes, at);
+}
+
+/** Copies `n` bytes; returns where they end. */
+export function copyRange(into: Uint8Array, at: number, source: Uint8Array, start: number, n: number): number {
+  if (n < SHORT_BYTES) for (let i = 0; i < n; i++) into[at + i] = source[start + i]!;
+  else if (into === source) into.copyWithin(at, start, start + n);
+  else into.set(source.subarray(start, start + n), at);
+  return at + n;
 }
 
 /** Negative, 0 or positive. */
