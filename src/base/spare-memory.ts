@@ -28,3 +28,11 @@ export class SpareMemory {
     else spare.push(bytes);
   }
 }
+
+/**
+ * Memory that V8 does not count towards those 64 MB, since it could be shared. Only for work that gives all of it back: what is dropped stays until something
+ * else causes a collection.
+ */
+export function uncountedMemory(length: number): Uint8Array {
+  return new Uint8Array(new SharedArrayBuffer(length));
+}

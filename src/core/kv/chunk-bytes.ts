@@ -7,7 +7,6 @@ import { putUint32 } from "../../proto/writer.ts";
 
 /** Field 2 of a RangeResponse. */
 const KVS_TAG = 0x12;
-/** As those of a `Column`, which come from the same memory. */
 const BLOCK_BYTES = 65_536;
 const TAG_AND_LENGTH_BYTES_MAX = 6;
 

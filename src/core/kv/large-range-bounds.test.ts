@@ -1,6 +1,8 @@
 /** What a large range reads, holds and gives at a time. That its bytes are right: large-range.test.ts. */
 import assert from "node:assert/strict";
 import test from "node:test";
+import { getHeapStatistics } from "node:v8";
+import { collectGarbage } from "../../../test/support/garbage.ts";
 import { NoLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { latin1, utf8 } from "../../base/bytes.ts";
@@ -115,4 +117,15 @@ test("a range that is closed gives up its columns", () => {
   const { heldBytes } = large;
   large.close();
   assert.ok(large.heldBytes < heldBytes / 10, `${large.heldBytes} of ${heldBytes}`);
+});
+
+test("what ranges note of their keys does not count towards V8's next collection, and serves the next ones", () => {
+  const open = (): LargeRange[] => Array.from({ length: 50 }, () => prepared({}));
+  collectGarbage();
+  const buffersBefore = process.memoryUsage().arrayBuffers;
+  const countedBefore = getHeapStatistics().external_memory;
+  for (const range of open()) range.close();
+  const heldBytes = open().reduce((bytes, range) => bytes + range.heldBytes, 0);
+  assert.ok(getHeapStatistics().external_memory - countedBefore < heldBytes / 10);
+  assert.ok(process.memoryUsage().arrayBuffers - buffersBefore < 1.5 * heldBytes);
 });

@@ -61,7 +61,7 @@ export class RangeStream {
     // A negative limit is none, and no first chunk of ten either.
     this.#keysMax = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
     this.#chunkKeys = request.limit < 0 ? Number.POSITIVE_INFINITY : Math.min(FIRST_CHUNK_KEYS, this.#keysMax);
-    this.#chunk = new ChunkBytes(store.rangeMemory);
+    this.#chunk = new ChunkBytes(store.chunkMemory);
     this.#sorts = isSorted(request);
     this.#unsorted = [];
     this.#unsortedBytes = 0;

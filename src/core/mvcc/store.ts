@@ -12,7 +12,7 @@
 import { assert } from "../../base/assert.ts";
 import { ByteSlab } from "../../base/byte-slab.ts";
 import { etcdError } from "../../base/etcd-error.ts";
-import { SpareMemory } from "../../base/spare-memory.ts";
+import { SpareMemory, uncountedMemory } from "../../base/spare-memory.ts";
 import type { Crc32c } from "../../codec/crc32c.ts";
 import { type Backend, Bucket, type KeyReader, type LazyEntry, type SortedEntries } from "./backend.ts";
 import { CompactionJob } from "./compaction.ts";
@@ -52,7 +52,9 @@ export class Store {
   readonly hashes: HashHistory = new HashHistory();
   readonly counts: StoreCounts = new StoreCounts();
   /** For what long ranges note of each key. */
-  readonly rangeMemory: SpareMemory = new SpareMemory();
+  readonly rangeMemory: SpareMemory = new SpareMemory(uncountedMemory);
+  /** For the chunks of RangeStreams. */
+  readonly chunkMemory: SpareMemory = new SpareMemory();
   readonly #crc32c: Crc32c;
   readonly #slab: ByteSlab = new ByteSlab();
   readonly #found: FoundRevision = new FoundRevision();
