@@ -88,9 +88,33 @@ test("the memory of a reply serves later calls, also on other connections", asyn
   assert.ok(memories.size <= 5, `${memories.size} memories`);
 });
 
-test("a short part keeps only its own bytes, which is what it counts for while it waits", async (t) => {
-  const { call } = await (await callsByHand(t))();
-  assert.equal(call.lend(4096).buffer.byteLength, 4096);
+test("a short part keeps less than twice the bytes that it counts for while it waits, also if longer memory is spare", async (t) => {
+  const open = await callsByHand(t);
+  for (const bytes of [PIECE_BYTES, 32_768, 16_385, 16_384, 4096, 2049, 2048, 100]) {
+    const { raw, call } = await open();
+    const piece = call.lend(bytes);
+    assert.ok(piece.length === bytes && piece.buffer.byteLength < 2 * bytes, `${piece.buffer.byteLength} for ${bytes}`);
+    call.reply(piece.fill(0));
+    await reply(raw);
+  }
+});
+
+test("short parts of changing lengths use memory again too, and arrive as they were", async (t) => {
+  const { raw, call } = await (await callsByHand(t))();
+  const parts = Array.from({ length: 200 }, (_, i) => Buffer.alloc(3000 + ((i * 7919) % 28_000), i));
+  const message = Buffer.concat(parts);
+  const memories = new Set<ArrayBufferLike>();
+  call.beginMessage(message.length);
+  for (const [i, part] of parts.entries()) {
+    const piece = call.lend(part.length);
+    piece.set(part);
+    memories.add(piece.buffer);
+    call.continueMessage(piece);
+    if (i % 3 === 0) await new Promise((resolve) => setTimeout(resolve, 1));
+  }
+  call.end();
+  assert.ok((await reply(raw)).equals(message));
+  assert.ok(memories.size < parts.length / 2, `${memories.size} memories`);
 });
 
 test("the memory of a call that failed goes to no other: its handler may still be filling it", async (t) => {

@@ -9,11 +9,11 @@
  * everything gathered then was handed over, and is done with it when it has written that far.
  */
 import { unfilledBuffer } from "../../../base/platform.ts";
-import type { SpareMemory } from "../../../base/spare-memory.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
+import type { ReplyMemory } from "./reply-memory.ts";
 
-/** Sizes are rounded up to this, so that parts of about one size fit each other's memory. */
-const GRAIN_BYTES = 65_536;
+/** Such parts are mostly tags and lengths, and not worth keeping track of. */
+const FRESH_BYTES_MAX = 2048;
 
 interface LentPart {
   readonly memory: Uint8Array;
@@ -27,12 +27,12 @@ export class LentMemory {
   readonly #stream: Http2Stream;
   /** Oldest first. */
   readonly #lent: LentPart[];
-  readonly #spare: SpareMemory;
+  readonly #spare: ReplyMemory;
   /** Bytes of parts that were passed to the stream. */
   #passedBytes: number;
   #lastBytes: number;
 
-  constructor(stream: Http2Stream, spare: SpareMemory) {
+  constructor(stream: Http2Stream, spare: ReplyMemory) {
     this.#stream = stream;
     this.#lent = [];
     this.#spare = spare;
@@ -45,9 +45,8 @@ export class LentMemory {
     this.#passedBytes += this.#lastBytes;
     this.#lastBytes = bytes;
     this.#reclaim();
-    // Lists begin with short pieces, and on a slow disk all are: each would keep a whole grain, and count as its own bytes.
-    if (bytes < GRAIN_BYTES / 2) return new Uint8Array(unfilledBuffer(bytes));
-    const memory = this.#spare.take(Math.ceil(bytes / GRAIN_BYTES) * GRAIN_BYTES);
+    if (bytes <= FRESH_BYTES_MAX) return new Uint8Array(unfilledBuffer(bytes));
+    const memory = this.#spare.take(bytes);
     this.#lent.push({ memory, lentEnd: this.#passedBytes + bytes, handedEnd: -1 });
     return memory.subarray(0, bytes);
   }

@@ -1,12 +1,12 @@
 /** What a transport hands to each HTTP/2 connection that it accepts. */
 
 import type { Interned } from "../../../base/interned.ts";
-import type { SpareMemory } from "../../../base/spare-memory.ts";
 import type { Logger } from "../../../io/logger.ts";
 import type { TurnBudget } from "../../../io/turn-budget.ts";
 import type { Tracer } from "../../tracing/tracer.ts";
 import type { Deadlines } from "../grpc/deadlines.ts";
 import type { Inflater } from "../grpc/inflater.ts";
+import type { ReplyMemory } from "../grpc/reply-memory.ts";
 import type { GrpcRouter } from "../grpc/server-call.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
 import type { KeptHead } from "../http2/head-cache.ts";
@@ -35,7 +35,7 @@ export interface ServerConnectionContext {
   /** Of the recurring header lists of replies. */
   readonly replyBlocks: Interned<Uint8Array>;
   /** For the parts of big replies. */
-  readonly replyMemory: SpareMemory;
+  readonly replyMemory: ReplyMemory;
   readonly clientMemory: ClientMemory;
   /** For calls that have waited until their client took other replies. */
   readonly replyTurns: TurnBudget;

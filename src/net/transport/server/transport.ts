@@ -9,13 +9,13 @@
 
 import type { Socket } from "node:net";
 import { Interned } from "../../../base/interned.ts";
-import { SpareMemory } from "../../../base/spare-memory.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { TurnBudget } from "../../../io/turn-budget.ts";
 import type { Tracer } from "../../tracing/tracer.ts";
 import { Deadlines } from "../grpc/deadlines.ts";
 import { Inflater } from "../grpc/inflater.ts";
+import { ReplyMemory } from "../grpc/reply-memory.ts";
 import type { GrpcRouter } from "../grpc/server-call.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
 import { Http1Server } from "../http/http1-server.ts";
@@ -108,7 +108,7 @@ export class Transport {
       heads: new Interned(),
       makeHead: (fields) => new RequestHead(fields, options.router ?? NO_ROUTES, this.metrics),
       replyBlocks: new Interned(),
-      replyMemory: new SpareMemory(),
+      replyMemory: new ReplyMemory(),
       clientMemory,
       replyTurns: new TurnBudget(options.clock),
       largeTurns: new RequestTurns(options.clock),
