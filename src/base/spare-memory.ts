@@ -30,7 +30,7 @@ export class SpareMemory {
 }
 
 /**
- * Memory that V8 does not count towards those 64 MB, since it could be shared. Only for work that gives all of it back: what is dropped stays until something
+ * Memory that V8 does not count towards its next collection, since it could be shared. Only for work that gives all of it back: what is dropped stays until something
  * else causes a collection.
  */
 export function uncountedMemory(length: number): Uint8Array {

@@ -1,6 +1,6 @@
 /**
  * Spare memory for the parts of replies, of all calls of a transport. A part counts as its own bytes while it waits for its client (ADR 0053), so short ones
- * do not get the memory of long ones. All parts of a list are short when its keys are many or its values are not cached.
+ * do not get the memory of long ones. All parts of a list are short when it has only keys, or its values are not cached.
  */
 import { SpareMemory } from "../../../base/spare-memory.ts";
 
