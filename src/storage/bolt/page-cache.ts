@@ -25,6 +25,8 @@ export interface PageCacheOptions {
 const FRAMES_MIN = 64;
 /** Of the budget, for pages on probation. */
 const PROBATION_SHARE = 1 / 32;
+/** Of the budget, for a list that is repeated. */
+const REPEATED_LIST_SHARE = 1 / 4;
 /** With more of it in use the cache counts as full: frames come and go through the probation queue. */
 const FULL_SHARE = 7 / 8;
 /** Most bytes of memory for runs that wait to be used again. */
@@ -41,6 +43,8 @@ export class PageCache {
   readonly clock: Clock;
   /** A page counts as read again soon if no more than so many bytes of others came in between. */
   readonly probationBytes: number;
+  /** The same for a leaf of a list in the order of the file. */
+  readonly repeatedListBytes: number;
   readonly #frameCount: number;
   readonly #runBytesMax: number;
   readonly #frames: FrameMemory;
@@ -84,6 +88,7 @@ export class PageCache {
     this.#pool = new Map();
     this.#poolBytes = 0;
     this.probationBytes = options.cacheBytes * PROBATION_SHARE;
+    this.repeatedListBytes = options.cacheBytes * REPEATED_LIST_SHARE;
     this.#probation = new ProbationQueue(this.probationBytes, (page) => {
       page.owner.dropSlot(page.id, page.slot);
       this.retire(page);

@@ -1,4 +1,4 @@
-/** What look-ups read and keep when the file is five times as large as the cache. */
+/** What look-ups read and keep when the file is up to five times as large as the cache. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { checked, clock, options } from "../../../test/support/disk-backend.ts";
@@ -16,13 +16,13 @@ const inOrder = (count: number): number[] => Array.from({ length: count }, (_, i
 /** Each key once, and far from the last one. */
 const SCATTERED = inOrder(KEYS).map((i) => (i * 7919) % KEYS);
 
-async function opened(): Promise<BoltBackend> {
+async function opened(cacheBytes = 1 << 20): Promise<BoltBackend> {
   const disk = new MemoryDisk();
   const before = await BoltBackend.open(options(disk));
   for (let i = 0; i < KEYS; i++) before.put(Bucket.Key, keyOf(i), new Uint8Array(200).fill(i));
   before.endBatch();
   await before.close();
-  return BoltBackend.open(options(disk));
+  return BoltBackend.open(options(disk, { cacheBytes }));
 }
 
 /** Gets the keys, some in each turn. Resolves to the lengths of the reads from the file. */
@@ -71,10 +71,47 @@ test("a list of all keys leaves in the cache what was read before, and what is r
   await backend.close();
 });
 
+test("lists in the order of the file leave in the cache what was read before", async (t) => {
+  // Branches do stay. The last eighth of this cache has room for them.
+  const backend = await opened(3 << 20);
+  const early = inOrder(800);
+  await readsFor(t, backend, early);
+  for (let list = 0; list < 2; list++) await readsFor(t, backend, inOrder(KEYS).slice(early.length));
+  assert.deepEqual(await readsFor(t, backend, early), []);
+  await backend.close();
+});
+
+test("a short list in the order of the file gets into a full cache when it is repeated", async (t) => {
+  const backend = await opened();
+  await readsFor(t, backend, inOrder(5000));
+  const folder = inOrder(800).map((i) => 10_000 + i);
+  await readsFor(t, backend, [...folder, ...folder]);
+  assert.deepEqual(await readsFor(t, backend, folder), []);
+  await backend.close();
+});
+
+for (const isNew of [false, true]) {
+  test(`a list drops no page behind it that a commit has ${isNew ? "made under the same number" : "pinned"}`, async (t) => {
+    const backend = await opened();
+    const { pager } = backend.file;
+    const keys = inOrder(6000);
+    const { mock } = t.mock.method(pager, "nextLeaf");
+    await readsFor(t, backend, keys.slice(0, 5000));
+    const [other, leaf] = mock.calls.slice(-3).map((call) => call.result!);
+    const page = isNew ? pager.newPage(leaf!.id, 1) : leaf!;
+    page.pins = 1;
+    await readsFor(t, backend, keys.slice(5000));
+    assert.ok(pager.cached(other!.id) === undefined);
+    assert.ok(pager.cached(page.id) === page);
+    page.pins = 0;
+    await backend.close();
+  });
+}
+
 test("look-ups during a commit take no page away from it", async (t) => {
   const backend = await opened();
-  for (let round = 0; round < 3; round++) {
-    const keys = SCATTERED.slice(round * 4000, (round + 1) * 4000);
+  for (let round = 0; round < 5; round++) {
+    const keys = (round < 3 ? SCATTERED : inOrder(KEYS)).slice(round * 4000, (round + 1) * 4000);
     for (const i of keys) backend.put(Bucket.Key, keyOf(i + 1).subarray(0, 6), new Uint8Array(round));
     backend.endBatch();
     await Promise.all([backend.commit(), readsFor(t, backend, keys)]);

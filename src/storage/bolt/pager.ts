@@ -16,6 +16,7 @@ import type { CachedPage, PageOwner } from "./cached-page.ts";
 import { BoltDamagedError } from "./errors.ts";
 import type { PageCache } from "./page-cache.ts";
 import { PageTable } from "./page-table.ts";
+import { PassingLeaves } from "./passing-leaves.ts";
 import { ScatteredReads } from "./scattered-reads.ts";
 
 /** What one synchronous read takes (64-kB reads cost a cold get 24 us, 16 kB 11 us). */
@@ -33,6 +34,7 @@ export class Pager implements PageOwner {
   readonly windowMemory: SpareMemory;
   readonly scatteredReads: ScatteredReads;
   readonly #table: PageTable;
+  readonly #passing: PassingLeaves;
   /** Page numbers are below this; grows with commits. */
   #bounds: NodeBounds;
   readonly #scratchBytes: Uint8Array;
@@ -58,6 +60,7 @@ export class Pager implements PageOwner {
     this.#scratchBytes = new Uint8Array(Math.max(SYNC_READ_BYTES, this.pageSize));
     this.#scratchWords = new Uint32Array(this.#scratchBytes.buffer);
     this.#scratchPage = this.#scratchBytes.subarray(0, this.pageSize);
+    this.#passing = new PassingLeaves((leaf) => this.#dropBehind(leaf));
     this.#nextId = 0;
     this.pagesRead = 0;
     this.waitedMs = 0;
@@ -95,6 +98,27 @@ export class Pager implements PageOwner {
     this.cache.touch(page);
     if (page.isLeaf && !this.cache.hasRoomFor(page.length)) this.cache.putOnProbation(page);
     return page;
+  }
+
+  /**
+   * As {@link page}, for the next leaf of look-ups in order: it stays in a full cache only if the list is repeated and not too long, or if it has overflow
+   * pages. Not within a slice of a merge, as {@link PageCache.putOnProbation}.
+   */
+  nextLeaf(id: number): CachedPage {
+    const { cache, pageSize } = this;
+    if (this.#table.slotOf(id) >= 0 || cache.hasRoomFor(pageSize)) return this.page(id);
+    if (this.#table.pagesSinceBypass(id) * pageSize <= cache.repeatedListBytes) return this.page(id);
+    const page = this.#readNow(id, this.#passing);
+    cache.touch(page);
+    if (page.length === pageSize) this.#passing.add(page);
+    return page;
+  }
+
+  #dropBehind(leaf: CachedPage): void {
+    // A commit may have given its number to a page that is not written yet.
+    if (this.cached(leaf.id) !== leaf) return;
+    this.forget(leaf.id);
+    this.#table.noteBypass(leaf.id, 1);
   }
 
   /** The page if it is cached, without counting as use. */
@@ -174,15 +198,16 @@ export class Pager implements PageOwner {
     return checkNodePage(leaf, this.#bounds) === undefined && leaf.isLeaf;
   }
 
-  #readNow(id: number): CachedPage {
+  /** `passing` gets the neighbours that came along. */
+  #readNow(id: number, passing?: PassingLeaves): CachedPage {
     const { clock } = this.cache;
     const startMs = clock.now();
-    const page = this.#readIntoCache(id);
+    const page = this.#readIntoCache(id, passing);
     this.waitedMs += clock.now() - startMs;
     return page;
   }
 
-  #readIntoCache(id: number): CachedPage {
+  #readIntoCache(id: number, passing: PassingLeaves | undefined): CachedPage {
     const pageSize = this.pageSize;
     // In a full cache the neighbours of a page anywhere in the file only push out others that are as likely to be read (ADR 0042).
     const wantsNeighbours =
@@ -222,8 +247,10 @@ export class Pager implements PageOwner {
       const neighbour = this.cache.tryAllocate(this, other);
       if (neighbour === undefined) break;
       neighbour.bytes.set(this.#scratchBytes.subarray(otherAt, otherAt + pageSize), neighbour.at);
-      if (checkNodePage(neighbour, this.#bounds) === undefined) this.#table.setSlot(other, neighbour.slot);
-      else this.cache.drop(neighbour);
+      if (checkNodePage(neighbour, this.#bounds) === undefined) {
+        this.#table.setSlot(other, neighbour.slot);
+        passing?.add(neighbour);
+      } else this.cache.drop(neighbour);
     }
     page.pins--;
     return page;

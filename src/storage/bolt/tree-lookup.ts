@@ -59,7 +59,7 @@ export class TreeLookup {
       const index = this.#leafIndex + 1;
       if (parent === undefined || parent.slot < 0 || index === parent.count) return undefined;
       if (parent.compareKey(index, key) !== 0) return undefined;
-      leaf = this.#pager.page(parent.child(index));
+      leaf = this.#pager.nextLeaf(parent.child(index));
       if (!leaf.isLeaf) return undefined;
       this.#leaf = leaf;
       this.#leafIndex = index;
