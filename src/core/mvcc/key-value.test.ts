@@ -109,3 +109,26 @@ test("slices of a slab do not overlap", () => {
   for (const [i, slice] of slices.entries())
     assert.ok(slice.length === sizes[i] && slice.every((b) => b === (i & 0xff)));
 });
+
+test("fields that a later version may add to an entry are passed over", () => {
+  const reader = new KeyValueReader();
+  const field = (wireType: number, ...bytes: number[]): number[] => [(7 << 3) | wireType, ...bytes];
+  const filler = (length: number): Uint8Array => new Uint8Array(length).fill(0xff);
+  const known = KeyValue.encode({ key: utf8("k"), version: 3, value: utf8("v") });
+  for (const unknown of [
+    field(0, 0x80, 1),
+    field(1, ...filler(8)),
+    field(2, 0),
+    field(2, 3, ...filler(3)),
+    field(2, 0x80, 1, ...filler(128)),
+    field(5, ...filler(4)),
+  ]) {
+    assert.ok(reader.parse(Uint8Array.of(...unknown, ...known, ...unknown)), String(unknown));
+    assert.deepEqual([reader.key, reader.version, latin1(reader.value)], ["k", 3, "v"]);
+    assert.ok(!reader.parse(Uint8Array.of(...known, ...unknown.slice(0, -1))), `cut: ${String(unknown)}`);
+  }
+});
+
+test("an entry that ends with the tag of an unknown field is damaged", () => {
+  assert.ok(!new KeyValueReader().parse(Uint8Array.of((7 << 3) | 2)));
+});

@@ -207,9 +207,11 @@ export class KeyValueReader {
       case 1:
         this.#at += 8;
         return true;
-      case 2:
-        this.#at += this.#varint();
+      case 2: {
+        const size = this.#varint();
+        this.#at += size;
         return true;
+      }
       case 5:
         this.#at += 4;
         return true;
