@@ -10,7 +10,7 @@ import { execFile } from "node:child_process";
 import { rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs, promisify } from "node:util";
-import { cpuSeconds, quantile } from "./figures.ts";
+import { cpuSeconds, quantile, spread } from "./figures.ts";
 import { fill, killAll, REAL_ETCD, type Server, start, work } from "./measured-server.ts";
 import { writeDuring } from "./write-during.ts";
 
@@ -53,12 +53,6 @@ async function measure(row: string, server: Server, [program, ...args]: readonly
   });
   if (failures > 0) console.log(`${row}: ${failures} puts failed`);
   rows.set(row, [...(rows.get(row) ?? []), [...seconds, quantile(latencies, 0.5), quantile(latencies, 1)]]);
-}
-
-function spread(values: readonly number[]): string {
-  const sorted = values.toSorted((a, b) => a - b);
-  const [median, least, most] = [0.5, 0, 1].map((share) => quantile(sorted, share).toFixed(1));
-  return `${median} (${least} to ${most})`;
 }
 
 try {

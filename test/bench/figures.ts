@@ -26,4 +26,11 @@ export function quantile(sorted: readonly number[], share: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? Number.NaN;
 }
 
+/** The median and the range. */
+export function spread(values: readonly number[]): string {
+  const sorted = values.toSorted((a, b) => a - b);
+  const [median, least, most] = [0.5, 0, 1].map((share) => quantile(sorted, share).toFixed(1));
+  return `${median} (${least} to ${most})`;
+}
+
 export const median = (all: readonly number[]): string => all.toSorted((a, b) => a - b)[all.length >> 1]!.toFixed(2);

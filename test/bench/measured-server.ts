@@ -135,7 +135,7 @@ export function startLoad({ port }: Server, flags: readonly string[]): void {
 export async function fill(
   server: Server,
   keys: number,
-  putOf: (i: number) => { key: Uint8Array; value: Uint8Array },
+  putOf: (i: number) => { key: Uint8Array; value: Uint8Array; lease?: bigint },
 ): Promise<void> {
   const batch = 100;
   let next = 0;
