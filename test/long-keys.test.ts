@@ -4,6 +4,8 @@ import { test } from "node:test";
 import { utf8 } from "../src/base/bytes.ts";
 import { LiveKeys } from "../src/cli/etcdutl/snapshot-status.ts";
 import { LeaseKeys } from "../src/core/lease/lease-keys.ts";
+import { KeyEntry } from "../src/core/mvcc/key-entry.ts";
+import { KeyIndex } from "../src/core/mvcc/key-index.ts";
 import { KeyMap } from "../src/core/mvcc/key-map.ts";
 import { KeyValue } from "../src/proto/generated/kv.ts";
 
@@ -30,6 +32,7 @@ function withoutHashing(work: () => void): void {
 
 test("the index keeps long keys out of V8's tables", () => {
   withoutHashing(() => new KeyMap<number>().set(a, 1));
+  withoutHashing(() => new KeyIndex().create(new KeyEntry(a, 2, 0, 2, 1, 0)));
 });
 
 test("so does a lease, which lists and checks them like the others", () => {

@@ -102,6 +102,11 @@ export function latin1(bytes: Uint8Array): string {
   return out;
 }
 
+/** {@link latin1} of a part of the bytes, without the cost of a view. */
+export function latin1Between(bytes: Uint8Array, start: number, end: number): string {
+  return latin1Slice?.call(bytes, start, end) ?? latin1(bytes.subarray(start, end));
+}
+
 /** Inverse of {@link latin1}. */
 export function latin1Bytes(text: string): Uint8Array {
   const out = new Uint8Array(text.length);

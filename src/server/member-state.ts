@@ -19,7 +19,7 @@ import type { LeaseHooks } from "../core/mvcc/lease-hooks.ts";
 import type { Store, StoreParts } from "../core/mvcc/store.ts";
 import { StoreRestore } from "../core/mvcc/store-restore.ts";
 import { detectStorageVersion } from "../core/version/storage-version.ts";
-import { inTurns, yieldTurn } from "../io/clock.ts";
+import { inTurns } from "../io/clock.ts";
 import { closeAfterFailure } from "../io/closing.ts";
 import type { ResponseHeader } from "../proto/generated/rpc.ts";
 import { BoltBackend } from "../storage/bolt/backend.ts";
@@ -51,7 +51,7 @@ class LateParts implements StoreParts {
   }
 }
 
-const KEYS_PER_SLICE = 10_000;
+const KEYS_PER_SLICE = 2000;
 const LEASES_PER_SLICE = 2000;
 
 /** Opens the file and rebuilds the key index in the same pass, in slices. Rejects with the storage's typed errors. */
@@ -111,8 +111,7 @@ async function loadDatabase(
   await inTurns(clock, lessor.load(LEASES_PER_SLICE));
   parts.backend = backend;
   parts.leases = lessor;
-  while (!restore.attachLeases(KEYS_PER_SLICE)) await yieldTurn(clock);
-  const { store, resumed, orphans } = restore.finish();
+  const { store, resumed, orphans } = await inTurns(clock, restore.finish(KEYS_PER_SLICE));
   for (const { lease } of orphans.slice(0, 100))
     logger.error("failed to attach a lease", {
       "lease-id": lease.toString(16).padStart(16, "0"),

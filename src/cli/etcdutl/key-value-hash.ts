@@ -13,7 +13,7 @@ import { type KeyValueHash, KeyValueHasher } from "../../core/mvcc/hash.ts";
 import type { LeaseHooks } from "../../core/mvcc/lease-hooks.ts";
 import { mainOf } from "../../core/mvcc/revision-key.ts";
 import { StoreRestore } from "../../core/mvcc/store-restore.ts";
-import { yieldTurn } from "../../io/clock.ts";
+import { inTurns, yieldTurn } from "../../io/clock.ts";
 import { withClosing } from "../../io/closing.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import type { BoltPinnedReader } from "../../storage/bolt/pinned-reader.ts";
@@ -80,8 +80,7 @@ async function hashWithIndex(
   await reader.scanSlices(Bucket.Key, EMPTY_BYTES, undefined, (key, value) => {
     if (!restore.add(key, value)) throw new ToolError("the key bucket holds an entry that is damaged or out of order");
   });
-  while (!restore.attachLeases(STEP_KEYS)) await yieldTurn(clock);
-  const { store } = restore.finish();
+  const { store } = await inTurns(clock, restore.finish(STEP_KEYS));
   if (revision < 0) return { hash: new KeyValueHasher(crc32c).sum(), compactRevision: store.compactRevision, revision };
   const job = store.startHash(revision);
   try {

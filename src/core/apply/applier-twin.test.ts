@@ -7,6 +7,7 @@ import { Dice, RANDOM_LEASES, RandomRequests } from "../../../test/support/kv-re
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { freshSeed } from "../../../test/support/seed.ts";
 import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
+import { wholeJob } from "../../../test/support/whole-job.ts";
 import { EMPTY_BYTES, latin1, utf8 } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/etcd-error.ts";
 import { crc32c } from "../../codec/crc32c.ts";
@@ -74,8 +75,7 @@ class Member {
     for (const _ of this.lessor.load(2));
     const restore = new StoreRestore({ backend, leases: this.lessor, crc32c });
     backend.scan(Bucket.Key, EMPTY_BYTES, undefined, (key, kv) => assert.ok(restore.add(key, kv)));
-    while (!restore.attachLeases(3));
-    const { store, orphans } = restore.finish();
+    const { store, orphans } = wholeJob(restore.finish(3));
     assert.deepEqual(orphans, []);
     this.store = store;
     this.auth = new AuthStore(backend, new MapTokenKeeper());

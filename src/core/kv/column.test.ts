@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ChunkedList } from "../../base/chunked-list.ts";
 import { SpareMemory } from "../../base/spare-memory.ts";
-import { ChunkedList, Column } from "./column.ts";
+import { Column } from "./column.ts";
 
 test("columns hold what was pushed and set, across chunks", () => {
   const memory = new SpareMemory();

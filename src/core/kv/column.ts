@@ -1,5 +1,5 @@
 /**
- * Lists with one value for each of up to millions of keys, in chunks that never move. A plain array copies megabytes in one turn of the event loop
+ * Lists with one number for each of up to millions of keys, in chunks that never move. A plain array copies megabytes in one turn of the event loop
  * when it grows, and all lists of a range would do so at the same key.
  */
 import type { SpareMemory } from "../../base/spare-memory.ts";
@@ -57,37 +57,5 @@ export class Column {
   clear(): void {
     for (const { buffer } of this.#chunks.splice(0)) this.#memory.giveBack(new Uint8Array(buffer));
     this.#length = 0;
-  }
-}
-
-/** V8 never moves an array of more than 128 KiB. Shorter ones are copied by two scavenges: up to 8 ms each for a million keys (test/bench/stalls.ts). */
-const LIST_CHUNK_BITS = 15;
-const LIST_CHUNK_LENGTH = 1 << LIST_CHUNK_BITS;
-const LIST_CHUNK_MASK = LIST_CHUNK_LENGTH - 1;
-
-/** Values of any other type. The first chunk grows with its values, since most lists are short. */
-export class ChunkedList<T> {
-  readonly #chunks: T[][];
-  #length: number;
-
-  constructor() {
-    this.#chunks = [];
-    this.#length = 0;
-  }
-
-  get length(): number {
-    return this.#length;
-  }
-
-  push(value: T): void {
-    const at = this.#length++ & LIST_CHUNK_MASK;
-    // oxlint-disable-next-line unicorn/no-new-array -- Array.from would set each element.
-    if (at === 0) this.#chunks.push(this.#chunks.length === 0 ? [] : new Array<T>(LIST_CHUNK_LENGTH));
-    this.#chunks[this.#chunks.length - 1]![at] = value;
-  }
-
-  /** Undefined beyond the end. */
-  get(i: number): T | undefined {
-    return this.#chunks[i >>> LIST_CHUNK_BITS]?.[i & LIST_CHUNK_MASK];
   }
 }

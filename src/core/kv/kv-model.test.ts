@@ -12,6 +12,7 @@ import { MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { answerReadonlyTxn } from "../../../test/support/readonly-txn.ts";
 import { freshSeed } from "../../../test/support/seed.ts";
+import { wholeJob } from "../../../test/support/whole-job.ts";
 import { EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/etcd-error.ts";
 import { crc32c } from "../../codec/crc32c.ts";
@@ -292,8 +293,7 @@ class Run {
     for (const lease of this.model.leases) this.leases.keys.set(lease, new Set());
     const restore = new StoreRestore({ backend: this.backend, leases: this.leases, crc32c });
     this.backend.scan(Bucket.Key, EMPTY_BYTES, undefined, (key, kv) => assert.ok(restore.add(key, kv)));
-    for (let i = 0; !restore.attachLeases(3); i++) assert.ok(i < 10_000);
-    const { store, orphans } = restore.finish();
+    const { store, orphans } = wholeJob(restore.finish(3));
     this.backend.endBatch();
     assert.deepEqual(orphans, []);
     this.store = store;

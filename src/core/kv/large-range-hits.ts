@@ -4,6 +4,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { compareBytes } from "../../base/bytes.ts";
+import { ChunkedList } from "../../base/chunked-list.ts";
 import { type RangeRequest, SortOrder, SortTarget } from "../../proto/generated/rpc.ts";
 import { putBytes, putUint32 } from "../../proto/writer.ts";
 import type { KeyReader } from "../mvcc/backend.ts";
@@ -11,7 +12,7 @@ import type { FoundRevision, KeyEntry } from "../mvcc/key-entry.ts";
 import type { HitSink } from "../mvcc/key-index.ts";
 import { KeyValueReader, keyValueSize, putKeyOnly } from "../mvcc/key-value.ts";
 import type { Store } from "../mvcc/store.ts";
-import { ChunkedList, Column } from "./column.ts";
+import { Column } from "./column.ts";
 import { withoutValue } from "./range.ts";
 import { isSorted, passesFilters } from "./range-order.ts";
 

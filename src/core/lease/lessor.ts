@@ -218,7 +218,8 @@ export class Lessor implements LeaseHooks {
     if (lease === undefined) return false;
     lease.keys ??= new LeaseKeys();
     lease.keys.add(key);
-    this.#leaseOfKey.set(key, id);
+    // Not `id`, which is another object for each key.
+    this.#leaseOfKey.set(key, lease.id);
     return true;
   }
 

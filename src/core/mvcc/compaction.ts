@@ -185,7 +185,7 @@ export class CompactionJob {
       this.#keepsAny = true;
       return true;
     }
-    const entry = this.#store.index.get(this.#kv.key);
+    const entry = this.#store.index.getStored(this.#kv);
     if (entry?.retains(main, subOf(key)) !== true) return false;
     this.#keepsAny ||= entry.keepsAt(this.revision, main, subOf(key));
     return true;

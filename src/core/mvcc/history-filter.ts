@@ -6,13 +6,11 @@
  * A wrong answer could keep garbage and change a hash, but never deletes.
  */
 import type { KeyEntry } from "./key-entry.ts";
+import { hashOfKey, hashOfStoredKey } from "./key-hash.ts";
 import type { KeyValueReader } from "./key-value.ts";
 import { isTombstoneKey, mainOf } from "./revision-key.ts";
 
 const BYTES_MAX = 4 << 20;
-/** Of a longer key only the end counts. */
-const HASHED_BYTES_MAX = 256;
-const FNV_PRIME = 0x01000193;
 
 export class HistoryFilter {
   readonly #bits: Uint8Array;
@@ -28,10 +26,7 @@ export class HistoryFilter {
   /** Before the entry is compacted. */
   note(entry: KeyEntry): void {
     if (!entry.hasHistory) return;
-    const { key } = entry;
-    let hash = 0;
-    for (let i = Math.max(0, key.length - HASHED_BYTES_MAX); i < key.length; i++) hash = mixed(hash, key.charCodeAt(i));
-    const bit = this.#bitOf(hash);
+    const bit = hashOfKey(entry.key) >>> this.#shift;
     this.#bits[bit >>> 3]! |= 1 << (bit & 7);
   }
 
@@ -39,22 +34,10 @@ export class HistoryFilter {
    * True when an entry of the backend is certain to be a put, and the only revision of its key up to the first {@link note}. False says nothing.
    * `kv` has parsed its value.
    */
-  isSolePut(revisionKey: Uint8Array, { bytes, keyStart, keyEnd }: KeyValueReader): boolean {
+  isSolePut(revisionKey: Uint8Array, kv: KeyValueReader): boolean {
     // An index leaves out a second tombstone in a row, and entries of revision 0 (`store-restore.ts`).
     if (isTombstoneKey(revisionKey) || mainOf(revisionKey) === 0) return false;
-    let hash = 0;
-    for (let i = Math.max(keyStart, keyEnd - HASHED_BYTES_MAX); i < keyEnd; i++) hash = mixed(hash, bytes[i]!);
-    const bit = this.#bitOf(hash);
+    const bit = hashOfStoredKey(kv) >>> this.#shift;
     return (this.#bits[bit >>> 3]! & (1 << (bit & 7))) === 0;
   }
-
-  /** Fibonacci hashing: the last bytes hardly reach the upper bits by themselves. */
-  #bitOf(hash: number): number {
-    return Math.imul(hash, 0x9e3779b1) >>> this.#shift;
-  }
-}
-
-/** A step of FNV-1a. */
-function mixed(hash: number, byte: number): number {
-  return Math.imul(hash ^ byte, FNV_PRIME);
 }

@@ -1,13 +1,15 @@
 /**
  * All keys of the store: by hash for single keys, in byte order for ranges (etcd server/storage/mvcc/index.go).
  *
- * The hash is in `key-map.ts`, the order in `ordered-keys.ts`.
+ * The hash is in `entry-table.ts`, the order in `ordered-keys.ts`.
  *
  * Ranges are given as on the wire: `end` empty = the single key, `"\0"` = everything from the key on, else key <= k < end.
  */
 import { assert } from "../../base/assert.ts";
+import { EntryTable } from "./entry-table.ts";
 import { FoundRevision, type KeyEntry } from "./key-entry.ts";
-import { KeyMap } from "./key-map.ts";
+import { hashOfStoredKey } from "./key-hash.ts";
+import type { KeyValueReader } from "./key-value.ts";
 import { CountCursor, FROM_KEY, type IndexCompaction, OrderedKeys } from "./ordered-keys.ts";
 
 /** Takes what {@link KeyIndex.collect} finds; `found` is reused for the next key. */
@@ -16,10 +18,16 @@ export interface HitSink {
 }
 
 export class KeyIndex {
-  readonly #entries: KeyMap<KeyEntry> = new KeyMap();
-  readonly #order: OrderedKeys = new OrderedKeys();
+  readonly #entries: EntryTable;
+  readonly #order: OrderedKeys;
   /** Of the key that a range has come to. */
   readonly #found: FoundRevision = new FoundRevision();
+
+  /** Both hold the same entries, and belong to the index from now on. */
+  constructor(entries: EntryTable = new EntryTable(), order: OrderedKeys = new OrderedKeys()) {
+    this.#entries = entries;
+    this.#order = order;
+  }
 
   /** Known keys, including deleted ones that are not compacted yet. */
   get size(): number {
@@ -35,9 +43,14 @@ export class KeyIndex {
     return this.#entries.get(key);
   }
 
+  /** As {@link get}, for the key of an entry that was parsed. */
+  getStored(kv: KeyValueReader): KeyEntry | undefined {
+    return this.#entries.get(kv.key, hashOfStoredKey(kv));
+  }
+
   /** Records a put of a key that {@link get} did not know. */
   create(entry: KeyEntry): void {
-    this.#entries.set(entry.key, entry);
+    this.#entries.add(entry);
     this.#order.add(entry);
   }
 

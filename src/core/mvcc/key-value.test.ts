@@ -100,6 +100,8 @@ test("revision keys keep the order of revisions and are read back", () => {
   const beyond = revisionKey(0, 0);
   beyond[0] = 0x7f;
   assert.equal(isRevisionKey(beyond), false);
+  assert.ok(isRevisionKey(revisionKey(2 ** 53 - 1, 2 ** 53 - 1)));
+  assert.ok(!isRevisionKey(revisionKey(2 ** 53, 0)) && !isRevisionKey(revisionKey(2, 2 ** 53)));
 });
 
 test("slices of a slab do not overlap", () => {

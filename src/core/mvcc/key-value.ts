@@ -6,7 +6,8 @@
  */
 
 import type { ByteSlab } from "../../base/byte-slab.ts";
-import { latin1 } from "../../base/bytes.ts";
+import { latin1Between } from "../../base/bytes.ts";
+import { signedWord } from "../../proto/word.ts";
 import { putBig, putBytes, putInt64, putUint32, sizeOfBig, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
 
 /** Length of what {@link encodeKeyValue} makes. */
@@ -221,7 +222,7 @@ export class KeyValueReader {
   }
 
   get key(): string {
-    return latin1(this.bytes.subarray(this.keyStart, this.keyEnd));
+    return latin1Between(this.bytes, this.keyStart, this.keyEnd);
   }
 
   /** A view of the parsed bytes. */
@@ -236,14 +237,17 @@ export class KeyValueReader {
 
   get lease(): bigint {
     if (this.#leaseAt < 0) return 0n;
-    let value = 0n;
-    let shift = 0n;
-    for (let at = this.#leaseAt; at < this.bytes.length; at++) {
+    let low = 0;
+    let high = 0;
+    for (let at = this.#leaseAt, shift = 0; shift < 64; at++, shift += 7) {
       const byte = this.bytes[at]!;
-      value |= BigInt(byte & 0x7f) << shift;
+      const bits = byte & 0x7f;
+      if (shift < 32) low |= bits << shift;
+      else high |= bits << (shift - 32);
+      // The fifth byte has a part in both halves.
+      if (shift === 28) high = bits >>> 4;
       if (byte < 0x80) break;
-      shift += 7n;
     }
-    return BigInt.asIntN(64, value);
+    return signedWord(low, high);
   }
 }

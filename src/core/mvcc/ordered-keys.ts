@@ -15,7 +15,7 @@ import type { HistoryFilter } from "./history-filter.ts";
 import { KeyBlock } from "./key-block.ts";
 import type { KeyEntry } from "./key-entry.ts";
 
-const BLOCK_ENTRIES_MAX = 256;
+export const BLOCK_ENTRIES_MAX = 256;
 /** To put an entry in its place costs a slice as much as to look at so many (test/bench/key-index.ts). */
 const ORDERING_ENTRIES = 5;
 /** To add the count of a block that knows it costs as much as to look at so many. */
@@ -46,6 +46,16 @@ export class OrderedKeys {
   add(entry: KeyEntry): void {
     const block = this.#makeRoom(entry.key);
     block.add(entry);
+    this.#count(block, entry);
+  }
+
+  /** Takes in 1 to {@link BLOCK_ENTRIES_MAX} entries that are in order, and behind all that are here. It owns the array then. */
+  append(entries: KeyEntry[]): void {
+    const block = this.#appendBlock(entries[0]!.key, entries);
+    for (const entry of entries) this.#count(block, entry);
+  }
+
+  #count(block: KeyBlock, entry: KeyEntry): void {
     if (entry.isLive) {
       block.live++;
       this.#live++;
@@ -93,8 +103,8 @@ export class OrderedKeys {
     return key < upperKey ? block : upper;
   }
 
-  #appendBlock(firstKey: string): KeyBlock {
-    const block = new KeyBlock([], 0, 0);
+  #appendBlock(firstKey: string, entries: KeyEntry[] = []): KeyBlock {
+    const block = new KeyBlock(entries, 0, 0);
     this.#blocks.push(block);
     this.#firstKeys.push(firstKey);
     return block;

@@ -45,7 +45,12 @@ export function tombstoneKey(main: number, sub: number): Uint8Array {
 /** True when the bytes have the form above and both numbers are safe integers. */
 export function isRevisionKey(key: Uint8Array): boolean {
   if (key.length !== REVISION_KEY_BYTES && key.length !== TOMBSTONE_KEY_BYTES) return false;
-  return key[8] === UNDERSCORE && Number.isSafeInteger(mainOf(key)) && Number.isSafeInteger(subOf(key));
+  return key[8] === UNDERSCORE && isSafeAt(key, 0) && isSafeAt(key, 9);
+}
+
+/** Below 2^53. */
+function isSafeAt(key: Uint8Array, at: number): boolean {
+  return key[at] === 0 && key[at + 1]! < 0x20;
 }
 
 export function mainOf(key: Uint8Array): number {

@@ -4,18 +4,21 @@
  *
  *     const restore = new StoreRestore({ backend, leases, crc32c });
  *     backend.scan(Bucket.Key, ..., (key, kv) => restore.add(key, kv));     // in slices
- *     while (!restore.attachLeases(5_000)) await yieldTurn();
- *     const { store, resumed } = restore.finish();
+ *     const { store, resumed } = await inTurns(clock, restore.finish(5_000));
  *
  * The revision after a restart is the greatest of: revisions seen, the finished and the scheduled compaction; the entries up to a
  * compaction may all be gone. A compaction that was scheduled and not finished is scheduled again (`resumed`).
  */
-import { assert } from "../../base/assert.ts";
+import { ChunkedList } from "../../base/chunked-list.ts";
+import { sortKeys } from "../../base/key-sort.ts";
 import type { CompactionJob } from "./compaction.ts";
 import { readCompactionMarks } from "./compaction-marks.ts";
+import { EntryTable } from "./entry-table.ts";
 import { KeyEntry } from "./key-entry.ts";
+import { hashOfStoredKey } from "./key-hash.ts";
 import { KeyIndex } from "./key-index.ts";
 import { KeyMap } from "./key-map.ts";
+import { BLOCK_ENTRIES_MAX, OrderedKeys } from "./ordered-keys.ts";
 import { isTombstoneKey, mainOf } from "./revision-key.ts";
 import { Store, type StoreParts } from "./store.ts";
 import { StoredRevisions } from "./stored-revisions.ts";
@@ -35,18 +38,18 @@ export interface RestoredStore {
 
 export class StoreRestore {
   readonly #parts: StoreParts;
-  readonly #index: KeyIndex = new KeyIndex();
   readonly #revisions: StoredRevisions = new StoredRevisions();
-  /** Leases by key as of the last entry of the key; attached at the end, when it is known which lived on. */
-  readonly #leaseOf: KeyMap<bigint> = new KeyMap();
-  readonly #orphans: OrphanedKey[] = [];
-  #attaching: IterableIterator<[string, bigint]> | undefined;
-  #attached: boolean;
+  readonly #entries: EntryTable = new EntryTable();
+  /** The same, as they came. To sort them once is quicker than to find the place of each (ADR 0010). */
+  readonly #unordered: ChunkedList<KeyEntry> = new ChunkedList();
+  /** Keys whose first entry has a lease, and those leases. Most keys have no other entry, and a list is quicker than a map. */
+  readonly #firstLeased: ChunkedList<KeyEntry> = new ChunkedList();
+  readonly #firstLeases: ChunkedList<bigint> = new ChunkedList();
+  /** Of keys with several entries: the lease of the last one. */
+  readonly #laterLeases: KeyMap<bigint> = new KeyMap();
 
   constructor(parts: StoreParts) {
     this.#parts = parts;
-    this.#attaching = undefined;
-    this.#attached = false;
   }
 
   /** Takes the next entry; nothing of it is kept. False when it is damaged: no revision, no KeyValue or out of order. */
@@ -55,48 +58,75 @@ export class StoreRestore {
     if (mainOf(revisionBytes) === 0) return true;
     const { kv, main, sub } = this.#revisions;
     const { key } = kv;
-    const entry = this.#index.get(key);
-    if (isTombstoneKey(revisionBytes)) {
-      this.#leaseOf.delete(key);
-      // A second tombstone in a row changes nothing, as in etcd.
-      if (entry === undefined) this.#index.create(KeyEntry.ofTombstone(key, main, sub));
-      else this.#index.tombstone(entry, main, sub);
+    const hash = hashOfStoredKey(kv);
+    const entry = this.#entries.get(key, hash);
+    const isTombstone = isTombstoneKey(revisionBytes);
+    const lease = isTombstone ? 0n : kv.lease;
+    if (entry === undefined) {
+      if (isTombstone) this.#create(KeyEntry.ofTombstone(key, main, sub), hash, lease);
+      else this.#create(new KeyEntry(key, main, sub, kv.createRevision, kv.version, kvBytes.length), hash, lease);
       return true;
     }
-    if (entry === undefined) {
-      this.#index.create(new KeyEntry(key, main, sub, kv.createRevision, kv.version, kvBytes.length));
-    } else {
-      this.#index.put(entry, main, sub, kvBytes.length);
-    }
-    const { lease } = kv;
-    if (lease !== 0n) this.#leaseOf.set(key, lease);
-    else if (entry !== undefined) this.#leaseOf.delete(key);
+    // A second tombstone in a row changes nothing, as in etcd.
+    if (isTombstone) entry.tombstone(main, sub);
+    else entry.put(main, sub, kvBytes.length);
+    if (lease === 0n) this.#laterLeases.delete(entry.key);
+    else this.#laterLeases.set(entry.key, lease);
     return true;
   }
 
-  /** After the last entry: attaches keys to their leases, about `keysMax` keys at a time; true when all is done. */
-  attachLeases(keysMax: number): boolean {
-    this.#attaching ??= this.#leaseOf.entries();
-    for (let i = 0; i < keysMax; i++) {
-      const next = this.#attaching.next();
-      if (next.done === true) {
-        this.#attached = true;
-        return true;
-      }
-      const [key, lease] = next.value;
-      if (!this.#parts.leases.attach(lease, key)) this.#orphans.push({ key, lease });
-    }
-    return false;
+  #create(entry: KeyEntry, hash: number, lease: bigint): void {
+    this.#entries.add(entry, hash);
+    this.#unordered.push(entry);
+    if (lease === 0n) return;
+    this.#firstLeased.push(entry);
+    this.#firstLeases.push(lease);
   }
 
-  /** The store; only after {@link attachLeases} returned true. The builder is spent then. */
-  finish(): RestoredStore {
-    assert(this.#attached, "leases are attached before a store is finished");
+  /** After the last entry: orders the keys and attaches them to their leases, in slices. The builder is spent then. */
+  *finish(keysPerSlice: number): Generator<void, RestoredStore, void> {
+    const index = new KeyIndex(this.#entries, yield* inOrder(this.#unordered, keysPerSlice));
+    const orphans = yield* this.#attachLeases(keysPerSlice);
     const { scheduled = 0, finished } = readCompactionMarks(this.#parts.backend);
     const compactRevision = finished ?? -1;
     const revision = Math.max(this.#revisions.main, compactRevision, scheduled);
-    const store = new Store(this.#parts, { index: this.#index, revision, compactRevision });
+    const store = new Store(this.#parts, { index, revision, compactRevision });
     const resumed = scheduled > compactRevision && scheduled > 0 ? store.scheduleCompaction(scheduled) : undefined;
-    return { store, resumed, orphans: this.#orphans };
+    return { store, resumed, orphans };
   }
+
+  *#attachLeases(keysPerSlice: number): Generator<void, OrphanedKey[], void> {
+    const orphans: OrphanedKey[] = [];
+    const attach = (key: string, lease: bigint): void => {
+      if (!this.#parts.leases.attach(lease, key)) orphans.push({ key, lease });
+    };
+    let seen = 0;
+    for (let i = 0; i < this.#firstLeased.length; i++) {
+      const { key, hasHistory } = this.#firstLeased.get(i)!;
+      if (!hasHistory) attach(key, this.#firstLeases.get(i)!);
+      if (++seen % keysPerSlice === 0) yield;
+    }
+    for (const [key, lease] of this.#laterLeases.entries()) {
+      attach(key, lease);
+      if (++seen % keysPerSlice === 0) yield;
+    }
+    return orphans;
+  }
+}
+
+function* inOrder(entries: ChunkedList<KeyEntry>, keysPerSlice: number): Generator<void, OrderedKeys, void> {
+  const positions = yield* sortKeys(entries.length, (position) => entries.get(position)!.key, keysPerSlice);
+  const order = new OrderedKeys();
+  for (let first = 0; first < positions.length; first += BLOCK_ENTRIES_MAX) {
+    order.append(entriesAt(entries, positions.subarray(first, first + BLOCK_ENTRIES_MAX)));
+    if (first > 0 && first % keysPerSlice < BLOCK_ENTRIES_MAX) yield;
+  }
+  return order;
+}
+
+function entriesAt(entries: ChunkedList<KeyEntry>, positions: Uint32Array): KeyEntry[] {
+  const found: KeyEntry[] = [];
+  for (let i = 0; i < positions.length; i++) found.push(entries.get(positions[i]!)!);
+  // Without the room that push() has reserved.
+  return found.slice();
 }

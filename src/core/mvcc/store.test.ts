@@ -4,6 +4,7 @@ import test from "node:test";
 import { compactionStep } from "../../../test/support/compaction-steps.ts";
 import { MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { wholeJob } from "../../../test/support/whole-job.ts";
 import { EMPTY_BYTES, latin1, utf8 } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/etcd-error.ts";
 import { crc32c } from "../../codec/crc32c.ts";
@@ -54,8 +55,7 @@ class Fixture {
     this.backend = this.backend.crash();
     const restore = new StoreRestore({ backend: this.backend, leases: this.leases, crc32c });
     this.backend.scan(Bucket.Key, EMPTY_BYTES, undefined, (key, kv) => assert.ok(restore.add(key, kv)));
-    for (let i = 0; !restore.attachLeases(2); i++) assert.ok(i < 10_000);
-    const restored = restore.finish();
+    const restored = wholeJob(restore.finish(2));
     this.backend.endBatch();
     this.store = restored.store;
     return restored;
@@ -411,8 +411,7 @@ test("restore refuses damaged entries and takes odd ones that etcd takes", () =>
   assert.ok(restore.add(tombstoneKey(2, 1), KeyValue.encode({ key: utf8("k") })));
   assert.ok(restore.add(tombstoneKey(3, 0), KeyValue.encode({ key: utf8("k") })));
   assert.ok(restore.add(revisionKey(1_000_000, 0), EMPTY_BYTES));
-  for (let i = 0; !restore.attachLeases(1); i++) assert.ok(i < 10_000);
-  const { store } = restore.finish();
+  const { store } = wholeJob(restore.finish(1));
   assert.equal(store.revision, 1_000_000);
   assert.equal(store.index.count("\0", FROM_KEY, store.revision), 0);
   assert.equal(store.index.check(), undefined);

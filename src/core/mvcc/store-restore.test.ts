@@ -1,0 +1,66 @@
+/** What a restore makes of more keys than a block or a slice holds. `store.test.ts` has restarts of small stores, and damage. */
+import assert from "node:assert/strict";
+import test from "node:test";
+import { MapLeases } from "../../../test/support/map-leases.ts";
+import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { wholeJob } from "../../../test/support/whole-job.ts";
+import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
+import { crc32c } from "../../codec/crc32c.ts";
+import { KeyEntry } from "./key-entry.ts";
+import { encodeKeyValue } from "./key-value.ts";
+import { FROM_KEY } from "./ordered-keys.ts";
+import { revisionKey, tombstoneKey } from "./revision-key.ts";
+import { StoreRestore } from "./store-restore.ts";
+
+const DELETED = -1n;
+const KEYS = 5000;
+/** The leases of a key's revisions. */
+const HISTORIES = [
+  [0n],
+  [1n],
+  [0n, 1n],
+  [1n, 0n],
+  [1n, 2n],
+  [1n, 2n, 0n],
+  [1n, DELETED],
+  [DELETED],
+  [DELETED, 2n],
+  [1n, 1n, DELETED],
+  [1n, DELETED, 0n],
+];
+
+test("a restored index counts at every revision and takes new keys; a key has the lease of its last revision", (t) => {
+  const leases = new MapLeases();
+  const attach = t.mock.method(leases, "attach", (_lease: bigint, _key: string) => true);
+  const restore = new StoreRestore({ backend: new MemoryBackend(), leases, crc32c });
+  const twin = new Map<string, bigint>();
+  const counts = [0, 0];
+  for (let round = 0; round < 3; round++) {
+    for (let i = 0; i < KEYS; i++) {
+      const lease = HISTORIES[i % HISTORIES.length]![round];
+      if (lease === undefined) continue;
+      const [key, main] = [`/pods/${(i * 7919) % KEYS}`, counts.length];
+      const kv = encodeKeyValue(undefined, utf8(key), main, main, 1, EMPTY_BYTES, lease);
+      assert.ok(restore.add((lease === DELETED ? tombstoneKey : revisionKey)(main, 0), kv));
+      if (lease === DELETED) twin.delete(key);
+      else twin.set(key, lease);
+      counts.push(twin.size);
+    }
+  }
+  let attached = 0;
+  const endSlice = (): void => {
+    assert.ok(attach.mock.callCount() - attached <= 100);
+    attached = attach.mock.callCount();
+  };
+  const { index } = wholeJob(restore.finish(100), endSlice).store;
+  endSlice();
+  const leased = [...twin].filter(([, lease]) => lease !== 0n);
+  assert.deepEqual(new Map(attach.mock.calls.map(({ arguments: [lease, key] }) => [key, lease])), new Map(leased));
+  assert.equal(attached, leased.length);
+  for (let revision = counts.length - 1; revision > 0; revision -= 37)
+    assert.equal(index.count("", FROM_KEY, revision), counts[revision]);
+  assert.equal(index.check(), undefined);
+  for (const [sub, key] of ["/", "/pods/1x", "/pods/4x", "z"].entries())
+    index.create(new KeyEntry(key, counts.length, sub, counts.length, 1, 10));
+  assert.deepEqual([index.check(), index.size, index.liveKeys], [undefined, KEYS + 4, twin.size + 4]);
+});
