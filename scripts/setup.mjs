@@ -15,7 +15,7 @@ const installed = join(root, "node_modules", ".package-lock.json");
 // The compiler is absent where somebody has installed what is needed at run time only.
 const hasTools = existsSync(join(root, "node_modules", "typescript"));
 if (!hasTools || !existsSync(installed) || statSync(installed).mtimeMs < statSync(lock).mtimeMs) {
-  // Not `npm ci`: it refuses a lock that leaves out prebuilt binaries of other platforms, and a registry's mirror need not have them all.
+  // Not `npm ci`, which first removes all that is installed.
   // The build's tools are dev dependencies, which npm leaves out where NODE_ENV is "production"; programs of some are optional ones.
   const includes = ["--include=dev", "--include=optional"];
   const ran = spawnSync("npm", ["install", "--no-save", "--no-audit", "--no-fund", "--loglevel=error", ...includes], {

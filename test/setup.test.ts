@@ -1,10 +1,11 @@
 /** What `npm start` and `npm test` install in a clone. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { repository } from "./support/repository.ts";
 
 test("the tools of the build are installed on machines for production too, and where only the rest was", (t) => {
   const root = mkdtempSync(join(tmpdir(), "setup-"));
@@ -32,4 +33,16 @@ test("the tools of the build are installed on machines for production too, and w
   assert.ok(!existsSync(join(root, "node_modules/typescript")));
   run(process.execPath, ["scripts/setup.mjs"]);
   assert.ok(existsSync(join(root, "node_modules/typescript")));
+});
+
+test("the lock has the prebuilt programs of every platform, without which `npm ci` refuses it", () => {
+  const { packages } = JSON.parse(readFileSync(join(repository, "package-lock.json"), "utf8")) as {
+    packages: Record<string, { optionalDependencies?: object }>;
+  };
+  const missing = Object.entries(packages).flatMap(([path, { optionalDependencies = {} }]) =>
+    Object.keys(optionalDependencies).filter(
+      (name) => !(`node_modules/${name}` in packages || `${path}/node_modules/${name}` in packages),
+    ),
+  );
+  assert.deepEqual(missing, []);
 });

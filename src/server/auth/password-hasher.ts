@@ -57,10 +57,15 @@ export function loadNativeBcrypt(): Bcrypt {
   const native = require("@node-rs/bcrypt") as typeof import("@node-rs/bcrypt");
   return {
     name: "native",
-    hash: (password, salt, cost) => native.hash(password, { salt, cost, version: "2a" }),
-    hashSync: (password, salt, cost) => native.hashSync(password, { salt, cost, version: "2a" }),
+    hash: async (password, salt, cost) => withGoPrefix(await native.hash(password, cost, salt)),
+    hashSync: (password, salt, cost) => withGoPrefix(native.hashSync(password, cost, salt)),
     compare: (password, hash) => native.verify(password, hash),
   };
+}
+
+/** The addon writes $2b$. Go computes the same hash under its own prefix. */
+function withGoPrefix(hash: string): string {
+  return `$2a$${hash.slice(4)}`;
 }
 
 export function loadPortableBcrypt(): Bcrypt {
