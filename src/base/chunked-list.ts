@@ -26,6 +26,11 @@ export class ChunkedList<T> {
     this.#chunks[this.#chunks.length - 1]![at] = value;
   }
 
+  /** Only before the end. */
+  set(i: number, value: T): void {
+    this.#chunks[i >>> CHUNK_BITS]![i & CHUNK_MASK] = value;
+  }
+
   /** Undefined beyond the end. */
   get(i: number): T | undefined {
     return this.#chunks[i >>> CHUNK_BITS]?.[i & CHUNK_MASK];

@@ -55,3 +55,14 @@ test("long keys make short slices", () => {
   );
   assert.ok(slices > 100, String(slices));
 });
+
+test("a long run that wins as a whole is moved in slices too", () => {
+  const keys = Array.from({ length: 2 ** 17 }, (_, i) => String(i).padStart(6, "0"));
+  let slices = 0;
+  wholeJob(
+    sortKeys(keys.length, (at) => keys[at]!, 64),
+    () => slices++,
+  );
+  // 17 passes, and 1024 moves in a slice.
+  assert.ok(slices >= 17 * 128 - 1, String(slices));
+});

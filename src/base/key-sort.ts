@@ -115,13 +115,23 @@ class Merger {
     let left = this.#left;
     let right = this.#right;
     let at = left + right - middle;
-    for (; at < end && this.#workLeft > 0; at++, this.#workLeft--) {
+    while (at < end && this.#workLeft > 0) {
       let isLeft = left < middle;
-      if (isLeft && right < end)
+      const hasBoth = isLeft && right < end;
+      if (hasBoth)
         isLeft = codes[left] === codes[right] ? this.#breakTie(from, left, right) : codes[left]! < codes[right]!;
-      const taken = isLeft ? left++ : right++;
-      mergedPositions[at] = positions[taken]!;
-      mergedCodes[at] = codes[taken]!;
+      // With the winner go all behind it that win without a tie.
+      const rival = hasBoth ? codes[isLeft ? right : left]! : Number.POSITIVE_INFINITY;
+      const first = isLeft ? left : right;
+      const stop = Math.min(isLeft ? middle : end, first + this.#workLeft);
+      let next = first;
+      do {
+        mergedPositions[at] = positions[next]!;
+        mergedCodes[at++] = codes[next++]!;
+      } while (next < stop && codes[next]! < rival);
+      this.#workLeft -= next - first;
+      if (isLeft) left = next;
+      else right = next;
     }
     this.#left = left;
     this.#right = right;

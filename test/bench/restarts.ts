@@ -54,6 +54,8 @@ async function fillDeleted(server: Server, keys: number): Promise<void> {
 
 const SHAPES: Record<string, (server: Server) => Promise<void>> = {
   "1,000,000 keys": (server) => fill(server, 1e6, (i) => ({ key: keyOf(i), value: SMALL })),
+  "1,000,000 keys in order": (server) =>
+    fill(server, 1e6, (i) => ({ key: Buffer.from(`/queue/${1e9 + i}`), value: SMALL })),
   "100,000 keys of 10 revisions": (server) => fill(server, 1e6, (i) => ({ key: keyOf(i % 1e5), value: SMALL })),
   "1000 keys of 1000 revisions": (server) => fill(server, 1e6, (i) => ({ key: keyOf(i % 1e3), value: SMALL })),
   "100,000 values of 5 kB": (server) => fill(server, 1e5, (i) => ({ key: keyOf(i), value: LARGE })),

@@ -131,7 +131,15 @@ test("deleted entries and their slots are given back", () => {
   const [bytesBefore, entriesBefore] = [liveBytes(), instancesOf(KeyEntry)];
   for (let i = 0; i < 200_000; i++) table.add(entryOf(`k${i}`));
   for (let i = 1000; i < 200_000; i++) table.delete(`k${i}`);
-  // The slots for all of them take 6 MB.
-  assert.ok(liveBytes() - bytesBefore < 2e6);
+  // The slots for all of them take 4 MB. Their positions stay, with 2 MB.
+  assert.ok(liveBytes() - bytesBefore < 3.5e6);
   assert.ok(instancesOf(KeyEntry) - entriesBefore <= table.size + 10);
+});
+
+test("new entries take the positions of deleted ones", () => {
+  const table = new EntryTable();
+  for (const key of "abcd") table.add(entryOf(key));
+  for (const key of "acc") table.delete(key);
+  for (const key of "xyz") table.add(entryOf(key));
+  assert.equal(Array.from({ length: table.size }, (_, position) => table.at(position).key).join(""), "ybxdz");
 });

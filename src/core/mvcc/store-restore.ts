@@ -40,8 +40,6 @@ export class StoreRestore {
   readonly #parts: StoreParts;
   readonly #revisions: StoredRevisions = new StoredRevisions();
   readonly #entries: EntryTable = new EntryTable();
-  /** The same, as they came. To sort them once is quicker than to find the place of each (ADR 0010). */
-  readonly #unordered: ChunkedList<KeyEntry> = new ChunkedList();
   /** Keys whose first entry has a lease, and those leases. Most keys have no other entry, and a list is quicker than a map. */
   readonly #firstLeased: ChunkedList<KeyEntry> = new ChunkedList();
   readonly #firstLeases: ChunkedList<bigint> = new ChunkedList();
@@ -77,7 +75,6 @@ export class StoreRestore {
 
   #create(entry: KeyEntry, hash: number, lease: bigint): void {
     this.#entries.add(entry, hash);
-    this.#unordered.push(entry);
     if (lease === 0n) return;
     this.#firstLeased.push(entry);
     this.#firstLeases.push(lease);
@@ -85,7 +82,7 @@ export class StoreRestore {
 
   /** After the last entry: orders the keys and attaches them to their leases, in slices. The builder is spent then. */
   *finish(keysPerSlice: number): Generator<void, RestoredStore, void> {
-    const index = new KeyIndex(this.#entries, yield* inOrder(this.#unordered, keysPerSlice));
+    const index = new KeyIndex(this.#entries, yield* inOrder(this.#entries, keysPerSlice));
     const orphans = yield* this.#attachLeases(keysPerSlice);
     const { scheduled = 0, finished } = readCompactionMarks(this.#parts.backend);
     const compactRevision = finished ?? -1;
@@ -114,8 +111,9 @@ export class StoreRestore {
   }
 }
 
-function* inOrder(entries: ChunkedList<KeyEntry>, keysPerSlice: number): Generator<void, OrderedKeys, void> {
-  const positions = yield* sortKeys(entries.length, (position) => entries.get(position)!.key, keysPerSlice);
+/** To sort scattered keys once is quicker than to find the place of each (ADR 0010). */
+function* inOrder(entries: EntryTable, keysPerSlice: number): Generator<void, OrderedKeys, void> {
+  const positions = yield* sortKeys(entries.size, (position) => entries.at(position).key, keysPerSlice);
   const order = new OrderedKeys();
   for (let first = 0; first < positions.length; first += BLOCK_ENTRIES_MAX) {
     order.append(entriesAt(entries, positions.subarray(first, first + BLOCK_ENTRIES_MAX)));
@@ -124,9 +122,9 @@ function* inOrder(entries: ChunkedList<KeyEntry>, keysPerSlice: number): Generat
   return order;
 }
 
-function entriesAt(entries: ChunkedList<KeyEntry>, positions: Uint32Array): KeyEntry[] {
+function entriesAt(entries: EntryTable, positions: Uint32Array): KeyEntry[] {
   const found: KeyEntry[] = [];
-  for (let i = 0; i < positions.length; i++) found.push(entries.get(positions[i]!)!);
+  for (let i = 0; i < positions.length; i++) found.push(entries.at(positions[i]!));
   // Without the room that push() has reserved.
   return found.slice();
 }
