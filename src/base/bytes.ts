@@ -102,7 +102,7 @@ export function latin1(bytes: Uint8Array): string {
   return out;
 }
 
-/** {@link latin1} of a part of the bytes, without the cost of a view. */
+/** {@link latin1} of a part of the bytes, without the cost of a view. The part must lie within them: Node throws a RangeError. */
 export function latin1Between(bytes: Uint8Array, start: number, end: number): string {
   return latin1Slice?.call(bytes, start, end) ?? latin1(bytes.subarray(start, end));
 }

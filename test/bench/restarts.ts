@@ -3,7 +3,7 @@
  *
  *   node --import tsx test/bench/restarts.ts [--rounds 5] [--only REGEX] [--ours DIST]...
  *
- * Needs dist/ (npm run build) and the reference programs. Prints the median and the range of the rounds. The files are in the system's cache, and etcd's time
+ * Needs dist/ (npm run build) and the reference programs. Prints the median and the range of the rounds. The system's cache is not emptied, and etcd's time
  * includes its random wait for an election. Bar: not longer than etcd. Linux.
  */
 import { rmSync } from "node:fs";
