@@ -1,6 +1,6 @@
 /** Figures that benchmarks print, worked out alike in each. */
 import type { ChildProcess } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 
 /** Of /proc/PID/stat, counted from behind the name. The system time follows each. */
 const UTIME_FIELD = 11;
@@ -34,3 +34,15 @@ export function spread(values: readonly number[]): string {
 }
 
 export const median = (all: readonly number[]): string => all.toSorted((a, b) => a - b)[all.length >> 1]!.toFixed(2);
+
+/** Resident memory of the process: now, and the most since its start or {@link forgetPeak}. Linux. */
+export function memoryMiB({ child }: { readonly child: ChildProcess }): { resident: number; peak: number } {
+  const status = readFileSync(`/proc/${child.pid}/status`, "utf8");
+  const field = (name: string): number => Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)![1]) / 1024;
+  return { resident: field("VmRSS"), peak: field("VmHWM") };
+}
+
+/** Sets the peak back to what is resident now (proc(5)). */
+export function forgetPeak({ child }: { readonly child: ChildProcess }): void {
+  writeFileSync(`/proc/${child.pid}/clear_refs`, "5");
+}

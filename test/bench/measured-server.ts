@@ -69,6 +69,12 @@ export interface Server {
   readonly port: number;
 }
 
+/** What a benchmark compares: real etcd, and our builds in these folders. */
+export function etcdAndBuilds(dists: readonly string[]): { title: string; command: string[] }[] {
+  const builds = dists.map((dist) => ({ title: dist, command: [process.execPath, join(dist, "cli/etcd.js")] }));
+  return [{ title: "etcd", command: [REAL_ETCD] }, ...builds];
+}
+
 const running: Set<ChildProcess> = new Set();
 
 /** Kills all servers and loads that were started here; resolves when they have ended. */
@@ -131,13 +137,22 @@ export function startLoad({ port }: Server, flags: readonly string[]): void {
   child.once("exit", () => running.delete(child));
 }
 
-/** Puts so many keys, a hundred in each transaction. */
+/** Runs the official etcdctl, and drops what it prints. Rejects if it fails. */
+export async function etcdctl({ port }: Server, args: readonly string[], input = ""): Promise<void> {
+  const all = [`--endpoints=127.0.0.1:${port}`, "--command-timeout=300s", ...args];
+  const child = spawn(join(dirname(REAL_ETCD), "etcdctl"), all, { stdio: ["pipe", "ignore", "ignore"] });
+  child.stdin.end(input);
+  const [code] = await once(child, "exit");
+  if (code !== 0) throw new Error(`etcdctl ${args.join(" ")} ended with code ${code}`);
+}
+
+/** Puts so many keys, `batch` in each transaction. */
 export async function fill(
   server: Server,
   keys: number,
   putOf: (i: number) => { key: Uint8Array; value: Uint8Array; lease?: bigint },
+  batch = 100,
 ): Promise<void> {
-  const batch = 100;
   let next = 0;
   const worker = async (): Promise<void> => {
     while (next < keys) {

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { DeleteRangeRequest, LeaseGrantRequest } from "../../src/proto/generated/rpc.ts";
 import { cpuSeconds, spread } from "./figures.ts";
-import { fill, killAll, REAL_ETCD, type Server, sleep, start, work } from "./measured-server.ts";
+import { etcdAndBuilds, fill, killAll, REAL_ETCD, type Server, sleep, start, work } from "./measured-server.ts";
 import { scattered } from "./scattered.ts";
 
 const { values: options } = parseArgs({
@@ -65,10 +65,11 @@ const SHAPES: Record<string, (server: Server) => Promise<void>> = {
 };
 
 async function measure(shape: string): Promise<void> {
-  const subjects = [
-    { title: "etcd", command: [REAL_ETCD] },
-    ...options.ours.map((dist) => ({ title: dist, command: [process.execPath, join(dist, "cli/etcd.js")] })),
-  ].map((subject) => ({ ...subject, seconds: [] as number[], cpu: [] as number[] }));
+  const subjects = etcdAndBuilds(options.ours).map((subject) => ({
+    ...subject,
+    seconds: [] as number[],
+    cpu: [] as number[],
+  }));
   for (let round = 0; round < Number(options.rounds); round++) {
     for (const { command, seconds, cpu } of round % 2 === 0 ? subjects : subjects.toReversed()) {
       const startMs = performance.now();

@@ -2,9 +2,10 @@
  * Measures requests one at a time, each on a new member, ours beside real etcd. Prints a request's seconds, how far it raises the resident memory at the
  * peak, and the longest that it holds our event loop. Linux.
  */
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { TxnRequest } from "../../src/proto/generated/rpc.ts";
+import { forgetPeak, memoryMiB } from "./figures.ts";
 import { killAll, loopDelays, probe, type Server, sleep, start, work } from "./measured-server.ts";
 
 export type Action = (server: Server) => Promise<unknown>;
@@ -47,19 +48,14 @@ async function measure(name: string, command: readonly string[], { prepare, requ
   await sleep(1000);
   const isProbed = command.includes(probe);
   if (isProbed) await loopDelays(server);
-  // Sets the peak back to what is resident now (proc(5)).
-  writeFileSync(`/proc/${server.child.pid}/clear_refs`, "5");
-  const [beganMs, before] = [performance.now(), peakMebibytes(server)];
+  forgetPeak(server);
+  const [beganMs, before] = [performance.now(), memoryMiB(server).peak];
   await request(server);
   const seconds = (performance.now() - beganMs) / 1000;
   await sleep(100);
   const held = isProbed ? `, held ${(await loopDelays(server)).held.max.toFixed(0)} ms` : "";
-  const figures = `${name} ${seconds.toFixed(2)} s, ${(peakMebibytes(server) - before).toFixed(0)} MiB${held}`;
+  const figures = `${name} ${seconds.toFixed(2)} s, ${(memoryMiB(server).peak - before).toFixed(0)} MiB${held}`;
   await killAll();
   rmSync(join(work, name), { recursive: true });
   return figures;
-}
-
-function peakMebibytes({ child }: Server): number {
-  return Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, "utf8"))![1]) / 1024;
 }

@@ -12,10 +12,8 @@
  * virtual machine gave to others during the phase: with more than a few percent the row says little. "sync" is the longest sync of an unrelated file on
  * the same disk, in milliseconds: a put may wait for two such syncs. Linux.
  */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { existsSync, readFileSync, rmSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
 import {
   CompactionRequest,
@@ -27,8 +25,19 @@ import {
   TxnRequest,
 } from "../../src/proto/generated/rpc.ts";
 import { SEGMENT_BYTES } from "../../src/storage/wal/wal-options.ts";
-import { quantile } from "./figures.ts";
-import { fill, loopDelays, probe, REAL_ETCD, readStream, type Server, sleep, start, work } from "./measured-server.ts";
+import { memoryMiB, quantile } from "./figures.ts";
+import {
+  etcdctl,
+  fill,
+  loopDelays,
+  probe,
+  REAL_ETCD,
+  readStream,
+  type Server,
+  sleep,
+  start,
+  work,
+} from "./measured-server.ts";
 import { scattered } from "./scattered.ts";
 import { writeDuring } from "./write-during.ts";
 
@@ -87,13 +96,6 @@ const phases: readonly (readonly [string, (server: Server) => Promise<unknown>])
       ),
   ],
 ];
-
-async function etcdctl(server: Server, args: readonly string[]): Promise<void> {
-  const flags = [`--endpoints=127.0.0.1:${server.port}`, "--command-timeout=300s"];
-  const child = spawn(join(dirname(REAL_ETCD), "etcdctl"), [...flags, ...args], { stdio: "ignore" });
-  const [code] = await once(child, "exit");
-  if (code !== 0) throw new Error(`etcdctl ${args.join(" ")} ended with code ${code}`);
-}
 
 function list(server: Server, keysOnly: boolean): Promise<unknown> {
   if (options.etcdctl) return etcdctl(server, ["get", "/", "--prefix", `--keys-only=${keysOnly}`, "-w", "protobuf"]);
@@ -177,10 +179,8 @@ try {
     }
   }
   for (const server of servers) {
-    const status = readFileSync(`/proc/${server.child.pid}/status`, "utf8");
-    console.log(
-      `${server.name}: resident ${Math.round(Number(/VmRSS:\s+(\d+)/.exec(status)?.[1] ?? 0) / 1024)} MiB, peak ${Math.round(Number(/VmHWM:\s+(\d+)/.exec(status)?.[1] ?? 0) / 1024)} MiB`,
-    );
+    const { resident, peak } = memoryMiB(server);
+    console.log(`${server.name}: resident ${Math.round(resident)} MiB, peak ${Math.round(peak)} MiB`);
   }
 } finally {
   for (const server of servers) server.child.kill("SIGKILL");

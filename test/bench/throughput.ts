@@ -12,11 +12,11 @@
  * Needs dist/ and the reference programs, and nothing else running. A start of two servers takes three minutes.
  */
 import { execFile } from "node:child_process";
-import { readFileSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs, promisify } from "node:util";
 import { utf8 } from "../../src/base/bytes.ts";
-import { cpuSeconds, endedChildrenCpuSeconds, quantile } from "./figures.ts";
+import { cpuSeconds, endedChildrenCpuSeconds, memoryMiB, quantile } from "./figures.ts";
 import { fill, killAll, REAL_ETCD, type Server, start, work } from "./measured-server.ts";
 
 const { values: options } = parseArgs({
@@ -86,9 +86,6 @@ const medianOf = (rounds: readonly Figures[], figure: keyof Figures): number =>
     0.5,
   );
 
-const residentMiB = ({ child }: Server): number =>
-  Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, "utf8"))?.[1]) / 1024;
-
 const commands = [
   ...(options["no-etcd"] ? [] : [[REAL_ETCD]]),
   ...options.ours.map((path) => [process.execPath, path]),
@@ -128,7 +125,10 @@ async function measureStart(first: number): Promise<void> {
         rounds.map((each) => medianOf(each, figure)),
       );
   }
-  note("after all workloads | MiB", servers.map(residentMiB));
+  note(
+    "after all workloads | MiB",
+    servers.map((server) => memoryMiB(server).resident),
+  );
   for (const { channel } of servers) channel.close();
   await killAll();
   for (const { name } of servers) rmSync(join(work, name), { recursive: true });
