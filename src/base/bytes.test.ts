@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { latin1, latin1Bytes, prefixRangeEnd, utf8, utf8Text, utf8TextStrict } from "./bytes.ts";
+import { latin1, latin1Bytes, prefixRangeEnd, sharedPrefixLength, utf8, utf8Text, utf8TextStrict } from "./bytes.ts";
 
 test("a byte string has one character per byte, whatever the length, and is read from a view's place", () => {
   const all = Uint8Array.from({ length: 6000 }, (_, i) => i * 7);
@@ -27,4 +27,12 @@ test("the end of a prefix is the next key that does not begin with it; of 0xff a
   assert.deepEqual(prefixRangeEnd(Uint8Array.of(1, 2)), Uint8Array.of(1, 3));
   assert.deepEqual(prefixRangeEnd(Uint8Array.of(1, 255)), Uint8Array.of(2));
   assert.deepEqual(prefixRangeEnd(Uint8Array.of(255, 255)), Uint8Array.of(0));
+});
+
+test("a shared prefix ends at the first difference or with the shorter one, wherever that is", () => {
+  const bytes = new Uint8Array(4000);
+  for (let at = 0; at <= bytes.length; at++) {
+    for (const other of [bytes.slice().fill(1, at, at + 1), bytes.subarray(0, at)])
+      assert.deepEqual([sharedPrefixLength(bytes, other), sharedPrefixLength(other, bytes)], [at, at]);
+  }
 });

@@ -53,6 +53,20 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
+/** How many bytes at their beginnings are the same. */
+export function sharedPrefixLength(a: Uint8Array, b: Uint8Array): number {
+  const length = Math.min(a.length, b.length);
+  let at = 0;
+  // Blocks double until one differs, and are halved from then on.
+  for (let block = NATIVE_COMPARE_BYTES, factor = 2; block >= NATIVE_COMPARE_BYTES; block *= factor) {
+    const end = at + block;
+    if (end <= length && compareBytes(a.subarray(at, end), b.subarray(at, end)) === 0) at = end;
+    else factor = 0.5;
+  }
+  while (at < length && a[at] === b[at]) at++;
+  return at;
+}
+
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false;
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;

@@ -22,7 +22,6 @@ export class SlicedSort {
   constructor(n: number, compare: (a: number, b: number) => number) {
     this.#compare = compare;
     this.#from = new Uint32Array(n);
-    for (let i = 0; i < n; i++) this.#from[i] = i;
     this.#to = new Uint32Array(n);
   }
 
@@ -33,6 +32,7 @@ export class SlicedSort {
     while (left > 0) {
       if (this.#width === 0) {
         const end = Math.min(this.#at + RUN, n);
+        for (let i = this.#at; i < end; i++) this.#from[i] = i;
         this.#from.subarray(this.#at, end).sort(this.#compare);
         left -= (end - this.#at) * RUN_COMPARISONS;
         this.#at = end;

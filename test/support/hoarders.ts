@@ -144,7 +144,7 @@ export const HOARDERS: readonly Hoarder[] = [
   },
   {
     name: "lists by value without a window",
-    bytesPerRequest: 10 * MEGABYTE,
+    bytesPerRequest: MEGABYTE,
     connections: 1,
     begin: streams(range.path, enveloped(range.request.encode({ ...SMALL, sortTarget: 4, sortOrder: 1 }))),
   },

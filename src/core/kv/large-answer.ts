@@ -17,7 +17,7 @@ export interface LargeAnswer {
   readonly isWritten: boolean;
   /** Its memory so far, about, without its pieces. */
   readonly heldBytes: number;
-  /** One slice of preparation; true when the answer can be written. Unless it is from the index, the reader must be pinned after construction. */
+  /** One slice of preparation; true when the answer can be written. The reader is always the same and, unless the answer is from the index, pinned after construction. */
   prepare(reader: BackendReader): boolean;
   /** Bytes of the whole message; known when prepared. The header must not change until the first piece is written. Throws what `refuseResponse` says. */
   messageBytes(header: HeaderField): number;

@@ -12,7 +12,6 @@ import { RangeRequest, RangeResponse, SortOrder, SortTarget } from "../../proto/
 import { type Bucket, WAIT_MS_MAX } from "../mvcc/backend.ts";
 import { Store } from "../mvcc/store.ts";
 import { LargeRange } from "./large-range.ts";
-import { HELD_KV_BYTES } from "./large-range-hits.ts";
 import type { RangeSlice } from "./range.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 
@@ -59,7 +58,6 @@ test("the first in an order is found without sorting, wherever it is among sever
     const large = prepared({ sortTarget, sortOrder, limit: 1 });
     const { kvs, more } = pieceOf(large);
     assert.deepEqual([kvs.map(({ key }) => latin1(key)), more], [[first], true]);
-    assert.equal(large.valueBytes > 0, sortTarget === SortTarget.VALUE);
   }
   assert.equal(sorts.callCount(), 0);
 });
@@ -80,11 +78,13 @@ test("a piece has 2000 KeyValues at most, and one at least", () => {
   );
 });
 
-test("a slice reads no more values than its keys and bytes allow", () => {
-  for (const bound of [{ keys: 3 }, { bytes: 50 }]) {
+test("a slice reads no more values than its keys and bytes allow", (t) => {
+  const reads = t.mock.method(short.backend, "get").mock;
+  for (const bound of [{ keys: 3 }, { bytes: 10 }]) {
     const large = rangeOf({ sortTarget: SortTarget.VALUE }, { keys: 100, bytes: 1e6, entries: 500, ...bound });
-    while (large.valueBytes === 0) large.prepare(short.backend);
-    assert.equal(Math.floor(large.valueBytes / HELD_KV_BYTES), 3);
+    reads.resetCalls();
+    while (reads.callCount() === 0) large.prepare(short.backend);
+    assert.equal(reads.callCount(), 3);
   }
 });
 
@@ -107,9 +107,13 @@ test("sizes of old versions are looked up a slice's keys at a time, and fewer if
   }
 });
 
-test("an order by value counts for the values that it holds", () => {
-  const { heldBytes } = prepared({ sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND });
-  assert.ok(heldBytes > 3000 * HELD_KV_BYTES, `${heldBytes}`);
+test("an order by value counts for its records, and then for the order alone", () => {
+  const plainBytes = prepared({}).heldBytes;
+  const large = rangeOf({ sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND });
+  let mostBytes = 0;
+  while (!large.prepare(short.backend)) mostBytes = Math.max(mostBytes, large.heldBytes);
+  const perKey = [mostBytes, large.heldBytes].map((bytes) => Math.round((bytes - plainBytes) / 3000));
+  assert.deepEqual(perKey, [37, 4]);
 });
 
 test("a range that is closed gives up its columns", () => {

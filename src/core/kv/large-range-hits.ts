@@ -1,11 +1,7 @@
-/**
- * Keys that a large range found in the index, with what sorting and writing need: 16 to 40 bytes each, in columns. An order by value holds the stored bytes
- * too, as etcd does for every range.
- */
+/** Keys that a large range found in the index, with what sorting and writing need: 16 to 40 bytes each, in columns. */
 import { assert } from "../../base/assert.ts";
-import { compareBytes } from "../../base/bytes.ts";
 import { ChunkedList } from "../../base/chunked-list.ts";
-import { type RangeRequest, SortOrder, SortTarget } from "../../proto/generated/rpc.ts";
+import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
 import { putBytes, putUint32 } from "../../proto/writer.ts";
 import type { KeyReader } from "../mvcc/backend.ts";
 import type { FoundRevision, KeyEntry } from "../mvcc/key-entry.ts";
@@ -14,22 +10,18 @@ import { KeyValueReader, keyValueSize, putKeyOnly } from "../mvcc/key-value.ts";
 import type { Store } from "../mvcc/store.ts";
 import { Column } from "./column.ts";
 import { withoutValue } from "./range.ts";
-import { isSorted, passesFilters } from "./range-order.ts";
+import { passesFilters, signOf } from "./range-order.ts";
 
 /** Field 2 of a RangeResponse. */
 const KVS_TAG = 0x12;
 
 /** A place in a list. */
 const REFERENCE_BYTES = 8;
-/** A KeyValue that is held, beside its bytes: their array, and the view of its value. */
-export const HELD_KV_BYTES = 320;
 
 /** Positions are those of the keys in their order. */
 export class LargeRangeHits implements HitSink {
   /** Keys of the range, those included that the request filters out. */
   found: number;
-  /** Memory of the values that were loaded. */
-  valueBytes: number;
   /** The index has all that goes out. */
   readonly isFromIndex: boolean;
   readonly #store: Store;
@@ -42,18 +34,16 @@ export class LargeRangeHits implements HitSink {
   readonly #createds: Column;
   readonly #versions: Column;
   readonly #keys: ChunkedList<string> = new ChunkedList();
-  readonly #stored: ChunkedList<Uint8Array> = new ChunkedList();
-  readonly #values: ChunkedList<Uint8Array> = new ChunkedList();
   readonly #kv: KeyValueReader = new KeyValueReader();
   readonly #columns: readonly Column[];
 
   constructor(store: Store, request: RangeRequest) {
     this.found = 0;
-    this.valueBytes = 0;
     this.#store = store;
     this.#request = request;
     this.isFromIndex = request.keysOnly && request.sortTarget !== SortTarget.VALUE;
-    this.#needsDetails = this.isFromIndex || isSorted(request);
+    this.#needsDetails =
+      this.isFromIndex || request.sortTarget === SortTarget.CREATE || request.sortTarget === SortTarget.VERSION;
     this.#mains = new Column(64, store.rangeMemory);
     this.#subs = new Column(32, store.rangeMemory);
     this.#sizes = new Column(32, store.rangeMemory);
@@ -69,7 +59,7 @@ export class LargeRangeHits implements HitSink {
 
   /** Its memory, about. The keys themselves are those of the index. */
   get heldBytes(): number {
-    const listed = this.#keys.length * REFERENCE_BYTES + this.valueBytes;
+    const listed = this.#keys.length * REFERENCE_BYTES;
     return this.#columns.reduce((bytes, column) => bytes + column.heldBytes, listed);
   }
 
@@ -95,32 +85,26 @@ export class LargeRangeHits implements HitSink {
     }
   }
 
-  /** For an order by value: reads the next one. Returns its bytes; undefined when all are here. */
-  loadValue(reader: KeyReader): number | undefined {
-    const at = this.#stored.length;
-    if (at === this.length) return undefined;
-    // A copy: views of the reader end with the turn.
-    const stored = this.#store.storedAt(reader, this.#mains.get(at), this.#subs.get(at)).slice();
-    this.#kv.parse(stored);
-    this.#stored.push(stored);
-    this.#values.push(this.#kv.value);
-    this.valueBytes += HELD_KV_BYTES + stored.length;
-    return stored.length;
+  /** A view, valid in this turn. */
+  valueAt(reader: KeyReader, i: number): Uint8Array {
+    this.#kv.parse(this.#storedAt(reader, i));
+    return this.#kv.value;
   }
 
-  /** The order of the request, of positions. */
+  #storedAt(reader: KeyReader, i: number): Uint8Array {
+    return this.#store.storedAt(reader, this.#mains.get(i), this.#subs.get(i));
+  }
+
+  /** The order of the request, of positions. Not for one by value. */
   comparison(): (a: number, b: number) => number {
-    const { sortTarget, sortOrder } = this.#request;
-    const sign = sortOrder === SortOrder.DESCEND ? -1 : 1;
-    switch (sortTarget) {
+    const sign = signOf(this.#request);
+    switch (this.#request.sortTarget) {
       case SortTarget.VERSION:
         return (a, b) => sign * (this.#versions.get(a) - this.#versions.get(b));
       case SortTarget.CREATE:
         return (a, b) => sign * (this.#createds.get(a) - this.#createds.get(b));
       case SortTarget.MOD:
         return (a, b) => sign * (this.#mains.get(a) - this.#mains.get(b));
-      case SortTarget.VALUE:
-        return (a, b) => sign * compareBytes(this.#values.get(a)!, this.#values.get(b)!);
       default:
         return (a, b) => sign * (a - b);
     }
@@ -139,7 +123,7 @@ export class LargeRangeHits implements HitSink {
 
   /** A KeyValue as it goes out. Not for keys that come from the index. */
   #read(reader: KeyReader, i: number): Uint8Array {
-    const stored = this.#stored.get(i) ?? this.#store.storedAt(reader, this.#mains.get(i), this.#subs.get(i));
+    const stored = this.#storedAt(reader, i);
     return this.#request.keysOnly ? withoutValue(stored) : stored;
   }
 

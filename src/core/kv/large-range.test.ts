@@ -6,7 +6,6 @@ import { NoLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { concatBytes, EMPTY_BYTES, latin1, utf8 } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/etcd-error.ts";
-import { SlicedSort } from "../../base/sliced-sort.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
 import {
@@ -382,20 +381,20 @@ test("a long range in a transaction that writes waits for a slow disk no longer 
   assert.equal(store.backend.waitedMs, 1000);
 });
 
-test("long values that differ at their end only are sorted, a few comparisons at a time", (t) => {
+test("long values that differ at their end only are sorted, a few at a time and without being held", () => {
   const wide = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
   for (let i = 0; i < 100; i++) {
     const value = new Uint8Array(200_000).fill(200 - i, -1);
     write(wide, (s) => void s.put(latin1(keyOf(i)), keyOf(i), value, 0n));
   }
-  const steps = t.mock.method(SlicedSort.prototype, "step").mock;
   const order = { sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND };
   const large = planRange(wide, RangeRequest.create({ ...ALL, ...order, keysOnly: true })).large!;
-  while (!large.prepare(wide.backend));
+  let slices = 0;
+  for (; !large.prepare(wide.backend); slices++) assert.ok(large.heldBytes < 500_000, `${large.heldBytes}`);
   const { kvs } = RangeResponse.decode(large.nextPiece(wide.backend, header)!);
   assert.deepEqual(
     kvs.map(({ key }) => latin1(key)),
     Array.from({ length: 100 }, (_, i) => latin1(keyOf(99 - i))),
   );
-  assert.ok(steps.callCount() >= 4, `${steps.callCount()} steps`);
+  assert.ok(slices >= 50, `${slices} slices`);
 });

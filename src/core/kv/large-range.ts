@@ -1,5 +1,5 @@
 /**
- * A range too large for one turn. Prepared in slices: keys from the index, count, values (only for an order by value), order, sizes.
+ * A range too large for one turn. Prepared in slices: keys from the index, count, order, sizes.
  * Then its RangeResponse is written in pieces, read from a pinned reader. Memory: that of its keys (`large-range-hits.ts`) and one piece.
  *
  * From construction until keys and count are known its revision is held against compactions; a reader for its values must be pinned after construction.
@@ -15,15 +15,13 @@ import type { Store } from "../mvcc/store.ts";
 import type { HeaderField, LargeAnswer } from "./large-answer.ts";
 import { LargeRangeHits } from "./large-range-hits.ts";
 import { fetchLimit, putRangeTail, type RangeSlice, rangeTailSize } from "./range.ts";
-import { isSorted } from "./range-order.ts";
+import { isSorted, signOf } from "./range-order.ts";
 import { refuseResponse } from "./response-limit.ts";
+import { ValueSort } from "./value-sort.ts";
 
 /** Of preparation. */
 const SLICE: RangeSlice = { keys: 100, bytes: 256 * 1024, entries: 500 };
 const MOVES_PER_STEP = 20_000;
-/** Values that are equal, or nearly, are compared to their end: fewer moves if one is long. */
-const MOVES_BY_VALUE = 2000;
-const COMPARED_BYTES_PER_STEP = 8 << 20;
 
 /** Bytes of one piece unless the caller says otherwise: about a millisecond of copying and look-ups. */
 export const PIECE_BYTES: number = 256 * 1024;
@@ -56,7 +54,7 @@ export class LargeRange implements LargeAnswer {
   #counting: CountCursor | undefined;
   #count: number;
   #sort: SlicedSort | undefined;
-  #movesPerStep: number;
+  #valueSort: ValueSort | undefined;
   #order: Uint32Array | undefined;
   #position: number;
   /** KeyValues in the response. */
@@ -81,7 +79,7 @@ export class LargeRange implements LargeAnswer {
     this.#counting = request.countOnly ? new CountCursor(this.#next, this.#end, atRevision) : undefined;
     this.#count = 0;
     this.#sort = undefined;
-    this.#movesPerStep = request.sortTarget === SortTarget.VALUE ? MOVES_BY_VALUE : MOVES_PER_STEP;
+    this.#valueSort = undefined;
     this.#order = undefined;
     this.#position = 0;
     this.#kvs = 0;
@@ -96,15 +94,10 @@ export class LargeRange implements LargeAnswer {
   }
 
   get heldBytes(): number {
-    return RANGE_BYTES + this.#hits.heldBytes;
+    return RANGE_BYTES + this.#hits.heldBytes + (this.#valueSort?.heldBytes ?? 0) + (this.#order?.byteLength ?? 0);
   }
 
-  /** Of those: the values that an order by them has read. */
-  get valueBytes(): number {
-    return this.#hits.valueBytes;
-  }
-
-  /** One slice of preparation; true when the response can be written. */
+  /** One slice of preparation, always with the same reader; true when the response can be written. */
   prepare(reader: KeyReader): boolean {
     switch (this.#phase) {
       case "keys":
@@ -114,7 +107,7 @@ export class LargeRange implements LargeAnswer {
         this.#countRest();
         return false;
       case "values":
-        this.#loadValues(reader);
+        this.#sortByValue(reader);
         return false;
       case "order":
         if (this.#kvs === 1) this.#findFirst();
@@ -158,19 +151,23 @@ export class LargeRange implements LargeAnswer {
     else this.#phase = sortTarget === SortTarget.VALUE ? "values" : "order";
   }
 
-  #loadValues(reader: KeyReader): void {
+  #sortByValue(reader: KeyReader): void {
+    const hits = this.#hits;
+    this.#valueSort ??= new ValueSort(
+      { count: hits.length, wanted: this.#kvs, sign: signOf(this.#request), valueAt: (i) => hits.valueAt(reader, i) },
+      this.#slice,
+    );
     const { backend } = this.#store;
     const { waitedMs } = backend;
-    let bytes = 0;
-    for (let i = 0; i < this.#slice.keys && bytes <= this.#slice.bytes; i++) {
-      if (backend.waitedMs - waitedMs > WAIT_MS_MAX) return;
-      const loaded = this.#hits.loadValue(reader);
-      if (loaded === undefined) {
-        this.#phase = "order";
+    for (let share = 0; share < 1 && backend.waitedMs - waitedMs <= WAIT_MS_MAX; ) {
+      const step = this.#valueSort.steps.next();
+      if (step.done) {
+        this.#order = step.value;
+        this.#valueSort = undefined;
+        this.#phase = "sizes";
         return;
       }
-      bytes += loaded;
-      this.#movesPerStep = Math.min(this.#movesPerStep, Math.ceil(COMPARED_BYTES_PER_STEP / loaded));
+      share += step.value;
     }
   }
 
@@ -178,7 +175,7 @@ export class LargeRange implements LargeAnswer {
   #findFirst(): void {
     const compare = this.#hits.comparison();
     const order = (this.#order ??= Uint32Array.of(0));
-    const end = Math.min(this.#hits.length, this.#position + this.#movesPerStep);
+    const end = Math.min(this.#hits.length, this.#position + MOVES_PER_STEP);
     for (let i = this.#position; i < end; i++) if (compare(i, order[0]!) < 0) order[0] = i;
     this.#position = end;
     if (end < this.#hits.length) return;
@@ -188,7 +185,7 @@ export class LargeRange implements LargeAnswer {
 
   #bringIntoOrder(): void {
     this.#sort ??= new SlicedSort(this.#hits.length, this.#hits.comparison());
-    if (!this.#sort.step(this.#movesPerStep)) return;
+    if (!this.#sort.step(MOVES_PER_STEP)) return;
     this.#order = this.#sort.order;
     this.#sort = undefined;
     this.#phase = "sizes";
@@ -282,6 +279,7 @@ export class LargeRange implements LargeAnswer {
   close(): void {
     this.#unhold();
     this.#hits.close();
+    this.#valueSort = undefined;
   }
 
   #unhold(): void {

@@ -37,6 +37,11 @@ export function isSorted(request: RangeRequest): boolean {
   return request.sortTarget !== SortTarget.KEY || request.sortOrder === SortOrder.DESCEND;
 }
 
+/** -1 for a descending order. */
+export function signOf(request: RangeRequest): 1 | -1 {
+  return request.sortOrder === SortOrder.DESCEND ? -1 : 1;
+}
+
 /** The order of a request as a comparison; equal ones stay in key order. For the order by value the hits carry their values. */
 export function comparisonOf(request: RangeRequest): (a: RangeHit, b: RangeHit) => number {
   const ascending = ascendingBy(request.sortTarget);

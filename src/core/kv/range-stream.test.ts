@@ -7,8 +7,7 @@ import { crc32c } from "../../codec/crc32c.ts";
 import { RangeRequest, RangeStreamResponse, SortTarget } from "../../proto/generated/rpc.ts";
 import { CompactionStep } from "../mvcc/compaction.ts";
 import { Store } from "../mvcc/store.ts";
-import { HELD_KV_BYTES } from "./large-range-hits.ts";
-import { adjustedChunkKeys, RangeStream } from "./range-stream.ts";
+import { adjustedChunkKeys, HELD_KV_BYTES, RangeStream } from "./range-stream.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 
 function streamed(store: Store, init: Partial<RangeRequest>): string[][] {

@@ -12,12 +12,13 @@ import { KeyValueReader } from "../mvcc/key-value.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";
 import type { Store } from "../mvcc/store.ts";
 import { ChunkBytes } from "./chunk-bytes.ts";
-import { HELD_KV_BYTES } from "./large-range-hits.ts";
 import { type Lender, putRangeTail, type RangeSlice, rangeTailSize, responseMemory, wireKv } from "./range.ts";
 import { type RangeHit, RangeHits } from "./range-hits.ts";
 import { comparisonOf, isSorted } from "./range-order.ts";
 import { type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
 
+/** A KeyValue that is held, beside its bytes: their array, and the view of its value. */
+export const HELD_KV_BYTES = 320;
 const FIRST_CHUNK_KEYS = 10;
 const SLICE: RangeSlice = { keys: 100, bytes: 256 * 1024, entries: 500 };
 

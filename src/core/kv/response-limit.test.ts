@@ -13,7 +13,6 @@ import type { Applied } from "./applied.ts";
 import { applyDeleteRange } from "./delete-range.ts";
 import { EncodedPieces } from "./encoded-pieces.ts";
 import { LargeRange } from "./large-range.ts";
-import { LargeRangeHits } from "./large-range-hits.ts";
 import { planRange } from "./range-plan.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 import { ResponseRoom, refuseWriteResponse } from "./response-limit.ts";
@@ -86,7 +85,6 @@ test("a staged transaction encodes no more ranges than fit into one message toge
 
 test("a staged write keeps no more for its response than the store allows, whichever operations ask, and is made all the same", (t) => {
   const { mock: added } = t.mock.method(EncodedPieces.prototype, "add");
-  const { mock: loaded } = t.mock.method(LargeRangeHits.prototype, "loadValue");
   const keys = Array.from({ length: 100 }, (_, i) => utf8(`k${i}`));
   const cases: [changes: number, ops: Parameters<typeof TxnRequest.encode>[0]["success"]][] = [
     [100, keys.map((key) => ({ requestPut: { key, prevKv: true } }))],
@@ -97,7 +95,7 @@ test("a staged write keeps no more for its response than the store allows, which
       1,
       [
         { requestPut: { key: utf8("x") } },
-        { requestRange: { ...ALL, limit: 1, sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND } },
+        { requestRange: { ...ALL, sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND } },
       ],
     ],
   ];
@@ -119,7 +117,6 @@ test("a staged write keeps no more for its response than the store allows, which
     assert.match(String(error?.message), /larger than max \(\d+ vs\. 100000\)/);
     assert.ok(totalLength(added.calls.map((call) => call.arguments[0])) <= 100_000);
   }
-  assert.ok(loaded.callCount() < 20);
 });
 
 test("a response may be exactly as long as the store allows, and that of a deletion is no longer", () => {

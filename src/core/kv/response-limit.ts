@@ -34,15 +34,9 @@ export class ResponseRoom {
     this.#bytes = 0;
   }
 
-  /** Whether so many more would fit. */
-  fits(bytes: number): boolean {
-    return this.#bytes + bytes <= this.#bytesMax;
-  }
-
   /** Counts so many more; true when they are to be kept. */
   take(bytes: number): boolean {
-    const fits = this.fits(bytes);
     this.#bytes += bytes;
-    return fits;
+    return this.#bytes <= this.#bytesMax;
   }
 }

@@ -81,10 +81,8 @@ export class StagedTxn {
     const { store, reader, counts, readRevision } = this.#write;
     counts.ranges++;
     const range = new LargeRange(store, request, request.revision > 0 ? request.revision : readRevision, this.#slice);
-    let isPrepared = range.prepare(reader);
-    // An order by value holds all values before it knows how long its answer is.
-    for (; !isPrepared && room.fits(range.valueBytes); isPrepared = range.prepare(reader)) yield;
-    const bytes = isPrepared ? range.bodyBytes : range.valueBytes;
+    while (!range.prepare(reader)) yield;
+    const bytes = range.bodyBytes;
     const encoded = new EncodedPieces();
     if (room.take(bytes)) yield* this.#encode(range, encoded);
     else {
