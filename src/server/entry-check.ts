@@ -16,6 +16,7 @@ import {
 } from "../core/membership/membership-store.ts";
 import { type BackendReader, Bucket } from "../core/mvcc/backend.ts";
 import { mainOf, REVISION_KEY_BYTES } from "../core/mvcc/revision-key.ts";
+import type { StoredEntry } from "../core/mvcc/stored-entry.ts";
 import { StoredRevisions } from "../core/mvcc/stored-revisions.ts";
 import type { EntryVisitor } from "../storage/bolt/bolt-open.ts";
 import { BoltDamagedError } from "../storage/bolt/errors.ts";
@@ -40,15 +41,15 @@ const READERS: ReadonlyMap<string, (reader: BackendReader) => void> = new Map([
 
 /** Takes the entries of the `key` bucket in their order; false for a damaged one. */
 interface RevisionReader {
-  add(revisionBytes: Uint8Array, kvBytes: Uint8Array): boolean;
+  add(entry: StoredEntry): boolean;
 }
 
 /** Throws BoltDamagedError at the first entry of that file which cannot be read back. */
 export function entryCheck(path: string, revisions: RevisionReader = new StoredRevisions()): EntryVisitor {
-  return (bucket, key, value) => {
+  return (bucket, entry) => {
     let reason: string | undefined;
-    if (bucket !== Bucket.Key) reason = unreadableEntry(bucket, key, value);
-    else if (!revisions.add(key, value)) reason = refusedRevision(key);
+    if (bucket !== Bucket.Key) reason = unreadableEntry(bucket, entry);
+    else if (!revisions.add(entry)) reason = refusedRevision(entry.key);
     if (reason !== undefined) throw new BoltDamagedError(path, -1, -1, reason);
   };
 }
@@ -62,7 +63,7 @@ function refusedRevision(key: Uint8Array): string {
 }
 
 /** What is wrong with an entry, and which one it is; undefined when it can be read back. */
-function unreadableEntry(bucket: string, key: Uint8Array, value: Uint8Array): string | undefined {
+function unreadableEntry(bucket: string, { key, value }: StoredEntry): string | undefined {
   const read = READERS.get(bucket);
   if (read === undefined) return undefined;
   try {

@@ -13,6 +13,7 @@ import { type KeyValueHash, KeyValueHasher } from "../../core/mvcc/hash.ts";
 import type { LeaseHooks } from "../../core/mvcc/lease-hooks.ts";
 import { mainOf } from "../../core/mvcc/revision-key.ts";
 import { StoreRestore } from "../../core/mvcc/store-restore.ts";
+import { StoredEntry } from "../../core/mvcc/stored-entry.ts";
 import { inTurns, yieldTurn } from "../../io/clock.ts";
 import { withClosing } from "../../io/closing.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
@@ -78,7 +79,8 @@ async function hashWithIndex(
   const { clock } = environment;
   const restore = new StoreRestore({ backend: new DiscardingBackend(reader), leases: new AllLeases(), crc32c });
   await reader.scanSlices(Bucket.Key, EMPTY_BYTES, undefined, (key, value) => {
-    if (!restore.add(key, value)) throw new ToolError("the key bucket holds an entry that is damaged or out of order");
+    if (!restore.add(StoredEntry.of(key, value)))
+      throw new ToolError("the key bucket holds an entry that is damaged or out of order");
   });
   const { store } = await inTurns(clock, restore.finish(STEP_KEYS));
   if (revision < 0) return { hash: new KeyValueHasher(crc32c).sum(), compactRevision: store.compactRevision, revision };

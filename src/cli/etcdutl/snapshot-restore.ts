@@ -20,6 +20,7 @@ import { encodeV2Membership } from "../../core/membership/v2-snapshot.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { writeScheduledCompact } from "../../core/mvcc/compaction-marks.ts";
 import { isRevisionKey, mainOf, revisionKey } from "../../core/mvcc/revision-key.ts";
+import type { StoredEntry } from "../../core/mvcc/stored-entry.ts";
 import { withClosing } from "../../io/closing.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import { ConfChange, Entry, EntryType } from "../../proto/generated/raft.ts";
@@ -115,7 +116,7 @@ async function rewriteDatabase(
 ): Promise<void> {
   const { fileSystem, clock, logger } = environment;
   let latest = 0;
-  const noteLatest = (bucket: string, key: Uint8Array): void => {
+  const noteLatest = (bucket: string, { key }: StoredEntry): void => {
     if (bucket === Bucket.Key && isRevisionKey(key)) latest = mainOf(key);
   };
   const options = { fileSystem, clock, logger, path, cacheBytes: CACHE_BYTES };

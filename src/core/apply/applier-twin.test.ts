@@ -42,6 +42,7 @@ import { RaftCluster } from "../membership/cluster.ts";
 import { Bucket } from "../mvcc/backend.ts";
 import type { Store } from "../mvcc/store.ts";
 import { StoreRestore } from "../mvcc/store-restore.ts";
+import { StoredEntry } from "../mvcc/stored-entry.ts";
 import { Applier } from "./applier.ts";
 import { BackendQuota } from "./quota-cost.ts";
 import { encodeRaftRequest, RaftRequestReader, RequestField } from "./raft-request.ts";
@@ -74,7 +75,7 @@ class Member {
     this.lessor = new Lessor({ backend, minTtlSeconds: 2, checkpointIntervalMs: 1000 });
     for (const _ of this.lessor.load(2));
     const restore = new StoreRestore({ backend, leases: this.lessor, crc32c });
-    backend.scan(Bucket.Key, EMPTY_BYTES, undefined, (key, kv) => assert.ok(restore.add(key, kv)));
+    backend.scan(Bucket.Key, EMPTY_BYTES, undefined, (key, kv) => assert.ok(restore.add(StoredEntry.of(key, kv))));
     const { store, orphans } = wholeJob(restore.finish(3));
     assert.deepEqual(orphans, []);
     this.store = store;

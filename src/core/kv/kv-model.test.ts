@@ -31,6 +31,7 @@ import type { KeyValueHash } from "../mvcc/hash.ts";
 import { revisionKey } from "../mvcc/revision-key.ts";
 import { Store } from "../mvcc/store.ts";
 import { StoreRestore } from "../mvcc/store-restore.ts";
+import { StoredEntry } from "../mvcc/stored-entry.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import type { EventSource } from "../watch/event-source.ts";
 import type { Applied, WriteInSteps } from "./applied.ts";
@@ -292,7 +293,7 @@ class Run {
     this.leases = new MapLeases();
     for (const lease of this.model.leases) this.leases.keys.set(lease, new Set());
     const restore = new StoreRestore({ backend: this.backend, leases: this.leases, crc32c });
-    this.backend.scan(Bucket.Key, EMPTY_BYTES, undefined, (key, kv) => assert.ok(restore.add(key, kv)));
+    this.backend.scan(Bucket.Key, EMPTY_BYTES, undefined, (key, kv) => assert.ok(restore.add(StoredEntry.of(key, kv))));
     const { store, orphans } = wholeJob(restore.finish(3));
     this.backend.endBatch();
     assert.deepEqual(orphans, []);

@@ -134,8 +134,8 @@ export class KeyValueReader {
   #leaseAt = -1;
   #at = 0;
 
-  /** False when the bytes are not a KeyValue; the fields then mean nothing. */
-  parse(bytes: Uint8Array): boolean {
+  /** False when the bytes from `start` to `end` are not a KeyValue; the fields then mean nothing. */
+  parse(bytes: Uint8Array, start: number = 0, end: number = bytes.length): boolean {
     this.bytes = bytes;
     this.keyStart = 0;
     this.keyEnd = 0;
@@ -145,8 +145,7 @@ export class KeyValueReader {
     this.modRevision = 0;
     this.version = 0;
     this.#leaseAt = -1;
-    this.#at = 0;
-    const end = bytes.length;
+    this.#at = start;
     while (this.#at < end) {
       const tag = this.#varint();
       switch (tag) {

@@ -43,9 +43,9 @@ export function tombstoneKey(main: number, sub: number): Uint8Array {
 }
 
 /** True when the bytes have the form above and both numbers are safe integers. */
-export function isRevisionKey(key: Uint8Array): boolean {
-  if (key.length !== REVISION_KEY_BYTES && key.length !== TOMBSTONE_KEY_BYTES) return false;
-  return key[8] === UNDERSCORE && isSafeAt(key, 0) && isSafeAt(key, 9);
+export function isRevisionKey(key: Uint8Array, start: number = 0, end: number = key.length): boolean {
+  if (end - start !== REVISION_KEY_BYTES && end - start !== TOMBSTONE_KEY_BYTES) return false;
+  return key[start + 8] === UNDERSCORE && isSafeAt(key, start) && isSafeAt(key, start + 9);
 }
 
 /** Below 2^53. */
@@ -53,15 +53,15 @@ function isSafeAt(key: Uint8Array, at: number): boolean {
   return key[at] === 0 && key[at + 1]! < 0x20;
 }
 
-export function mainOf(key: Uint8Array): number {
-  return uint64At(key, 0);
+export function mainOf(key: Uint8Array, start: number = 0): number {
+  return uint64At(key, start);
 }
 
-export function subOf(key: Uint8Array): number {
-  return uint64At(key, 9);
+export function subOf(key: Uint8Array, start: number = 0): number {
+  return uint64At(key, start + 9);
 }
 
 /** True for the key of a deletion. */
-export function isTombstoneKey(key: Uint8Array): boolean {
-  return key.length === TOMBSTONE_KEY_BYTES && key[REVISION_KEY_BYTES] === TOMBSTONE_MARK;
+export function isTombstoneKey(key: Uint8Array, start: number = 0, end: number = key.length): boolean {
+  return end - start === TOMBSTONE_KEY_BYTES && key[start + REVISION_KEY_BYTES] === TOMBSTONE_MARK;
 }

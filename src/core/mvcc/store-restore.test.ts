@@ -11,6 +11,7 @@ import { encodeKeyValue } from "./key-value.ts";
 import { FROM_KEY } from "./ordered-keys.ts";
 import { revisionKey, tombstoneKey } from "./revision-key.ts";
 import { StoreRestore } from "./store-restore.ts";
+import { StoredEntry } from "./stored-entry.ts";
 
 const DELETED = -1n;
 const KEYS = 5000;
@@ -41,7 +42,7 @@ test("a restored index counts at every revision and takes new keys; a key has th
       if (lease === undefined) continue;
       const [key, main] = [`/pods/${(i * 7919) % KEYS}`, counts.length];
       const kv = encodeKeyValue(undefined, utf8(key), main, main, 1, EMPTY_BYTES, lease);
-      assert.ok(restore.add((lease === DELETED ? tombstoneKey : revisionKey)(main, 0), kv));
+      assert.ok(restore.add(StoredEntry.of((lease === DELETED ? tombstoneKey : revisionKey)(main, 0), kv)));
       if (lease === DELETED) twin.delete(key);
       else twin.set(key, lease);
       counts.push(twin.size);

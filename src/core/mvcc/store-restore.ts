@@ -3,7 +3,7 @@
  * of the file anyway, feeds the entries of the `key` bucket in order; it yields between them as it likes.
  *
  *     const restore = new StoreRestore({ backend, leases, crc32c });
- *     backend.scan(Bucket.Key, ..., (key, kv) => restore.add(key, kv));     // in slices
+ *     backend.scan(Bucket.Key, ..., (key, kv) => restore.add(StoredEntry.of(key, kv)));     // in slices
  *     const { store, resumed } = await inTurns(clock, restore.finish(5_000));
  *
  * The revision after a restart is the greatest of: revisions seen, the finished and the scheduled compaction; the entries up to a
@@ -21,6 +21,7 @@ import { KeyMap } from "./key-map.ts";
 import { BLOCK_ENTRIES_MAX, OrderedKeys } from "./ordered-keys.ts";
 import { isTombstoneKey, mainOf } from "./revision-key.ts";
 import { Store, type StoreParts } from "./store.ts";
+import type { StoredEntry } from "./stored-entry.ts";
 import { StoredRevisions } from "./stored-revisions.ts";
 
 /** A key whose lease is gone; logged, as etcd does. */
@@ -51,23 +52,24 @@ export class StoreRestore {
   }
 
   /** Takes the next entry; nothing of it is kept. False when it is damaged: no revision, no KeyValue or out of order. */
-  add(revisionBytes: Uint8Array, kvBytes: Uint8Array): boolean {
-    if (!this.#revisions.add(revisionBytes, kvBytes)) return false;
-    if (mainOf(revisionBytes) === 0) return true;
+  add(stored: StoredEntry): boolean {
+    if (!this.#revisions.add(stored)) return false;
+    if (mainOf(stored.keyMemory, stored.keyStart) === 0) return true;
     const { kv, main, sub } = this.#revisions;
     const { key } = kv;
     const hash = hashOfStoredKey(kv);
     const entry = this.#entries.get(key, hash);
-    const isTombstone = isTombstoneKey(revisionBytes);
+    const isTombstone = isTombstoneKey(stored.keyMemory, stored.keyStart, stored.keyEnd);
+    const kvBytes = stored.valueEnd - stored.valueStart;
     const lease = isTombstone ? 0n : kv.lease;
     if (entry === undefined) {
       if (isTombstone) this.#create(KeyEntry.ofTombstone(key, main, sub), hash, lease);
-      else this.#create(new KeyEntry(key, main, sub, kv.createRevision, kv.version, kvBytes.length), hash, lease);
+      else this.#create(new KeyEntry(key, main, sub, kv.createRevision, kv.version, kvBytes), hash, lease);
       return true;
     }
     // A second tombstone in a row changes nothing, as in etcd.
     if (isTombstone) entry.tombstone(main, sub);
-    else entry.put(main, sub, kvBytes.length);
+    else entry.put(main, sub, kvBytes);
     if (lease === 0n) this.#laterLeases.delete(entry.key);
     else this.#laterLeases.set(entry.key, lease);
     return true;

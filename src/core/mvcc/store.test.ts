@@ -17,6 +17,7 @@ import { FROM_KEY } from "./ordered-keys.ts";
 import { isTombstoneKey, mainOf, revisionKey, subOf, tombstoneKey } from "./revision-key.ts";
 import { Store } from "./store.ts";
 import { type RestoredStore, StoreRestore } from "./store-restore.ts";
+import { StoredEntry } from "./stored-entry.ts";
 import type { WatchEvent } from "./watch-event.ts";
 
 class Fixture {
@@ -54,7 +55,7 @@ class Fixture {
   restart(): RestoredStore {
     this.backend = this.backend.crash();
     const restore = new StoreRestore({ backend: this.backend, leases: this.leases, crc32c });
-    this.backend.scan(Bucket.Key, EMPTY_BYTES, undefined, (key, kv) => assert.ok(restore.add(key, kv)));
+    this.backend.scan(Bucket.Key, EMPTY_BYTES, undefined, (key, kv) => assert.ok(restore.add(StoredEntry.of(key, kv))));
     const restored = wholeJob(restore.finish(2));
     this.backend.endBatch();
     this.store = restored.store;
@@ -396,7 +397,7 @@ test("a restart does not attach a deleted key to the lease that it had: that wou
 test("restore refuses damaged entries and takes odd ones that etcd takes", () => {
   const parts = { backend: new MemoryBackend(), leases: new MapLeases(), crc32c };
   const kv = KeyValue.encode({ key: utf8("k"), createRevision: 2, modRevision: 2, version: 1 });
-  const add = (key: Uint8Array, value: Uint8Array): boolean => new StoreRestore(parts).add(key, value);
+  const add = (key: Uint8Array, value: Uint8Array): boolean => new StoreRestore(parts).add(StoredEntry.of(key, value));
   assert.ok(add(revisionKey(2, 0), kv));
   assert.ok(!add(new Uint8Array(16), kv));
   assert.ok(!add(new Uint8Array(17), kv));
@@ -406,11 +407,11 @@ test("restore refuses damaged entries and takes odd ones that etcd takes", () =>
   assert.ok(!add(revisionKey(2, 0), new Uint8Array([0x07])));
   // An empty entry, as `etcdutl snapshot restore --bump-revision` leaves one: a key without a name.
   const restore = new StoreRestore(parts);
-  assert.ok(restore.add(revisionKey(2, 0), kv));
-  assert.ok(!restore.add(revisionKey(2, 0), kv));
-  assert.ok(restore.add(tombstoneKey(2, 1), KeyValue.encode({ key: utf8("k") })));
-  assert.ok(restore.add(tombstoneKey(3, 0), KeyValue.encode({ key: utf8("k") })));
-  assert.ok(restore.add(revisionKey(1_000_000, 0), EMPTY_BYTES));
+  assert.ok(restore.add(StoredEntry.of(revisionKey(2, 0), kv)));
+  assert.ok(!restore.add(StoredEntry.of(revisionKey(2, 0), kv)));
+  assert.ok(restore.add(StoredEntry.of(tombstoneKey(2, 1), KeyValue.encode({ key: utf8("k") }))));
+  assert.ok(restore.add(StoredEntry.of(tombstoneKey(3, 0), KeyValue.encode({ key: utf8("k") }))));
+  assert.ok(restore.add(StoredEntry.of(revisionKey(1_000_000, 0), EMPTY_BYTES)));
   const { store } = wholeJob(restore.finish(1));
   assert.equal(store.revision, 1_000_000);
   assert.equal(store.index.count("\0", FROM_KEY, store.revision), 0);

@@ -1,6 +1,7 @@
 /** Reads the entries of the `key` bucket in their order, and tells those that are damaged. */
 import { KeyValueReader } from "./key-value.ts";
 import { isRevisionKey, mainOf, subOf } from "./revision-key.ts";
+import type { StoredEntry } from "./stored-entry.ts";
 
 export class StoredRevisions {
   /** Of the last entry that was added. */
@@ -14,14 +15,14 @@ export class StoredRevisions {
   }
 
   /** False when the entry is no revision, no KeyValue or out of order. One at revision 0 is passed over: etcd does not look at it either. */
-  add(revisionBytes: Uint8Array, kvBytes: Uint8Array): boolean {
-    if (!isRevisionKey(revisionBytes)) return false;
-    const main = mainOf(revisionBytes);
+  add({ keyMemory, keyStart, keyEnd, valueMemory, valueStart, valueEnd }: StoredEntry): boolean {
+    if (!isRevisionKey(keyMemory, keyStart, keyEnd)) return false;
+    const main = mainOf(keyMemory, keyStart);
     if (main === 0) return true;
-    const sub = subOf(revisionBytes);
+    const sub = subOf(keyMemory, keyStart);
     if (main < this.main || (main === this.main && sub <= this.sub)) return false;
     const { kv } = this;
-    if (!kv.parse(kvBytes)) return false;
+    if (!kv.parse(valueMemory, valueStart, valueEnd)) return false;
     if (!Number.isSafeInteger(kv.createRevision) || !Number.isSafeInteger(kv.version)) return false;
     this.main = main;
     this.sub = sub;

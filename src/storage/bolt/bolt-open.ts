@@ -4,6 +4,7 @@ import { decodeBucketValue } from "../../codec/bolt/bucket-value.ts";
 import { PAGE_HEADER_BYTES } from "../../codec/bolt/layout.ts";
 import { decodeMeta, META_BYTES, type Meta } from "../../codec/bolt/meta.ts";
 import { type NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
+import { StoredEntry } from "../../core/mvcc/stored-entry.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { File } from "../../io/file-system.ts";
 import type { BucketState } from "./bucket-state.ts";
@@ -13,8 +14,8 @@ import { FreePages } from "./free-pages.ts";
 import type { Pager } from "./pager.ts";
 import { TreeWalk, type WalkVisitor } from "./tree-walk.ts";
 
-/** Sees every entry of a bucket in key order while the file is opened. Views are good until it returns. */
-export type EntryVisitor = (bucket: string, key: Uint8Array, value: Uint8Array) => void;
+/** Sees every entry of a bucket in key order while the file is opened. The entry and its views are good until it returns. */
+export type EntryVisitor = (bucket: string, entry: StoredEntry) => void;
 
 export interface FoundMeta {
   /** The valid meta page with the higher txid. */
@@ -116,13 +117,19 @@ export async function walkFile(
       }
     },
   }).run({ root: meta.root, inline: undefined });
+  const entry = new StoredEntry();
   for (const bucket of buckets.values()) {
     const visitor: WalkVisitor = {
       page: use,
       leaf(page, from, to) {
         for (let i = from; i < to; i++)
           if (page.isBucket(i)) throw new BoltUnsupportedError(path, `bucket ${bucket.name} holds a nested bucket`);
-        if (visit !== undefined) for (let i = from; i < to; i++) visit(bucket.name, page.key(i), page.value(i));
+        if (visit === undefined) return;
+        for (let i = from; i < to; i++) {
+          const start = page.keyStart(i);
+          entry.moveTo(page.bytes, start, start + page.keyLength(i), start + page.dataSize(i));
+          visit(bucket.name, entry);
+        }
       },
     };
     await new TreeWalk(pager, clock, visitor).run(bucket);

@@ -74,7 +74,7 @@ test("a walk over large values takes several of them with one read, and holds a 
           heldMax = Math.max(heldMax, held);
           return read(into, position);
         };
-        await BoltFile.open(file, { clock, cache: 1 << 22 }, (_bucket, _key, value) => {
+        await BoltFile.open(file, { clock, cache: 1 << 22 }, (_bucket, { value }) => {
           held -= value.length;
         });
         assert.ok(reads <= readsMax, `${reads} reads for ${count} values of ${bytes} bytes`);
