@@ -155,14 +155,20 @@ for (const mix of MIXES) {
     skip,
     timeout,
   }, async () => {
-    const cluster = await start(["--feature-gates=CompactHashCheck=true", "--compact-hash-check-time=500ms"]);
+    // The victim ends its compaction last. A check that finds its hash and only one other has no majority, and names nobody.
+    let isVictim = false;
+    const cluster = await start(["--feature-gates=CompactHashCheck=true", "--compact-hash-check-time=500ms"], () =>
+      isVictim ? ["--compaction-batch-limit=1", "--compaction-sleep-interval=500ms"] : [],
+    );
     try {
       for (const kind of ["ours", "real"] as const)
         for (const leads of [false, true]) {
           await prepare(cluster);
           const victim = of(cluster, kind);
           await alterDatabase(cluster, victim, SOUND, FLIPPED);
+          isVictim = true;
           cluster.spawn(victim, "existing");
+          isVictim = false;
           await cluster.moveLeader(leads ? victim : of(cluster, other[kind]));
           const through = cluster.members.find((each) => each !== victim)!;
           const { revision } = (await through.admin.put({ key: utf8("another"), value: KEY })).header!;
