@@ -3,7 +3,7 @@
  *
  *   node --import tsx test/bench/large-lists.ts [--only REGEX] [--ours DIST]...
  *
- * Needs dist/ (npm run build), the reference programs and 12 GB of memory. Each server writes its own data, with scattered keys, and answers the plain lists.
+ * Needs dist/ (npm run build) and the reference programs; etcd alone takes 4 GiB. Each server writes its own data, with scattered keys, and answers the first kind.
  * It is started anew for each other kind. The clients are the official etcdctl. Bar: a peak below a third of etcd's. Linux.
  */
 import { rmSync } from "node:fs";

@@ -50,12 +50,15 @@ test("a count and keys alone need nothing but the index, unless they are ordered
 
 test("the first in an order is found without sorting, wherever it is among several slices; of equals it is the least key", (t) => {
   const sorts = t.mock.method(SlicedSort.prototype, "step").mock;
+  const reads = t.mock.method(short.backend, "get").mock;
   for (const [sortTarget, sortOrder, first] of [
     [SortTarget.VALUE, SortOrder.ASCEND, "k3500"],
     [SortTarget.VALUE, SortOrder.DESCEND, "k3499"],
     [SortTarget.CREATE, SortOrder.DESCEND, "k1000"],
   ] as const) {
+    reads.resetCalls();
     const large = prepared({ sortTarget, sortOrder, limit: 1 });
+    assert.equal(reads.callCount(), sortTarget === SortTarget.VALUE ? 3000 : 0);
     const { kvs, more } = pieceOf(large);
     assert.deepEqual([kvs.map(({ key }) => latin1(key)), more], [[first], true]);
   }

@@ -119,6 +119,19 @@ test("a staged write keeps no more for its response than the store allows, which
   }
 });
 
+test("values that an order by them only passes over do not count for the response of a write", () => {
+  const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c, responseBytesMax: 100_000 });
+  store.beginWrite();
+  for (let i = 0; i < 100; i++) store.put(`k${i}`, utf8(`k${i}`), new Uint8Array(10_000).fill(100 - i), 0n);
+  store.endWrite();
+  const requestRange = { ...ALL, limit: 2, sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND };
+  const success = [{ requestPut: { key: utf8("x") } }, { requestRange }];
+  const write = new TxnInSteps(store, TxnRequest.decode(TxnRequest.encode({ success })), true, 20);
+  while (!write.step());
+  const { response, error } = write.finish(header);
+  assert.deepEqual([error, Math.round(response!.length / 10_000)], [undefined, 2]);
+});
+
 test("a response may be exactly as long as the store allows, and that of a deletion is no longer", () => {
   const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c, responseBytesMax: 100 });
   const room = new ResponseRoom(store);
