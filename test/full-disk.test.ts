@@ -30,11 +30,14 @@ async function call(etcd: Etcd, path: string, body: object): Promise<Answer> {
 
 const put = (etcd: Etcd, key: number): Promise<Answer> =>
   call(etcd, "/v3/kv/put", { key: text64(`k${key}`), value: text64("v".repeat(20_000)) });
-const count = async (etcd: Etcd, serializable: boolean): Promise<number> =>
-  Number(
-    (await call(etcd, "/v3/kv/range", { key: text64("k"), range_end: text64("l"), count_only: true, serializable }))
-      .count,
-  );
+
+async function count(etcd: Etcd, serializable: boolean): Promise<number> {
+  const request = { key: text64("k"), range_end: text64("l"), count_only: true, serializable };
+  const answer = await call(etcd, "/v3/kv/range", request);
+  assert.equal(answer.status, 200, answer.message);
+  // JSON leaves out a zero.
+  return Number(answer.count ?? 0);
+}
 
 /** What operators look at: /health, the alarms in the answers of Status and Alarm, and the metric. */
 async function told(etcd: Etcd): Promise<unknown> {
@@ -134,23 +137,22 @@ test("a disk that fills while running refuses writes with NOSPACE, reads go on, 
   }
 });
 
-test("a member whose disk is full stops and starts", { skip: SKIP, timeout: 60_000 }, async () => {
+test("a member whose disk is full stops and starts", { skip: SKIP, timeout: 60_000 }, async (t) => {
   // Room for one segment: a prepared one would leave its room to the database when the log is closed.
   const small = smallFileSystem(70);
   assert.ok(typeof small === "object");
+  t.after(small.remove);
   const options = { dataDir: join(small.path, "data") };
-  try {
-    let etcd = await startEtcd(options);
+  let written = 0;
+  {
+    await using first = await startEtcd(options);
+    // The next put may be refused already, if a commit meets the full disk before it.
+    assert.equal((await put(first, written++)).status, 200);
     fill(join(small.path, "ballast"));
-    let written = 0;
-    while ((await put(etcd, written)).status === 200) written++;
-    await etcd.close();
-    etcd = await startEtcd(options);
-    assert.equal(await count(etcd, false), written);
-    await etcd.close();
-  } finally {
-    small.remove();
+    while ((await put(first, written)).status === 200) written++;
   }
+  await using etcd = await startEtcd(options);
+  assert.equal(await count(etcd, false), written);
 });
 
 test("a member starts where no file can be created, as on a full XFS", { timeout: 60_000 }, async (t) => {
