@@ -1,6 +1,6 @@
 /** Members in containers with little memory: large values do not get them killed, and a member that ran there starts there. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { EtcdClient, op } from "../src/client/index.ts";
 import { ContainerNetwork, containersMissing } from "./real/container-network.ts";
 import { ProcessCluster } from "./real/process-cluster.ts";
@@ -41,23 +41,43 @@ test("members with 320 MiB take 300 MB of writes, and one that missed them catch
   assert.deepEqual(hashes, [hashes[0], hashes[0], hashes[0]]);
 });
 
-test(
-  "a member with 256 MiB makes a write whose response would have a gigabyte, and refuses that",
-  OPTIONS,
-  async (t) => {
-    const cluster = await ProcessCluster.start(["ours"], { network: new ContainerNetwork(256) });
-    t.after(() => cluster.close());
-    await putMany(cluster, 10, MEGABYTE);
-    const client = new EtcdClient({ endpoints: cluster.endpoints });
-    t.after(() => client.close());
-    const lists = Array.from({ length: 100 }, () => op.range({ prefix: "key/" }));
-    await assert.rejects(
-      client
-        .txn()
-        .then(op.put("written", "yes"), ...lists)
-        .commit(),
-      /larger than max/,
-    );
-    assert.equal(await client.count("written"), 1);
-  },
-);
+/** Has a member with 256 MiB put a key, and list ten values of so many bytes again and again in the same transaction. */
+async function putAndList(t: TestContext, { lists, valueBytes }: { lists: number; valueBytes: number }) {
+  const flags = ["--max-txn-ops=10000"];
+  const cluster = await ProcessCluster.start(["ours"], { network: new ContainerNetwork(256), flags });
+  t.after(() => cluster.close());
+  await putMany(cluster, 10, MEGABYTE.subarray(0, valueBytes));
+  const client = new EtcdClient({ endpoints: cluster.endpoints });
+  t.after(() => client.close());
+  const ranges = Array.from({ length: lists }, () => op.range({ prefix: "key/" }));
+  return {
+    client,
+    answer: client
+      .txn()
+      .then(op.put("written", "yes"), ...ranges)
+      .commit(),
+  };
+}
+
+test("a member with 256 MiB answers a write with long lists of 400 MB", OPTIONS, async (t) => {
+  const { answer } = await putAndList(t, { lists: 40, valueBytes: 1_000_000 });
+  const [, ...lists] = (await answer).results;
+  assert.deepEqual(
+    lists.map(({ kvs }) => kvs.length),
+    Array(40).fill(10),
+  );
+});
+
+for (const [what, lists, valueBytes] of [
+  ["short lists", 7000, 15_000],
+  ["long lists", 1000, 100_000],
+] as const)
+  test(
+    `a member with 256 MiB makes a write with a gigabyte of ${what}, and refuses its response`,
+    OPTIONS,
+    async (t) => {
+      const { client, answer } = await putAndList(t, { lists, valueBytes });
+      await assert.rejects(answer, /larger than max/);
+      assert.equal(await client.count("written"), 1);
+    },
+  );

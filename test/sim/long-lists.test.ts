@@ -1,13 +1,17 @@
 /** Long lists that their client does not read on, or whose disk stands still. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { kvMethods } from "../../src/api/grpc/kv.ts";
 import { utf8 } from "../../src/base/bytes.ts";
+import { etcdError } from "../../src/base/etcd-error.ts";
 import { ConditionalTxn } from "../../src/core/kv/conditional-txn.ts";
+import { LargeRange } from "../../src/core/kv/large-range.ts";
 import { planRange } from "../../src/core/kv/range-plan.ts";
 import { planReadonlyTxn } from "../../src/core/kv/txn.ts";
-import { CompareTarget, RangeRequest, TxnRequest, TxnResponse } from "../../src/proto/generated/rpc.ts";
-import { FakeCall } from "../support/fake-call.ts";
+import { CompareTarget, KVService, RangeRequest, TxnRequest, TxnResponse } from "../../src/proto/generated/rpc.ts";
+import { FakeCall, OpenGate } from "../support/fake-call.ts";
 import { fallBehind, SNAPSHOTS } from "./lagging-follower.ts";
+import type { SimulatedNode } from "./node.ts";
 import { PiecesCall } from "./pieces-call.ts";
 import { clusterOf, compact, put } from "./serving-cluster.ts";
 
@@ -88,3 +92,60 @@ test("a transaction with conditions on many values is answered as of its beginni
   const { succeeded, responses } = TxnResponse.decode(call.sent[0]!);
   assert.deepEqual([succeeded, responses[0]!.responseRange!.kvs.length], [true, KEYS]);
 });
+
+/** Puts `k0`, and lists all keys. */
+function putAndList({ running }: SimulatedNode, call: FakeCall): void {
+  const method = kvMethods(new OpenGate(), running!.kv).get(KVService.txn.path);
+  assert.ok(method?.kind === "unary");
+  const requestPut = { key: utf8("k0"), value: utf8("p") };
+  const requestRange = { key: utf8("k"), rangeEnd: utf8("l") };
+  method.handle(call, TxnRequest.encode({ success: [{ requestPut }, { requestRange }] }));
+}
+
+test("the list of a write is read as fast as its client takes it, and as of that write, while others write and compact", async () => {
+  const { cluster, leader } = await clusterOf(3, 1);
+  const follower = cluster.nodes.find((node) => node !== leader)!;
+  for (let i = 0; i < KEYS; i++) await put(cluster, leader, `k${i}`, "a".repeat(VALUE_BYTES));
+  const { member, kv } = follower.running!;
+  const [slow, quick] = [new PiecesCall(), new FakeCall()];
+  for (const call of [slow, quick]) putAndList(follower, call);
+  assert.ok(await cluster.runUntil(() => slow.bytes > 0, 1000));
+  for (let i = 0; i < KEYS; i++) await put(cluster, follower, `k${i}`, "b");
+  await compact(cluster, leader, kv.store.revision);
+  await cluster.run(2000);
+  assert.deepEqual([kv.store.compaction, member.state.backend.openReaders], [undefined, 1]);
+  assert.ok(slow.bytes < VALUE_BYTES, `${slow.bytes} bytes were sent`);
+  slow.takesMore = true;
+  slow.onDrain?.();
+  assert.ok(await cluster.runUntil(() => slow.ended, 1000));
+  assert.deepEqual([slow.error, slow.bytes, member.state.backend.openReaders], [undefined, quick.sent[0]!.length, 0]);
+  const { kvs } = TxnResponse.decode(quick.sent[0]!).responses[1]!.responseRange!;
+  assert.deepEqual(
+    kvs.map(({ value }) => value.length),
+    [1, ...Array(KEYS - 1).fill(VALUE_BYTES)],
+  );
+});
+
+for (const fate of ["is cancelled", "has waited too long", "is beyond the quota"])
+  test(`the list of a write that ${fate} gives back its memory, and holds up no compaction`, async (t) => {
+    const { cluster, leader } = await clusterOf(1, 1, { keysPerStep: 1 });
+    for (let i = 0; i < KEYS; i++) await put(cluster, leader, `k${i}`, "a".repeat(VALUE_BYTES));
+    const { member, kv } = leader.running!;
+    const call = new FakeCall();
+    if (fate === "is beyond the quota") t.mock.method(member.state.quota, "hasRoom", () => false);
+    // As if the quota had been reached after the check of the request.
+    t.mock.method(kv, "hasRoomForTxn", () => true);
+    const { prepare } = LargeRange.prototype;
+    t.mock.method(LargeRange.prototype, "prepare", function (this: LargeRange, ...args: Parameters<typeof prepare>) {
+      if (fate === "is cancelled") call.cancel();
+      if (fate === "has waited too long")
+        member.raft.pending.expire(Number.POSITIVE_INFINITY, () => etcdError("Timeout"));
+      return prepare.apply(this, args);
+    });
+    const { mock: closed } = t.mock.method(LargeRange.prototype, "close");
+    const { revision } = kv.store;
+    putAndList(leader, call);
+    await cluster.run(2000);
+    assert.deepEqual([kv.store.revision, call.finished, call.sent, closed.callCount()], [revision + 1, true, [], 1]);
+    assert.deepEqual([kv.store.isHeldBelow(Number.POSITIVE_INFINITY), member.state.backend.openReaders], [false, 0]);
+  });

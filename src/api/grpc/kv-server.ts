@@ -39,7 +39,7 @@ export interface KvServer {
     span: Span | undefined,
     call: ServerCall,
   ): Promise<Uint8Array>;
-  /** Answers a read too big for one go: in pieces, over a pinned state, with backpressure. */
+  /** Sends an answer too big for one go: in pieces, over a pinned state, with backpressure. */
   streamLarge(answer: LargeAnswer, call: ServerCall): Promise<void>;
   /** RangeStream: chunks of bounded size over one revision. */
   rangeStream(request: RangeRequest, call: ServerCall): Promise<void>;

@@ -12,6 +12,7 @@ import { EncodedPieces, type EncodedResponse } from "../../core/kv/encoded-piece
 import { checkDeleteRangeRequest, checkTxnRequest, putRequestFault } from "../../core/kv/request-validation.ts";
 import { isTxnReadonly } from "../../core/kv/txn.ts";
 import { hasTooManyOps } from "../../core/kv/txn-size.ts";
+import { WriteAnswer } from "../../core/kv/write-answer.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { GrpcMethod, ServerCall, UnaryMethod } from "../../net/transport/grpc/server-call.ts";
 import { CompactionRequest, DeleteRangeRequest, KVService, TxnRequest } from "../../proto/generated/rpc.ts";
@@ -26,19 +27,31 @@ import { sendPieces } from "./send-pieces.ts";
 class ProposedCall implements WaitingCall {
   readonly call: ServerCall;
   readonly span: Span | undefined;
+  readonly #server: KvServer;
 
-  constructor(call: ServerCall, span: Span | undefined) {
+  constructor(server: KvServer, call: ServerCall, span: Span | undefined) {
     this.call = call;
     this.span = span;
+    this.#server = server;
   }
 
   settle(response: EncodedResponse | undefined, error: EtcdError | undefined): void {
     this.span?.end();
     if (error !== undefined) this.call.fail(error);
-    else if (response instanceof EncodedPieces) {
-      sendPieces(this.call, response.pieces);
-      this.call.end();
-    } else this.call.reply(response!);
+    else if (response instanceof EncodedPieces) this.#replyInPieces(response);
+    else this.call.reply(response!);
+  }
+
+  #replyInPieces(response: EncodedPieces): void {
+    const { call } = this;
+    const { pieces } = response;
+    if (pieces.every((piece) => piece instanceof Uint8Array)) {
+      sendPieces(call, pieces);
+      call.end();
+      return;
+    }
+    const server = this.#server;
+    server.streamLarge(new WriteAnswer(server.store, response), call).catch((thrown) => call.fail(wireError(thrown)));
   }
 
   get abandoned(): boolean {
@@ -128,7 +141,7 @@ function putMethod(gate: CallGate, server: KvServer): UnaryMethod {
           return;
         }
         try {
-          server.propose(RequestField.Put, bytes, identity, new ProposedCall(call, span));
+          server.propose(RequestField.Put, bytes, identity, new ProposedCall(server, call, span));
         } catch (thrown) {
           call.fail(wireError(thrown));
         }
@@ -148,7 +161,7 @@ function deleteRangeMethod(gate: CallGate, server: KvServer): UnaryMethod {
       if (request === undefined) return;
       if (!isAdmitted(gate, call, () => checkDeleteRangeRequest(request))) return;
       identified(gate, call, (identity) => {
-        const waiting = new ProposedCall(call, deleteRangeSpan(call.span, request));
+        const waiting = new ProposedCall(server, call, deleteRangeSpan(call.span, request));
         server.propose(RequestField.DeleteRange, bytes, identity, waiting);
       });
     },
@@ -188,7 +201,7 @@ function proposeTxn(gate: CallGate, server: KvServer, call: ServerCall, message:
   identified(gate, call, (identity) => {
     isIdentified = true;
     const span = call.span && txnSpan(call.span, TxnRequest.decode(bytes));
-    server.propose(RequestField.Txn, bytes, identity, new ProposedCall(call, span));
+    server.propose(RequestField.Txn, bytes, identity, new ProposedCall(server, call, span));
   });
   // The receive buffer will be used again before a token is verified.
   if (!isIdentified) bytes = copied(message);

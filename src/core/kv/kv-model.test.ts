@@ -36,7 +36,8 @@ import type { WatchEvent } from "../mvcc/watch-event.ts";
 import type { EventSource } from "../watch/event-source.ts";
 import type { Applied, WriteInSteps } from "./applied.ts";
 import { applyDeleteRange, deletesMany, LongDeleteRange } from "./delete-range.ts";
-import { inOnePiece } from "./encoded-pieces.ts";
+import { EncodedPieces, inOnePiece } from "./encoded-pieces.ts";
+import { LargeRange } from "./large-range.ts";
 import { applyPut } from "./put.ts";
 import { encodeRangeResponse, executeRange } from "./range.ts";
 import { planRange } from "./range-plan.ts";
@@ -190,6 +191,8 @@ class Run {
     const name = `${write.constructor.name} in ${turns > 1 ? "many turns" : "one turn"}`;
     this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
     const applied = write.finish(header);
+    if (applied.response instanceof EncodedPieces && applied.response.unreadLists.length > 0)
+      this.counts.set("unread lists", (this.counts.get("unread lists") ?? 0) + 1);
     if (announced.length > 0) assert.deepEqual(announced, applied.events);
     return applied;
   }
@@ -324,6 +327,8 @@ test(`${OPERATIONS} random operations answer as the naive twin does, over compac
   t.diagnostic(`SEED=${seed}`);
   const dice = new Dice(seed);
   const counts = new Map<string, number>();
+  // No list here is so long that a write would leave it unread.
+  t.mock.getter(LargeRange.prototype, "heldBytes", () => (dice.chance(50) ? 0 : 1e6));
   for (let done = 0; done < OPERATIONS; ) {
     const run = new Run(dice, counts);
     for (let i = 0; i < OPERATIONS_PER_STORE; i++, done++) {
@@ -343,6 +348,6 @@ test(`${OPERATIONS} random operations answer as the naive twin does, over compac
   // The dice reach every refusal and every kind of success; a test of nothing but errors would prove little.
   const reached = ["range ok", "range Compacted", "range FutureRev", "put ok", "put KeyNotFound", "put LeaseNotFound"];
   reached.push("txn ok", "txn LeaseNotFound", "txn FutureRev", "txn Compacted", "compact ok", "txn check DuplicateKey");
-  reached.push("TxnInSteps in one turn", "TxnInSteps in many turns", "LongDeleteRange in many turns");
+  reached.push("TxnInSteps in one turn", "TxnInSteps in many turns", "LongDeleteRange in many turns", "unread lists");
   for (const name of reached) assert.ok((counts.get(name) ?? 0) > 50, `${name}: ${counts.get(name)}`);
 });

@@ -1,4 +1,4 @@
-/** An answer that is prepared in slices and written in pieces, over a pinned reader: what `LargeRange` and `LargeTxn` are to the server that drives them. */
+/** An answer that is prepared in slices and written in pieces, over a pinned reader: what `LargeRange`, `LargeTxn` and `WriteAnswer` are to the server that drives them. */
 import type { BackendReader } from "../mvcc/backend.ts";
 
 /** Field 1 of a message. */
@@ -7,6 +7,9 @@ export interface HeaderField {
   /** Writes the field so that it ends before `at`; returns where it starts. */
   put(into: Uint8Array, at: number, revision: number): number;
 }
+
+/** For an operation of a write, whose header is written with the transaction's response. */
+export const NO_HEADER: HeaderField = { size: () => 0, put: (_into, at) => at };
 
 export interface LargeAnswer {
   /** The revision that is read, the oldest of them when there are several. */

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { answerReadonlyTxn } from "../../../test/support/readonly-txn.ts";
-import { latin1, totalLength, utf8 } from "../../base/bytes.ts";
+import { latin1, utf8 } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { DeleteRangeRequest, RangeRequest, SortOrder, SortTarget, TxnRequest } from "../../proto/generated/rpc.ts";
@@ -115,7 +115,7 @@ test("a staged write keeps no more for its response than the store allows, which
     const { response, events, error } = write.finish(header);
     assert.deepEqual([response, events.length], [undefined, changes]);
     assert.match(String(error?.message), /larger than max \(\d+ vs\. 100000\)/);
-    assert.ok(totalLength(added.calls.map((call) => call.arguments[0])) <= 100_000);
+    assert.ok(added.calls.reduce((bytes, call) => bytes + call.arguments[0].length, 0) <= 100_000);
   }
 });
 

@@ -1,7 +1,8 @@
-/** The limits for responses: that of etcd's gRPC server, and a lower one for those of writes, which are held whole. */
+/** The limits for responses: that of etcd's gRPC server, and a lower one for the memory that the response of a write takes. */
 import { type EtcdError, textError } from "../../base/etcd-error.ts";
 import { GrpcCode } from "../../base/grpc-code.ts";
 import type { Store } from "../mvcc/store.ts";
+import type { UnreadList } from "./unread-list.ts";
 
 /** The longest message that etcd sends. */
 const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
@@ -15,9 +16,18 @@ export function refuseResponse(bytes: number, bytesMax: number = MESSAGE_BYTES_M
   );
 }
 
-/** Likewise for a write, which is made all the same. DIVERGES: etcd builds such a response also where that gets it killed (ADR 0053). */
-export function refuseWriteResponse(store: Store, bytes: number): EtcdError | undefined {
-  return refuseResponse(bytes, writeResponseBytesMax(store));
+/**
+ * Likewise for a write, which is made all the same. Of the `unread` lists among its bytes only the notes take memory.
+ * DIVERGES: etcd builds such a response also where that gets it killed (ADR 0053).
+ */
+export function refuseWriteResponse(
+  store: Store,
+  bytes: number,
+  unread: readonly UnreadList[] = [],
+): EtcdError | undefined {
+  const heldBytes = unread.reduce((sum, list) => sum - list.length + list.heldBytes, bytes);
+  const bytesMax = writeResponseBytesMax(store);
+  return refuseResponse(bytes, heldBytes > bytesMax ? bytesMax : MESSAGE_BYTES_MAX);
 }
 
 function writeResponseBytesMax(store: Store): number {

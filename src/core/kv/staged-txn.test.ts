@@ -85,11 +85,9 @@ for (const [name, success] of Object.entries(cases))
     while (!write.step()) turns++;
     assert.ok(turns > 10, `${turns} turns`);
     const made = write.finish(header());
-    assert.deepEqual(
-      TxnResponse.decode(inOnePiece(made.response!)),
-      TxnResponse.decode(inOnePiece(expected.response!)),
-    );
-    assert.deepEqual(inOnePiece(made.response!), expected.response);
+    const response = inOnePiece(made.response!);
+    assert.deepEqual(TxnResponse.decode(response), TxnResponse.decode(inOnePiece(expected.response!)));
+    assert.deepEqual(response, expected.response);
     assert.deepEqual(made.events.map(fieldsOf), expected.events.map(fieldsOf));
     assert.deepEqual(store.counts, twin.counts);
   });

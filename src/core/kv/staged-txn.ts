@@ -1,13 +1,13 @@
 /**
  * The operations of a transaction that is too heavy for one turn (`txn-weight.ts`), executed in their order on a {@link StagedWrite}. Views of stored bytes
- * end with their turn, so what the response needs of them is encoded at once.
+ * end with their turn, so what the response needs of them is encoded at once. A long list only notes where they are (`unread-list.ts`).
  */
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { PASSED_PER_ENTRY } from "../mvcc/live-entries.ts";
 import type { StagedWrite, Steps } from "../mvcc/staged-write.ts";
 import { stageDeleteRange } from "./delete-range.ts";
 import { EncodedPieces } from "./encoded-pieces.ts";
-import type { HeaderField } from "./large-answer.ts";
+import { NO_HEADER } from "./large-answer.ts";
 import { LargeRange, PIECE_BYTES } from "./large-range.ts";
 import { PiecePace } from "./piece-pace.ts";
 import { stagePutOp } from "./put.ts";
@@ -17,9 +17,8 @@ import { StepBudget } from "./step-budget.ts";
 import { opsOf, type TxnPath } from "./txn-path.ts";
 import { type OpResult, TxnResult } from "./txn-response.ts";
 import { replacedWeight } from "./txn-weight.ts";
+import { UnreadList } from "./unread-list.ts";
 
-/** That of an operation is written with the transaction's response. */
-const NO_HEADER: HeaderField = { size: () => 0, put: (_into, at) => at };
 const BYTES_PER_KEY = 512;
 /** How long one piece should wait for the disk. */
 const PIECE_WAIT_MS = 2;
@@ -82,14 +81,15 @@ export class StagedTxn {
     counts.ranges++;
     const range = new LargeRange(store, request, request.revision > 0 ? request.revision : readRevision, this.#slice);
     while (!range.prepare(reader)) yield;
-    const bytes = range.bodyBytes;
+    const { bodyBytes, heldBytes } = range;
     const encoded = new EncodedPieces();
-    if (room.take(bytes)) yield* this.#encode(range, encoded);
-    else {
-      encoded.skip(bytes);
-      yield;
-    }
-    range.close();
+    // Of its bytes and the notes by which these can be read later, the response keeps the smaller.
+    if (!room.take(Math.min(bodyBytes, heldBytes))) {
+      encoded.skip(bodyBytes);
+      range.close();
+    } else if (heldBytes < bodyBytes) encoded.add(new UnreadList(store, range, bodyBytes));
+    else yield* this.#encode(range, encoded);
+    yield;
     return new RangeResult(readRevision, 0, false, [], encoded);
   }
 
@@ -100,7 +100,8 @@ export class StagedTxn {
       const piece = range.nextPiece(reader, NO_HEADER, this.#pace.bytes)!;
       this.#pace.took(piece.length, store.backend.waitedMs - waitedMs);
       encoded.add(piece);
-      yield;
+      if (!range.isWritten) yield;
     }
+    range.close();
   }
 }

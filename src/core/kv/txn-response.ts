@@ -9,6 +9,7 @@ import { EncodedPieces } from "./encoded-pieces.ts";
 import { PutOpResult, putOpSize, putPutOp } from "./put.ts";
 import { putRangeOp, RangeResult, rangeOpSize } from "./range.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
+import type { UnreadList } from "./unread-list.ts";
 
 /** Results of operations in order; undefined for an operation that names nothing or was passed over. */
 export type OpResult = RangeResult | PutOpResult | DeleteRangeResult | TxnResult | undefined;
@@ -38,6 +39,11 @@ export class TxnResult {
 
 function hasEncoded(op: OpResult): boolean {
   return op instanceof TxnResult ? op.hasEncoded : op?.encoded !== undefined;
+}
+
+/** Those of a result, at any depth. */
+export function unreadListsOf(op: OpResult): UnreadList[] {
+  return op instanceof TxnResult ? op.ops.flatMap(unreadListsOf) : (op?.encoded?.unreadLists ?? []);
 }
 
 /** Bytes of a ResponseOp. */

@@ -23,7 +23,7 @@ import type { ResponseHeaderEncoder } from "./response-header.ts";
 import { refuseWriteResponse } from "./response-limit.ts";
 import { StagedTxn } from "./staged-txn.ts";
 import { flatOps, opsOf, type TxnPath, TxnPathFinder } from "./txn-path.ts";
-import { encodeTxnResponse, type OpResult, TxnResult, txnResponsePieces } from "./txn-response.ts";
+import { encodeTxnResponse, type OpResult, TxnResult, txnResponsePieces, unreadListsOf } from "./txn-response.ts";
 import { isHeavy } from "./txn-weight.ts";
 
 /** A transaction of ranges alone: served without consensus. Nested transactions never count as such. */
@@ -106,9 +106,13 @@ export class TxnInSteps implements WriteInSteps {
 
   #answer(result: TxnResult, events: readonly WatchEvent[], header: ResponseHeaderEncoder | undefined): Applied {
     const { revision } = this.#store;
-    if (header === undefined) return new Applied(undefined, events, revision);
-    const refusal = refuseWriteResponse(this.#store, header.size(revision) + result.bodySize);
-    if (refusal !== undefined) return new Applied(undefined, events, revision, refusal);
+    const lists = result.hasEncoded ? unreadListsOf(result) : [];
+    const refusal = header && refuseWriteResponse(this.#store, header.size(revision) + result.bodySize, lists);
+    // The caller may have left while the write was staged.
+    if (header === undefined || refusal !== undefined) {
+      for (const list of lists) list.close();
+      return new Applied(undefined, events, revision, refusal);
+    }
     const encode = result.hasEncoded ? txnResponsePieces : encodeTxnResponse;
     return new Applied(encode(result, header, revision), events, revision);
   }

@@ -12,6 +12,7 @@ import { etcdError } from "../../base/etcd-error.ts";
 import type { ApplyResult, EntryContext } from "../../core/apply/applier.ts";
 import { RaftRequestReader } from "../../core/apply/raft-request.ts";
 import { translateV2Request } from "../../core/apply/v2-request.ts";
+import { dropResponse } from "../../core/kv/encoded-pieces.ts";
 import type { CompactionJob } from "../../core/mvcc/compaction.ts";
 import type { WatchEvent } from "../../core/mvcc/watch-event.ts";
 import { type ConfState, type Entry, EntryType } from "../../core/raft/types.ts";
@@ -293,6 +294,7 @@ export class ApplyLoop {
       this.#effects.answered(slot, request, payload, nowMs, result);
     }
     const { response, error, compaction } = result;
+    if (slot === undefined || error !== undefined) dropResponse(response);
     if (error?.kind === "NoSpace" && !this.#state.alarms.isRaised(AlarmType.NOSPACE)) {
       this.#effects.raiseNoSpace(() => slot?.request.settle(undefined, error));
       return true;

@@ -154,7 +154,7 @@ const SUCCEEDED = 2;
 /** A number or truth of a response, 0 without one. The rest is passed over: to decode 150,000 old values took a tenth of a second. */
 function scalarOf(response: EncodedResponse | undefined, field: number): number {
   if (response === undefined) return 0;
-  const head = response instanceof EncodedPieces ? response.pieces[0]! : response;
+  const head = response instanceof EncodedPieces ? (response.pieces[0] as Uint8Array) : response;
   const reader = new Reader(head, 0, head.length);
   while (reader.at < reader.end) {
     const tag = reader.tag();

@@ -1,0 +1,140 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { compactionStep } from "../../../test/support/compaction-steps.ts";
+import { MapLeases } from "../../../test/support/map-leases.ts";
+import { CountingBackend } from "../../../test/support/memory-backend.ts";
+import { concatBytes, equalBytes, utf8 } from "../../base/bytes.ts";
+import { crc32c } from "../../codec/crc32c.ts";
+import { SortOrder, SortTarget, TxnRequest } from "../../proto/generated/rpc.ts";
+import { CompactionStep } from "../mvcc/compaction.ts";
+import { Store } from "../mvcc/store.ts";
+import type { Applied } from "./applied.ts";
+import { EncodedPieces, inOnePiece } from "./encoded-pieces.ts";
+import { LargeRange } from "./large-range.ts";
+import { ResponseHeaderEncoder } from "./response-header.ts";
+import { applyTxn, TxnInSteps } from "./txn.ts";
+import { WriteAnswer } from "./write-answer.ts";
+
+const KEYS = 100;
+const VALUE_BYTES = 10_000;
+const ALL = { key: utf8("k"), rangeEnd: utf8("l") };
+const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }, 1);
+
+type Ops = NonNullable<Parameters<typeof TxnRequest.encode>[0]["success"]>;
+
+const put = (key: string) => ({ requestPut: { key: utf8(key), value: utf8("put") } });
+const list = (more = {}) => ({ requestRange: { ...ALL, ...more } });
+const txnOf = (success: Ops): TxnRequest => TxnRequest.decode(TxnRequest.encode({ success }));
+
+function overwrite(store: Store, round: number): void {
+  store.beginWrite();
+  for (let i = 0; i < KEYS; i++) store.put(`k${i}`, utf8(`k${i}`), new Uint8Array(VALUE_BYTES).fill(round - i), 0n);
+  store.endWrite();
+}
+
+/** At revision 3. */
+function filled(responseBytesMax = Number.POSITIVE_INFINITY): { store: Store; backend: CountingBackend } {
+  const backend = new CountingBackend();
+  const store = new Store({ backend, leases: new MapLeases(), crc32c, responseBytesMax });
+  for (const round of [1, 2]) overwrite(store, round);
+  return { store, backend };
+}
+
+function staged(store: Store, success: Ops): Applied {
+  const write = new TxnInSteps(store, txnOf(success), true, 20);
+  while (!write.step());
+  return write.finish(header);
+}
+
+function answerOf(store: Store, success: Ops): WriteAnswer {
+  const { response } = staged(store, success);
+  assert.ok(response instanceof EncodedPieces && response.unreadLists.length > 0);
+  return new WriteAnswer(store, response);
+}
+
+const CASES: Record<string, Ops> = {
+  "behind a put": [put("x"), list()],
+  "in front of a put of one of its keys": [list(), put("k5")],
+  "between a put and the deletion of all": [
+    put("k5"),
+    list(),
+    { requestDeleteRange: { key: ALL.key, rangeEnd: utf8("\0") } },
+  ],
+  "of an older revision": [put("x"), list({ revision: 2 })],
+  "sorted and limited": [put("k5"), list({ sortTarget: SortTarget.VALUE, sortOrder: SortOrder.DESCEND, limit: 50 })],
+  "several, nested, among short and empty ones": [
+    list({ limit: 2 }),
+    { requestTxn: { success: [list(), put("k7"), list({ countOnly: true })] } },
+    { requestPut: { key: utf8("k8"), prevKv: true } },
+    list(),
+    { requestRange: { key: utf8("none") } },
+  ],
+};
+
+for (const [name, success] of Object.entries(CASES)) {
+  const expected = inOnePiece(applyTxn(filled().store, txnOf(success), header).response!);
+
+  test(`a long list of a write shows its place in the transaction, whatever is written and compacted behind it: ${name}`, async () => {
+    const { store, backend } = filled();
+    const answer = answerOf(store, success);
+    overwrite(store, 3);
+    store.scheduleCompaction(answer.atRevision + 1);
+    store.scheduleCompaction(store.revision);
+    assert.equal(compactionStep(store, 1000), CompactionStep.Waiting);
+    backend.endBatch();
+    const reader = await backend.pin();
+    assert.ok(answer.prepare());
+    while (store.compaction !== undefined) assert.notEqual(compactionStep(store, 1000), CompactionStep.Waiting);
+    const pieces: Uint8Array[] = [];
+    while (!answer.isWritten) pieces.push(answer.nextPiece(reader, header, 30_000)!);
+    assert.equal(answer.nextPiece(reader, header), undefined);
+    assert.ok(pieces.every(({ length }) => length < 30_000 + 2 * VALUE_BYTES));
+    assert.equal(answer.messageBytes(), expected.length);
+    assert.ok(equalBytes(concatBytes(pieces), expected));
+  });
+
+  test(`it can be read without a pinned reader until the revision that it names is compacted away: ${name}`, () => {
+    const { store, backend } = filled();
+    const answer = answerOf(store, success);
+    store.scheduleCompaction(answer.atRevision);
+    while (store.compaction !== undefined) assert.notEqual(compactionStep(store, 1000), CompactionStep.Waiting);
+    const pieces: Uint8Array[] = [];
+    while (!answer.isWritten) pieces.push(answer.nextPiece(backend, header)!);
+    assert.ok(equalBytes(concatBytes(pieces), expected));
+  });
+}
+
+test("a write neither reads nor holds the values of a long list", () => {
+  const { store, backend } = filled(300_000);
+  backend.reads = 0;
+  const answer = answerOf(store, [put("x"), list()]);
+  assert.equal(backend.reads, 0);
+  assert.ok(answer.messageBytes() > KEYS * VALUE_BYTES && answer.heldBytes < 300_000);
+});
+
+test("a list whose bytes are fewer than its notes is encoded at once", () => {
+  const { response } = staged(filled().store, [put("x"), list({ keysOnly: true }), list({ limit: 10 })]);
+  assert.ok(response instanceof EncodedPieces);
+  assert.deepEqual(response.unreadLists, []);
+});
+
+test("the notes of a write's lists count towards its limit, and are given back when it is refused its answer", (t) => {
+  const { mock: closed } = t.mock.method(LargeRange.prototype, "close");
+  const { response, events, error } = staged(filled(300_000).store, [
+    put("x"),
+    list(),
+    { requestTxn: { success: [list()] } },
+  ]);
+  assert.deepEqual([response, events.length, closed.callCount()], [undefined, 1, 2]);
+  assert.match(String(error?.message), /larger than max \(2\d{6} vs\. 300000\)/);
+});
+
+test("an answer that is closed before it was sent gives back its lists and its hold", (t) => {
+  const { store } = filled();
+  const answer = answerOf(store, [put("x"), list(), list()]);
+  const { mock: closed } = t.mock.method(LargeRange.prototype, "close");
+  assert.ok(store.isHeldBelow(store.revision));
+  answer.close();
+  assert.deepEqual([store.isHeldBelow(Number.POSITIVE_INFINITY), closed.callCount()], [false, 2]);
+  answer.close();
+});
