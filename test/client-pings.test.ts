@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect } from "node:http2";
 import { test } from "node:test";
-import { hostUrl } from "../src/base/go-url.ts";
+import { hostUrl } from "../src/base/go/go-url.ts";
 import { DEFAULT_SERVER_CONFIG, startEtcd } from "../src/server/index.ts";
 import { freePort } from "./support/free-port.ts";
 

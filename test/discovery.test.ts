@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { type GoUrl, hostUrl } from "../src/base/go-url.ts";
+import { type GoUrl, hostUrl } from "../src/base/go/go-url.ts";
 import { EtcdClient } from "../src/client/index.ts";
 import type { Timer } from "../src/io/clock.ts";
 import { type LogFields, SILENT_LOGGER } from "../src/io/logger.ts";

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { utf8 } from "../src/base/bytes.ts";
-import { type EtcdErrorName, etcdError } from "../src/base/etcd-error.ts";
+import { type EtcdErrorName, etcdError } from "../src/base/errors/etcd-error.ts";
 import { settlement } from "../src/base/settlement.ts";
 import type { GrpcMethod, ServerCall } from "../src/net/transport/grpc/server-call.ts";
 import type { Event } from "../src/proto/generated/kv.ts";

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8Text } from "../src/base/bytes.ts";
-import { parseVersion, versionText } from "../src/base/semver.ts";
+import { parseVersion, versionText } from "../src/base/text/semver.ts";
 import { AlarmStore } from "../src/core/alarm/alarm-store.ts";
 import { staticMembers } from "../src/core/membership/bootstrap-members.ts";
 import { RaftCluster } from "../src/core/membership/cluster.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { gunzipSync } from "node:zlib";
-import { parseUrlList } from "../src/base/go-url.ts";
+import { parseUrlList } from "../src/base/go/go-url.ts";
 import type { LogFields, Logger } from "../src/io/logger.ts";
 import { Profile } from "../src/proto/generated/profile.ts";
 import { startEtcd } from "../src/server/index.ts";

@@ -7,7 +7,7 @@ import { request } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { hostUrl } from "../src/base/go-url.ts";
+import { hostUrl } from "../src/base/go/go-url.ts";
 import { DEFAULT_SERVER_CONFIG } from "../src/server/default-config.ts";
 import { startEtcd } from "../src/server/index.ts";
 import { CertificateAuthority, type TestCertificate } from "./support/certificate-authority.ts";

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { EtcdClient } from "../src/client/etcd-client.ts";
-import { op } from "../src/client/operation.ts";
-import { compare } from "../src/client/transaction.ts";
+import { op } from "../src/client/kv/operation.ts";
+import { compare } from "../src/client/kv/transaction.ts";
 import type { GrpcProxy } from "../src/proxy/grpc/grpc-proxy.ts";
 import { LocalCluster } from "./support/local-cluster.ts";
 import { startLocalProxy } from "./support/local-proxy.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HttpRouter } from "../src/api/http/router.ts";
-import { goQuote } from "../src/base/go-quote.ts";
+import { goQuote } from "../src/base/go/go-quote.ts";
 import { encodeStatusMessage } from "../src/codec/grpc/status.ts";
 import { type HttpExchange, splitTarget } from "../src/net/transport/http/http-exchange.ts";
 import { cpuMs } from "./support/cpu-time.ts";

@@ -1,7 +1,7 @@
 /** Each member judges the addition of a learner by its own --max-learners: one that allows fewer than there are would not know them all. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hostUrl } from "../src/base/go-url.ts";
+import { hostUrl } from "../src/base/go/go-url.ts";
 import { EtcdClient } from "../src/client/index.ts";
 import { DEFAULT_SERVER_CONFIG } from "../src/server/default-config.ts";
 import { freePort } from "./support/free-port.ts";

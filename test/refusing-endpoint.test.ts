@@ -1,7 +1,7 @@
 /** Two of three endpoints refuse, while other calls take their turns: what is made again must come to the third. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { type EtcdErrorName, etcdError } from "../src/base/etcd-error.ts";
+import { type EtcdErrorName, etcdError } from "../src/base/errors/etcd-error.ts";
 import { EtcdClient } from "../src/client/etcd-client.ts";
 import type { GrpcMethod, ServerCall } from "../src/net/transport/grpc/server-call.ts";
 import { KVService, LeaseService, WatchService } from "../src/proto/generated/rpc.ts";

@@ -16,7 +16,7 @@ import { after, test } from "node:test";
 import { type ChannelCredentials, Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { SignJWT } from "jose";
 import { utf8 } from "../src/base/bytes.ts";
-import { hostUrl } from "../src/base/go-url.ts";
+import { hostUrl } from "../src/base/go/go-url.ts";
 import { EtcdClient } from "../src/client/index.ts";
 import { FrameType, Http2ErrorCode } from "../src/codec/http2/frame.ts";
 import { AccessChecks } from "../src/core/auth/access-checks.ts";

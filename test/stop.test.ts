@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../src/base/bytes.ts";
-import { GrpcCode } from "../src/base/grpc-code.ts";
+import { GrpcCode } from "../src/base/errors/grpc-code.ts";
 import { NodeClock } from "../src/io/node/clock.ts";
 import { GrpcChannel } from "../src/net/transport/client/grpc-channel.ts";
 import type { CallStatus } from "../src/net/transport/client/grpc-client-call.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { utf8 } from "../src/base/bytes.ts";
-import { etcdError } from "../src/base/etcd-error.ts";
+import { etcdError } from "../src/base/errors/etcd-error.ts";
 import { setCallbacks } from "../src/base/set-callbacks.ts";
 import { EtcdClient } from "../src/client/etcd-client.ts";
 import type { GrpcMethod, ServerCall } from "../src/net/transport/grpc/server-call.ts";

@@ -4,7 +4,7 @@
  * Exit statuses: 0 help and version, 1 refused configuration or failed start, 2 refused flags; a signal ends the process as that signal does.
  */
 import { readFileSync } from "node:fs";
-import { reasonOf } from "../base/failure-reason.ts";
+import { reasonOf } from "../base/errors/failure-reason.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { NodeFileSystem } from "../io/node/file-system.ts";
 import { NodeRandom } from "../io/node/random.ts";

@@ -2,11 +2,11 @@
  * Arguments and environment as the program got them. Node replaces what is not UTF-8 in its own; elsewhere than on Linux there is nothing better.
  */
 import { readFileSync } from "node:fs";
-import { rawText } from "../base/raw-text.ts";
+import { rawText } from "../base/text/raw-text.ts";
 
 const REPLACEMENT = "\ufffd";
 
-/** The arguments behind the program's name, bytes that are not UTF-8 as base/raw-text.ts says. */
+/** The arguments behind the program's name, bytes that are not UTF-8 as base/text/raw-text.ts says. */
 export function processArguments(): readonly string[] {
   return exactArguments(process.argv.slice(2), () => given("cmdline"));
 }

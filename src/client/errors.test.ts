@@ -1,7 +1,7 @@
 /** The kinds of statuses. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { GrpcCode } from "../base/grpc-code.ts";
+import { GrpcCode } from "../base/errors/grpc-code.ts";
 import { errorOfStatus } from "./errors.ts";
 
 test("the timeout of a call has one kind, whether the client's timer or the server's was first", () => {

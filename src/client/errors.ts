@@ -2,9 +2,9 @@
  * What a call of the client can fail with: one class, told apart by `kind`. etcd's refusals keep the names of etcd's own error table
  * ("Compacted", "LeaseNotFound", "PermissionDenied", ...), what happens on this side has kinds of its own.
  */
-import { ETCD_ERRORS, type EtcdErrorName } from "../base/etcd-error.ts";
-import { reasonOf } from "../base/failure-reason.ts";
-import { GrpcCode } from "../base/grpc-code.ts";
+import { ETCD_ERRORS, type EtcdErrorName } from "../base/errors/etcd-error.ts";
+import { reasonOf } from "../base/errors/failure-reason.ts";
+import { GrpcCode } from "../base/errors/grpc-code.ts";
 import type { CallStatus } from "../net/transport/client/grpc-client-call.ts";
 
 /**

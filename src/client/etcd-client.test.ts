@@ -3,14 +3,14 @@ import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { servedClient } from "../../test/support/served-client.ts";
-import { GrpcCode } from "../base/grpc-code.ts";
+import { GrpcCode } from "../base/errors/grpc-code.ts";
 import type { Timer } from "../io/clock.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { EtcdError } from "./errors.ts";
 import { EtcdClient } from "./etcd-client.ts";
-import type { Lease } from "./lease.ts";
-import { op } from "./operation.ts";
-import { compare } from "./transaction.ts";
+import { op } from "./kv/operation.ts";
+import { compare } from "./kv/transaction.ts";
+import type { Lease } from "./lease/lease.ts";
 
 const { etcd, client } = await servedClient();
 beforeEach(async () => {

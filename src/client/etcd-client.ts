@@ -12,23 +12,23 @@ import type { ConnectionOptions } from "node:tls";
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import type { Clock, Timer } from "../io/clock.ts";
 import { NodeClock } from "../io/node/clock.ts";
+import { AuthClient } from "./admin/auth-client.ts";
+import { ClusterClient } from "./admin/cluster-client.ts";
+import { MaintenanceClient } from "./admin/maintenance-client.ts";
 import { checkedNumber } from "./argument-checks.ts";
-import { AuthClient } from "./auth-client.ts";
-import type { CallOptions } from "./call-options.ts";
-import { Caller } from "./caller.ts";
-import { ClusterClient } from "./cluster-client.ts";
-import { ConnectionPool, type MachineSettings } from "./connection-pool.ts";
-import { type Endpoint, parseEndpoint } from "./endpoint.ts";
+import type { CallOptions } from "./connection/call-options.ts";
+import { Caller } from "./connection/caller.ts";
+import { ConnectionPool, type MachineSettings } from "./connection/connection-pool.ts";
+import { type Endpoint, parseEndpoint } from "./connection/endpoint.ts";
+import { type Credentials, TokenKeeper } from "./connection/token-keeper.ts";
 import { asEtcdError, type EtcdError } from "./errors.ts";
-import { KeyPrefix } from "./key-range.ts";
 import { KeySpace } from "./key-space.ts";
-import { toBytes } from "./key-value.ts";
-import { LeaseClient } from "./lease-client.ts";
-import { LeaseKeeper } from "./lease-keeper.ts";
-import { MaintenanceClient } from "./maintenance-client.ts";
-import { StreamSupport } from "./range-iteration.ts";
-import { type Credentials, TokenKeeper } from "./token-keeper.ts";
-import { WatchStreams } from "./watch-streams.ts";
+import { KeyPrefix } from "./kv/key-range.ts";
+import { toBytes } from "./kv/key-value.ts";
+import { StreamSupport } from "./kv/range-iteration.ts";
+import { LeaseClient } from "./lease/lease-client.ts";
+import { LeaseKeeper } from "./lease/lease-keeper.ts";
+import { WatchStreams } from "./watch/watch-streams.ts";
 
 /** How a client connects and what it tries. */
 export interface EtcdClientOptions {

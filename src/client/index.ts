@@ -1,7 +1,7 @@
 /// <reference types="node" preserve="true" />
 /** `etcd-ts/client`: the public client. docs/client.md shows it by examples. */
-export type { EtcdErrorName } from "../base/etcd-error.ts";
-export { GrpcCode } from "../base/grpc-code.ts";
+export type { EtcdErrorName } from "../base/errors/etcd-error.ts";
+export { GrpcCode } from "../base/errors/grpc-code.ts";
 export type { Clock, Timer } from "../io/clock.ts";
 export type {
   AuthStatusResponse,
@@ -16,10 +16,21 @@ export type {
   MoveLeaderResponse,
   ResponseHeader,
 } from "../proto/generated/rpc.ts";
-export { type Access, AuthClient, type Permission } from "./auth-client.ts";
-export type { CallOptions } from "./call-options.ts";
-export { ClusterClient, type Member } from "./cluster-client.ts";
-export { type CampaignOptions, Election, Leadership } from "./election.ts";
+export { type Access, AuthClient, type Permission } from "./admin/auth-client.ts";
+export { ClusterClient, type Member } from "./admin/cluster-client.ts";
+export {
+  type AlarmMember,
+  AlarmType,
+  type HashKVResponse,
+  MaintenanceClient,
+  type MemberOptions,
+  type StatusResponse,
+} from "./admin/maintenance-client.ts";
+export { type CampaignOptions, Election, Leadership } from "./concurrency/election.ts";
+export { Lock, type LockOptions } from "./concurrency/lock.ts";
+export type { Isolation, SoftwareTransaction, SoftwareTransactionOptions } from "./concurrency/software-transaction.ts";
+export type { CallOptions } from "./connection/call-options.ts";
+export type { Credentials } from "./connection/token-keeper.ts";
 export {
   type ClientErrorKind,
   type ErrorKind,
@@ -28,21 +39,10 @@ export {
   WatchCompactedError,
 } from "./errors.ts";
 export { EtcdClient, type EtcdClientOptions } from "./etcd-client.ts";
-export { KeyAccess, type LeaseOptions } from "./key-access.ts";
-export type { KeySelector } from "./key-range.ts";
 export { KeySpace } from "./key-space.ts";
-export { type Bytes, type Header, KeyValue } from "./key-value.ts";
-export { Lease, type LeaseEventMap } from "./lease.ts";
-export { LeaseClient, type LeaseTime } from "./lease-client.ts";
-export { Lock, type LockOptions } from "./lock.ts";
-export {
-  type AlarmMember,
-  AlarmType,
-  type HashKVResponse,
-  MaintenanceClient,
-  type MemberOptions,
-  type StatusResponse,
-} from "./maintenance-client.ts";
+export { KeyAccess, type LeaseOptions } from "./kv/key-access.ts";
+export type { KeySelector } from "./kv/key-range.ts";
+export { type Bytes, type Header, KeyValue } from "./kv/key-value.ts";
 export {
   type DeleteOptions,
   type DeleteResult,
@@ -53,10 +53,10 @@ export {
   type RangeOptions,
   type RangeResult,
   type SortKey,
-} from "./operation.ts";
-export type { EntriesOptions } from "./range-iteration.ts";
-export type { Isolation, SoftwareTransaction, SoftwareTransactionOptions } from "./software-transaction.ts";
-export type { Credentials } from "./token-keeper.ts";
-export { type Condition, compare, type Relation, type Results, Transaction, type TxnResult } from "./transaction.ts";
-export type { WatchBatch, WatchEvent, WatcherEventMap, WatchOptions } from "./watch-types.ts";
-export { Watcher } from "./watcher.ts";
+} from "./kv/operation.ts";
+export type { EntriesOptions } from "./kv/range-iteration.ts";
+export { type Condition, compare, type Relation, type Results, Transaction, type TxnResult } from "./kv/transaction.ts";
+export { Lease, type LeaseEventMap } from "./lease/lease.ts";
+export { LeaseClient, type LeaseTime } from "./lease/lease-client.ts";
+export type { WatchBatch, WatchEvent, WatcherEventMap, WatchOptions } from "./watch/watch-types.ts";
+export { Watcher } from "./watch/watcher.ts";

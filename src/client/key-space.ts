@@ -1,14 +1,14 @@
 /** The keys below a prefix, or all of them, and everything that is done with keys: a client is one, `namespace()` gives others. */
-import { Election } from "./election.ts";
-import { KeyAccess, type SharedParts } from "./key-access.ts";
-import type { KeyPrefix } from "./key-range.ts";
-import { type Bytes, toBytes } from "./key-value.ts";
-import { Lock, type LockOptions } from "./lock.ts";
+import { Election } from "./concurrency/election.ts";
+import { Lock, type LockOptions } from "./concurrency/lock.ts";
 import {
   runSoftwareTransaction,
   type SoftwareTransaction,
   type SoftwareTransactionOptions,
-} from "./software-transaction.ts";
+} from "./concurrency/software-transaction.ts";
+import { KeyAccess, type SharedParts } from "./kv/key-access.ts";
+import type { KeyPrefix } from "./kv/key-range.ts";
+import { type Bytes, toBytes } from "./kv/key-value.ts";
 
 /** Everything that is done with keys, all of them or those below a prefix: what a client and its namespaces have in common. */
 export class KeySpace extends KeyAccess {

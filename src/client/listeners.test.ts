@@ -4,9 +4,9 @@ import { type TestContext, test } from "node:test";
 import { servedClient } from "../../test/support/served-client.ts";
 import type { EtcdError } from "./errors.ts";
 import { EtcdClient } from "./etcd-client.ts";
-import { op } from "./operation.ts";
-import type { WatchOptions } from "./watch-types.ts";
-import type { Watcher } from "./watcher.ts";
+import { op } from "./kv/operation.ts";
+import type { WatchOptions } from "./watch/watch-types.ts";
+import type { Watcher } from "./watch/watcher.ts";
 
 const { etcd, client } = await servedClient();
 

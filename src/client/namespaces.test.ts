@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startEtcd } from "../server/index.ts";
 import { EtcdClient } from "./etcd-client.ts";
-import { op } from "./operation.ts";
+import { op } from "./kv/operation.ts";
 
 test("a nested transaction stays in its namespace", async () => {
   await using etcd = await startEtcd();

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startEtcd } from "../server/index.ts";
 import { EtcdClient } from "./etcd-client.ts";
-import { KeyPrefix } from "./key-range.ts";
-import { op } from "./operation.ts";
+import { KeyPrefix } from "./kv/key-range.ts";
+import { op } from "./kv/operation.ts";
 
 test("a watch begins at a whole number, and a lease is kept by a bigint", async () => {
   await using etcd = await startEtcd();

@@ -10,9 +10,9 @@ import { test } from "node:test";
 import { freePort } from "../../test/support/free-port.ts";
 import { until } from "../../test/support/until.ts";
 import { type Etcd, startEtcd } from "../server/index.ts";
+import type { Lock } from "./concurrency/lock.ts";
 import { EtcdError } from "./errors.ts";
 import { EtcdClient } from "./etcd-client.ts";
-import type { Lock } from "./lock.ts";
 
 const RESTARTS = 10;
 const WRITES_BETWEEN = 40;

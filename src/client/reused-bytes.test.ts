@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startEtcd } from "../server/index.ts";
 import { EtcdClient } from "./etcd-client.ts";
-import { op } from "./operation.ts";
-import { compare } from "./transaction.ts";
+import { op } from "./kv/operation.ts";
+import { compare } from "./kv/transaction.ts";
 
 test("a software transaction may read and write all its keys through one buffer", async () => {
   await using etcd = await startEtcd();

@@ -8,7 +8,7 @@
  * - Bytes are durable only after `datasync` (contents and length) of the file, and names only after `syncDirectory` of the folder.
  * - The caller leaves buffers untouched until the promise of a write settles.
  */
-import { ERRNO_TEXTS } from "../base/errno-text.ts";
+import { ERRNO_TEXTS } from "../base/errors/errno-text.ts";
 
 /** What disks and file systems write as a unit, or a multiple of it. */
 export const BLOCK_BYTES = 4096;

@@ -1,5 +1,5 @@
 /** Long jobs that share their slices (`slices.ts`): a hundred lists at once hold the event loop no longer than one. Their pieces are done in order. */
-import { Fifo } from "../base/fifo.ts";
+import { Fifo } from "../base/collections/fifo.ts";
 import type { Clock } from "./clock.ts";
 import { Slices } from "./slices.ts";
 

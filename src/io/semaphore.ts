@@ -3,8 +3,8 @@
  * queue delays little but its own jobs, which begin in order.
  */
 import { type Asker, whenCancelled } from "../base/cancellation.ts";
-import { type EtcdError, etcdError } from "../base/etcd-error.ts";
-import { FairQueue } from "../base/fair-queue.ts";
+import { FairQueue } from "../base/collections/fair-queue.ts";
+import { type EtcdError, etcdError } from "../base/errors/etcd-error.ts";
 
 /** Ends a wait: the job begins, unless it is refused. */
 type Waiter = (refusal?: EtcdError) => void;

@@ -7,8 +7,8 @@
  * characters of UTF-8, and what is not UTF-8 is noticed where it stands.
  */
 import { latin1, latin1Bytes, utf8Text, utf8TextStrict } from "../base/bytes.ts";
-import { goQuote } from "../base/go-quote.ts";
-import { trimEnd } from "../base/trim-end.ts";
+import { goQuote } from "../base/go/go-quote.ts";
+import { trimEnd } from "../base/text/trim-end.ts";
 import { base64Bytes } from "./base64.ts";
 import type { FieldInfo, MessageCodec } from "./message-codec.ts";
 import { ProtoError } from "./proto-error.ts";

@@ -4,7 +4,7 @@
  * Each view's bytes are its own: nothing hands them out twice. A view that lives on keeps its slab of 64 KiB alive, so what is kept
  * for long and alone should be copied.
  */
-import { ByteSlab } from "../base/byte-slab.ts";
+import { ByteSlab } from "../base/memory/byte-slab.ts";
 
 const IN_HEAP_BYTES_MAX = 64;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HandClock } from "../../test/support/fake-call.ts";
-import { GrpcCode } from "../base/grpc-code.ts";
+import { GrpcCode } from "../base/errors/grpc-code.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../net/transport/client/grpc-client-call.ts";
 import { CallScope } from "./call-scope.ts";
 import { SharedStream, type StreamOwner } from "./shared-stream.ts";

@@ -2,7 +2,7 @@
  * A stream to the cluster that several clients of the proxy share. While somebody needs it, it is opened again when it breaks; a refusal by the
  * cluster's word ends it for good, but that of a learner, or of a member without a leader, where there are other endpoints.
  */
-import { GrpcCode } from "../base/grpc-code.ts";
+import { GrpcCode } from "../base/errors/grpc-code.ts";
 import { errorOfStatus } from "../client/errors.ts";
 import type { Timer } from "../io/clock.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../net/transport/client/grpc-client-call.ts";

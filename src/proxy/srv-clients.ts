@@ -5,8 +5,8 @@
 
 import { getServers } from "node:dns/promises";
 import { connect } from "node:tls";
-import { reasonOf } from "../base/failure-reason.ts";
-import { joinHostPort, splitHostPort, tlsServerName } from "../base/go-address.ts";
+import { reasonOf } from "../base/errors/failure-reason.ts";
+import { joinHostPort, splitHostPort, tlsServerName } from "../base/go/go-address.ts";
 import type { Clock } from "../io/clock.ts";
 import type { Logger } from "../io/logger.ts";
 import { lookupFaultText, srvRecords, withHostLookup } from "../net/transport/socket/host-lookup.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { FakeCall, HandClock } from "../../test/support/fake-call.ts";
-import { GrpcCode } from "../base/grpc-code.ts";
+import { GrpcCode } from "../base/errors/grpc-code.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
 import { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../net/transport/client/grpc-error.ts";

@@ -3,9 +3,9 @@
  * range that a member cannot serve now; any other failure is the client's to judge, with the status that the server gave.
  */
 
-import { GrpcCode } from "../base/grpc-code.ts";
-import { ConnectionPool, type PoolOptions } from "../client/connection-pool.ts";
-import { parseEndpoint } from "../client/endpoint.ts";
+import { GrpcCode } from "../base/errors/grpc-code.ts";
+import { ConnectionPool, type PoolOptions } from "../client/connection/connection-pool.ts";
+import { parseEndpoint } from "../client/connection/endpoint.ts";
 import { type EtcdError, errorOfText } from "../client/errors.ts";
 import type { Clock, Timer } from "../io/clock.ts";
 import type { Logger } from "../io/logger.ts";

@@ -3,7 +3,7 @@
  * tests and the simulation write them directly. Durations are milliseconds (fractions allowed), sizes bytes.
  * Names are those of etcd's flags; `--flag` in a comment gives the flag where the name differs.
  */
-import type { GoUrl } from "../base/go-url.ts";
+import type { GoUrl } from "../base/go/go-url.ts";
 
 export type FeatureName =
   | "CompactHashCheck"

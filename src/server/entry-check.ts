@@ -3,8 +3,8 @@
  * is refused where it can be named, before a member is built on it. A start, a received database and a backup have this one check.
  */
 import { utf8Text } from "../base/bytes.ts";
-import { reasonOf } from "../base/failure-reason.ts";
-import { goQuote } from "../base/go-quote.ts";
+import { reasonOf } from "../base/errors/failure-reason.ts";
+import { goQuote } from "../base/go/go-quote.ts";
 import { loadAlarms } from "../core/alarm/alarm-store.ts";
 import { loadAuthRevision, loadRoles, loadUsers } from "../core/auth/auth-records.ts";
 import { readLeaseRecords } from "../core/lease/lease-record.ts";

@@ -3,7 +3,7 @@
  * (etcd server/embed/etcd.go, StartEtcd).
  */
 import { idHex } from "../base/bytes.ts";
-import { urlTexts } from "../base/go-url.ts";
+import { urlTexts } from "../base/go/go-url.ts";
 import { settlement } from "../base/settlement.ts";
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
 import { AcceptingTurns } from "../io/accepting-turns.ts";

@@ -10,7 +10,7 @@ import { metricsHandler, newScrapeCounters } from "../api/http/metrics.ts";
 import { installProfiles } from "../api/http/profiles.ts";
 import { HttpRouter } from "../api/http/router.ts";
 import { webSocketGateway } from "../api/http/websocket.ts";
-import { parseBigJson } from "../base/big-json.ts";
+import { parseBigJson } from "../base/text/big-json.ts";
 import { statusText } from "../core/raft/status.ts";
 import { answerVersion } from "../net/peer/member-handler.ts";
 import type { PeerMetrics } from "../net/peer/peer-metrics.ts";

@@ -14,8 +14,8 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { joinHostPort } from "../base/go-address.ts";
-import { type GoUrl, hostUrl } from "../base/go-url.ts";
+import { joinHostPort } from "../base/go/go-address.ts";
+import { type GoUrl, hostUrl } from "../base/go/go-url.ts";
 import { closeAfterFailure, withClosing } from "../io/closing.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
 import { NodeClock } from "../io/node/clock.ts";
@@ -27,7 +27,7 @@ import { startEtcdServer } from "./etcd-server.ts";
 import { publish } from "./publication.ts";
 import { givenSettings, type StartEtcdOptions } from "./start-options.ts";
 
-export { type GoUrl, hostUrl } from "../base/go-url.ts";
+export { type GoUrl, hostUrl } from "../base/go/go-url.ts";
 export type { LogFields, Logger, LogValue } from "../io/logger.ts";
 export type {
   AutoCompactionConfig,

@@ -4,7 +4,7 @@ import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { freePort } from "../../test/support/free-port.ts";
-import { hostUrl, parseGoUrl } from "../base/go-url.ts";
+import { hostUrl, parseGoUrl } from "../base/go/go-url.ts";
 import type { Logger } from "../io/logger.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { Transport } from "../net/transport/server/transport.ts";

@@ -4,8 +4,8 @@
  */
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";
-import { joinHostPort } from "../base/go-address.ts";
-import { type GoUrl, isSecure } from "../base/go-url.ts";
+import { joinHostPort } from "../base/go/go-address.ts";
+import { type GoUrl, isSecure } from "../base/go/go-url.ts";
 import type { Logger } from "../io/logger.ts";
 import type { ListenAddress } from "../net/transport/server/incoming-sockets.ts";
 import type { Transport } from "../net/transport/server/transport.ts";

@@ -1,6 +1,7 @@
 /** The member as its own parts see it: who it is, what it holds, and the ways to raft and to the others. {@link Member} puts them together. */
-import type { EtcdError } from "../base/etcd-error.ts";
-import type { TransientSet } from "../base/transient-set.ts";
+
+import type { TransientSet } from "../base/collections/transient-set.ts";
+import type { EtcdError } from "../base/errors/etcd-error.ts";
 import type { ResponseHeaderEncoder } from "../core/kv/response-header.ts";
 import type { RawNode } from "../core/raft/raw-node.ts";
 import type { ConfState } from "../core/raft/types.ts";

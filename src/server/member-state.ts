@@ -3,7 +3,7 @@
  * Opened at start, and again when a snapshot of the leader replaces the database.
  */
 
-import { versionText } from "../base/semver.ts";
+import { versionText } from "../base/text/semver.ts";
 import type { Crc32c } from "../codec/crc32c.ts";
 import { AlarmStore } from "../core/alarm/alarm-store.ts";
 import { Applier } from "../core/apply/applier.ts";

@@ -5,10 +5,10 @@
  * What decides or remembers is in those parts; here is who they are, in which order they begin and end, and where raft's output goes.
  */
 import { idHex } from "../base/bytes.ts";
-import { type EtcdError, etcdError } from "../base/etcd-error.ts";
-import { minorVersionText } from "../base/semver.ts";
+import { TransientSet } from "../base/collections/transient-set.ts";
+import { type EtcdError, etcdError } from "../base/errors/etcd-error.ts";
 import { type Settlement, settlement } from "../base/settlement.ts";
-import { TransientSet } from "../base/transient-set.ts";
+import { minorVersionText } from "../base/text/semver.ts";
 import type { AuthStore } from "../core/auth/auth-store.ts";
 import { ResponseHeaderEncoder } from "../core/kv/response-header.ts";
 import type { RawNode } from "../core/raft/raw-node.ts";

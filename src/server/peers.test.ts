@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { SimulatedClock } from "../../test/sim/clock.ts";
 import { CLUSTER_ID, startPeerNode } from "../../test/support/peer-node.ts";
-import { etcdError } from "../base/etcd-error.ts";
+import { etcdError } from "../base/errors/etcd-error.ts";
 import { createMember } from "../core/membership/member.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
 import { NodeClock } from "../io/node/clock.ts";

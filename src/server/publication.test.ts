@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimulatedClock } from "../../test/sim/clock.ts";
 import { HandClock } from "../../test/support/fake-call.ts";
-import { etcdError } from "../base/etcd-error.ts";
+import { etcdError } from "../base/errors/etcd-error.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
 import type { MemberHost } from "./member-host.ts";
 import { publish } from "./publication.ts";

@@ -1,8 +1,8 @@
 /** A member tells the cluster its name and client URLs; only then it counts as started (etcd server/etcdserver/server.go, publishV3). */
 import { idHex } from "../base/bytes.ts";
-import { reasonOf } from "../base/failure-reason.ts";
-import { goDurationTextMs } from "../base/go-duration.ts";
-import { urlTexts } from "../base/go-url.ts";
+import { reasonOf } from "../base/errors/failure-reason.ts";
+import { goDurationTextMs } from "../base/go/go-duration.ts";
+import { urlTexts } from "../base/go/go-url.ts";
 import { RequestField } from "../core/apply/raft-request.ts";
 import { sleep } from "../io/clock.ts";
 import { ClusterMemberAttrSetRequest } from "../proto/generated/membership.ts";

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { goDurationText, goDurationTextMs, nsToMs, parseGoDuration } from "../../src/base/go-duration.ts";
-import { goQuote } from "../../src/base/go-quote.ts";
-import { parseGoUrl } from "../../src/base/go-url.ts";
+import { goDurationText, goDurationTextMs, nsToMs, parseGoDuration } from "../../src/base/go/go-duration.ts";
+import { goQuote } from "../../src/base/go/go-quote.ts";
+import { parseGoUrl } from "../../src/base/go/go-url.ts";
 import { consoleLine, fieldsText, jsonLine } from "../../src/cli/log/zap-line.ts";
 import { repository } from "../support/repository.ts";
 

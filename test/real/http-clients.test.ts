@@ -11,7 +11,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import test, { type TestContext } from "node:test";
 import { promisify } from "node:util";
-import { hostUrl } from "../../src/base/go-url.ts";
+import { hostUrl } from "../../src/base/go/go-url.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";

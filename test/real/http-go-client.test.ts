@@ -4,7 +4,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import { hostUrl } from "../../src/base/go-url.ts";
+import { hostUrl } from "../../src/base/go/go-url.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";

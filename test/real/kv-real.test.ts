@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { EMPTY_BYTES, latin1, utf8 } from "../../src/base/bytes.ts";
-import { EtcdError } from "../../src/base/etcd-error.ts";
+import { EtcdError } from "../../src/base/errors/etcd-error.ts";
 import { applyDeleteRange } from "../../src/core/kv/delete-range.ts";
 import { inOnePiece } from "../../src/core/kv/encoded-pieces.ts";
 import { applyPut } from "../../src/core/kv/put.ts";

@@ -1,6 +1,6 @@
 /** What must hold once the harm is over: all members are there again, in the same state, and nobody waits for what will not come. */
-import { EtcdError } from "../../src/base/etcd-error.ts";
-import { versionText } from "../../src/base/semver.ts";
+import { EtcdError } from "../../src/base/errors/etcd-error.ts";
+import { versionText } from "../../src/base/text/semver.ts";
 import { SERVER_MINOR_VERSION } from "../../src/core/version/server-version.ts";
 import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
 import { AlarmType, DowngradeAction } from "../../src/proto/generated/rpc.ts";

@@ -1,7 +1,7 @@
 /** Leases while leadership changes or stands still: none ends early, and none is renewed by a member that leads no more. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { etcdError } from "../../src/base/etcd-error.ts";
+import { etcdError } from "../../src/base/errors/etcd-error.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
 import { FakeCall } from "../support/fake-call.ts";

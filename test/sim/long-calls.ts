@@ -4,7 +4,7 @@
  * be one that etcd has a name for.
  */
 import { concatBytes, latin1, utf8 } from "../../src/base/bytes.ts";
-import { GrpcCode as Code, type GrpcCode } from "../../src/base/grpc-code.ts";
+import { GrpcCode as Code, type GrpcCode } from "../../src/base/errors/grpc-code.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { KeyValue } from "../../src/proto/generated/kv.ts";
 import {

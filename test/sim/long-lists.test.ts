@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { kvMethods } from "../../src/api/grpc/kv.ts";
 import { utf8 } from "../../src/base/bytes.ts";
-import { etcdError } from "../../src/base/etcd-error.ts";
+import { etcdError } from "../../src/base/errors/etcd-error.ts";
 import { ConditionalTxn } from "../../src/core/kv/conditional-txn.ts";
 import { LargeRange } from "../../src/core/kv/large-range.ts";
 import { planRange } from "../../src/core/kv/range-plan.ts";

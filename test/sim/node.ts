@@ -4,7 +4,7 @@
  * A life begins with {@link SimulatedNode.start} and ends with {@link SimulatedNode.kill} (power loss or kill -9), or by itself when the member
  * says that it cannot go on. The disk is what lives are connected by.
  */
-import { hostUrl } from "../../src/base/go-url.ts";
+import { hostUrl } from "../../src/base/go/go-url.ts";
 import type { LogFields, Logger } from "../../src/io/logger.ts";
 import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
 import type { Bcrypt } from "../../src/server/auth/password-hasher.ts";

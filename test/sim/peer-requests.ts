@@ -1,5 +1,5 @@
 /** What one simulated member asks of the others over their peer URLs. */
-import { etcdError } from "../../src/base/etcd-error.ts";
+import { etcdError } from "../../src/base/errors/etcd-error.ts";
 import { SERVER_VERSION_TEXT } from "../../src/core/version/server-version.ts";
 import { sleep } from "../../src/io/clock.ts";
 import type { PeerServer } from "../../src/net/peer/peer-server.ts";

@@ -8,7 +8,7 @@
  * - One configuration change at a time: no log holds two that are not committed.
  * - Equal state at an equal applied index.
  */
-import { versionText } from "../../src/base/semver.ts";
+import { versionText } from "../../src/base/text/semver.ts";
 import { StateType } from "../../src/core/raft/state-type.ts";
 import { type Entry, EntryType, LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD } from "../../src/core/raft/types.ts";
 import { AlarmType } from "../../src/proto/generated/rpc.ts";

@@ -1,5 +1,5 @@
 /** A call of a client that takes its answer slowly, and now and then goes away in the middle of it. */
-import type { GrpcCode } from "../../src/base/grpc-code.ts";
+import type { GrpcCode } from "../../src/base/errors/grpc-code.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import type { ProcessClock } from "./process-clock.ts";
 import type { SeededRandom } from "./random.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { etcdError } from "../../src/base/etcd-error.ts";
+import { etcdError } from "../../src/base/errors/etcd-error.ts";
 import { settlement } from "../../src/base/settlement.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";

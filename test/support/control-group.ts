@@ -1,6 +1,6 @@
 /** Limits as a container has them: control groups (version 1) below those of this process. */
 import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
-import { reasonOf } from "../../src/base/failure-reason.ts";
+import { reasonOf } from "../../src/base/errors/failure-reason.ts";
 
 const CPU_PERIOD_US = 100_000;
 

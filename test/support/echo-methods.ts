@@ -1,6 +1,6 @@
 /** Small gRPC methods of every shape. What a request asks for stands in it as text: numbers with spaces between them. */
-import { etcdError } from "../../src/base/etcd-error.ts";
-import type { GrpcCode } from "../../src/base/grpc-code.ts";
+import { etcdError } from "../../src/base/errors/etcd-error.ts";
+import type { GrpcCode } from "../../src/base/errors/grpc-code.ts";
 import { ENVELOPE_BYTES, writeEnvelope } from "../../src/codec/grpc/envelope.ts";
 import type { GrpcMethod, GrpcRouter, ServerCall } from "../../src/net/transport/grpc/server-call.ts";
 import { GrpcServerReply } from "../../src/net/transport/server/grpc-server-reply.ts";

@@ -1,6 +1,6 @@
 /** What etcdctl's connection needs beside its endpoints, for tests: no keepalives, no limits, nobody logged in. And one whose streams are played by hand. */
 import { setImmediate as turn } from "node:timers/promises";
-import { GrpcCode } from "../../src/base/grpc-code.ts";
+import { GrpcCode } from "../../src/base/errors/grpc-code.ts";
 import type { Connection, ConnectionConfig } from "../../src/cli/etcdctl/connection/connection.ts";
 import type { CallListener } from "../../src/net/transport/client/grpc-client-call.ts";
 import { FakeCall, HandClock } from "./fake-call.ts";

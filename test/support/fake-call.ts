@@ -1,8 +1,8 @@
 /** A gRPC call without a connection, a clock whose turns are taken by hand, and a gate that lets everybody in. For tests of services. */
 import assert from "node:assert/strict";
 import type { CallGate } from "../../src/api/grpc/call-gate.ts";
-import type { EtcdError } from "../../src/base/etcd-error.ts";
-import type { GrpcCode } from "../../src/base/grpc-code.ts";
+import type { EtcdError } from "../../src/base/errors/etcd-error.ts";
+import type { GrpcCode } from "../../src/base/errors/grpc-code.ts";
 import { forEachMessage } from "../../src/codec/grpc/envelope.ts";
 import type { AuthInfo } from "../../src/core/auth/auth-info.ts";
 import type { Clock, Timer } from "../../src/io/clock.ts";

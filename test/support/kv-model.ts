@@ -3,7 +3,7 @@
  * messages, which the generated codec encodes; the real store must give the same bytes.
  */
 import { compareBytes, EMPTY_BYTES, latin1 } from "../../src/base/bytes.ts";
-import { etcdError } from "../../src/base/etcd-error.ts";
+import { etcdError } from "../../src/base/errors/etcd-error.ts";
 import { KeyValue } from "../../src/proto/generated/kv.ts";
 import {
   type Compare,

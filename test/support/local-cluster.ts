@@ -2,7 +2,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { hostUrl } from "../../src/base/go-url.ts";
+import { hostUrl } from "../../src/base/go/go-url.ts";
 import { type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeFileSystem } from "../../src/io/node/file-system.ts";

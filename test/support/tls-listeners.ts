@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach } from "node:test";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
-import { hostUrl } from "../../src/base/go-url.ts";
+import { hostUrl } from "../../src/base/go/go-url.ts";
 import type { LogFields, Logger } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeRandom } from "../../src/io/node/random.ts";

@@ -1,7 +1,8 @@
 /** Reads what `encodeV2Membership` writes, and any etcd 3.x, as etcd up to 3.6 does. The server itself never reads it. */
-import { isJsonObject, type ParsedJson, parseBigJson } from "../../src/base/big-json.ts";
+
 import { utf8Text } from "../../src/base/bytes.ts";
-import { parseVersion } from "../../src/base/semver.ts";
+import { isJsonObject, type ParsedJson, parseBigJson } from "../../src/base/text/big-json.ts";
+import { parseVersion } from "../../src/base/text/semver.ts";
 import {
   attributesFromJson,
   type Member,

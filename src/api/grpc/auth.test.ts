@@ -5,7 +5,7 @@ import { FakeCall } from "../../../test/support/fake-call.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { applyAuth } from "../../core/apply/auth-requests.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { AuthStore } from "../../core/auth/auth-store.ts";

@@ -2,7 +2,7 @@
  * etcdserverpb.Auth: switching authentication on and off, logins, users and roles (etcd server/etcdserver/api/v3rpc/auth.go,
  * etcdserver/v3_server.go). All of it goes through the log, reads included. Passwords are replaced by their bcrypt hashes before.
  */
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { AuthResponse } from "../../core/apply/auth-requests.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";

@@ -3,10 +3,10 @@
  * insist on a leader (`hasleader: true`) are refused without one, the client's API version must be valid, and the caller is identified.
  */
 import { latin1Bytes, utf8TextStrict } from "../../base/bytes.ts";
-import { EtcdError, etcdError, textError } from "../../base/etcd-error.ts";
-import { reasonOf } from "../../base/failure-reason.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
-import { TransientSet } from "../../base/transient-set.ts";
+import { TransientSet } from "../../base/collections/transient-set.ts";
+import { EtcdError, etcdError, textError } from "../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { type CallType, ClientVersions } from "./client-versions.ts";

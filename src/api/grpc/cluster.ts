@@ -1,7 +1,7 @@
 /**
  * etcdserverpb.Cluster: members (etcd server/etcdserver/api/v3rpc/member.go). Headers of its responses carry no revision.
  */
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { createMember, type Member, memberId } from "../../core/membership/member.ts";
 import { parseUrls } from "../../core/membership/member-urls.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";

@@ -3,8 +3,8 @@
  * client/v3/concurrency/election.go). The leader is the oldest key `name/<lease hex>` below `name/`; its value is what it proclaims.
  */
 import { equalBytes, prefixRangeEnd } from "../../base/bytes.ts";
-import { type EtcdError, etcdError, textError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { type EtcdError, etcdError, textError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import {

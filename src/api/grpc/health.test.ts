@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeCall, OpenGate } from "../../../test/support/fake-call.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { HealthService } from "./health.ts";
 

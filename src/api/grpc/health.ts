@@ -2,8 +2,8 @@
  * grpc.health.v1.Health: Check, List and Watch of the whole server (service "") (grpc doc/health-checking.md; etcd server/etcdserver/api/v3rpc/health.go).
  * They pass the gate like all calls: a load balancer must not take a learner for a member that serves.
  */
-import { type EtcdError, textError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";

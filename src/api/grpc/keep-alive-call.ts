@@ -2,8 +2,9 @@
  * One stream of LeaseKeepAlive. Its requests are answered in order: one for an expired lease holds up the answers behind it until the lease is revoked, as
  * in etcd. DIVERGES: different leases are renewed side by side, or a follower would renew one for each round trip to the leader (ADR 0051).
  */
-import type { EtcdError } from "../../base/etcd-error.ts";
-import { Fifo } from "../../base/fifo.ts";
+
+import { Fifo } from "../../base/collections/fifo.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, type ResponseHeader } from "../../proto/generated/rpc.ts";

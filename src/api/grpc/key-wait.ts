@@ -6,7 +6,7 @@
  * end before the wait (`test/counted-memory.test.ts`).
  */
 import { concatBytes, EMPTY_BYTES, prefixRangeEnd, utf8 } from "../../base/bytes.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { KeyValue } from "../../proto/generated/kv.ts";

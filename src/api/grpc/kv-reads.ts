@@ -2,7 +2,7 @@
  * Range, RangeStream and transactions that only read: they wait for the read index unless they are serializable, and are answered with stored bytes.
  * Source of behaviour: etcd server/etcdserver/v3_server.go.
  */
-import type { EtcdError } from "../../base/etcd-error.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { LargeAnswer } from "../../core/kv/large-answer.ts";

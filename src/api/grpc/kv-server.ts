@@ -1,6 +1,6 @@
 /** What the KV service needs of the member behind it. */
 
-import type { EtcdError } from "../../base/etcd-error.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { EncodedResponse } from "../../core/kv/encoded-pieces.ts";

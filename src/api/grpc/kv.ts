@@ -5,7 +5,7 @@
  * object per call waits for the outcome; nothing is awaited.
  */
 
-import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
+import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { EncodedPieces, type EncodedResponse } from "../../core/kv/encoded-pieces.ts";

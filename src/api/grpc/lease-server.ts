@@ -1,5 +1,5 @@
 /** What the Lease service needs of the server that it stands in. */
-import type { EtcdError } from "../../base/etcd-error.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { LeaseTime } from "../../core/lease/lease-time.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeCall, OpenGate } from "../../../test/support/fake-call.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
-import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
+import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import {
   LeaseGrantRequest,
   LeaseGrantResponse,

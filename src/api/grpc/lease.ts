@@ -1,6 +1,6 @@
 /** etcdserverpb.Lease: grant, revoke, keep alive, time to live, list (etcd server/etcdserver/api/v3rpc/lease.go). */
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
-import { EtcdError } from "../../base/etcd-error.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { encodeLeaseTime, type LeaseTime } from "../../core/lease/lease-time.ts";
 import type { GrpcMethod } from "../../net/transport/grpc/server-call.ts";
 import { LeaseLeasesResponse, LeaseService } from "../../proto/generated/rpc.ts";

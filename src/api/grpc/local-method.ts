@@ -1,6 +1,6 @@
 /** Methods of the lock and election services, which etcd builds on its client library: it has a say in how they fail. */
-import { EtcdError, textError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { EtcdError, textError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { MethodInfo } from "../../proto/message-codec.ts";
 import type { CallGate } from "./call-gate.ts";

@@ -1,8 +1,8 @@
 /** A watch of one range without a connection: a stream of the hub that is read when asked. */
 
 import { concatBytes, endOfRange, latin1 } from "../../base/bytes.ts";
-import { type EtcdError, etcdError, textError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { type EtcdError, etcdError, textError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { responseParts } from "../../core/watch/response-bytes.ts";
 import type { WatchResponse } from "../../core/watch/watch-response.ts";
 import type { WatchSignals, WatchStream } from "../../core/watch/watch-stream.ts";

@@ -3,8 +3,8 @@
  * `name/<lease hex>` below `name/`; it ends with its lease or by Unlock.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
-import { etcdError, textError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { etcdError, textError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { type LockRequest, LockResponse, LockService, UnlockResponse } from "../../proto/generated/lock.ts";
 import {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { FakeCall, OpenGate } from "../../../test/support/fake-call.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { type MaintenanceServer, maintenanceMethods } from "./maintenance.ts";
 
 test("a snapshot is read no further once its call has failed, as for a client that asked for a leader", async () => {

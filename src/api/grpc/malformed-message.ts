@@ -1,6 +1,6 @@
 /** What clients are told of bytes that are no message, in the words of grpc-go and Go's protobuf. */
-import { type EtcdError, textError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 
 const INVALID_UTF8 = "string field contains invalid UTF-8";
 

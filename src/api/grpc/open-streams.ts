@@ -2,8 +2,9 @@
  * Streams that only their clients end: watches, leases kept alive. A member that stops ends them itself: it would wait for them
  * until its grace period is over.
  */
-import type { EtcdError } from "../../base/etcd-error.ts";
-import { TransientSet } from "../../base/transient-set.ts";
+
+import { TransientSet } from "../../base/collections/transient-set.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
 
 export interface OpenStream {
   fail(error: EtcdError): void;

@@ -1,5 +1,5 @@
 /** Messages are views of a receive buffer, valid until their handler returns: what has to last is copied. */
-import type { EtcdError } from "../../base/etcd-error.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import { isGathered } from "../../codec/grpc/envelope.ts";
 import { allocateForRequest } from "../../proto/slab.ts";
 import { malformedRequest } from "./malformed-message.ts";

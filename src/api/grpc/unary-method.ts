@@ -1,7 +1,7 @@
 /**
  * Unary methods that are not on the hot path: decode, identify the caller, await the answer, encode.
  */
-import type { EtcdError } from "../../base/etcd-error.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { type ServerCall, SMALL_REQUEST_BYTES_MAX, type UnaryMethod } from "../../net/transport/grpc/server-call.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";

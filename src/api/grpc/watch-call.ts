@@ -1,6 +1,6 @@
 /** One client's stream of watches: its requests in, its responses out as fast as it reads. */
 import { endOfRange, latin1 } from "../../base/bytes.ts";
-import type { EtcdError } from "../../base/etcd-error.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import { needsFragments, responseMessages, responseSize } from "../../core/watch/response-bytes.ts";
 import type { WatchHub } from "../../core/watch/watch-hub.ts";

@@ -1,7 +1,7 @@
 /** Who watches on a stream, and whether its watches may go on when users, roles or permissions change (ADR 0020). */
 import { END_OF_KEYS, latin1Bytes } from "../../base/bytes.ts";
-import { type EtcdError, type EtcdErrorName, etcdError } from "../../base/etcd-error.ts";
-import { GRPC_CODE_NAMES } from "../../base/grpc-code.ts";
+import { type EtcdError, type EtcdErrorName, etcdError } from "../../base/errors/etcd-error.ts";
+import { GRPC_CODE_NAMES } from "../../base/errors/grpc-code.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { WatchResponse } from "../../core/watch/watch-response.ts";
 import type { WatchStream } from "../../core/watch/watch-stream.ts";

@@ -1,5 +1,5 @@
 /** What the Watch service needs of the server that it stands in. */
-import type { EtcdError } from "../../base/etcd-error.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import type { WatchHub } from "../../core/watch/watch-hub.ts";

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { type Change, EventHistory } from "../../../test/support/event-history.ts";
 import { FakeCall, HandClock, OpenGate } from "../../../test/support/fake-call.ts";
 import { latin1, utf8 } from "../../base/bytes.ts";
-import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
+import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import { WatchHub, type WatchHubOptions } from "../../core/watch/watch-hub.ts";

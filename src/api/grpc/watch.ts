@@ -6,8 +6,9 @@
  *
  * A client that half-closes keeps its watches: the stream ends when the client cancels it.
  */
-import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
-import { Fifo } from "../../base/fifo.ts";
+
+import { Fifo } from "../../base/collections/fifo.ts";
+import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { Slices } from "../../io/slices.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { CallGate } from "./call-gate.ts";

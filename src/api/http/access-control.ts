@@ -3,8 +3,8 @@
  * that are not listed are refused on plaintext (DNS rebinding, CVE-2018-5702), clients whose certificate names a user may not use the
  * gateway while authentication is on (their name would not count there), answers get CORS headers, and OPTIONS is answered.
  */
-import { splitHostPort } from "../../base/go-address.ts";
-import { goQuote } from "../../base/go-quote.ts";
+import { splitHostPort } from "../../base/go/go-address.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
 import { type Logger, shortened } from "../../io/logger.ts";
 import { httpError } from "../../net/transport/http/http-answer.ts";
 import type { HttpHandler } from "../../net/transport/http/http-exchange.ts";

@@ -6,7 +6,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { contiguous, EMPTY_BYTES, totalLength } from "../../base/bytes.ts";
-import { Fifo } from "../../base/fifo.ts";
+import { Fifo } from "../../base/collections/fifo.ts";
 
 /** The rest of a message will not come. */
 export class BrokenOffError extends Error {

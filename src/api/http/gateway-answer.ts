@@ -1,6 +1,6 @@
 /** Writes what a call through the JSON gateway answers into its HTTP response, as fast as the client reads. */
 import { totalLength, utf8 } from "../../base/bytes.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { ClientGoneError, type HttpExchange } from "../../net/transport/http/http-exchange.ts";

@@ -2,7 +2,7 @@
  * A gRPC call without a connection: feeds a method of the server with messages and hands what it answers to a receiver, in the same turn.
  */
 import { totalLength } from "../../base/bytes.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { unfilledBuffer } from "../../base/platform.ts";
 import { forEachMessage } from "../../codec/grpc/envelope.ts";
 import type { Clock, Timer } from "../../io/clock.ts";

@@ -7,7 +7,7 @@
  * ```
  */
 import { utf8 } from "../../base/bytes.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { JsonObject, MessageCodec } from "../../proto/message-codec.ts";
 import type { ArrivingMessage } from "./arriving-message.ts";

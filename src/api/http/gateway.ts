@@ -6,7 +6,7 @@
  * A unary request is the first JSON value of the body, or an empty message without one; the rest is read and dropped. A bidirectional
  * stream takes one message per value while the body lasts; what is no JSON ends the client's half without a word, as in etcd.
  */
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";

@@ -3,8 +3,8 @@
  * protobuf message. Refusals have the words of Go's encoding/json (not JSON) and protojson (not this message).
  */
 import type { Asker } from "../../base/cancellation.ts";
-import { EtcdError } from "../../base/etcd-error.ts";
-import { GrowingBytes } from "../../base/growing-bytes.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
+import { GrowingBytes } from "../../base/memory/growing-bytes.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
 import type { LongJobs } from "../../io/long-jobs.ts";
 import type { Semaphore } from "../../io/semaphore.ts";

@@ -9,7 +9,7 @@
  *   ^--------- value ------^ ^--------- value -------^
  * ```
  */
-import { goQuote } from "../../base/go-quote.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
 
 /** Go's limit of encoding/json. */
 const DEPTH_MAX = 10_000;

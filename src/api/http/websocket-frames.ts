@@ -8,7 +8,7 @@
  * ```
  * A client masks every frame, a server none. Control frames have at most 125 bytes and are never split.
  */
-import { GrowingBytes } from "../../base/growing-bytes.ts";
+import { GrowingBytes } from "../../base/memory/growing-bytes.ts";
 
 export const Opcode = { Continuation: 0, Text: 1, Binary: 2, Close: 8, Ping: 9, Pong: 10 } as const;
 export type Opcode = (typeof Opcode)[keyof typeof Opcode];

@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { utf8 } from "../../base/bytes.ts";
-import { Fifo } from "../../base/fifo.ts";
+import { Fifo } from "../../base/collections/fifo.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { Drained } from "../../net/transport/http/drained.ts";

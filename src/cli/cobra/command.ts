@@ -4,7 +4,7 @@
  * Source of behaviour: cobra 1.10.2 (command.go, args.go).
  */
 import { latin1, utf8 } from "../../base/bytes.ts";
-import { goQuote } from "../../base/go-quote.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
 import { Flag, FlagSet, type FlagSpec } from "./flag-set.ts";
 
 /** What a command gets when it runs. */

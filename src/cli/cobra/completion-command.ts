@@ -1,5 +1,5 @@
 /** The command `completion`, which etcdctl and etcdutl share. */
-import { goQuote } from "../../base/go-quote.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
 import { type Command, type CommandSpec, exactArgs } from "./command.ts";
 
 export const COMPLETION_COMMAND: CommandSpec = {

@@ -4,8 +4,8 @@
  * do, and refusals carry their texts. Source of behaviour: pflag 1.0.10.
  */
 import { unreachable } from "../../base/assert.ts";
-import { goDurationText, nsToMs, parseGoDuration } from "../../base/go-duration.ts";
-import { goQuote, goQuoteRune } from "../../base/go-quote.ts";
+import { goDurationText, nsToMs, parseGoDuration } from "../../base/go/go-duration.ts";
+import { goQuote, goQuoteRune } from "../../base/go/go-quote.ts";
 import { parseGoBool, parseGoInteger } from "../flags/go-number.ts";
 
 export type FlagKind =

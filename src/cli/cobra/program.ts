@@ -2,7 +2,7 @@
  * Runs a program built from a {@link ProgramSpec}: finds the command, parses its flags, shows help or a refusal, calls it, and gives the exit
  * code. Source of behaviour: cobra 1.10.2 (Command.ExecuteC), etcd pkg/cobrautl (exit codes).
  */
-import { goQuote } from "../../base/go-quote.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
 import { Command, type CommandSpec, type Invocation, type ProgramSpec } from "./command.ts";
 import type { ProgramOutput } from "./program-output.ts";
 import { helpText, usageText } from "./usage-text.ts";

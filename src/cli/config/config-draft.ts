@@ -1,5 +1,5 @@
 /** Settings as they were given, before they are checked: what flags and files both lead to. Mutable, and only seen inside of this folder. */
-import type { GoUrl } from "../../base/go-url.ts";
+import type { GoUrl } from "../../base/go/go-url.ts";
 import type { DiscoveryConfig, ServerConfig, TlsConfig, TracingConfig } from "../../server/config.ts";
 import type { FeatureGates } from "../flags/feature-gates.ts";
 import type { FlagSet } from "../flags/flag-set.ts";

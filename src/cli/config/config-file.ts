@@ -3,7 +3,7 @@
  * their case; durations are whole nanoseconds. Source of behaviour: etcd embed.ConfigFromFile, sigs.k8s.io/yaml over Go's encoding/json,
  * whose error texts are kept.
  */
-import { parseUrlList, urlTexts } from "../../base/go-url.ts";
+import { parseUrlList, urlTexts } from "../../base/go/go-url.ts";
 import { FlagSet } from "../flags/flag-set.ts";
 import { SERVER_FLAGS } from "../flags/server-flags.ts";
 import { type ConfigDraft, draftFromFlags } from "./config-draft.ts";

@@ -3,7 +3,7 @@
  * with its error texts.
  */
 import { assert, unreachable } from "../../base/assert.ts";
-import { nsToMs } from "../../base/go-duration.ts";
+import { nsToMs } from "../../base/go/go-duration.ts";
 
 export type ValueKind =
   | "string"

@@ -1,5 +1,5 @@
 /** Flags from ETCD_* variables. Source of behaviour: etcd pkg/flags.SetFlagsFromEnv. */
-import { goQuote } from "../../base/go-quote.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
 import type { Logger } from "../../io/logger.ts";
 import { environmentName } from "../flags/flag-definition.ts";
 import type { FlagSet } from "../flags/flag-set.ts";

@@ -1,7 +1,7 @@
 /** The default host of this machine, from the tables of its network. */
 import { readFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
-import { reasonOf } from "../../base/failure-reason.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { codeOf } from "../../io/node/file-error.ts";
 import { type DefaultHost, defaultHost, type HostSources } from "./default-host.ts";
 

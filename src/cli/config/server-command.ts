@@ -6,8 +6,8 @@
  *   if (command.kind === "exit") process.exit(command.status);
  */
 
-import { goQuote } from "../../base/go-quote.ts";
-import { hostUrl } from "../../base/go-url.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { hostUrl } from "../../base/go/go-url.ts";
 import { codeOf, readErrorText } from "../../io/node/file-error.ts";
 import { CONNECTION_TIMEOUT_MS } from "../../net/peer/stall-watch.ts";
 import type { LoggingConfig, ServerConfig } from "../../server/config.ts";

@@ -1,7 +1,7 @@
 /** The fields of the line "starting an etcd server": the settings that took effect, by etcd's names. */
 import { join } from "node:path";
-import { goDurationText, goDurationTextMs } from "../../base/go-duration.ts";
-import { urlTexts } from "../../base/go-url.ts";
+import { goDurationText, goDurationTextMs } from "../../base/go/go-duration.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
 import { parseUrlsMap, urlsMapText } from "../../core/membership/member-urls.ts";
 import type { LogFields } from "../../io/logger.ts";
 import { electionTicks, type ServerConfig } from "../../server/config.ts";

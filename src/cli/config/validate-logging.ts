@@ -1,5 +1,5 @@
 /** Checks the settings of the log, with etcd's texts. Source of behaviour: etcd embed.Config setupLogging. */
-import { goQuote, goQuoteRune } from "../../base/go-quote.ts";
+import { goQuote, goQuoteRune } from "../../base/go/go-quote.ts";
 import type { LoggingConfig, LogLevel, LogRotationConfig } from "../../server/config.ts";
 import type { LogDraft } from "./config-draft.ts";
 

@@ -1,8 +1,8 @@
 /** Checks a draft and makes the server's configuration of it, in etcd's order and with its texts. Source of behaviour: etcd embed.Config Validate. */
-import { isIp, splitHostPort } from "../../base/go-address.ts";
-import { goDurationTextMs } from "../../base/go-duration.ts";
-import { goQuote } from "../../base/go-quote.ts";
-import { type GoUrl, urlTexts } from "../../base/go-url.ts";
+import { isIp, splitHostPort } from "../../base/go/go-address.ts";
+import { goDurationTextMs } from "../../base/go/go-duration.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { type GoUrl, urlTexts } from "../../base/go/go-url.ts";
 import type { LogFields } from "../../io/logger.ts";
 import {
   type AutoCompactionConfig,

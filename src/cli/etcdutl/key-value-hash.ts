@@ -6,7 +6,7 @@
 
 import { assert } from "../../base/assert.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
-import { EtcdError, etcdError } from "../../base/etcd-error.ts";
+import { EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { type Backend, type BackendReader, Bucket } from "../../core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
 import { type KeyValueHash, KeyValueHasher } from "../../core/mvcc/hash.ts";

@@ -7,8 +7,8 @@
  * DIVERGES: the original writes into `member` from the first byte on. What it leaves when it fails is in the way of the next attempt, and a member
  * that starts there may begin an empty cluster. Here the command can be repeated, and no member starts until then (`server/bootstrap/data-dir.ts`).
  */
-import { goQuote } from "../../base/go-quote.ts";
-import { parentOf } from "../../base/parent-path.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { parentOf } from "../../base/text/parent-path.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { LOCK_FILE_PREFIX } from "../../io/node/file-lock.ts";

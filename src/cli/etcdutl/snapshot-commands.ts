@@ -1,6 +1,6 @@
 /** `etcdutl snapshot status|restore` as data for the command-line parser. Source of behaviour: etcd etcdutl/snapshot_command.go. */
 
-import { humanBytes } from "../../base/human-bytes.ts";
+import { humanBytes } from "../../base/text/human-bytes.ts";
 import type { CommandSpec, Invocation } from "../cobra/command.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { outputForm, resultText } from "./result-output.ts";

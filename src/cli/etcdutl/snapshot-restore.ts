@@ -7,9 +7,9 @@
  */
 import { assert } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
-import { goQuote } from "../../base/go-quote.ts";
-import { parseUrlList } from "../../base/go-url.ts";
-import { parentOf } from "../../base/parent-path.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { parseUrlList } from "../../base/go/go-url.ts";
+import { parentOf } from "../../base/text/parent-path.ts";
 import { staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { addChange } from "../../core/membership/conf-change-context.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";

@@ -3,7 +3,7 @@
  * its keys and values. Source of behaviour: etcd etcdutl/snapshot/v3_snapshot.go (Status).
  */
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
-import { versionText } from "../../base/semver.ts";
+import { versionText } from "../../base/text/semver.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { KeyValueHasher } from "../../core/mvcc/hash.ts";
 import { KeyMap } from "../../core/mvcc/key-map.ts";

@@ -4,7 +4,7 @@
  */
 
 import { utf8 } from "../../base/bytes.ts";
-import { goQuote } from "../../base/go-quote.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
 import {
   minorVersionText,
   parseVersion,
@@ -12,7 +12,7 @@ import {
   versionLessThan,
   versionsEqual,
   versionText,
-} from "../../base/semver.ts";
+} from "../../base/text/semver.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { entriesMinimumVersion } from "../../core/version/entry-version.ts";
 import { V3_5, V3_6 } from "../../core/version/server-version.ts";

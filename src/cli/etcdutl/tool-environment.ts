@@ -1,6 +1,6 @@
 /** What the commands of etcdutl are given of the outside, how they find and open a database, and the error by which they end with a text and an exit status. */
 
-import { ERRNO_TEXTS } from "../../base/errno-text.ts";
+import { ERRNO_TEXTS } from "../../base/errors/errno-text.ts";
 import { type Clock, sleep } from "../../io/clock.ts";
 import { FileError, type FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";

@@ -3,7 +3,7 @@
  * set by itself. Source of behaviour: etcd pkg/featuregate, server/features.
  */
 
-import { goQuote } from "../../base/go-quote.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
 import type { FeatureName } from "../../server/config.ts";
 import { parseGoBool } from "./go-number.ts";
 

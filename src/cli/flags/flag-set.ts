@@ -4,9 +4,9 @@
  */
 
 import { unreachable } from "../../base/assert.ts";
-import { nsToMs, parseGoDuration } from "../../base/go-duration.ts";
-import { goQuote } from "../../base/go-quote.ts";
-import { type GoUrl, parseUrlList } from "../../base/go-url.ts";
+import { nsToMs, parseGoDuration } from "../../base/go/go-duration.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { type GoUrl, parseUrlList } from "../../base/go/go-url.ts";
 import { FeatureGates } from "./feature-gates.ts";
 import type { FlagDefinition } from "./flag-definition.ts";
 import { parseGoBool, parseGoInteger } from "./go-number.ts";

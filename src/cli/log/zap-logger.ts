@@ -5,7 +5,7 @@
  *
  *   const log = logger.with({ caller: "etcdserver/server.go" });
  */
-import { parseGoUrl } from "../../base/go-url.ts";
+import { parseGoUrl } from "../../base/go/go-url.ts";
 import type { LogFields, Logger } from "../../io/logger.ts";
 import { fileErrorText } from "../../io/node/file-error.ts";
 import type { LoggingConfig, LogLevel } from "../../server/config.ts";

@@ -6,7 +6,7 @@ import { write } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { concatBytes } from "../../base/bytes.ts";
-import { rawBytes } from "../../base/raw-text.ts";
+import { rawBytes } from "../../base/text/raw-text.ts";
 import { endForUnwritableOut, type Write } from "./output.ts";
 import type { Printer } from "./printer.ts";
 

@@ -1,7 +1,7 @@
 /** `-w fields`: one line for each field. Source of behaviour: etcdctl/ctlv3/command/printer_fields.go. */
 
 import { idHex } from "../../base/bytes.ts";
-import { goQuote, goQuoteBytes } from "../../base/go-quote.ts";
+import { goQuote, goQuoteBytes } from "../../base/go/go-quote.ts";
 import { PermissionTypeInfo } from "../../proto/generated/auth.ts";
 import { EventType, type KeyValue } from "../../proto/generated/kv.ts";
 import type * as rpc from "../../proto/generated/rpc.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stringifyBigJson } from "../../base/big-json.ts";
+import { stringifyBigJson } from "../../base/text/big-json.ts";
 import { StatusResponse } from "../../proto/generated/rpc.ts";
 import { goStruct } from "./go-json.ts";
 

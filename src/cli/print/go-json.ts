@@ -2,7 +2,7 @@
  * Messages as Go's encoding/json prints the structs that protoc-gen-go makes: fields in declaration order under their proto names, zero fields
  * omitted, 64-bit numbers as numbers, enums as numbers, bytes in base64.
  */
-import { type JsonValue, LazyJsonList } from "../../base/big-json.ts";
+import { type JsonValue, LazyJsonList } from "../../base/text/big-json.ts";
 import { base64 } from "../../proto/base64.ts";
 import type { FieldInfo, MessageCodec } from "../../proto/message-codec.ts";
 import { exactInt64 } from "../../proto/writer.ts";

@@ -1,7 +1,7 @@
 /** `-w json`: results as Go's encoding/json prints clientv3's structs. Source of behaviour: etcdctl/ctlv3/command/printer_json.go. */
 
-import { bigJsonPieces, type JsonValue, LazyJsonList } from "../../base/big-json.ts";
 import { idHex } from "../../base/bytes.ts";
+import { bigJsonPieces, type JsonValue, LazyJsonList } from "../../base/text/big-json.ts";
 import { base64 } from "../../proto/base64.ts";
 import { Event } from "../../proto/generated/kv.ts";
 import * as rpc from "../../proto/generated/rpc.ts";

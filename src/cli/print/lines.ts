@@ -1,5 +1,5 @@
 /** Gathers lines so that a long list leaves in few writes. */
-import { rawBytes } from "../../base/raw-text.ts";
+import { rawBytes } from "../../base/text/raw-text.ts";
 import type { Write } from "./output.ts";
 
 const FLUSH_BYTES = 1 << 16;

@@ -3,7 +3,7 @@
  * left behind when it ends right after. (`process.stdout` would keep what a full pipe does not take, and lose it with `process.exit`.)
  */
 import { writeSync } from "node:fs";
-import { rawBytes } from "../../base/raw-text.ts";
+import { rawBytes } from "../../base/text/raw-text.ts";
 
 /** What a shell shows of a program that SIGPIPE has ended, as it ends Go's. */
 const BROKEN_PIPE_STATUS = 141;

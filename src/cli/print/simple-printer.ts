@@ -4,7 +4,7 @@
  */
 
 import { equalBytes, idHex, prefixRangeEnd } from "../../base/bytes.ts";
-import { rawBytes, rawText } from "../../base/raw-text.ts";
+import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import { type Permission, PermissionType } from "../../proto/generated/auth.ts";
 import { EventType, type KeyValue } from "../../proto/generated/kv.ts";
 import type * as rpc from "../../proto/generated/rpc.ts";

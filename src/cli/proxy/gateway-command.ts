@@ -2,9 +2,9 @@
  * `etcd gateway start`: its flags, what it refuses, and the gateway it starts. Source of behaviour: etcd server/etcdmain/gateway.go. It runs until
  * the process is ended; refusals go to stdout as there, with exit status 1.
  */
-import { splitHostPort } from "../../base/go-address.ts";
-import { goQuote } from "../../base/go-quote.ts";
-import { parseGoUrl } from "../../base/go-url.ts";
+import { splitHostPort } from "../../base/go/go-address.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { parseGoUrl } from "../../base/go/go-url.ts";
 import { listenErrorText } from "../../net/transport/socket/bind-host.ts";
 import { EndpointPicker, type SrvRecord } from "../../proxy/gateway/endpoint-picker.ts";
 import { listenTarget, TcpGateway } from "../../proxy/gateway/tcp-gateway.ts";

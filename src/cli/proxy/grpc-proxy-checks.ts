@@ -1,5 +1,5 @@
 /** What `etcd grpc-proxy start` refuses before anything is opened (etcd server/etcdmain/grpc_proxy.go, checkArgs). */
-import { goQuote } from "../../base/go-quote.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
 import { TLS_VERSIONS, type TlsVersion } from "../../server/config.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 

@@ -5,10 +5,10 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { hostname } from "node:os";
-import { reasonOf } from "../../base/failure-reason.ts";
-import { splitHostPort } from "../../base/go-address.ts";
-import { goQuote } from "../../base/go-quote.ts";
-import { isSecure, parseGoUrl } from "../../base/go-url.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { splitHostPort } from "../../base/go/go-address.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { isSecure, parseGoUrl } from "../../base/go/go-url.ts";
 import { clientIntervalMs, serverIntervalMs } from "../../net/transport/http2/keepalive.ts";
 import type { ListenAddress } from "../../net/transport/server/incoming-sockets.ts";
 import { bindHost, LISTENING, listenErrorText, socketErrorText } from "../../net/transport/socket/bind-host.ts";

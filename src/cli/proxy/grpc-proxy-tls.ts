@@ -6,7 +6,7 @@ import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConnectionOptions } from "node:tls";
-import { hostUrl } from "../../base/go-url.ts";
+import { hostUrl } from "../../base/go/go-url.ts";
 import { commonName } from "../../codec/subject-name.ts";
 import { endpointAddress } from "../../net/transport/client/endpoint-address.ts";
 import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";

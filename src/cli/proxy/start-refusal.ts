@@ -1,5 +1,5 @@
 /** How the start of a proxy ends that cannot go on: its reason behind what the log has to say, and status 1. */
-import { reasonOf } from "../../base/failure-reason.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { CommandExit } from "../cobra/program.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 import type { ProxySurroundings } from "./proxy-surroundings.ts";

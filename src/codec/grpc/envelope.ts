@@ -6,7 +6,7 @@
  * ```
  */
 
-import { allocateWithHeadroom } from "../../base/headroom.ts";
+import { allocateWithHeadroom } from "../../base/memory/headroom.ts";
 import { FRAME_HEADER_BYTES } from "../http2/frame.ts";
 
 export const ENVELOPE_BYTES = 5;

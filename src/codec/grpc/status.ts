@@ -1,9 +1,9 @@
 /** gRPC status on the wire: percent-encoding of grpc-message, and the codes that HTTP/2 errors and HTTP statuses stand for. */
 import { latin1, utf8 } from "../../base/bytes.ts";
-import { goQuote } from "../../base/go-quote.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
-import { percentDecoded, percentEncoder } from "../../base/percent-encoding.ts";
-import { trimEnd } from "../../base/trim-end.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { percentDecoded, percentEncoder } from "../../base/text/percent-encoding.ts";
+import { trimEnd } from "../../base/text/trim-end.ts";
 import { Http2ErrorCode } from "../http2/frame.ts";
 
 const PLAIN = /^[ -$&-~]*$/;

@@ -1,6 +1,6 @@
 /** The grpc-timeout header: at most eight digits and a unit (H, M, S, m, u, n). */
 
-import { goQuote } from "../../base/go-quote.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
 
 export type TimeoutResult =
   | { readonly ok: true; readonly timeoutMs: number }

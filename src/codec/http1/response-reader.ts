@@ -9,7 +9,7 @@
  */
 
 import { concatBytes, EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
-import { hexValue } from "../../base/hex-value.ts";
+import { hexValue } from "../../base/text/hex-value.ts";
 
 const HEAD_BYTES_MAX = 65536;
 /** A size line or trailer beyond this is no honest one. */

@@ -9,7 +9,7 @@
  * ```
  */
 import { latin1 } from "../../base/bytes.ts";
-import { filledArray } from "../../base/filled-array.ts";
+import { filledArray } from "../../base/collections/filled-array.ts";
 import { STATIC_NAMES, STATIC_TABLE_LENGTH, STATIC_VALUES } from "./hpack-static-table.ts";
 import { huffmanDecode } from "./huffman.ts";
 

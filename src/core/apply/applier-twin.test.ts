@@ -9,7 +9,7 @@ import { freshSeed } from "../../../test/support/seed.ts";
 import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
 import { wholeJob } from "../../../test/support/whole-job.ts";
 import { EMPTY_BYTES, latin1, utf8 } from "../../base/bytes.ts";
-import { EtcdError } from "../../base/etcd-error.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { PermissionType } from "../../proto/generated/auth.ts";
 import {

@@ -5,7 +5,7 @@ import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { nestedTxn } from "../../../test/support/nested-messages.ts";
 import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
 import { concatBytes, EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { Permission, PermissionType } from "../../proto/generated/auth.ts";
 import { ClusterVersionSetRequest } from "../../proto/generated/membership.ts";

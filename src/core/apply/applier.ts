@@ -9,8 +9,8 @@
 
 import { assert } from "../../base/assert.ts";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
-import { EtcdError, etcdError, throwRefusal } from "../../base/etcd-error.ts";
-import { parseVersion } from "../../base/semver.ts";
+import { EtcdError, etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
+import { parseVersion } from "../../base/text/semver.ts";
 import {
   ClusterMemberAttrSetRequest,
   ClusterVersionSetRequest,

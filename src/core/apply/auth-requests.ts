@@ -3,7 +3,7 @@
  * The proposer's rights are checked again here, with the credentials that the entry carries: every member judges alike.
  * Source of behaviour: etcd server/etcdserver/apply/auth.go (needAdminPermission, UserGet, RoleGet), apply/backend.go.
  */
-import type { EtcdErrorName } from "../../base/etcd-error.ts";
+import type { EtcdErrorName } from "../../base/errors/etcd-error.ts";
 import { InternalAuthenticateRequest } from "../../proto/generated/raft-internal.ts";
 import { AuthenticateResponse, AuthService, type ResponseHeader } from "../../proto/generated/rpc.ts";
 import type { Fields, MessageCodec, MethodInfo } from "../../proto/message-codec.ts";

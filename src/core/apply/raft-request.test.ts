@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { allocateWithHeadroom } from "../../base/headroom.ts";
+import { allocateWithHeadroom } from "../../base/memory/headroom.ts";
 import { InternalRaftRequest } from "../../proto/generated/raft-internal.ts";
 import { AuthUserAddRequest, PutRequest } from "../../proto/generated/rpc.ts";
 import { allocate } from "../../proto/slab.ts";

@@ -6,7 +6,7 @@
  * The client's bytes are spliced in without decoding; when the entry is applied only the request itself is decoded.
  */
 import { EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
-import { wrapInPlace } from "../../base/headroom.ts";
+import { wrapInPlace } from "../../base/memory/headroom.ts";
 import {
   fieldEnd,
   sizeOfBytesField,

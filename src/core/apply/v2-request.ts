@@ -4,7 +4,7 @@
  *
  *   | ID=1 | method=2 | path=3 | value=4 | ... |     the payload itself, or field 2 of an InternalRaftRequest
  */
-import { parseBigJson } from "../../base/big-json.ts";
+import { parseBigJson } from "../../base/text/big-json.ts";
 import { V2Request } from "../../proto/generated/etcdserver.ts";
 import { ClusterMemberAttrSetRequest, ClusterVersionSetRequest } from "../../proto/generated/membership.ts";
 import { attributesFromJson, parseIdHex } from "../membership/member.ts";

@@ -6,7 +6,7 @@
  * Source of behaviour: etcd server/auth/store.go.
  */
 import { EMPTY_BYTES, endOfRange, latin1 } from "../../base/bytes.ts";
-import type { EtcdErrorName } from "../../base/etcd-error.ts";
+import type { EtcdErrorName } from "../../base/errors/etcd-error.ts";
 import type { User } from "../../proto/generated/auth.ts";
 import { type AuthInfo, ROOT } from "./auth-info.ts";
 import type { AuthRecords } from "./auth-records.ts";

@@ -9,8 +9,8 @@
  * Source of behaviour: etcd server/auth/store.go.
  */
 import { compareBytes, EMPTY_BYTES, equalBytes, utf8, utf8Text } from "../../base/bytes.ts";
-import type { EtcdErrorName } from "../../base/etcd-error.ts";
-import { goSort } from "../../base/go-sort.ts";
+import type { EtcdErrorName } from "../../base/errors/etcd-error.ts";
+import { goSort } from "../../base/go/go-sort.ts";
 import { base64Bytes } from "../../proto/base64.ts";
 import { Permission, PermissionType, Role, User, UserAddOptions } from "../../proto/generated/auth.ts";
 import type { AuthUserAddRequest, AuthUserChangePasswordRequest } from "../../proto/generated/rpc.ts";

@@ -1,5 +1,5 @@
 /** What the execution of a write gives its caller. */
-import type { EtcdError } from "../../base/etcd-error.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import type { EncodedResponse } from "./encoded-pieces.ts";
 import type { ResponseHeaderEncoder } from "./response-header.ts";

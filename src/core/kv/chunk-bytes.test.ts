@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SpareMemory } from "../../base/spare-memory.ts";
+import { SpareMemory } from "../../base/memory/spare-memory.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
 import { RangeResponse } from "../../proto/generated/rpc.ts";
 import { ChunkBytes } from "./chunk-bytes.ts";

@@ -2,7 +2,7 @@
  * The KeyValues of one chunk of a RangeStream while they are gathered, as they go out: (12 length KeyValue)*. They lie in blocks of memory that is used again,
  * so that a stream of a gigabyte leaves nothing for the garbage collector.
  */
-import type { SpareMemory } from "../../base/spare-memory.ts";
+import type { SpareMemory } from "../../base/memory/spare-memory.ts";
 import { putUint32 } from "../../proto/writer.ts";
 
 /** Field 2 of a RangeResponse. */

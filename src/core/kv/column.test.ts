@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ChunkedList } from "../../base/chunked-list.ts";
-import { SpareMemory } from "../../base/spare-memory.ts";
+import { ChunkedList } from "../../base/collections/chunked-list.ts";
+import { SpareMemory } from "../../base/memory/spare-memory.ts";
 import { Column } from "./column.ts";
 
 test("columns hold what was pushed and set, across chunks", () => {

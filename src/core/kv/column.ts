@@ -2,7 +2,7 @@
  * Lists with one number for each of up to millions of keys, in chunks that never move. A plain array copies megabytes in one turn of the event loop
  * when it grows, and all lists of a range would do so at the same key.
  */
-import type { SpareMemory } from "../../base/spare-memory.ts";
+import type { SpareMemory } from "../../base/memory/spare-memory.ts";
 
 const CHUNK_BITS = 13;
 const CHUNK_LENGTH = 1 << CHUNK_BITS;

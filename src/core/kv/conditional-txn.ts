@@ -3,7 +3,7 @@
  * revision, whatever is written meanwhile. An error in the plan of a branch counts only when that branch is taken.
  */
 import { assert } from "../../base/assert.ts";
-import { EtcdError } from "../../base/etcd-error.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import type { BackendReader } from "../mvcc/backend.ts";
 import type { Store } from "../mvcc/store.ts";

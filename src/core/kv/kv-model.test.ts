@@ -14,7 +14,7 @@ import { answerReadonlyTxn } from "../../../test/support/readonly-txn.ts";
 import { freshSeed } from "../../../test/support/seed.ts";
 import { wholeJob } from "../../../test/support/whole-job.ts";
 import { EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
-import { EtcdError } from "../../base/etcd-error.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
 import {

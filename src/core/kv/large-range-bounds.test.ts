@@ -6,7 +6,7 @@ import { collectGarbage } from "../../../test/support/garbage.ts";
 import { NoLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { latin1, utf8 } from "../../base/bytes.ts";
-import { SlicedSort } from "../../base/sliced-sort.ts";
+import { SlicedSort } from "../../base/collections/sliced-sort.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { RangeRequest, RangeResponse, SortOrder, SortTarget } from "../../proto/generated/rpc.ts";
 import { type Bucket, WAIT_MS_MAX } from "../mvcc/backend.ts";

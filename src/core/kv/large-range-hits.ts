@@ -1,6 +1,6 @@
 /** Keys that a large range found in the index, with what sorting and writing need: 16 to 40 bytes each, in columns. */
 import { assert } from "../../base/assert.ts";
-import { ChunkedList } from "../../base/chunked-list.ts";
+import { ChunkedList } from "../../base/collections/chunked-list.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
 import { putBytes, putUint32 } from "../../proto/writer.ts";
 import type { KeyReader } from "../mvcc/backend.ts";

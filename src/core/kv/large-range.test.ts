@@ -5,7 +5,7 @@ import { compactionStep } from "../../../test/support/compaction-steps.ts";
 import { NoLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { concatBytes, EMPTY_BYTES, latin1, utf8 } from "../../base/bytes.ts";
-import { EtcdError } from "../../base/etcd-error.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
 import {

@@ -6,7 +6,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { keyAfter, latin1 } from "../../base/bytes.ts";
-import { SlicedSort } from "../../base/sliced-sort.ts";
+import { SlicedSort } from "../../base/collections/sliced-sort.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
 import { sizeOfDelimited } from "../../proto/writer.ts";
 import { type KeyReader, WAIT_MS_MAX } from "../mvcc/backend.ts";

@@ -1,6 +1,6 @@
 /** Execution of a put (etcd server/etcdserver/txn/put.go). */
 import { EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { PutRequest } from "../../proto/generated/rpc.ts";
 import { putBytes, sizeOfDelimited } from "../../proto/writer.ts";
 import { KeyValueReader } from "../mvcc/key-value.ts";

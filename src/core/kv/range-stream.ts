@@ -4,7 +4,7 @@
  * target size. All chunks are read at the revision of the first. Chunks are built in slices.
  */
 import { keyAfter, latin1 } from "../../base/bytes.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
 import { putUint32, sizeOfDelimited } from "../../proto/writer.ts";
 import { WAIT_MS_MAX } from "../mvcc/backend.ts";

@@ -3,7 +3,7 @@
  * what is left. `count` is the number of keys in the range at the revision, whatever filters and limit do; `more` comes from the limit.
  */
 import { EMPTY_BYTES, latin1, latin1Bytes } from "../../base/bytes.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
 import { putBytes, putInt64, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
 import { encodeKeyValue, KeyValueReader } from "../mvcc/key-value.ts";

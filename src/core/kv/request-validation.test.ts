@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
-import { EtcdError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import {
   Compare,
   DeleteRangeRequest,

@@ -2,8 +2,8 @@
  * What a request must fulfil before it is proposed or served (etcd server/etcdserver/api/v3rpc/key.go): throws the EtcdError that
  * clients know. Checks that need the store are made when a request is executed.
  */
-import { type EtcdErrorName, etcdError, textError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { type EtcdErrorName, etcdError, textError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { Reader } from "../../proto/reader.ts";
 import { hasDuplicateKey } from "./duplicate-keys.ts";

@@ -6,7 +6,7 @@
  * Operations inside of a transaction carry a header with the revision alone, nested transactions an empty one (etcd
  * etcdserver/txn/txn.go).
  */
-import { ByteSlab } from "../../base/byte-slab.ts";
+import { ByteSlab } from "../../base/memory/byte-slab.ts";
 import { putBig, putInt64, putUint32, sizeOfBig, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
 
 export class ResponseHeaderEncoder {

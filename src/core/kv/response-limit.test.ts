@@ -4,7 +4,7 @@ import { MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { answerReadonlyTxn } from "../../../test/support/readonly-txn.ts";
 import { latin1, utf8 } from "../../base/bytes.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { DeleteRangeRequest, RangeRequest, SortOrder, SortTarget, TxnRequest } from "../../proto/generated/rpc.ts";
 import { Bucket } from "../mvcc/backend.ts";

@@ -1,6 +1,6 @@
 /** The limits for responses: that of etcd's gRPC server, and a lower one for the memory that the response of a write takes. */
-import { type EtcdError, textError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Store } from "../mvcc/store.ts";
 import type { UnreadList } from "./unread-list.ts";
 

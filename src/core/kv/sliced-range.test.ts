@@ -11,7 +11,7 @@ import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { Prng } from "../../../test/support/prng.ts";
 import { freshSeed } from "../../../test/support/seed.ts";
 import { concatBytes, EMPTY_BYTES, latin1, utf8 } from "../../base/bytes.ts";
-import { EtcdError } from "../../base/etcd-error.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import {
   Compare,

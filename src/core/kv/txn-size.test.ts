@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { concatBytes, utf8 } from "../../base/bytes.ts";
-import { EtcdError } from "../../base/etcd-error.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { Compare, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { checkTxnRequest } from "./request-validation.ts";
 import { decodedTxnBytes, hasTooManyOps } from "./txn-size.ts";

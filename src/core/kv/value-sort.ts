@@ -10,7 +10,7 @@
  * So a long common beginning costs no round. It takes 37 bytes for each value, or 13 and up to 8 MiB, and a copy of the pivot.
  */
 import { compareBytes, sharedPrefixLength } from "../../base/bytes.ts";
-import { SlicedSort } from "../../base/sliced-sort.ts";
+import { SlicedSort } from "../../base/collections/sliced-sort.ts";
 import type { RangeSlice } from "./range.ts";
 
 const WINDOW_BYTES_MIN = 16;

@@ -1,5 +1,5 @@
 /** Leases in the order of their expiry, in slices: a member may have hundreds of thousands. */
-import { SlicedSort } from "../../base/sliced-sort.ts";
+import { SlicedSort } from "../../base/collections/sliced-sort.ts";
 import type { Lease } from "./lease.ts";
 
 /** Sorting steps in a slice for each lease that it may handle: a step is cheap. */

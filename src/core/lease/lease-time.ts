@@ -5,7 +5,7 @@
  *   LeaseTimeToLiveResponse := header ID TTL grantedTTL (0x2a length key)*
  */
 import { concatBytes, latin1 } from "../../base/bytes.ts";
-import { SlicedSort } from "../../base/sliced-sort.ts";
+import { SlicedSort } from "../../base/collections/sliced-sort.ts";
 import { LeaseTimeToLiveResponse, ResponseHeader } from "../../proto/generated/rpc.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
 import { Reader } from "../../proto/reader.ts";

@@ -7,7 +7,7 @@ import { type Command, runScript } from "../../../test/support/command-script.ts
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { wholeJob } from "../../../test/support/whole-job.ts";
 import { latin1 } from "../../base/bytes.ts";
-import { EtcdError } from "../../base/etcd-error.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { Bucket } from "../mvcc/backend.ts";
 import type { Lease } from "./lease.ts";
 import { CheckpointClearing } from "./lease-checkpoints.ts";

@@ -11,7 +11,7 @@
  * Time comes in as milliseconds of a monotonic clock. IDs are signed 64-bit.
  */
 import { assert } from "../../base/assert.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { exponentialBounds, Histogram } from "../../base/histogram.ts";
 import type { Backend } from "../mvcc/backend.ts";
 import { KeyMap } from "../mvcc/key-map.ts";

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { decodeV2Membership } from "../../../test/support/v2-membership.ts";
 import { utf8Text } from "../../base/bytes.ts";
-import { parseVersion } from "../../base/semver.ts";
+import { parseVersion } from "../../base/text/semver.ts";
 import { RaftCluster, ServerTooOldError } from "./cluster.ts";
 import { addChange, type MemberChange, promoteChange, removeChange, updateChange } from "./conf-change-context.ts";
 import { createMember, type Member } from "./member.ts";

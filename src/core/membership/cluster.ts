@@ -9,7 +9,7 @@
  * Source of behaviour: etcd server/etcdserver/api/membership/cluster.go, etcdserver/server.go (applyConfChange).
  */
 import { assert, unreachable } from "../../base/assert.ts";
-import { type Version, versionLessThan } from "../../base/semver.ts";
+import { type Version, versionLessThan } from "../../base/text/semver.ts";
 import { ConfChangeType } from "../../proto/generated/raft.ts";
 import type { Backend } from "../mvcc/backend.ts";
 import { type DowngradeInfo, isServerTooOld, NO_DOWNGRADE } from "../version/downgrade.ts";

@@ -8,8 +8,8 @@
  * Source of behaviour: etcd server/etcdserver/server.go (AddMember, PromoteMember, UpdateMember), bootstrap.go (newRaftNode peers).
  */
 
-import { isJsonObject, parseBigJson, stringifyBigJson } from "../../base/big-json.ts";
 import { EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
+import { isJsonObject, parseBigJson, stringifyBigJson } from "../../base/text/big-json.ts";
 import { type ConfChange, ConfChangeType } from "../../proto/generated/raft.ts";
 import { createMember, type Member, memberFromJson, memberToJson } from "./member.ts";
 

@@ -5,8 +5,9 @@
  *
  * Empty lists are left out.
  */
-import { stringifyBigJson } from "../../base/big-json.ts";
+
 import { utf8 } from "../../base/bytes.ts";
+import { stringifyBigJson } from "../../base/text/big-json.ts";
 import { ConfState } from "../../proto/generated/raft.ts";
 import { type Member, sortedIds } from "./member.ts";
 

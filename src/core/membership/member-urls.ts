@@ -2,7 +2,7 @@
  * The URLs of members and the text of --initial-cluster (`name=url,name=url,...`), with etcd's rules.
  * Source of behaviour: etcd client/pkg/types/urlsmap.go.
  */
-import { parseUrlList, urlTexts } from "../../base/go-url.ts";
+import { parseUrlList, urlTexts } from "../../base/go/go-url.ts";
 import { sortedTexts } from "./member.ts";
 
 export type UrlsResult =

@@ -8,6 +8,8 @@
  * Source of behaviour: etcd server/etcdserver/api/membership/member.go.
  */
 
+import { utf8 } from "../../base/bytes.ts";
+import { sha1Id } from "../../base/sha1.ts";
 import {
   isJsonObject,
   type JsonObject,
@@ -15,9 +17,7 @@ import {
   type ParsedJson,
   parseBigJson,
   stringifyBigJson,
-} from "../../base/big-json.ts";
-import { utf8 } from "../../base/bytes.ts";
-import { sha1Id } from "../../base/sha1.ts";
+} from "../../base/text/big-json.ts";
 
 /** What raft must know of a member. */
 export interface RaftAttributes {

@@ -10,9 +10,9 @@
  * What cannot be read back is a damaged or foreign file: the member stops (assert).
  */
 import { assert } from "../../base/assert.ts";
-import { isJsonObject, parseBigJson, stringifyBigJson } from "../../base/big-json.ts";
 import { EMPTY_BYTES, idHex, utf8, utf8Text } from "../../base/bytes.ts";
-import { parseVersion, type Version, versionText } from "../../base/semver.ts";
+import { isJsonObject, parseBigJson, stringifyBigJson } from "../../base/text/big-json.ts";
+import { parseVersion, type Version, versionText } from "../../base/text/semver.ts";
 import { type Backend, type BackendReader, Bucket } from "../mvcc/backend.ts";
 import type { DowngradeInfo } from "../version/downgrade.ts";
 import { type Member, memberText, parseIdHex, parseMember } from "./member.ts";

@@ -3,7 +3,7 @@
  * Pure functions over the members and what the transport knows; the caller turns a refusal into the API error of that name.
  * Source of behaviour: etcd membership.RaftCluster.IsReadyTo*, etcdserver/server.go mayAddMember, mayRemoveMember, isLearnerReady.
  */
-import type { EtcdErrorName } from "../../base/etcd-error.ts";
+import type { EtcdErrorName } from "../../base/errors/etcd-error.ts";
 import { isStarted, type Member } from "./member.ts";
 
 /** How long a peer must have been connected to count as healthy. */

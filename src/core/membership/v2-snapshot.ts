@@ -11,9 +11,10 @@
  * writes follows the ID here (in etcd it is the random order of a Go map), so equal members give equal bytes.
  * Source of behaviour: etcd server/etcdserver/api/v2store, membership.RaftCluster.Store.
  */
-import { type JsonObject, type JsonValue, stringifyBigJson } from "../../base/big-json.ts";
+
 import { idHex, utf8 } from "../../base/bytes.ts";
-import { type Version, versionText } from "../../base/semver.ts";
+import { type JsonObject, type JsonValue, stringifyBigJson } from "../../base/text/big-json.ts";
+import { type Version, versionText } from "../../base/text/semver.ts";
 import { attributesToJson, type Member, membersById, raftAttributesToJson, sortedIds } from "./member.ts";
 
 export interface V2Membership {

@@ -8,7 +8,7 @@
  * Open addressing with linear probing, at most half full, in 64 shards that grow and shrink one by one. A key lies fewer than {@link PROBES_MAX} slots behind
  * its home. Those that find no slot there, and long ones, are in a {@link KeyMap}. V8's hash has a secret, so keys that were made to collide here do not there.
  */
-import { ChunkedList } from "../../base/chunked-list.ts";
+import { ChunkedList } from "../../base/collections/chunked-list.ts";
 import type { KeyEntry } from "./key-entry.ts";
 import { HASHED_BYTES_MAX, hashOfKey } from "./key-hash.ts";
 import { KeyMap } from "./key-map.ts";

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import fc from "../../../test/support/fast-check.ts";
-import { ByteSlab } from "../../base/byte-slab.ts";
 import { compareBytes, latin1, utf8 } from "../../base/bytes.ts";
+import { ByteSlab } from "../../base/memory/byte-slab.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
 import {
   encodeDeletion,

@@ -5,8 +5,8 @@
  *   0a len key | 10 create_revision | 18 mod_revision | 20 version | 2a len value | 30 lease (int64 as 64-bit varint)
  */
 
-import type { ByteSlab } from "../../base/byte-slab.ts";
 import { latin1Between } from "../../base/bytes.ts";
+import type { ByteSlab } from "../../base/memory/byte-slab.ts";
 import { signedWord } from "../../proto/word.ts";
 import { putBig, putBytes, putInt64, putUint32, sizeOfBig, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
 

@@ -3,7 +3,7 @@
  *
  * A slice ends when its keys weigh `perSlice` ({@link KeyEntry.weight}): the response, or a watcher, may want their values.
  */
-import { SlicedSort } from "../../base/sliced-sort.ts";
+import { SlicedSort } from "../../base/collections/sliced-sort.ts";
 import type { KeyEntry } from "./key-entry.ts";
 import type { KeyIndex } from "./key-index.ts";
 

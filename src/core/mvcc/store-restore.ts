@@ -9,8 +9,8 @@
  * The revision after a restart is the greatest of: revisions seen, the finished and the scheduled compaction; the entries up to a
  * compaction may all be gone. A compaction that was scheduled and not finished is scheduled again (`resumed`).
  */
-import { ChunkedList } from "../../base/chunked-list.ts";
-import { sortKeys } from "../../base/key-sort.ts";
+import { ChunkedList } from "../../base/collections/chunked-list.ts";
+import { sortKeys } from "../../base/collections/key-sort.ts";
 import type { CompactionJob } from "./compaction.ts";
 import { readCompactionMarks } from "./compaction-marks.ts";
 import { EntryTable } from "./entry-table.ts";

@@ -10,9 +10,9 @@
  * through it. The owner ends the backend's batch (`endBatch`) after adding what must land with it (consistent index, term).
  */
 import { assert } from "../../base/assert.ts";
-import { ByteSlab } from "../../base/byte-slab.ts";
-import { etcdError } from "../../base/etcd-error.ts";
-import { SpareMemory, uncountedMemory } from "../../base/spare-memory.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
+import { ByteSlab } from "../../base/memory/byte-slab.ts";
+import { SpareMemory, uncountedMemory } from "../../base/memory/spare-memory.ts";
 import type { Crc32c } from "../../codec/crc32c.ts";
 import { type Backend, Bucket, type KeyReader, type LazyEntry, type SortedEntries } from "./backend.ts";
 import { CompactionJob } from "./compaction.ts";

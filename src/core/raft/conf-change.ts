@@ -3,7 +3,7 @@
  * A V2 change with no changes at all means "leave the joint configuration".
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
-import { goQuoteBytes } from "../../base/go-quote.ts";
+import { goQuoteBytes } from "../../base/go/go-quote.ts";
 import {
   type ConfChange,
   type ConfChangeSingle,

@@ -2,7 +2,7 @@
  * Downgrade jobs and which cluster versions may follow one another.
  * Source of behaviour: etcd server/etcdserver/version/downgrade.go and version.go, etcdserver/cluster_util.go (convertToClusterVersion).
  */
-import type { EtcdErrorName } from "../../base/etcd-error.ts";
+import type { EtcdErrorName } from "../../base/errors/etcd-error.ts";
 import {
   minorVersion,
   parseVersion,
@@ -10,7 +10,7 @@ import {
   version,
   versionLessThan,
   versionsEqual,
-} from "../../base/semver.ts";
+} from "../../base/text/semver.ts";
 
 export interface DowngradeInfo {
   /** "3.6.0"; empty when no downgrade is under way. */

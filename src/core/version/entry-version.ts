@@ -4,7 +4,7 @@
  *
  * The requests of this version hold nothing newer than 3.5, but for one: a test request, new in 3.6, that claims a version of its own.
  */
-import { compareVersions, parseVersion, type Version } from "../../base/semver.ts";
+import { compareVersions, parseVersion, type Version } from "../../base/text/semver.ts";
 import { EntryType } from "../../proto/generated/raft.ts";
 import { DowngradeVersionTestRequest } from "../../proto/generated/rpc.ts";
 import { RaftRequestReader, RequestField } from "../apply/raft-request.ts";

@@ -1,5 +1,5 @@
 /** The versions this program speaks (etcd api/version/version.go). */
-import { minorVersion, parseVersion, type Version, version } from "../../base/semver.ts";
+import { minorVersion, parseVersion, type Version, version } from "../../base/text/semver.ts";
 
 /** The etcd version whose behaviour, files and protocols this program keeps, as peers and clients see it. */
 export const SERVER_VERSION_TEXT = "3.7.1";

@@ -14,7 +14,7 @@ import {
   versionLessThan,
   versionsEqual,
   versionText,
-} from "../../base/semver.ts";
+} from "../../base/text/semver.ts";
 import { type Backend, type BackendReader, Bucket } from "../mvcc/backend.ts";
 import { MIN_CLUSTER_VERSION, SERVER_MINOR_VERSION, V3_5, V3_6 } from "./server-version.ts";
 

@@ -10,7 +10,7 @@ import {
   version,
   versionLessThan,
   versionsEqual,
-} from "../../base/semver.ts";
+} from "../../base/text/semver.ts";
 import { type DowngradeInfo, isValidClusterVersionChange, isValidDowngrade } from "./downgrade.ts";
 import { MIN_CLUSTER_VERSION, SERVER_MINOR_VERSION } from "./server-version.ts";
 

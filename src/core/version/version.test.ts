@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { parseVersion, type Version, versionText } from "../../base/semver.ts";
+import { parseVersion, type Version, versionText } from "../../base/text/semver.ts";
 import { EntryType } from "../../proto/generated/raft.ts";
 import { InternalRaftRequest } from "../../proto/generated/raft-internal.ts";
 import { Bucket } from "../mvcc/backend.ts";

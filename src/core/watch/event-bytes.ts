@@ -9,8 +9,9 @@
  *     1a <len> KeyValue             prev_kv: the stored bytes of the version before
  * ```
  */
-import { SHARED_BYTES_MAX } from "../../base/byte-slab.ts";
+
 import { concatBytes } from "../../base/bytes.ts";
+import { SHARED_BYTES_MAX } from "../../base/memory/byte-slab.ts";
 import { putUint32, sizeOfDelimited } from "../../proto/writer.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import type { EventSource } from "./event-source.ts";

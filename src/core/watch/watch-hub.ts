@@ -14,8 +14,8 @@
  * Single-threaded use: `notify` is called once per write transaction, in revision order, before control returns to the event loop.
  */
 import { assert, unreachable } from "../../base/assert.ts";
-import { ETCD_ERRORS } from "../../base/etcd-error.ts";
-import { TransientSet } from "../../base/transient-set.ts";
+import { TransientSet } from "../../base/collections/transient-set.ts";
+import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import type { EventSource } from "./event-source.ts";
 import { SyncedWatchers } from "./synced-watchers.ts";

@@ -12,7 +12,7 @@
  * Charging: every entry costs a constant, every shared event its bytes once per stream while it is the newest one queued. Events are counted
  * in the same way, a block as one: the objects of one of 30 bytes take 370 on the heap.
  */
-import { filledArray } from "../../base/filled-array.ts";
+import { filledArray } from "../../base/collections/filled-array.ts";
 import type { EncodedEvent } from "./event-bytes.ts";
 import { WatchResponse } from "./watch-response.ts";
 import type { Watcher } from "./watcher.ts";

@@ -1,6 +1,6 @@
 /** Errors of node:fs by their errno names, in Go's words, and as the FileError that users of a file system expect. */
 import { constants } from "node:os";
-import { ERRNO_TEXTS } from "../../base/errno-text.ts";
+import { ERRNO_TEXTS } from "../../base/errors/errno-text.ts";
 import { FileError } from "../file-system.ts";
 
 /** libuv has no name for some numbers, and says so in the place of the code. One of them is EDQUOT: a full disk to a user with a quota, and on ZFS. */

@@ -13,7 +13,7 @@ import { randomBytes } from "node:crypto";
 import { link, readFile, readlink, rename, unlink, writeFile } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import { basename, dirname, join } from "node:path";
-import { hasRawBytes, rawText } from "../../base/raw-text.ts";
+import { hasRawBytes, rawText } from "../../base/text/raw-text.ts";
 import { FileError, type LockOptions } from "../file-system.ts";
 import type { Logger } from "../logger.ts";
 import { type ProgramEnd, type ProgramThread, runOnDescriptor } from "./descriptor-program.ts";

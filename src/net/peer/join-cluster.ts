@@ -2,7 +2,7 @@
  * What a member asks of its peers before it starts for the first time: who is in the running cluster that it joins, and whether versions fit; or, in
  * a new cluster, whether the others have seen it before (etcd server/etcdserver/bootstrap.go, cluster_util.go).
  */
-import { parseGoUrl } from "../../base/go-url.ts";
+import { parseGoUrl } from "../../base/go/go-url.ts";
 import { assignIds, learnersRefusal, staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { type Member, sortedTexts } from "../../core/membership/member.ts";
 import { isCompatibleWithCluster } from "../../core/version/version-monitor.ts";

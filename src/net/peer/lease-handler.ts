@@ -2,8 +2,8 @@
  * Leases asked of the leader by other members: `/leases` renews one, `/leases/internal` tells its time to live. Bodies are protobuf
  * (etcd server/lease/leasehttp/http.go). `/leases/batch` is ours, and renews many (`codec/lease-batch.ts`).
  */
-import { EtcdError } from "../../base/etcd-error.ts";
-import { reasonOf } from "../../base/failure-reason.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { decodeLeaseBatch, encodeLeaseBatch, LEASE_BATCH_PATH } from "../../codec/lease-batch.ts";
 import { encodeInternalLeaseTime } from "../../core/lease/lease-time.ts";
 import { LeaseInternalRequest } from "../../proto/generated/lease.ts";

@@ -2,10 +2,11 @@
  * What peers ask a member about itself and its cluster: `/members`, `/members/promote/<id>`, `/members/hashkv`, `/downgrade/enabled`, `/version`
  * (etcd server/etcdserver/api/etcdhttp/peer.go, corrupt.go, server.go).
  */
-import { isJsonObject, parseBigJson } from "../../base/big-json.ts";
+
 import { idHex, utf8Text } from "../../base/bytes.ts";
-import { EtcdError } from "../../base/etcd-error.ts";
-import { reasonOf } from "../../base/failure-reason.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { isJsonObject, parseBigJson } from "../../base/text/big-json.ts";
 import { membersText } from "../../core/membership/member.ts";
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import type { Logger } from "../../io/logger.ts";

@@ -11,9 +11,9 @@ import {
 } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest, type RequestOptions as TlsRequestOptions } from "node:https";
 import { isIP, type Socket } from "node:net";
-import { reasonOf } from "../../base/failure-reason.ts";
-import { ipv4Localhost, tlsServerName } from "../../base/go-address.ts";
-import { isSecure, parseGoUrl } from "../../base/go-url.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { ipv4Localhost, tlsServerName } from "../../base/go/go-address.ts";
+import { isSecure, parseGoUrl } from "../../base/go/go-url.ts";
 import type { Clock } from "../../io/clock.ts";
 import { headerOf } from "../transport/http/http-exchange.ts";
 import { type LookupSettings, withHostLookup } from "../transport/socket/host-lookup.ts";

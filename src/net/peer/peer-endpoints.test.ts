@@ -6,7 +6,7 @@ import { CLUSTER_ID, type PeerNode, startPeerNode } from "../../../test/support/
 import { Prng } from "../../../test/support/prng.ts";
 import { freshSeed } from "../../../test/support/seed.ts";
 import { until } from "../../../test/support/until.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { MessageStreamEncoder } from "../../codec/raft-stream/message-stream.ts";
 import { staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { createMember } from "../../core/membership/member.ts";

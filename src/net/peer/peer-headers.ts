@@ -3,7 +3,7 @@
  * Source of behaviour: etcd server/etcdserver/api/rafthttp/util.go and http.go (checkClusterCompatibilityFromHeader).
  */
 import { idHex } from "../../base/bytes.ts";
-import { compareVersions, minorVersion, parseVersion, type Version, version } from "../../base/semver.ts";
+import { compareVersions, minorVersion, parseVersion, type Version, version } from "../../base/text/semver.ts";
 import { parseIdHex } from "../../core/membership/member.ts";
 import {
   MIN_CLUSTER_VERSION,

@@ -5,7 +5,7 @@
  * (a member that joins is known to others before it knows them).
  */
 import { idHex } from "../../base/bytes.ts";
-import { parseUrlList } from "../../base/go-url.ts";
+import { parseUrlList } from "../../base/go/go-url.ts";
 import { type Message, NONE } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";

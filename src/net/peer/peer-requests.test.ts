@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import { CLUSTER_ID, startPeerNode } from "../../../test/support/peer-node.ts";
 import { until } from "../../../test/support/until.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { encodeLeaseBatch } from "../../codec/lease-batch.ts";
 import { encodeInternalLeaseTime } from "../../core/lease/lease-time.ts";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";

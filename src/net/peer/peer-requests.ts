@@ -3,9 +3,10 @@
  * only the leader can handle. A question goes to one URL after the other until one answers
  * (etcd server/etcdserver/cluster_util.go, corrupt.go, lease/leasehttp/http.go).
  */
-import { isJsonObject, type ParsedJson, parseBigJson } from "../../base/big-json.ts";
+
 import { idHex, utf8, utf8Text } from "../../base/bytes.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
+import { isJsonObject, type ParsedJson, parseBigJson } from "../../base/text/big-json.ts";
 import { decodeLeaseBatch, encodeLeaseBatch, LEASE_BATCH_PATH } from "../../codec/lease-batch.ts";
 import { decodeInternalLeaseTime, type LeaseTime } from "../../core/lease/lease-time.ts";
 import { LEASE_TTL_SECONDS_MAX } from "../../core/lease/lessor.ts";

@@ -3,7 +3,7 @@
  * known yet. Source of behaviour: etcd rafthttp/pipeline.go.
  */
 import { idHex } from "../../base/bytes.ts";
-import { reasonOf } from "../../base/failure-reason.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { Message } from "../../core/raft/types.ts";
 import type { Dialed } from "./dialer.ts";
 import { MemberRemovedError } from "./peer-error.ts";

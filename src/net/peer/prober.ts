@@ -3,7 +3,7 @@
  * A failed probe moves on to the peer's next URL.
  */
 import { idHex, utf8Text } from "../../base/bytes.ts";
-import { reasonOf } from "../../base/failure-reason.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { type Dialed, IDLE_CONNECTION_MS, type PeerDialer } from "./dialer.ts";

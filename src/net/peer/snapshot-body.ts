@@ -3,7 +3,7 @@
  *
  *   size:uint64 big-endian   message: raftpb.Message, `size` bytes   the database, to the end
  */
-import { reasonOf } from "../../base/failure-reason.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ByteQueue } from "../../codec/raft-stream/byte-queue.ts";
 import {
   type DecodedMessage,

@@ -6,7 +6,7 @@
  * The receiver answers once it has stored the database and handed the message to raft. Source: etcd rafthttp/snapshot_sender.go.
  */
 import { idHex } from "../../base/bytes.ts";
-import { reasonOf } from "../../base/failure-reason.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { MessageStreamEncoder } from "../../codec/raft-stream/message-stream.ts";
 import type { Message } from "../../core/raft/types.ts";
 import type { Dialed } from "./dialer.ts";

@@ -4,7 +4,7 @@
  * Source of behaviour: etcd rafthttp/stream.go (streamReader).
  */
 import { idHex, utf8Text } from "../../base/bytes.ts";
-import { reasonOf } from "../../base/failure-reason.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { isLinkHeartbeat } from "../../codec/raft-stream/peer-message.ts";
 import type { Message } from "../../core/raft/types.ts";
 import { sleep } from "../../io/clock.ts";

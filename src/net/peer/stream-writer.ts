@@ -11,7 +11,7 @@
  * Source of behaviour: etcd rafthttp/stream.go (streamWriter).
  */
 import { EMPTY_BYTES, idHex } from "../../base/bytes.ts";
-import { reasonOf } from "../../base/failure-reason.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import { LINK_HEARTBEAT } from "../../codec/raft-stream/peer-message.ts";
 import type { StreamEncoder } from "../../codec/raft-stream/stream-codec.ts";

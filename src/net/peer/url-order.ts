@@ -2,7 +2,7 @@
  * At which of a member's URLs a question is asked. DIVERGES: etcd always begins with the first, and waits there if it is silent. Here the one from
  * which the member's messages stream comes first.
  */
-import { EtcdError, type EtcdErrorName } from "../../base/etcd-error.ts";
+import { EtcdError, type EtcdErrorName } from "../../base/errors/etcd-error.ts";
 import { DialError } from "./dialer.ts";
 
 /** Refusals that the member would repeat at each of its URLs. */

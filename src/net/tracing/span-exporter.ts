@@ -5,8 +5,8 @@
  * A batch is tried for ten seconds at most and then lost, so that a collector that is away costs the queue and one call at a time.
  */
 import { contiguous } from "../../base/bytes.ts";
-import { reasonOf } from "../../base/failure-reason.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { type Clock, type Timer, yieldTurn } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { Pauses } from "../../io/pauses.ts";

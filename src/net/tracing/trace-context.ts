@@ -7,7 +7,7 @@
  *                |  trace ID, 16 bytes               parent span, 8   flags
  *                version
  */
-import { trimEnd } from "../../base/trim-end.ts";
+import { trimEnd } from "../../base/text/trim-end.ts";
 
 export const TraceFlag = { Sampled: 1, Random: 2 } as const;
 

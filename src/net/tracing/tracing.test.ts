@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import test, { type TestContext } from "node:test";
 import { TraceCollector } from "../../../test/support/trace-collector.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { settingsFrame } from "../../codec/http2/settings.ts";
 import type { Timer } from "../../io/clock.ts";
 import { type LogFields, type Logger, SILENT_LOGGER } from "../../io/logger.ts";

@@ -8,7 +8,7 @@
  *
  * DIVERGES from etcd (server/proxy/tcpproxy), whose draw favours the first of several weights and whose turns leave priorities out (ADR 0040).
  */
-import { joinHostPort } from "../../base/go-address.ts";
+import { joinHostPort } from "../../base/go/go-address.ts";
 import type { Random } from "../../io/random.ts";
 
 /** One endpoint as an SRV record tells of it; given ones have priority and weight 0. */

@@ -8,8 +8,8 @@
  */
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
-import { ipv4Localhost, splitHostPort } from "../../base/go-address.ts";
-import { goDurationTextMs } from "../../base/go-duration.ts";
+import { ipv4Localhost, splitHostPort } from "../../base/go/go-address.ts";
+import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { bindHost, LISTENING } from "../../net/transport/socket/bind-host.ts";

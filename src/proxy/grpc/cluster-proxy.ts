@@ -2,8 +2,8 @@
  * The Cluster service of the proxy (etcd server/proxy/grpcproxy/cluster.go). The list of members is that of the proxies: the registered ones, or this one
  * alone, so that clients which take it as their endpoints stay with the proxies. Only without an advertised address it is the cluster's own.
  */
-import { textError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { textError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { GrpcMethod } from "../../net/transport/grpc/server-call.ts";
 import { ClusterService, type Member, MemberListResponse } from "../../proto/generated/rpc.ts";
 import type { Init } from "../../proto/message-codec.ts";

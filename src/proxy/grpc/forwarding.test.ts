@@ -5,7 +5,7 @@ import { echoTransport } from "../../../test/support/echo-transport.ts";
 import { FakeCall } from "../../../test/support/fake-call.ts";
 import { startLocalProxy } from "../../../test/support/local-proxy.ts";
 import { until } from "../../../test/support/until.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { settlement } from "../../base/settlement.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";

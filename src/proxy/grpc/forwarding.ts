@@ -2,7 +2,7 @@
  * Methods that the proxy passes on as they are: the bytes of requests and replies are not looked at. Streams of replies wait for slow clients.
  * Until its first reply, a stream goes to another endpoint where a unary call would.
  */
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { CallListener, GrpcClientCall } from "../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";

@@ -8,8 +8,8 @@
  */
 
 import { utf8 } from "../../base/bytes.ts";
-import type { MachineSettings, PoolOptions } from "../../client/connection-pool.ts";
-import { parseEndpoint } from "../../client/endpoint.ts";
+import type { MachineSettings, PoolOptions } from "../../client/connection/connection-pool.ts";
+import { parseEndpoint } from "../../client/connection/endpoint.ts";
 import { EtcdClient, type EtcdClientOptions } from "../../client/etcd-client.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";

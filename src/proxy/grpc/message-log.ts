@@ -1,5 +1,5 @@
 /** --experimental-enable-grpc-logging: every message of every call in the log, as JSON (etcd server/etcdmain/grpc_proxy_logger.go). */
-import { GRPC_CODE_NAMES } from "../../base/grpc-code.ts";
+import { GRPC_CODE_NAMES } from "../../base/errors/grpc-code.ts";
 import { forEachMessage } from "../../codec/grpc/envelope.ts";
 import type { LogFields, Logger } from "../../io/logger.ts";
 import type { GrpcMethod, GrpcRouter, ServerCall } from "../../net/transport/grpc/server-call.ts";

@@ -7,9 +7,9 @@
  * ```
  */
 import { utf8Text } from "../../base/bytes.ts";
-import { reasonOf } from "../../base/failure-reason.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
-import type { Lease } from "../../client/lease.ts";
+import type { Lease } from "../../client/lease/lease.ts";
 import { type Clock, sleep } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 

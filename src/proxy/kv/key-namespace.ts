@@ -1,5 +1,5 @@
 /** A prefix before every key and every end of a range, as requests of the protocol have them (etcd client/v3/namespace). */
-import { KeyPrefix } from "../../client/key-range.ts";
+import { KeyPrefix } from "../../client/kv/key-range.ts";
 
 export class KeyNamespace extends KeyPrefix {
   /** An empty end stays empty: one key. */

@@ -3,8 +3,8 @@
  * layers of its own the bytes of requests and replies pass through as they are.
  */
 import { malformedRequest } from "../../api/grpc/malformed-message.ts";
-import { etcdError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { decodedTxnBytes, operationCount } from "../../core/kv/txn-size.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";

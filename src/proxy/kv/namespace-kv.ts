@@ -1,5 +1,5 @@
 /** Key-value requests moved below a prefix, replies moved back (etcd client/v3/namespace/kv.go). */
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { KeyValue } from "../../proto/generated/kv.ts";
 import {
   type CompactionRequest,

@@ -3,8 +3,8 @@
  * (etcd client/v3/ordering; --experimental-serializable-ordering). After five rounds without a member that is up to date the read is refused,
  * unless the cluster itself is at an earlier revision: it was restored from a snapshot, and the order begins anew.
  */
-import { textError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { textError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import {
   type CompactionRequest,
   type CompactionResponse,

@@ -10,7 +10,7 @@
  * A member ends the stream at a lease whose keys the user may not write. It answers in order, so that is the oldest renewal under way: the clients that
  * asked for it are refused, and the others go on with a new stream.
  */
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Timer } from "../../io/clock.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../../proto/generated/rpc.ts";
 import type { CallScope } from "../call-scope.ts";

@@ -6,7 +6,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { resultsDuring } from "../../../test/support/built-in-calls.ts";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { Event, EventType, KeyValue } from "../../proto/generated/kv.ts";

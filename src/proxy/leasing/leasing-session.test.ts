@@ -4,7 +4,7 @@ import { EventEmitter } from "node:events";
 import { test } from "node:test";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { WatchResponse } from "../../proto/generated/rpc.ts";

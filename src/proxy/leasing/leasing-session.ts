@@ -7,10 +7,10 @@
  * from one that was only away. So a session also ends when its watch begins again; while the cluster is away, reads from memory go on.
  */
 import { latin1, prefixRangeEnd, utf8Text } from "../../base/bytes.ts";
-import { reasonOf } from "../../base/failure-reason.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
-import type { Lease } from "../../client/lease.ts";
+import type { Lease } from "../../client/lease/lease.ts";
 import { type Clock, sleep } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { EventType } from "../../proto/generated/kv.ts";

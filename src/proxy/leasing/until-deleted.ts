@@ -1,6 +1,6 @@
 /** Waits until a key is deleted. */
 
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { EventType } from "../../proto/generated/kv.ts";
 import type { CallScope } from "../call-scope.ts";
 import { localError } from "../upstream.ts";

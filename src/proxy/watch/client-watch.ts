@@ -2,7 +2,7 @@
  * One watch of a client. It hears every response of the watch at the cluster that it shares with others, and passes on what it asked for and has
  * not had: revisions from `nextRevision` on, without filtered kinds, with previous values only when it wants them.
  */
-import type { GrpcCode } from "../../base/grpc-code.ts";
+import type { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { errorOfText } from "../../client/errors.ts";
 import { type Event, EventType } from "../../proto/generated/kv.ts";
 import { FilterType, type ResponseHeader, type WatchCreateRequest, WatchResponse } from "../../proto/generated/rpc.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { CallListener, GrpcClientCall } from "../../net/transport/client/grpc-client-call.ts";
 import { EventType } from "../../proto/generated/kv.ts";
 import { WatchRequest, WatchResponse } from "../../proto/generated/rpc.ts";

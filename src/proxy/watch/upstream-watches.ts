@@ -3,10 +3,10 @@
  * (etcd client/v3/watch.go). Every watch asks for progress and previous values: listeners leave out what they do not need.
  *
  * Members take the numbers that are chosen here; etcd's grpc-proxy, which may stand in between, gives its own. So the first creation of a stream is sent
- * alone, and when its answer has another number the others follow one by one (as in client/watch-stream.ts).
+ * alone, and when its answer has another number the others follow one by one (as in client/watch/watch-stream.ts).
  */
-import type { GrpcCode } from "../../base/grpc-code.ts";
-import { answeredCreation, creationWaits } from "../../client/answered-creation.ts";
+import type { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { answeredCreation, creationWaits } from "../../client/watch/answered-creation.ts";
 import { WatchRequest, WatchResponse, WatchService } from "../../proto/generated/rpc.ts";
 import type { CallScope } from "../call-scope.ts";
 import { SharedLinks } from "../shared-links.ts";

@@ -2,7 +2,7 @@
  * One watch at the cluster and the watches of clients that hear it (etcd server/proxy/grpcproxy/watch_broadcast.go). A client's watch from
  * a revision that the cluster's watch has passed cannot join it; one that starts later can, and leaves out what comes before.
  */
-import type { GrpcCode } from "../../base/grpc-code.ts";
+import type { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { ProxyCounters } from "../proxy-counters.ts";
 import { type ClientWatch, SharedResponse } from "./client-watch.ts";
 import type { UpstreamListener, UpstreamWatch, UpstreamWatchOptions } from "./upstream-watches.ts";

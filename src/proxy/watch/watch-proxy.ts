@@ -5,8 +5,8 @@
 import { malformedMessage } from "../../api/grpc/malformed-message.ts";
 import { decoded } from "../../api/grpc/received-message.ts";
 import { utf8Text } from "../../base/bytes.ts";
-import { ETCD_ERRORS } from "../../base/etcd-error.ts";
-import { GRPC_CODE_NAMES, GrpcCode } from "../../base/grpc-code.ts";
+import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
+import { GRPC_CODE_NAMES, GrpcCode } from "../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import { type Settlement, settlement } from "../../base/settlement.ts";
 import { type Clock, sleep } from "../../io/clock.ts";

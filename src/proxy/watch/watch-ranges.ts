@@ -4,8 +4,8 @@
  * little.
  */
 import { latin1 } from "../../base/bytes.ts";
-import { ETCD_ERRORS } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { ProxyCounters } from "../proxy-counters.ts";
 import type { ClientWatch } from "./client-watch.ts";
 import { type BroadcastEvents, type StartWatch, WatchBroadcast } from "./watch-broadcast.ts";

@@ -2,7 +2,7 @@
  * What follows from applied entries outside of the replicated state: watchers hear of changes, raft of its configuration, reads are released,
  * compactions begin, and metrics and the log tell of requests.
  */
-import { type Version, versionsEqual } from "../../base/semver.ts";
+import { type Version, versionsEqual } from "../../base/text/semver.ts";
 import type { ApplyResult } from "../../core/apply/applier.ts";
 import { type RaftRequestReader, RequestField } from "../../core/apply/raft-request.ts";
 import type { MembershipChange } from "../../core/membership/cluster.ts";

@@ -8,7 +8,7 @@
  * - While the database is behind, nothing is applied until it has caught up: writers wait, and memory stays bounded.
  */
 import { assert } from "../../base/assert.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { ApplyResult, EntryContext } from "../../core/apply/applier.ts";
 import { RaftRequestReader } from "../../core/apply/raft-request.ts";
 import { translateV2Request } from "../../core/apply/v2-request.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Version, version } from "../../base/semver.ts";
+import { type Version, version } from "../../base/text/semver.ts";
 import { ClaimedEntries } from "./claimed-entries.ts";
 
 const FOUND = {

@@ -5,7 +5,7 @@
  *
  * DIVERGES: etcd passes over them too. It does not serve until the log has come so far, and then serves without their writes.
  */
-import { type Version, version, versionLessThan } from "../../base/semver.ts";
+import { type Version, version, versionLessThan } from "../../base/text/semver.ts";
 import type { ConsistentIndex } from "./consistent-index.ts";
 
 /** etcd 3.4 moves the index on, and leaves a term that it finds beside it. */

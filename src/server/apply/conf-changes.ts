@@ -1,5 +1,5 @@
 /** Committed changes of the membership: they go to the members in the database and to raft's configuration, which must not part. */
-import type { EtcdError } from "../../base/etcd-error.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { MembershipChange } from "../../core/membership/cluster.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
 import { membershipError } from "../../core/membership/membership-error.ts";

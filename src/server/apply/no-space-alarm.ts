@@ -1,5 +1,5 @@
 /** The alarm NOSPACE: raised by the member whose database is beyond its quota, after which the whole cluster refuses writes that need room. */
-import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
+import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { AlarmAction, type AlarmMember, AlarmRequest, AlarmType } from "../../proto/generated/rpc.ts";
 import type { MemberHost } from "../member-host.ts";

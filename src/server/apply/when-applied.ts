@@ -1,5 +1,5 @@
 /** Waiting until this member has applied an entry of the log. */
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { MemberHost } from "../member-host.ts";
 
 const APPLY_WAIT_MS = 1000;

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { FakeCall } from "../../../test/support/fake-call.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
-import type { EtcdError } from "../../base/etcd-error.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import { applyAuth } from "../../core/apply/auth-requests.ts";
 import { type AuthInfo, NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
 import { AuthStore } from "../../core/auth/auth-store.ts";

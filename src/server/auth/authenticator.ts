@@ -8,7 +8,7 @@
 
 import { latin1 } from "../../base/bytes.ts";
 import type { Asker, Cancellable } from "../../base/cancellation.ts";
-import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
+import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import type { AuthOutcome } from "../../core/apply/auth-requests.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";

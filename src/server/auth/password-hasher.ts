@@ -8,8 +8,8 @@
 
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import type { Asker } from "../../base/cancellation.ts";
-import { textError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { textError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { Random } from "../../io/random.ts";
 import { Semaphore } from "../../io/semaphore.ts";

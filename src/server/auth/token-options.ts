@@ -2,7 +2,7 @@
  * The text of --auth-token: `simple`, or `jwt,sign-method=RS256,pub-key=path,priv-key=path,ttl=5m`, with etcd's error texts.
  * Source of behaviour: etcd server/auth/store.go (decomposeOpts, NewTokenProvider), options.go.
  */
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { Random } from "../../io/random.ts";

@@ -7,7 +7,7 @@
  * Nothing is overwritten when something does not fit: the error names what and where.
  */
 import { idHex, utf8 } from "../../base/bytes.ts";
-import { urlTexts } from "../../base/go-url.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
 import { parseSnapshotFileName } from "../../codec/snap/snapshot-file.ts";
 import { learnersRefusal, staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";

@@ -8,8 +8,8 @@
  *   <data>/fixtures/               certificates of --auto-tls
  *   <data>/restore.unfinished      ours: `etcdutl snapshot restore` has not come to its end
  */
-import { goQuote } from "../../base/go-quote.ts";
-import { parentOf } from "../../base/parent-path.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { parentOf } from "../../base/text/parent-path.ts";
 import { removeFilesNamed } from "../../io/discard.ts";
 import { FileError, type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";

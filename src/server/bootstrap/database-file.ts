@@ -2,7 +2,7 @@
  * The database file when a member starts: a received one that a crash kept from its place, the defragmentation asked for at the start, and
  * whether the database fits the log and the snapshot beside it.
  */
-import { humanBytes } from "../../base/human-bytes.ts";
+import { humanBytes } from "../../base/text/human-bytes.ts";
 import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
 import { loadMembers } from "../../core/membership/membership-store.ts";
 import { validateStorageVersion } from "../../core/version/storage-version.ts";

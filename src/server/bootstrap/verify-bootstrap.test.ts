@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { isIP } from "node:net";
 import { test } from "node:test";
-import { parseUrlList } from "../../base/go-url.ts";
+import { parseUrlList } from "../../base/go/go-url.ts";
 import { parseUrlsMap } from "../../core/membership/member-urls.ts";
 import type { ServerConfig } from "../config.ts";
 import { MACHINE_RESOLVER } from "../discovery/name-resolver.ts";

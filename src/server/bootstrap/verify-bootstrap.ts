@@ -2,9 +2,9 @@
  * Checks the static configuration of a member without data against itself, before it begins or joins a cluster. Source of behaviour: etcd
  * config.ServerConfig VerifyBootstrap and VerifyJoinExisting, pkg/netutil.
  */
-import { joinHostPort, splitHostPort } from "../../base/go-address.ts";
-import { goQuote } from "../../base/go-quote.ts";
-import { type GoUrl, hostUrl, parseGoUrl, urlTexts } from "../../base/go-url.ts";
+import { joinHostPort, splitHostPort } from "../../base/go/go-address.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { type GoUrl, hostUrl, parseGoUrl, urlTexts } from "../../base/go/go-url.ts";
 import { urlsMapText } from "../../core/membership/member-urls.ts";
 import type { ServerConfig } from "../config.ts";
 

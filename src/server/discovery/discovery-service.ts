@@ -4,7 +4,7 @@
  */
 
 import { prefixRangeEnd, utf8, utf8Text } from "../../base/bytes.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Clock } from "../../io/clock.ts";
 import { GRPC_DIAL_TIMEOUT_MS } from "../../net/transport/client/dialling.ts";
 import { endpointAddress } from "../../net/transport/client/endpoint-address.ts";

@@ -3,8 +3,8 @@
  * member first (etcd server/embed/config.go PeerURLsMapAndToken, etcdserver/bootstrap.go).
  */
 
-import { goQuote } from "../../base/go-quote.ts";
-import { urlTexts } from "../../base/go-url.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
 import { staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { parseUrlsMap, urlsMapText } from "../../core/membership/member-urls.ts";
 import type { Clock } from "../../io/clock.ts";

@@ -3,7 +3,7 @@
  * (etcd server/etcdserver/api/v3discovery/discovery.go, JoinCluster). A service that does not answer is asked again and again.
  */
 import { idHex } from "../../base/bytes.ts";
-import { goDurationTextMs } from "../../base/go-duration.ts";
+import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { type Clock, sleep } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";

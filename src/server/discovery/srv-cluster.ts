@@ -3,8 +3,8 @@
  * (etcd client/pkg/srv/srv.go, server/embed/config.go GetDNSClusterNames). The record whose address is that of an advertised peer URL is this
  * member; the others get numbers as names.
  */
-import { joinHostPort, splitHostPort } from "../../base/go-address.ts";
-import { type GoUrl, urlTexts } from "../../base/go-url.ts";
+import { joinHostPort, splitHostPort } from "../../base/go/go-address.ts";
+import { type GoUrl, urlTexts } from "../../base/go/go-url.ts";
 import type { Logger } from "../../io/logger.ts";
 import { NameError, type NameResolver } from "./name-resolver.ts";
 

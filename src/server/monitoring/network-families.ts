@@ -1,7 +1,7 @@
 /** Families of the traffic with clients and with peers (etcd server/etcdserver/api/v3rpc/metrics.go, rafthttp/metrics.go, go-grpc-prometheus). */
 import type { MetricFamilies, Sample } from "../../api/http/metric-families.ts";
 import { idHex } from "../../base/bytes.ts";
-import { GRPC_CODE_NAMES } from "../../base/grpc-code.ts";
+import { GRPC_CODE_NAMES } from "../../base/errors/grpc-code.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { PeerCounters, PeerMetrics } from "../../net/peer/peer-metrics.ts";
 import {

@@ -1,7 +1,7 @@
 /** The families of a member's own work: etcd's `etcd_server_*`, and what goes with them. */
 import type { MetricFamilies } from "../../api/http/metric-families.ts";
 import { idHex } from "../../base/bytes.ts";
-import { minorVersionText } from "../../base/semver.ts";
+import { minorVersionText } from "../../base/text/semver.ts";
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
 import { toldAlarms } from "../apply/no-space-alarm.ts";

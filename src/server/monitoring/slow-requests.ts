@@ -5,8 +5,8 @@
  * summarised otherwise.
  */
 
-import type { EtcdError } from "../../base/etcd-error.ts";
-import { goDurationTextMs } from "../../base/go-duration.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
+import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { EncodedPieces, type EncodedResponse } from "../../core/kv/encoded-pieces.ts";
 import { FAILURE_TAG, SUCCESS_TAG } from "../../core/kv/txn-size.ts";
 import type { Clock } from "../../io/clock.ts";

@@ -2,8 +2,8 @@
  * Who leads, as this member knows it, and how far a leader may trust that: one whose process stood still (SIGSTOP, a paused VM) may have been
  * followed by another without having heard of it (etcd server/etcdserver/v3_server.go: isActive, ensureLeadership).
  */
-import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
-import { goDurationTextMs } from "../../base/go-duration.ts";
+import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
+import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { quorumOf } from "../../core/membership/reconfig-check.ts";
 import { describeLeaderChange } from "../../core/raft/describe.ts";
 import { NONE } from "../../core/raft/types.ts";

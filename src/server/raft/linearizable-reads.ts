@@ -1,6 +1,6 @@
 /** Linearizable reads of a member: carries what the rounds decide (`read-index.ts`) to raft, and raft's answers back. */
-import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
-import { goDurationTextMs } from "../../base/go-duration.ts";
+import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
+import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { NONE } from "../../core/raft/types.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { AskingCall } from "./pending-requests.ts";

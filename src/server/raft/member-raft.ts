@@ -2,7 +2,7 @@
  * Raft as a member runs it: the driver over its log, who leads, and the two ways in, proposals and linearizable reads. What raft decides goes to
  * {@link RaftDecisions}.
  */
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { type Entry, type Message, MessageType, type Snapshot } from "../../core/raft/types.ts";
 import type { Timer } from "../../io/clock.ts";
 import { requestTimeoutMs } from "../member-config.ts";

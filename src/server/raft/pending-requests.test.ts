@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { OutcomeHistograms } from "../monitoring/outcome-histograms.ts";
 import { type PendingRequest, PendingRequests } from "./pending-requests.ts";

@@ -3,8 +3,8 @@
  * One timeout for all, looked at with every tick, so that expiry costs no timer per request.
  */
 
-import type { EtcdError } from "../../base/etcd-error.ts";
-import { IdTable } from "../../base/id-table.ts";
+import { IdTable } from "../../base/collections/id-table.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { EncodedResponse } from "../../core/kv/encoded-pieces.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
-import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
+import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { newConfChange } from "../../core/raft/conf-change.ts";
 import { ConfChangeType } from "../../core/raft/types.ts";

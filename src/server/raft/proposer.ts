@@ -2,8 +2,8 @@
  * Requests -> raft proposals: limits, IDs, waiting (etcd server/etcdserver/v3_server.go, processInternalRaftRequestOnce).
  */
 
-import { type EtcdError, etcdError, textError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { type EtcdError, etcdError, textError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { encodeRaftRequest, RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { inOnePiece } from "../../core/kv/encoded-pieces.ts";
@@ -78,7 +78,7 @@ export class Proposer {
 
   /**
    * Proposes the encoded request, on behalf of `identity`: undefined without authentication. `request` is copied before this returns, unless it was
-   * allocated with headroom (`base/headroom.ts`): then it becomes the log entry in place, and must not be changed. `waiting` is settled once, maybe in this turn with a refusal.
+   * allocated with headroom (`base/memory/headroom.ts`): then it becomes the log entry in place, and must not be changed. `waiting` is settled once, maybe in this turn with a refusal.
    */
   propose(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined, waiting: PendingRequest): void {
     const refusal = this.#refusal() ?? this.#lagRefusal(field);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { EtcdError } from "../../base/etcd-error.ts";
+import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import { ReadIndexRounds } from "./read-index.ts";
 
 function rounds(): { reads: ReadIndexRounds; results: (string | undefined)[]; add: () => void } {

@@ -7,7 +7,7 @@
  * The class decides; its owner carries messages: `takeRequest()` gives the context to hand to raft.
  */
 
-import { type EtcdError, etcdError } from "../../base/etcd-error.ts";
+import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { uint64Bytes } from "../../base/uint64.ts";
 import type { AskingCall } from "./pending-requests.ts";
 

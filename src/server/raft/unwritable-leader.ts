@@ -13,7 +13,7 @@
  * A follower whose disk stands still has nothing to hand over, but says so as the leader does: its own requests fail for no other reason.
  */
 import { idHex } from "../../base/bytes.ts";
-import { goDurationTextMs } from "../../base/go-duration.ts";
+import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { ProgressState } from "../../core/raft/tracker/progress.ts";
 import { NONE } from "../../core/raft/types.ts";
 import { requestTimeoutMs } from "../member-config.ts";

@@ -1,6 +1,6 @@
 /** The Auth service's view of a member. */
 import type { AuthServer } from "../../api/grpc/auth.ts";
-import { EtcdError } from "../../base/etcd-error.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { type AuthOutcome, type AuthResponse, authRequest } from "../../core/apply/auth-requests.ts";
 import type { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";

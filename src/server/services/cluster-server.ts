@@ -1,8 +1,8 @@
 /** The Cluster service's view of a member: strict reconfiguration checks, then changes through raft. */
 import type { ClusterServer } from "../../api/grpc/cluster.ts";
 import { idHex } from "../../base/bytes.ts";
-import { EtcdError, type EtcdErrorName, etcdError } from "../../base/etcd-error.ts";
-import { reasonOf } from "../../base/failure-reason.ts";
+import { EtcdError, type EtcdErrorName, etcdError } from "../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import {
   addChange,
   type MemberChange,

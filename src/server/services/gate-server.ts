@@ -1,6 +1,6 @@
 /** The gate of calls over a member: admission, identity, administrator checks. */
 import { CallAdmission, type CallGate, type UnaryTiming } from "../../api/grpc/call-gate.ts";
-import { type EtcdError, throwRefusal } from "../../base/etcd-error.ts";
+import { type EtcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { NONE } from "../../core/raft/types.ts";
 import type { Timer } from "../../io/clock.ts";

@@ -2,7 +2,7 @@
 import { DrainSignal } from "../../api/grpc/drain-signal.ts";
 import type { KvServer, TimedRead, WaitingCall } from "../../api/grpc/kv-server.ts";
 import { earlyIfCancelled } from "../../base/cancellation.ts";
-import { type EtcdError, etcdError, throwRefusal } from "../../base/etcd-error.ts";
+import { type EtcdError, etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import { KEY_VALUE_OVERHEAD_BYTES, putCostBytes, txnCostBytes } from "../../core/apply/quota-cost.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { type AuthInfo, NO_AUTH_INFO } from "../../core/auth/auth-info.ts";

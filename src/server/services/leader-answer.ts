@@ -1,5 +1,5 @@
 /** Questions that only the leader of the cluster can answer, asked of whoever that is. */
-import { EtcdError, etcdError } from "../../base/etcd-error.ts";
+import { EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import type { Member as ClusterMember } from "../../core/membership/member.ts";
 import { sleep } from "../../io/clock.ts";
 import { requestTimeoutMs } from "../member-config.ts";

@@ -1,6 +1,6 @@
 /** What clients ask about leases: the time to live, with the keys, and the list of all. Long answers are made in slices, a few at a time. */
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
-import { etcdError, throwRefusal } from "../../base/etcd-error.ts";
+import { etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { type AttachedKeys, refuseLeaseRead } from "../../core/auth/request-permission.ts";
 import { decodeLeaseKeys, encodeLeaseKeys, type LeaseTime } from "../../core/lease/lease-time.ts";

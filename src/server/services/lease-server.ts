@@ -1,7 +1,7 @@
 /** The Lease service's view of a member: grants and revocations through raft, renewals and times on the leader or by asking it. */
 import type { LeaseServer, RenewSettle } from "../../api/grpc/lease-server.ts";
-import { EtcdError, etcdError, textError, throwRefusal } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { EtcdError, etcdError, textError, throwRefusal } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { NOT_RENEWED } from "../../codec/lease-batch.ts";
 import { LEASE_COST_BYTES } from "../../core/apply/quota-cost.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";

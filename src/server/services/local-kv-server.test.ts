@@ -5,7 +5,7 @@ import { NoLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import type { WatchService } from "../../api/grpc/watch.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import { Store } from "../../core/mvcc/store.ts";

@@ -2,7 +2,7 @@
 import type { LocalKv, LocalWatch, LocalWatchRange } from "../../api/grpc/local-kv.ts";
 import { HubWatch } from "../../api/grpc/local-watch.ts";
 import type { WatchService } from "../../api/grpc/watch.ts";
-import { type EtcdError, etcdError, throwRefusal } from "../../base/etcd-error.ts";
+import { type EtcdError, etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { encodeRangeResponse, executeRange } from "../../core/kv/range.ts";

@@ -5,8 +5,8 @@ import type { MaintenanceServer } from "../../api/grpc/maintenance.ts";
 import type { DatabaseSnapshot } from "../../api/grpc/snapshot-call.ts";
 import { EMPTY_BYTES, utf8Text } from "../../base/bytes.ts";
 import type { Asker } from "../../base/cancellation.ts";
-import { etcdError, throwRefusal } from "../../base/etcd-error.ts";
-import { minorVersionText, versionText } from "../../base/semver.ts";
+import { etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
+import { minorVersionText, versionText } from "../../base/text/semver.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
@@ -31,7 +31,7 @@ import {
   type ResponseHeader,
   type StatusResponse,
 } from "../../proto/generated/rpc.ts";
-import { DefragmentationCancelledError } from "../../storage/bolt/defragment.ts";
+import { DefragmentationCancelledError } from "../../storage/bolt/defrag/defragment.ts";
 import { BackendClosedError, BackendOutOfSpaceError, BoltDamagedError } from "../../storage/bolt/errors.ts";
 import type { BoltSnapshot } from "../../storage/bolt/snapshot.ts";
 import { toldAlarms } from "../apply/no-space-alarm.ts";

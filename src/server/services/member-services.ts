@@ -9,7 +9,7 @@ import { lockMethods } from "../../api/grpc/lock.ts";
 import { maintenanceMethods } from "../../api/grpc/maintenance.ts";
 import { OpenStreams } from "../../api/grpc/open-streams.ts";
 import { WatchService } from "../../api/grpc/watch.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
 import type { GrpcMethod } from "../../net/transport/grpc/server-call.ts";
 import { Authenticator } from "../auth/authenticator.ts";

@@ -1,5 +1,5 @@
 /** What the other members may ask of this one, and tell it. */
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { NONE } from "../../core/raft/types.ts";
 import { MemberRemovedError } from "../../net/peer/peer-error.ts";
 import type { PeerServer } from "../../net/peer/peer-server.ts";

@@ -23,7 +23,7 @@ import {
   subjectKeyId,
   UNKNOWN_CRITICAL,
 } from "../../../test/support/odd-certificates.ts";
-import { hostUrl } from "../../base/go-url.ts";
+import { hostUrl } from "../../base/go/go-url.ts";
 import { DerTag, der, derBitString, derObjectId, derSequence } from "../../codec/der.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";

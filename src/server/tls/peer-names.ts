@@ -1,6 +1,6 @@
 /** Which names a certificate must carry (etcd client/pkg/transport: AllowedCNs, AllowedHostnames, checkCertSAN). */
 import type { X509Certificate } from "node:crypto";
-import { reasonOf } from "../../base/failure-reason.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { commonName } from "../../codec/subject-name.ts";
 import {
   alternativeNames,

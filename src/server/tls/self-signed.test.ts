@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { CertificateAuthority } from "../../../test/support/certificate-authority.ts";
-import { hostUrl } from "../../base/go-url.ts";
+import { hostUrl } from "../../base/go/go-url.ts";
 import { derInteger, derObjectId, readDer } from "../../codec/der.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";

@@ -4,7 +4,7 @@
  */
 import { mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import type { GoUrl } from "../../base/go-url.ts";
+import type { GoUrl } from "../../base/go/go-url.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { fileErrorText } from "../../io/node/file-error.ts";

@@ -26,7 +26,7 @@ import {
   transports,
   write,
 } from "../../../test/support/tls-listeners.ts";
-import { hostUrl, parseGoUrl } from "../../base/go-url.ts";
+import { hostUrl, parseGoUrl } from "../../base/go/go-url.ts";
 import { commonName } from "../../codec/subject-name.ts";
 import { Transport } from "../../net/transport/server/transport.ts";
 import { listenAll } from "../listeners.ts";

@@ -8,8 +8,8 @@
  */
 import { X509Certificate } from "node:crypto";
 import { checkServerIdentity } from "node:tls";
-import { goQuote } from "../../base/go-quote.ts";
-import { isSecure } from "../../base/go-url.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { isSecure } from "../../base/go/go-url.ts";
 import { alternativeNames, hostMismatch, matchesHost } from "../../net/transport/socket/certificate-names.ts";
 import type { DialTls } from "../../net/transport/socket/second-opinion.ts";
 import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";

@@ -4,7 +4,7 @@
  */
 import { constants, createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
-import { reasonOf } from "../../base/failure-reason.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { WithSecondOpinion } from "../../net/transport/socket/second-opinion.ts";
 import type { TlsMaterial } from "../../net/transport/socket/tls-context.ts";

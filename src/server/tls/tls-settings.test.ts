@@ -19,7 +19,7 @@ import {
   stranger,
   write,
 } from "../../../test/support/tls-listeners.ts";
-import { hostUrl } from "../../base/go-url.ts";
+import { hostUrl } from "../../base/go/go-url.ts";
 import { NodeDialer } from "../../net/peer/node-dialer.ts";
 import type { ServerConfig, TlsConfig } from "../config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../default-config.ts";

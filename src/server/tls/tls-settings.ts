@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import type { SecureVersion } from "node:tls";
-import type { GoUrl } from "../../base/go-url.ts";
+import type { GoUrl } from "../../base/go/go-url.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { LogFields, Logger } from "../../io/logger.ts";
 import type { Random } from "../../io/random.ts";

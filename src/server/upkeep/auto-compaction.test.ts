@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HandClock } from "../../../test/support/fake-call.ts";
-import { etcdError } from "../../base/etcd-error.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import { settlement } from "../../base/settlement.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { AutoCompaction } from "./auto-compaction.ts";

@@ -5,7 +5,7 @@
  *   period ago is compacted once per interval.
  * - revision: every five minutes everything but the newest `retention` revisions is compacted.
  */
-import { EtcdError } from "../../base/etcd-error.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";

@@ -1,5 +1,5 @@
 /** The policy of automatic compaction from its two settings. Source of behaviour: etcd embed.parseCompactionRetention. */
-import { parseGoDuration } from "../../base/go-duration.ts";
+import { parseGoDuration } from "../../base/go/go-duration.ts";
 import type { AutoCompactionConfig } from "../config.ts";
 
 export type AutoCompactionPolicy =

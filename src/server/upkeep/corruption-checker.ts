@@ -5,9 +5,9 @@
  * DIVERGES: hashes that differ at a revision without keys prove nothing ({@link KeyValueHash.isAmbiguous}). etcd takes them for damage.
  */
 import { idHex } from "../../base/bytes.ts";
-import { EtcdError } from "../../base/etcd-error.ts";
-import { reasonOf } from "../../base/failure-reason.ts";
-import { goDurationTextMs } from "../../base/go-duration.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import {
   type CompactHashJudgement,

@@ -5,8 +5,8 @@
  *
  * DIVERGES: etcd exits within 30 s if a folder is missing, and notices nothing else (ADR 0047).
  */
-import { type EtcdError, textError } from "../../base/etcd-error.ts";
-import { GrpcCode } from "../../base/grpc-code.ts";
+import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { FencedFileSystem } from "../../io/fenced-file-system.ts";
 import { FileError, type FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";

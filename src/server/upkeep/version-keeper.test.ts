@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
-import { version } from "../../base/semver.ts";
+import { version } from "../../base/text/semver.ts";
 import { loadStorageVersion, saveStorageVersion } from "../../core/version/storage-version.ts";
 import { type LogFields, SILENT_LOGGER } from "../../io/logger.ts";
 import { EntryType } from "../../proto/generated/raft.ts";

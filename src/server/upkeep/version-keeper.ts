@@ -3,7 +3,7 @@
  * (etcd server/etcdserver/version/monitor.go).
  */
 import { idHex } from "../../base/bytes.ts";
-import { minorVersionText, parseVersion, type Version, versionLessThan, versionText } from "../../base/semver.ts";
+import { minorVersionText, parseVersion, type Version, versionLessThan, versionText } from "../../base/text/semver.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { entriesMinimumVersion } from "../../core/version/entry-version.ts";
 import { SERVER_VERSION, SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";

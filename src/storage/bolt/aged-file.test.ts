@@ -7,8 +7,8 @@ import { utf8, utf8Text } from "../../base/bytes.ts";
 import { yieldTurn } from "../../io/clock.ts";
 import { type File, FileError } from "../../io/file-system.ts";
 import { BoltFile } from "./bolt-file.ts";
-import { walkEntries } from "./tree-walk.ts";
-import { BucketBuffer } from "./write-buffer.ts";
+import { BucketBuffer } from "./commit/write-buffer.ts";
+import { walkEntries } from "./tree/tree-walk.ts";
 
 const KEYS = 3000;
 const OPTIONS = { clock, cache: 1 << 20 };

@@ -8,10 +8,10 @@ import { Prng } from "../../../test/support/prng.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { BoltBackend } from "./backend.ts";
+import { PageCache } from "./cache/page-cache.ts";
+import { Pager } from "./cache/pager.ts";
 import { checkBoltFile } from "./checker.ts";
 import { BoltDamagedError, BoltUnsupportedError } from "./errors.ts";
-import { PageCache } from "./page-cache.ts";
-import { Pager } from "./pager.ts";
 
 async function opened(image: Uint8Array): Promise<unknown> {
   const disk = new MemoryDisk();

@@ -7,7 +7,7 @@
  *   get/scan   <-----+----------------------+-----------------------------------+
  */
 import { assert } from "../../base/assert.ts";
-import { parentOf } from "../../base/parent-path.ts";
+import { parentOf } from "../../base/text/parent-path.ts";
 import { type Backend, BUCKET_KEY_BYTES_MAX, Bucket, type SortedEntries } from "../../core/mvcc/backend.ts";
 import type { Clock } from "../../io/clock.ts";
 import { allTried, closeAfterFailure } from "../../io/closing.ts";
@@ -16,17 +16,17 @@ import { type HashIgnore, hashOf } from "./backend-hash.ts";
 import { type BackendOptions, CACHE_BYTES_MAX } from "./backend-options.ts";
 import { BoltFile } from "./bolt-file.ts";
 import type { EntryVisitor } from "./bolt-open.ts";
+import { GroupCommit } from "./commit/group-commit.ts";
+import { mergedScan } from "./commit/merged-scan.ts";
+import { committedInMemory } from "./commit/unwritten-pages.ts";
+import type { WriteBuffer } from "./commit/write-buffer.ts";
 import { removeLeftovers, wasNeverCreated } from "./database-path.ts";
-import { Defragmenter } from "./defragmenter.ts";
+import { Defragmenter } from "./defrag/defragmenter.ts";
 import { DEFAULT_PAGE_BYTES } from "./empty-database.ts";
 import { BackendOutOfSpaceError, BoltLockedError } from "./errors.ts";
-import { GroupCommit } from "./group-commit.ts";
-import { mergedScan } from "./merged-scan.ts";
 import { BoltPinnedReader } from "./pinned-reader.ts";
 import { BoltSnapshot } from "./snapshot.ts";
-import type { Visit } from "./tree-read.ts";
-import { committedInMemory } from "./unwritten-pages.ts";
-import type { WriteBuffer } from "./write-buffer.ts";
+import type { Visit } from "./tree/tree-read.ts";
 
 /** Of buffered writes that a reader keeps in memory instead of waiting for their commit. */
 const KEPT_WRITES_MAX = 20_000;

@@ -18,17 +18,17 @@ import { overflowOf } from "../../codec/bolt/node-page.ts";
 import type { Clock } from "../../io/clock.ts";
 import { type File, isOutOfSpace } from "../../io/file-system.ts";
 import { type EntryVisitor, type FoundMeta, readMeta, walkColdFile } from "./bolt-open.ts";
-import type { TransactionState } from "./bucket-state.ts";
-import { ColdPageReader } from "./cold-pages.ts";
-import { EarlySync } from "./early-sync.ts";
+import { ColdPageReader } from "./cache/cold-pages.ts";
+import { PageCache } from "./cache/page-cache.ts";
+import { Pager } from "./cache/pager.ts";
+import { EarlySync } from "./commit/early-sync.ts";
+import { type BucketChanges, nextTransaction } from "./commit/next-transaction.ts";
+import { WriteTransaction } from "./commit/write-transaction.ts";
 import { emptyDatabase } from "./empty-database.ts";
 import { BackendOutOfSpaceError } from "./errors.ts";
-import type { FreePages } from "./free-pages.ts";
-import { type BucketChanges, nextTransaction } from "./next-transaction.ts";
-import { PageCache } from "./page-cache.ts";
-import { Pager } from "./pager.ts";
-import { TreeLookup } from "./tree-lookup.ts";
-import { WriteTransaction } from "./write-transaction.ts";
+import type { FreePages } from "./freelist/free-pages.ts";
+import type { TransactionState } from "./tree/bucket-state.ts";
+import { TreeLookup } from "./tree/tree-lookup.ts";
 
 export interface CommitTimes {
   /** Milliseconds of merging trees, waits for other work included. */

@@ -7,12 +7,12 @@ import { type NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
 import { StoredEntry } from "../../core/mvcc/stored-entry.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { File } from "../../io/file-system.ts";
-import type { BucketState } from "./bucket-state.ts";
+import { FilePrefetch } from "./cache/file-prefetch.ts";
+import type { Pager } from "./cache/pager.ts";
 import { BoltDamagedError, BoltUnsupportedError } from "./errors.ts";
-import { FilePrefetch } from "./file-prefetch.ts";
-import { FreePages } from "./free-pages.ts";
-import type { Pager } from "./pager.ts";
-import { TreeWalk, type WalkVisitor } from "./tree-walk.ts";
+import { FreePages } from "./freelist/free-pages.ts";
+import type { BucketState } from "./tree/bucket-state.ts";
+import { TreeWalk, type WalkVisitor } from "./tree/tree-walk.ts";
 
 /** Sees every entry of a bucket in key order while the file is opened. The entry and its views are good until it returns. */
 export type EntryVisitor = (bucket: string, entry: StoredEntry) => void;

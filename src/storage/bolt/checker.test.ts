@@ -9,7 +9,7 @@ import { decodeMeta, encodeMeta, type Meta } from "../../codec/bolt/meta.ts";
 import { NodePage } from "../../codec/bolt/node-page.ts";
 import { BoltBackend } from "./backend.ts";
 import { checkBoltFile } from "./checker.ts";
-import { FreePages } from "./free-pages.ts";
+import { FreePages } from "./freelist/free-pages.ts";
 
 const PAGE_BYTES = 1024;
 

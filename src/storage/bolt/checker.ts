@@ -11,7 +11,7 @@ import { decodeMeta, META_BYTES, type Meta } from "../../codec/bolt/meta.ts";
 import { checkNodePage, NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
 import type { File } from "../../io/file-system.ts";
-import type { FreePages } from "./free-pages.ts";
+import type { FreePages } from "./freelist/free-pages.ts";
 
 export interface CheckReport {
   /** One sentence each; empty when all is well. */

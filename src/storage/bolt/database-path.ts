@@ -1,5 +1,5 @@
 /** The folder around a database file: leftovers of crashes in it. */
-import { parentOf } from "../../base/parent-path.ts";
+import { parentOf } from "../../base/text/parent-path.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { removeFilesNamed } from "../../io/discard.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";

@@ -3,7 +3,7 @@ import { assert } from "../../base/assert.ts";
 import { isPageSize } from "../../codec/bolt/layout.ts";
 import { encodeMeta } from "../../codec/bolt/meta.ts";
 import { NodePage } from "../../codec/bolt/node-page.ts";
-import { writeEmptyBuckets } from "./bucket-state.ts";
+import { writeEmptyBuckets } from "./tree/bucket-state.ts";
 
 /** Of a new file, unless another size is asked for. */
 export const DEFAULT_PAGE_BYTES = 4096;

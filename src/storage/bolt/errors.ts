@@ -1,5 +1,5 @@
 /** What can go wrong with a bbolt file, as types: callers decide by class and field, never by text. */
-import { reasonOf } from "../../base/failure-reason.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 
 /** The file is not what it should be. Names file, page and reason. */
 export class BoltDamagedError extends Error {

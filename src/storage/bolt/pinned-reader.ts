@@ -3,12 +3,12 @@ import { assert } from "../../base/assert.ts";
 import type { PinnedReader } from "../../core/mvcc/backend.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { BoltFile } from "./bolt-file.ts";
-import type { TransactionState } from "./bucket-state.ts";
-import { BufferLayer, mergedScan } from "./merged-scan.ts";
-import { TreeLookup } from "./tree-lookup.ts";
-import type { Visit } from "./tree-read.ts";
-import { walkEntries } from "./tree-walk.ts";
-import type { WriteBuffer } from "./write-buffer.ts";
+import { BufferLayer, mergedScan } from "./commit/merged-scan.ts";
+import type { WriteBuffer } from "./commit/write-buffer.ts";
+import type { TransactionState } from "./tree/bucket-state.ts";
+import { TreeLookup } from "./tree/tree-lookup.ts";
+import type { Visit } from "./tree/tree-read.ts";
+import { walkEntries } from "./tree/tree-walk.ts";
 
 export class BoltPinnedReader implements PinnedReader {
   readonly file: BoltFile;

@@ -6,8 +6,8 @@
 import { encodeMeta } from "../../codec/bolt/meta.ts";
 import { FileError } from "../../io/file-system.ts";
 import { type EntryVisitor, walkFile } from "./bolt-open.ts";
-import { PageCache } from "./page-cache.ts";
-import { Pager } from "./pager.ts";
+import { PageCache } from "./cache/page-cache.ts";
+import { Pager } from "./cache/pager.ts";
 import type { BoltPinnedReader } from "./pinned-reader.ts";
 
 /** Usual bytes of a piece of the stream: for 128 KiB each, sending a database took twice the CPU time. */

@@ -1,6 +1,6 @@
 /** What a log begins with when a server starts: a new first segment, or the segments that are there, read, locked and made durable. */
 import { assert } from "../../base/assert.ts";
-import { parentOf } from "../../base/parent-path.ts";
+import { parentOf } from "../../base/text/parent-path.ts";
 import { parseSegmentFileName, segmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { encodeSnapshot } from "../../codec/wal/record-data.ts";

@@ -7,7 +7,7 @@
  *
  * A write is widened to whole blocks, so that it can go past the system's cache (`last-block.ts`, ADR 0044).
  */
-import { goDurationTextMs } from "../../base/go-duration.ts";
+import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { type Settlement, settlement } from "../../base/settlement.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { SECTOR_BYTES } from "../../codec/wal/record.ts";

@@ -1,5 +1,5 @@
 /** What can be wrong with a write-ahead log: results of reading it, and the error of a write that failed. */
-import { reasonOf } from "../../base/failure-reason.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 
 /**
  * - `noFiles`: no segment in the folder.

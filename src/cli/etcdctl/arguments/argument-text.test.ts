@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { rawBytes } from "../../../base/raw-text.ts";
+import { rawBytes } from "../../../base/text/raw-text.ts";
 import { splitArguments } from "./argument-text.ts";
 
 describe("splitArguments()", () => {

@@ -1,8 +1,8 @@
 /**
  * Arguments of the command line and inside of lines (txn, interactive watch): splitting, Go's escapes, and bytes that are not UTF-8,
- * which travel as base/raw-text.ts says. Source of behaviour: etcdctl/ctlv3/command/util.go (Argify).
+ * which travel as base/text/raw-text.ts says. Source of behaviour: etcdctl/ctlv3/command/util.go (Argify).
  */
-import { rawBytes, rawText } from "../../../base/raw-text.ts";
+import { rawBytes, rawText } from "../../../base/text/raw-text.ts";
 
 const WORDS = /"(?:[^"\\]|\\[^\n])*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*[^'"\t\n\f\r ]?/g;
 

@@ -1,5 +1,5 @@
 /** Integers of arguments as strconv.ParseInt and ParseUint read them: no prefixes, no underscores, 64 bits. */
-import { goQuote } from "../../../base/go-quote.ts";
+import { goQuote } from "../../../base/go/go-quote.ts";
 
 export type IntegerText =
   | { readonly ok: true; readonly value: bigint }

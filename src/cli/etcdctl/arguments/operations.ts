@@ -4,7 +4,7 @@
  */
 
 import { prefixRangeEnd } from "../../../base/bytes.ts";
-import { rawBytes } from "../../../base/raw-text.ts";
+import { rawBytes } from "../../../base/text/raw-text.ts";
 import {
   type DeleteRangeRequest,
   type PutRequest,

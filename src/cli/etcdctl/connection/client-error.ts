@@ -2,8 +2,8 @@
  * Errors of calls, worded as clientv3 words them: etcd's own refusals by their text alone, a deadline as Go's context, the rest as grpc-go prints
  * a status. Source of behaviour: client/v3 (ContextError), api/v3rpc/rpctypes.
  */
-import { ETCD_ERRORS, type EtcdErrorName } from "../../../base/etcd-error.ts";
-import { GrpcCode } from "../../../base/grpc-code.ts";
+import { ETCD_ERRORS, type EtcdErrorName } from "../../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { GrpcError } from "../../../net/transport/client/grpc-error.ts";
 
 export class ClientError extends Error {

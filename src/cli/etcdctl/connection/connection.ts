@@ -4,8 +4,8 @@
  * What scripts see of that, down to the words, is kept here; the library in `src/client` is free of it.
  */
 import type { ConnectionOptions } from "node:tls";
-import { GrpcCode } from "../../../base/grpc-code.ts";
-import { hasRawBytes } from "../../../base/raw-text.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
+import { hasRawBytes } from "../../../base/text/raw-text.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
 import type { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
 import type { CallListener, GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";

@@ -1,5 +1,5 @@
 /** A stream that had to be opened with a token from before its connection broke. A restored cluster would never answer it. */
-import { GrpcCode } from "../../../base/grpc-code.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
 
 /** Its listener hears this, and opens it again as after a broken connection. */

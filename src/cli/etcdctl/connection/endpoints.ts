@@ -1,6 +1,6 @@
 /** The endpoints of a connection: dials all of them, again when one fails, and gives out those that answer in turn. */
 import type { ConnectionOptions } from "node:tls";
-import { GrpcCode } from "../../../base/grpc-code.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { Clock } from "../../../io/clock.ts";
 import { Pauses } from "../../../io/pauses.ts";
 import { type EndpointAddress, endpointAddress } from "../../../net/transport/client/endpoint-address.ts";

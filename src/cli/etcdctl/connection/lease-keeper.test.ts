@@ -7,7 +7,7 @@ import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { PLAIN_CONNECTION, PlayedConnection } from "../../../../test/support/etcdctl-connection.ts";
 import { FastClock } from "../../../../test/support/fast-clock.ts";
 import { until } from "../../../../test/support/until.ts";
-import { etcdError } from "../../../base/etcd-error.ts";
+import { etcdError } from "../../../base/errors/etcd-error.ts";
 import { EtcdClient } from "../../../client/etcd-client.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import type { GrpcMethod } from "../../../net/transport/grpc/server-call.ts";

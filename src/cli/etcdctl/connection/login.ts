@@ -1,5 +1,5 @@
 /** The auth token of a connection: when etcdctl logs in, and when it does so again. Source of behaviour: clientv3 (client.go, retry_interceptor.go). */
-import { GrpcCode } from "../../../base/grpc-code.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { settlement } from "../../../base/settlement.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
 import type { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";

@@ -2,7 +2,7 @@
  * From flags and environment to a configured, connected client with a printer: what every command begins with.
  * Source of behaviour: etcdctl/ctlv3/command/global.go, pkg/flags (environment).
  */
-import { goQuote } from "../../../base/go-quote.ts";
+import { goQuote } from "../../../base/go/go-quote.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { proxyFromEnvironment } from "../../../net/transport/client/proxy-from-environment.ts";
 import type { Invocation } from "../../cobra/command.ts";

@@ -12,8 +12,8 @@ import { PLAIN_CONNECTION, PlayedConnection } from "../../../../test/support/etc
 import { freePort } from "../../../../test/support/free-port.ts";
 import { until } from "../../../../test/support/until.ts";
 import { utf8, utf8Text } from "../../../base/bytes.ts";
-import { ETCD_ERRORS } from "../../../base/etcd-error.ts";
-import { GrpcCode } from "../../../base/grpc-code.ts";
+import { ETCD_ERRORS } from "../../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { EtcdClient } from "../../../client/etcd-client.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { WatchRequest, WatchResponse } from "../../../proto/generated/rpc.ts";

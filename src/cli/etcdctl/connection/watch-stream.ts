@@ -2,9 +2,10 @@
  * Watches over one gRPC stream that survive broken connections: each begins again after the last revision it saw, so nothing is lost or seen
  * twice. Source of behaviour: client/v3/watch.go.
  */
-import { etcdError } from "../../../base/etcd-error.ts";
-import { Fifo } from "../../../base/fifo.ts";
-import { GrpcCode } from "../../../base/grpc-code.ts";
+
+import { Fifo } from "../../../base/collections/fifo.ts";
+import { etcdError } from "../../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { sleep } from "../../../io/clock.ts";
 import type { CallStatus, GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../../net/transport/client/grpc-error.ts";

@@ -1,6 +1,6 @@
 /** Runs a program, and says why it did not end well in the words of Go's os/exec. */
 import { spawn } from "node:child_process";
-import { goQuote } from "../../../base/go-quote.ts";
+import { goQuote } from "../../../base/go/go-quote.ts";
 import { fileErrorText } from "../../../io/node/file-error.ts";
 
 /** Of signals that end programs, and stand in Go's messages. */

@@ -1,7 +1,7 @@
 /** Reading the program's standard input: whole, by lines, and passwords without echo. */
 
 import { readSync } from "node:fs";
-import { rawText } from "../../../base/raw-text.ts";
+import { rawText } from "../../../base/text/raw-text.ts";
 import { writeOut } from "../../print/output.ts";
 
 /** Blocks until some bytes of stdin are there; 0 at its end. */

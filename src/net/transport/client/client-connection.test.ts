@@ -12,7 +12,7 @@ import { Collector, dial, failure, grpcJsServer, text } from "../../../../test/s
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { HandClock } from "../../../../test/support/fake-call.ts";
 import { until } from "../../../../test/support/until.ts";
-import { GrpcCode } from "../../../base/grpc-code.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { windowUpdateFrame } from "../../../codec/http2/frame.ts";
 import { PreparedBlock } from "../../../codec/http2/hpack-encoder.ts";
 import { SettingId, settingsFrame } from "../../../codec/http2/settings.ts";

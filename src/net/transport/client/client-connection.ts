@@ -1,9 +1,9 @@
 /** The client's end of an HTTP/2 connection that carries gRPC calls. */
 
-import { ByteSlab } from "../../../base/byte-slab.ts";
 import { utf8Text } from "../../../base/bytes.ts";
-import { ERRNO_TEXTS } from "../../../base/errno-text.ts";
-import { Interned } from "../../../base/interned.ts";
+import { Interned } from "../../../base/collections/interned.ts";
+import { ERRNO_TEXTS } from "../../../base/errors/errno-text.ts";
+import { ByteSlab } from "../../../base/memory/byte-slab.ts";
 import {
   CONNECTION_PREFACE,
   DEFAULT_WINDOW_BYTES,

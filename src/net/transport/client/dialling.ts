@@ -2,8 +2,8 @@
 
 import { connect as connectTcp, type Socket } from "node:net";
 import { basename } from "node:path";
-import { splitHostPort, tlsServerName } from "../../../base/go-address.ts";
-import { GrpcCode } from "../../../base/grpc-code.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
+import { splitHostPort, tlsServerName } from "../../../base/go/go-address.ts";
 import { type Settlement, settlement } from "../../../base/settlement.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import { TurnBudget } from "../../../io/turn-budget.ts";

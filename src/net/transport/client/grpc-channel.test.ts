@@ -10,7 +10,7 @@ import {
   type Target,
   text,
 } from "../../../../test/support/echo-targets.ts";
-import { GrpcCode } from "../../../base/grpc-code.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { GrpcChannel } from "./grpc-channel.ts";
 
 for (const [name, start] of [

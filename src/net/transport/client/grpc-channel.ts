@@ -2,8 +2,9 @@
  * A gRPC client on one connection: dialling, unary calls as promises or callbacks, streams. Reconnecting and choosing among endpoints is the
  * business of the layer above, which learns from `onClosed`, `onDraining` and `CallStatus.unprocessed` what it needs.
  */
-import { joinHostPort } from "../../../base/go-address.ts";
-import { GrpcCode } from "../../../base/grpc-code.ts";
+
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
+import { joinHostPort } from "../../../base/go/go-address.ts";
 import { headerText } from "../../../codec/grpc/status.ts";
 import { formatTimeout } from "../../../codec/grpc/timeout.ts";
 import { PreparedBlock } from "../../../codec/http2/hpack-encoder.ts";

@@ -2,7 +2,7 @@
  * A gRPC call on the client's side. The core is callbacks; promises are a thin layer above (grpc-channel.ts).
  * Statuses that arise here rather than at the server are worded as grpc-go words them.
  */
-import { GrpcCode } from "../../../base/grpc-code.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { ENVELOPE_BYTES, isGathered, MessageReader, type MessageSink } from "../../../codec/grpc/envelope.ts";
 import { codeOfHttpStatus, codeOfReset } from "../../../codec/grpc/status.ts";
 import { Http2ErrorCode } from "../../../codec/http2/frame.ts";

@@ -1,5 +1,5 @@
 /** A call that ended with a status other than OK, or a dial that failed (Unavailable). */
-import { GRPC_CODE_NAMES, type GrpcCode } from "../../../base/grpc-code.ts";
+import { GRPC_CODE_NAMES, type GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { CallStatus } from "./grpc-client-call.ts";
 
 export class GrpcError extends Error {

@@ -6,7 +6,7 @@ import { type AddressInfo, createServer as createTcpServer, type Socket } from "
 import { type TestContext, test } from "node:test";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { frame } from "../../../../test/support/raw-http2.ts";
-import { GrpcCode } from "../../../base/grpc-code.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { FrameFlag, FrameType, goAwayFrame, Http2ErrorCode } from "../../../codec/http2/frame.ts";
 import { settingsFrame } from "../../../codec/http2/settings.ts";
 import { NodeClock } from "../../../io/node/clock.ts";

@@ -1,6 +1,6 @@
 /** A way through an HTTP proxy to a server behind it: the CONNECT method (RFC 9110, section 9.3.6). */
 import type { Socket } from "node:net";
-import { joinHostPort } from "../../../base/go-address.ts";
+import { joinHostPort } from "../../../base/go/go-address.ts";
 
 export interface HttpProxy {
   readonly host: string;

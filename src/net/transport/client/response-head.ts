@@ -1,6 +1,6 @@
 /** Headers or trailers of a gRPC reply, taken apart. Shared by all replies with the same header block. */
-import type { GrpcCode } from "../../../base/grpc-code.ts";
-import { GrpcCode as Code } from "../../../base/grpc-code.ts";
+import type { GrpcCode } from "../../../base/errors/grpc-code.ts";
+import { GrpcCode as Code } from "../../../base/errors/grpc-code.ts";
 import { isGrpcContentType } from "../../../codec/grpc/content-type.ts";
 import { decodeStatusMessage } from "../../../codec/grpc/status.ts";
 

@@ -2,7 +2,7 @@
  * Deadlines of calls on one timer: a wheel of doubly linked lists. Setting and clearing one costs a few writes, whatever the number of calls.
  * Deadlines beyond one turn of the wheel are met again each turn until they are due.
  */
-import { filledArray } from "../../../base/filled-array.ts";
+import { filledArray } from "../../../base/collections/filled-array.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 
 const SLOT_MS = 4;

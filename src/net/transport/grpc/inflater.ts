@@ -1,8 +1,8 @@
 /** gzip-compressed request messages: small ones at once, larger ones off the main thread, a few at a time. The output of each is bounded. */
 
 import { gunzip, gunzipSync } from "node:zlib";
-import { GrpcCode } from "../../../base/grpc-code.ts";
-import { TransientMap } from "../../../base/transient-map.ts";
+import { TransientMap } from "../../../base/collections/transient-map.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 
 /** Compressed size up to which the loop is held: about 100 us. */
 const SYNC_BYTES_MAX = 8192;

@@ -4,7 +4,7 @@ import { after, before, type TestContext, test } from "node:test";
 import { type EchoTransport, echoTransport } from "../../../../test/support/echo-transport.ts";
 import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
 import { until } from "../../../../test/support/until.ts";
-import { GrpcCode } from "../../../base/grpc-code.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { FrameFlag, FrameType } from "../../../codec/http2/frame.ts";
 import { SettingId } from "../../../codec/http2/settings.ts";
 import type { GrpcServerCall } from "../server/grpc-server-call.ts";

@@ -1,5 +1,5 @@
 /** Puts gRPC messages on a stream: straight into the connection's output when the windows allow, else into the stream's queue. */
-import { SHARED_BYTES_MAX } from "../../../base/byte-slab.ts";
+import { SHARED_BYTES_MAX } from "../../../base/memory/byte-slab.ts";
 import { ENVELOPE_BYTES, writeEnvelope } from "../../../codec/grpc/envelope.ts";
 import { FrameFlag } from "../../../codec/http2/frame.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";

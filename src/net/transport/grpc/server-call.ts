@@ -2,7 +2,7 @@
  * The seam between the transport and the services: what a gRPC method handler sees of one call.
  * Callbacks instead of promises and streams: a unary call must cost single microseconds.
  */
-import type { GrpcCode } from "../../../base/grpc-code.ts";
+import type { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { Span } from "../../tracing/span.ts";
 import type { Charge } from "../socket/charge.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";

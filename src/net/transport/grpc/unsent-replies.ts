@@ -4,7 +4,7 @@
  * What a client leaves unread for good must not stop its other calls. So streams do not count, and a reply ceases to when its own window stays closed: behind
  * a proxy of HTTP/2, the other calls are those of other clients.
  */
-import { TransientMap } from "../../../base/transient-map.ts";
+import { TransientMap } from "../../../base/collections/transient-map.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import type { TurnBudget } from "../../../io/turn-budget.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";

@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import { concatBytes } from "../../../base/bytes.ts";
-import { percentDecoded } from "../../../base/percent-encoding.ts";
+import { percentDecoded } from "../../../base/text/percent-encoding.ts";
 import type { Logger } from "../../../io/logger.ts";
 import type { Charge } from "../socket/charge.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";

@@ -5,7 +5,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { TransientSet } from "../../../base/transient-set.ts";
+import { TransientSet } from "../../../base/collections/transient-set.ts";
 import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { Charge } from "../socket/charge.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Interned } from "../../../base/interned.ts";
+import { Interned } from "../../../base/collections/interned.ts";
 import { HpackDecoder } from "../../../codec/http2/hpack-decoder.ts";
 import { HeadCache, type KeptHead } from "./head-cache.ts";
 

@@ -2,7 +2,7 @@
  * Remembers what header blocks decoded to. A client repeats the same few bytes for every call of one method; while the dynamic table stays as
  * it is, equal bytes mean an equal list. Blocks that change the table are never kept. Clients of one kind repeat the same on all their connections.
  */
-import type { Interned } from "../../../base/interned.ts";
+import type { Interned } from "../../../base/collections/interned.ts";
 import { type HpackDecoder, HpackResult } from "../../../codec/http2/hpack-decoder.ts";
 
 const ENTRIES = 8;

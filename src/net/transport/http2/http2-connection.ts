@@ -3,7 +3,7 @@
  * the connection, and peers that get no further.
  */
 import { utf8 } from "../../../base/bytes.ts";
-import { Fifo } from "../../../base/fifo.ts";
+import { Fifo } from "../../../base/collections/fifo.ts";
 import { goAwayFrame, Http2ErrorCode } from "../../../codec/http2/frame.ts";
 import type { Timer } from "../../../io/clock.ts";
 import type { TurnBudget } from "../../../io/turn-budget.ts";

@@ -2,7 +2,7 @@
  * The receiving half of an HTTP/2 connection (RFC 9113): dispatch of frames, settings, flow control, header blocks in several frames. Subclasses
  * decide what a header block means. Sending is in http2-sender.ts, the connection's beginning and end in http2-connection.ts.
  */
-import { IdTable } from "../../../base/id-table.ts";
+import { IdTable } from "../../../base/collections/id-table.ts";
 import {
   FRAME_PAYLOAD_BYTES_MIN,
   FrameFlag,

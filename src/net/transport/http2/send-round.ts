@@ -1,5 +1,5 @@
 /** The streams of one connection that have something to send, served in turn, one frame each: a big reply does not starve small ones. */
-import { filledArray } from "../../../base/filled-array.ts";
+import { filledArray } from "../../../base/collections/filled-array.ts";
 import type { Http2Stream } from "./http2-stream.ts";
 
 export class SendRound {

@@ -1,6 +1,7 @@
 /** Which calls are refused by their head alone, before any method sees them: the wording is grpc-go's, since clients and tests look at it. */
-import { goQuote } from "../../../base/go-quote.ts";
-import { GrpcCode } from "../../../base/grpc-code.ts";
+
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
+import { goQuote } from "../../../base/go/go-quote.ts";
 import type { RequestHead } from "./request-head.ts";
 
 export interface CallRefusal {

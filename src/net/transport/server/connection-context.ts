@@ -1,6 +1,6 @@
 /** What a transport hands to each HTTP/2 connection that it accepts. */
 
-import type { Interned } from "../../../base/interned.ts";
+import type { Interned } from "../../../base/collections/interned.ts";
 import type { Logger } from "../../../io/logger.ts";
 import type { TurnBudget } from "../../../io/turn-budget.ts";
 import type { Tracer } from "../../tracing/tracer.ts";

@@ -3,7 +3,7 @@
  * wording of refusals is grpc-go's, since clients and tests look at it. A unary call costs one object and, in the usual case, no further
  * allocation of ours.
  */
-import { GrpcCode } from "../../../base/grpc-code.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { ENVELOPE_BYTES, isGathered, MessageReader, type MessageSink } from "../../../codec/grpc/envelope.ts";
 import type { DeadlineEntry } from "../grpc/deadlines.ts";
 import { type InflateOwner, InflateQueue } from "../grpc/inflate-queue.ts";

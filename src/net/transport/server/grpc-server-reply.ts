@@ -2,8 +2,8 @@
  * The answering half of a gRPC call on the server's side: headers, messages, trailers, and the ends that a call can come to. The requests are
  * the business of grpc-server-call.ts, its one subclass: a unary call costs one object.
  */
-import { EtcdError } from "../../../base/etcd-error.ts";
-import { GrpcCode } from "../../../base/grpc-code.ts";
+import { EtcdError } from "../../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { GRPC_CONTENT_TYPE } from "../../../codec/grpc/content-type.ts";
 import { ENVELOPE_BYTES } from "../../../codec/grpc/envelope.ts";
 import { encodeStatusMessage, headerText } from "../../../codec/grpc/status.ts";

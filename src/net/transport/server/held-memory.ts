@@ -1,5 +1,5 @@
 /** What a server holds for one HTTP/2 connection, kept in its account (`socket/client-memory.ts`). A call that is answered at once costs two additions. */
-import { TransientMap } from "../../../base/transient-map.ts";
+import { TransientMap } from "../../../base/collections/transient-map.ts";
 import type { Clock } from "../../../io/clock.ts";
 import type { TurnBudget } from "../../../io/turn-budget.ts";
 import { UnsentReplies } from "../grpc/unsent-replies.ts";

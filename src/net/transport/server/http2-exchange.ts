@@ -1,7 +1,7 @@
 /** A plain HTTP request over HTTP/2 (gateway, health, metrics, peer endpoints): Go's HTTP client negotiates h2 wherever TLS offers it. */
 
 import { utf8 } from "../../../base/bytes.ts";
-import { goQuote } from "../../../base/go-quote.ts";
+import { goQuote } from "../../../base/go/go-quote.ts";
 import { headerText } from "../../../codec/grpc/status.ts";
 import { Http2ErrorCode } from "../../../codec/http2/frame.ts";
 import {

@@ -5,7 +5,7 @@
  * They are handled at once until they have taken some milliseconds together. The next ones wait for a later turn, in which connections alternate. Unlike the
  * pieces of `io/turn-budget.ts`, which wait in one line, they can be withdrawn, and a long one is followed by a rest.
  */
-import { FairQueue } from "../../../base/fair-queue.ts";
+import { FairQueue } from "../../../base/collections/fair-queue.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 
 const TURN_MS_MAX = 4;

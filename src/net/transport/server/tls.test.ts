@@ -26,7 +26,7 @@ import {
   SERVER_KEY,
 } from "../../../../test/support/test-certificates.ts";
 import { until } from "../../../../test/support/until.ts";
-import { GrpcCode } from "../../../base/grpc-code.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { CONNECTION_PREFACE } from "../../../codec/http2/frame.ts";
 import { settingsFrame } from "../../../codec/http2/settings.ts";
 import { NodeClock } from "../../../io/node/clock.ts";

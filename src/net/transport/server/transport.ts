@@ -8,7 +8,7 @@
  */
 
 import type { Socket } from "node:net";
-import { Interned } from "../../../base/interned.ts";
+import { Interned } from "../../../base/collections/interned.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { TurnBudget } from "../../../io/turn-budget.ts";

@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { isIPv6, type ListenOptions, SocketAddress } from "node:net";
 import { dirname } from "node:path";
-import { reasonOf } from "../../../base/failure-reason.ts";
-import { ipv4Localhost } from "../../../base/go-address.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import { ipv4Localhost } from "../../../base/go/go-address.ts";
 
 /** Where to listen for a host, as Go does: 0.0.0.0 takes IPv6 too where the system has it (undefined to Node). */
 export function bindHost(host: string): string | undefined {

@@ -11,8 +11,8 @@
  * - The largest answer comes on top of the budget, up to a limit of its own.
  * - Nobody is evicted within the call that exceeds the budget.
  */
-import { TransientMap } from "../../../base/transient-map.ts";
-import { TransientSet } from "../../../base/transient-set.ts";
+import { TransientMap } from "../../../base/collections/transient-map.ts";
+import { TransientSet } from "../../../base/collections/transient-set.ts";
 import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 

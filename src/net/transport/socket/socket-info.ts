@@ -1,7 +1,7 @@
 /** What an accepted socket tells of its connection. */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import { joinHostPort } from "../../../base/go-address.ts";
+import { joinHostPort } from "../../../base/go/go-address.ts";
 import { commonName } from "../../../codec/subject-name.ts";
 import { withoutMapping } from "./bind-host.ts";
 import type { ConnectionInfo } from "./connection-info.ts";

@@ -5,7 +5,7 @@
  * there each turn starts with a small buffer of its own.
  */
 import type { Socket } from "node:net";
-import { SpareMemory } from "../../../base/spare-memory.ts";
+import { SpareMemory } from "../../../base/memory/spare-memory.ts";
 import { DirectWriter } from "./direct-write.ts";
 
 const BUFFER_BYTES = 65536;

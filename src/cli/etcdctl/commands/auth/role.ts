@@ -1,7 +1,7 @@
 /** `etcdctl role *`. Source of behaviour: etcdctl/ctlv3/command/role_command.go. These calls have no deadline. */
 
 import { prefixRangeEnd } from "../../../../base/bytes.ts";
-import { rawBytes, rawText } from "../../../../base/raw-text.ts";
+import { rawBytes, rawText } from "../../../../base/text/raw-text.ts";
 import { type PermissionType, PermissionTypeInfo } from "../../../../proto/generated/auth.ts";
 import { AuthService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";

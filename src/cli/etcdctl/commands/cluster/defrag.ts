@@ -1,5 +1,5 @@
 /** `etcdctl defrag`: the endpoints one after the other, since a member that defragments answers nobody. */
-import { goDurationTextMs } from "../../../../base/go-duration.ts";
+import { goDurationTextMs } from "../../../../base/go/go-duration.ts";
 import { MaintenanceService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";

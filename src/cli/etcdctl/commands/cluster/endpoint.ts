@@ -1,6 +1,6 @@
 /** `etcdctl endpoint health|status|hashkv`. Source of behaviour: etcdctl/ctlv3/command/ep_command.go. */
 import { utf8 } from "../../../../base/bytes.ts";
-import { goDurationTextMs } from "../../../../base/go-duration.ts";
+import { goDurationTextMs } from "../../../../base/go/go-duration.ts";
 import { AlarmAction, AlarmType, KVService, MaintenanceService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";

@@ -1,6 +1,6 @@
 /** `etcdctl member add|remove|update|list|promote`. Source of behaviour: etcdctl/ctlv3/command/member_command.go. */
-import { goQuote } from "../../../../base/go-quote.ts";
-import { parseUrlList } from "../../../../base/go-url.ts";
+import { goQuote } from "../../../../base/go/go-quote.ts";
+import { parseUrlList } from "../../../../base/go/go-url.ts";
 import { ClusterService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";

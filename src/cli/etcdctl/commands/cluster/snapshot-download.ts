@@ -5,9 +5,9 @@
 import { createHash } from "node:crypto";
 import type { FileHandle } from "node:fs/promises";
 import { equalBytes } from "../../../../base/bytes.ts";
-import { GrpcCode } from "../../../../base/grpc-code.ts";
-import { humanBytes } from "../../../../base/human-bytes.ts";
+import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
 import { settlement } from "../../../../base/settlement.ts";
+import { humanBytes } from "../../../../base/text/human-bytes.ts";
 import { sleep } from "../../../../io/clock.ts";
 import type { IncrementalSync } from "../../../../io/incremental-sync.ts";
 import { fileErrorText } from "../../../../io/node/file-error.ts";

@@ -3,9 +3,9 @@
  * create revision has its turn. Source of behaviour: client/v3/concurrency (session, mutex, election, key).
  */
 import { prefixRangeEnd } from "../../../../base/bytes.ts";
-import { GrpcCode } from "../../../../base/grpc-code.ts";
-import { rawBytes } from "../../../../base/raw-text.ts";
+import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
 import { settlement } from "../../../../base/settlement.ts";
+import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { EventType } from "../../../../proto/generated/kv.ts";
 import {
   CompareResult,

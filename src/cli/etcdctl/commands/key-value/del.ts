@@ -1,5 +1,5 @@
 /** `etcdctl del`. A range that was not asked for by --range waits two seconds for a change of mind. */
-import { goQuote } from "../../../../base/go-quote.ts";
+import { goQuote } from "../../../../base/go/go-quote.ts";
 import { sleep } from "../../../../io/clock.ts";
 import { KVDeleteRangeMethod } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";

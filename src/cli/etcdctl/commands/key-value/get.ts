@@ -1,5 +1,5 @@
 /** `etcdctl get`. Source of behaviour: etcdctl/ctlv3/command/get_command.go. */
-import { GrpcCode } from "../../../../base/grpc-code.ts";
+import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
 import { GrpcError } from "../../../../net/transport/client/grpc-error.ts";
 import {
   KVRangeMethod,

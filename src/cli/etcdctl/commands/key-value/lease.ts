@@ -1,5 +1,5 @@
 /** `etcdctl lease grant|revoke|timetolive|list|keep-alive`. Source of behaviour: etcdctl/ctlv3/command/lease_command.go. */
-import { etcdError } from "../../../../base/etcd-error.ts";
+import { etcdError } from "../../../../base/errors/etcd-error.ts";
 import { settlement } from "../../../../base/settlement.ts";
 import { sleep } from "../../../../io/clock.ts";
 import { GrpcError } from "../../../../net/transport/client/grpc-error.ts";

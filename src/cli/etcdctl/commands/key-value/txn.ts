@@ -3,8 +3,8 @@
  * Source of behaviour: etcdctl/ctlv3/command/txn_command.go.
  */
 
-import { goQuote } from "../../../../base/go-quote.ts";
-import { rawBytes } from "../../../../base/raw-text.ts";
+import { goQuote } from "../../../../base/go/go-quote.ts";
+import { rawBytes } from "../../../../base/text/raw-text.ts";
 import {
   type Compare,
   CompareResult,

@@ -1,7 +1,7 @@
 /** `etcdctl watch`, once or interactive, with a program run for every event. Source of behaviour: etcdctl/ctlv3/command/watch_command.go. */
-import { goQuote, goQuoteBytes } from "../../../../base/go-quote.ts";
-import { rawBytes } from "../../../../base/raw-text.ts";
+import { goQuote, goQuoteBytes } from "../../../../base/go/go-quote.ts";
 import { settlement } from "../../../../base/settlement.ts";
+import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { EventType } from "../../../../proto/generated/kv.ts";
 import type { WatchCreateRequest } from "../../../../proto/generated/rpc.ts";
 import type { Init } from "../../../../proto/message-codec.ts";

@@ -1,6 +1,6 @@
 /** What the checks share: clients that put in parallel, statistics of their latencies, and the cleaning up. */
 import { utf8 } from "../../../../base/bytes.ts";
-import { goQuote } from "../../../../base/go-quote.ts";
+import { goQuote } from "../../../../base/go/go-quote.ts";
 import { NodeRandom } from "../../../../io/node/random.ts";
 import { KVService, MaintenanceService } from "../../../../proto/generated/rpc.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";

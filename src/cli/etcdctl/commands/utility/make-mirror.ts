@@ -4,9 +4,9 @@
  */
 
 import { concatBytes } from "../../../../base/bytes.ts";
-import { etcdError } from "../../../../base/etcd-error.ts";
-import { rawBytes } from "../../../../base/raw-text.ts";
+import { etcdError } from "../../../../base/errors/etcd-error.ts";
 import { settlement } from "../../../../base/settlement.ts";
+import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { type Event, EventType } from "../../../../proto/generated/kv.ts";
 import { KVService, type RequestOp } from "../../../../proto/generated/rpc.ts";
 import type { Init } from "../../../../proto/message-codec.ts";

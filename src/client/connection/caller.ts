@@ -1,0 +1,124 @@
+/** What all calls of a client share: the pool, tokens and limits, and who must hear when the client is closed. */
+import { type Clock, type Timer, yieldTurn } from "../../io/clock.ts";
+import type { Init, MethodInfo } from "../../proto/message-codec.ts";
+import { closedError, EtcdError } from "../errors.ts";
+import type { CallOptions, CallPolicy, Pin } from "./call-options.ts";
+import type { ConnectionPool } from "./connection-pool.ts";
+import type { TokenKeeper } from "./token-keeper.ts";
+import { type CallHost, UnaryCall } from "./unary-call.ts";
+
+export interface CallerOptions {
+  readonly clock: Clock;
+  readonly pool: ConnectionPool;
+  readonly tokens: TokenKeeper | undefined;
+  readonly timeoutMs: number | undefined;
+  readonly attemptsMax: number;
+  readonly retryDelayMs: number;
+}
+
+const NO_OPTIONS: CallOptions = {};
+
+export class Caller implements CallHost {
+  readonly clock: Clock;
+  readonly pool: ConnectionPool;
+  readonly tokens: TokenKeeper | undefined;
+  readonly timeoutMs: number | undefined;
+  readonly attemptsMax: number;
+  readonly #retryDelayMs: number;
+  #hasWarned: boolean;
+  #closed: boolean;
+  readonly #open: Set<{ closeWith(error: EtcdError): void }>;
+
+  constructor(options: CallerOptions) {
+    this.clock = options.clock;
+    this.pool = options.pool;
+    this.tokens = options.tokens;
+    this.timeoutMs = options.timeoutMs;
+    this.attemptsMax = options.attemptsMax;
+    this.#retryDelayMs = options.retryDelayMs;
+    this.#hasWarned = false;
+    this.#closed = false;
+    this.#open = new Set();
+  }
+
+  get isClosed(): boolean {
+    return this.#closed;
+  }
+
+  /** With jitter, in milliseconds. */
+  retryDelayMs(): number {
+    // A tenth more or less, without asking for randomness: callers spread by the time itself.
+    const phase = (this.clock.now() * 1000) % 1;
+    return this.#retryDelayMs * (0.9 + 0.2 * phase);
+  }
+
+  /** Once for each client: who gave a wrong address would see nothing for minutes, of a watch for ever. */
+  warn(error: EtcdError): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    process.emitWarning(`${error.message}; what has no timeout goes on trying`, "EtcdWarning");
+  }
+
+  /** A timer between two attempts. When the client is closed it calls back in the next turn: the attempt finds that out. */
+  setPause(delayMs: number, callback: () => void): Timer {
+    const cancel = (): void => {
+      timer.cancel();
+      this.unregister(user);
+    };
+    const user = {
+      closeWith: (): void => {
+        cancel();
+        this.clock.nextTurn(callback);
+      },
+    };
+    const timer = this.clock.setTimer(this.#closed ? 0 : delayMs, () => {
+      this.unregister(user);
+      callback();
+    });
+    this.register(user);
+    return { cancel };
+  }
+
+  /** Waits before a repetition, the longer the more there were. */
+  async pause(attempt: number): Promise<void> {
+    await new Promise<void>((resolve) => {
+      this.setPause(this.retryDelayMs() * Math.min(attempt, 20), resolve);
+    });
+    await yieldTurn(this.clock);
+  }
+
+  /** One request, one reply, retried by policy. `pin`: absent for any connection. Rejects with EtcdError. */
+  async unary<Q extends object, R extends object>(
+    method: MethodInfo<Q, R>,
+    request: Q | Init<Q>,
+    policy: CallPolicy,
+    options: CallOptions = NO_OPTIONS,
+    pin?: Pin,
+  ): Promise<R> {
+    try {
+      if (this.#closed) throw closedError();
+      return await new UnaryCall(this, method, method.request.encode(request), policy, options).run(pin);
+    } catch (error) {
+      // Where the answer came in it knew nothing of the caller's own lines: here they are below it.
+      if (error instanceof EtcdError) Error.captureStackTrace(error);
+      throw error;
+    }
+  }
+
+  /** Remembers what must hear of the client's end. */
+  register(user: { closeWith(error: EtcdError): void }): void {
+    this.#open.add(user);
+  }
+
+  unregister(user: { closeWith(error: EtcdError): void }): void {
+    this.#open.delete(user);
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    const error = closedError();
+    for (const user of this.#open) user.closeWith(error);
+    this.#open.clear();
+  }
+}

@@ -1,0 +1,131 @@
+/** Requests of locks and elections that got no answer, and take effect long after their caller has gone on. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { servedClient } from "../../../test/support/served-client.ts";
+import { until } from "../../../test/support/until.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { settlement } from "../../base/settlement.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import { Queue } from "../concurrency/queue.ts";
+import { EtcdError, timeoutError } from "../errors.ts";
+import { EtcdClient } from "../etcd-client.ts";
+import { Transaction } from "../kv/transaction.ts";
+
+const { commit } = Transaction.prototype;
+const LOST = new EtcdError("ConnectionLost", GrpcCode.Unavailable, "cut");
+
+const { etcd, client } = await servedClient();
+
+/** The next transaction fails without having arrived. It arrives when the result is called. */
+function heldBack(t: TestContext, error: EtcdError): () => Promise<unknown> {
+  let arrive: (() => Promise<unknown>) | undefined;
+  const { mock } = t.mock.method(Transaction.prototype, "commit");
+  mock.mockImplementationOnce(function (this: Transaction) {
+    arrive = () => commit.call(this);
+    mock.restore();
+    return Promise.reject(error);
+  });
+  return () => arrive!();
+}
+
+test("a late request to take back a place that was in doubt leaves a later holder its lock", async (t) => {
+  await using lease = await client.lease(60);
+  const { mock } = t.mock.method(Transaction.prototype, "commit");
+  let arrive: (() => Promise<unknown>) | undefined;
+  mock.mockImplementationOnce(async function (this: Transaction) {
+    await commit.call(this);
+    mock.restore();
+    arrive = heldBack(t, LOST);
+    throw timeoutError();
+  });
+  await assert.rejects(client.lock("door", { lease }), { kind: "CallTimeout" });
+  await client.lock("door", { lease });
+  await arrive!();
+  await assert.rejects(client.lock("door", { wait: false }), { kind: "Locked" });
+});
+
+test("a release that has failed and arrives late leaves a later holder its lock", async (t) => {
+  await using lease = await client.lease(60);
+  const first = await client.lock("gate", { lease });
+  const arrive = heldBack(t, timeoutError());
+  const releasing = assert.rejects(first.release(), { kind: "CallTimeout" });
+  await Promise.all([releasing, client.lock("gate", { lease })]);
+  await arrive();
+  await assert.rejects(client.lock("gate", { wait: false }), { kind: "Locked" });
+});
+
+test("a release that has failed goes on by itself: the caller's lease would keep the lock for ever", async (t) => {
+  await using lease = await client.lease(60);
+  const lock = await client.lock("hatch", { lease });
+  heldBack(t, timeoutError());
+  await assert.rejects(lock.release(), { kind: "CallTimeout" });
+  await until(async () => (await client.count({ prefix: "hatch/" })) === 0);
+  assert.equal(lease.isEnded, false);
+});
+
+test("a proclamation that arrives late does not replace a later one, and those of one leader keep their order", async (t) => {
+  const election = client.election("chair");
+  await using leadership = await election.campaign("one");
+  const arrive = heldBack(t, LOST);
+  await Promise.all([leadership.proclaim("two"), leadership.proclaim("three")]);
+  await arrive();
+  assert.equal((await election.leader())?.value, "three");
+});
+
+test("a proclamation does not overtake an earlier one when one between them is given up", async (t) => {
+  await using leadership = await client.election("bench").campaign("one");
+  const { promise: way, resolve: arrive } = settlement<void>();
+  const { mock } = t.mock.method(Transaction.prototype, "commit");
+  mock.mockImplementationOnce(function (this: Transaction) {
+    return way.then(() => commit.call(this));
+  });
+  const slow = leadership.proclaim("two");
+  await until(() => mock.callCount() === 1);
+  await assert.rejects(leadership.proclaim("given up", { signal: AbortSignal.abort() }), { kind: "Aborted" });
+  const bytes = Buffer.from("three");
+  const last = leadership.proclaim(bytes);
+  // Its caller may use them again at once.
+  bytes.fill(0);
+  await client.get("bench");
+  arrive();
+  await Promise.all([slow, last]);
+  assert.equal((await client.election("bench").leader())?.value, "three");
+});
+
+test("a leader proclaims also after somebody else has written to its key", async () => {
+  const election = client.election("throne");
+  await using leadership = await election.campaign("one");
+  await client.put(leadership.keyBytes, "other", { ignoreLease: true });
+  await leadership.proclaim("two");
+  assert.equal((await election.leader())?.value, "two");
+});
+
+test("a place that a late request makes after the release goes at the next renewal, and that of a holder stays", async (t) => {
+  await using lease = await client.lease(60);
+  const arrive = heldBack(t, LOST);
+  const lock = await client.lock("lid", { lease });
+  await lease.keepAliveOnce();
+  await lease.leaving;
+  assert.equal(await client.count({ prefix: "lid/" }), 1);
+  await lock.release();
+  await arrive();
+  await lease.keepAliveOnce();
+  await lease.leaving;
+  assert.equal(await client.count({ prefix: "lid/" }), 0);
+});
+
+test("a late place is looked for only after a request without an answer, and not for ever", async (t) => {
+  const clock = new NodeClock();
+  const now = t.mock.method(clock, "now", () => 0);
+  await using own = new EtcdClient({ endpoints: etcd.clientUrl, clock });
+  await using lease = await own.lease(600);
+  await (await own.lock("flap", { lease })).release();
+  heldBack(t, LOST);
+  await (await own.lock("shutter", { lease })).release();
+  const { mock } = t.mock.method(Queue.prototype, "leave");
+  for (const ms of [0, 70_000, 80_000]) {
+    now.mock.mockImplementation(() => ms);
+    await lease.keepAliveOnce();
+  }
+  assert.equal(mock.callCount(), 2);
+});

@@ -1,0 +1,321 @@
+/**
+ * A call with one reply: its attempts, by clientv3's retry policy (client/v3/retry.go, retry_interceptor.go):
+ *
+ * - a read is made again when the answer was Unavailable, whatever the reason;
+ * - a write is made again only when the server has certainly not seen it: no connection could be made, the stream was refused, the server
+ *   said goodbye before it;
+ * - what a learner refuses goes to another endpoint, if there is one;
+ * - a token that the server no longer takes is fetched anew, and the call made again at the member that gave it;
+ * - a token in doubt may never be answered. Without a timeout, a write waits for a new one, and a read is made again when that comes first;
+ * - at most 100 attempts, 25 ms apart (a tenth more or less), never beyond the call's timeout.
+ */
+
+import { ownBytes } from "../../base/bytes.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import type { Clock, Timer } from "../../io/clock.ts";
+import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
+import type { CallListener, CallStatus, GrpcClientCall } from "../../net/transport/client/grpc-client-call.ts";
+import type { MethodInfo } from "../../proto/message-codec.ts";
+import { checkedNumber } from "../argument-checks.ts";
+import { abortedError, closedError, EtcdError, errorOfStatus, timeoutError } from "../errors.ts";
+import { forgetAborted, whenAborted } from "../listeners.ts";
+import type { CallOptions, CallPolicy, Pin } from "./call-options.ts";
+import type { ConnectionPool } from "./connection-pool.ts";
+import { decodedReply } from "./decoded-reply.ts";
+import { isWorthAnotherTry } from "./patience.ts";
+import { isStaleToken, RENEWALS_MAX, reopenAfterLogin, type TokenKeeper } from "./token-keeper.ts";
+
+/** Attempts without a connection before a call without a timeout speaks up: after some six seconds. */
+const SILENT_ATTEMPTS = 10;
+
+/** What all calls of a client share. */
+export interface CallHost {
+  readonly clock: Clock;
+  readonly pool: ConnectionPool;
+  readonly tokens: TokenKeeper | undefined;
+  readonly timeoutMs: number | undefined;
+  readonly attemptsMax: number;
+  readonly isClosed: boolean;
+  retryDelayMs(): number;
+  setPause(delayMs: number, callback: () => void): Timer;
+  pause(attempt: number): Promise<void>;
+  /** A call without a timeout has found nobody for a while. */
+  warn(error: EtcdError): void;
+}
+
+/** It is itself the listener of its attempts, so a call costs one object. */
+export class UnaryCall<Q extends object, R extends object> implements CallListener {
+  readonly #caller: CallHost;
+  readonly #method: MethodInfo<Q, R>;
+  readonly #request: Uint8Array;
+  readonly #policy: CallPolicy;
+  readonly #signal: AbortSignal | undefined;
+  readonly #deadlineMs: number | undefined;
+  #pinned: GrpcChannel | undefined;
+  #resolve!: (reply: R) => void;
+  #reject!: (error: EtcdError) => void;
+  #reply: Uint8Array | undefined;
+  #replies: number;
+  #attempts: number;
+  #renewals: number;
+  /** That the last attempt was made with. */
+  #token: string | undefined;
+  /** Since it was last sent. */
+  #isTokenRefused: boolean;
+  #call: GrpcClientCall | undefined;
+  #takeBack: (() => void) | undefined;
+  #timer: Timer | undefined;
+  #onAbort: (() => void) | undefined;
+  #done: boolean;
+
+  constructor(
+    caller: CallHost,
+    method: MethodInfo<Q, R>,
+    request: Uint8Array,
+    policy: CallPolicy,
+    options: CallOptions,
+  ) {
+    this.#caller = caller;
+    this.#method = method;
+    this.#request = request;
+    this.#policy = policy;
+    this.#signal = options.signal;
+    const timeoutMs = options.timeoutMs ?? caller.timeoutMs;
+    this.#deadlineMs = timeoutMs === undefined ? undefined : caller.clock.now() + checkedNumber("timeoutMs", timeoutMs);
+    this.#pinned = undefined;
+    this.#reply = undefined;
+    this.#replies = 0;
+    this.#attempts = 0;
+    this.#renewals = 0;
+    this.#token = undefined;
+    this.#isTokenRefused = false;
+    this.#call = undefined;
+    this.#takeBack = undefined;
+    this.#timer = undefined;
+    this.#onAbort = undefined;
+    this.#done = false;
+  }
+
+  /** To be called once. Without a pin the call goes over any connection. Rejects with EtcdError. */
+  run(pin: Pin | undefined): Promise<R> {
+    return new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+      this.#start(pin);
+    });
+  }
+
+  #start(pin: Pin | undefined): void {
+    const signal = this.#signal;
+    if (signal !== undefined) {
+      if (signal.aborted) {
+        this.#fail(abortedError(signal));
+        return;
+      }
+      // Bound, for the reason given at `setCallbacks`.
+      this.#onAbort = this.#abort.bind(this, signal);
+      whenAborted(signal, this.#onAbort);
+    }
+    if (typeof pin !== "function") {
+      this.#pinned = pin;
+      this.#attempt();
+      return;
+    }
+    this.#armTimeout();
+    pin().then(
+      (channel) => {
+        this.#disarm();
+        this.#pinned = channel;
+        this.#attempt();
+      },
+      (error: EtcdError) => this.#fail(error),
+    );
+  }
+
+  #abort(signal: AbortSignal): void {
+    this.#fail(abortedError(signal));
+  }
+
+  /** A token that is in doubt `afterLogin` is used all the same: a proxy in between may end its connections after each call. */
+  #attempt(afterLogin = false): void {
+    if (this.#done) return;
+    const { tokens } = this.#caller;
+    if (tokens?.isMissing === true) {
+      this.#renewToken(tokens);
+      return;
+    }
+    if (tokens?.isInDoubt === true && !afterLogin && this.#policy === "write" && this.#deadlineMs === undefined) {
+      // What is asked of one member, such as to defragment, must also work without the quorum that a login needs.
+      if (this.#pinned === undefined) this.#renewToken(tokens);
+      else void tokens.refresh(this.#pinned).then(this.#attempt.bind(this, true));
+      return;
+    }
+    this.#attempts++;
+    const channel = this.#pinned ?? (this.#isTokenRefused ? tokens?.issuer : undefined) ?? this.#caller.pool.ready();
+    if (channel !== undefined) {
+      this.#send(channel);
+      return;
+    }
+    this.#armTimeout();
+    this.#takeBack = this.#caller.pool.whenReady((found, error) => {
+      this.#takeBack = undefined;
+      this.#disarm();
+      if (this.#done) return;
+      if (found !== undefined) this.#send(found);
+      else this.#failed(error!);
+    });
+  }
+
+  #send(channel: GrpcChannel): void {
+    let options: { timeoutMs: number } | undefined;
+    if (this.#deadlineMs !== undefined) {
+      const timeoutMs = this.#deadlineMs - this.#caller.clock.now();
+      if (timeoutMs <= 0) {
+        this.#fail(timeoutError());
+        return;
+      }
+      options = { timeoutMs };
+    }
+    this.#reply = undefined;
+    this.#replies = 0;
+    this.#token = this.#caller.tokens?.token;
+    this.#isTokenRefused = false;
+    const call = channel.open(this.#method.path, this, options);
+    this.#call = call;
+    call.sendLast(this.#request);
+    if (this.#caller.tokens?.isInDoubt === true && this.#policy !== "write" && options === undefined)
+      this.#repeatAfterLogin(channel, call);
+  }
+
+  #repeatAfterLogin(channel: GrpcChannel, call: GrpcClientCall): void {
+    void reopenAfterLogin(this.#caller, channel, {
+      isSilent: () => this.#call === call,
+      reopen: () => {
+        this.#call = undefined;
+        call.cancel();
+        this.#attempt();
+      },
+      fail: (error) => this.#fail(error),
+    });
+  }
+
+  onMessage(message: Uint8Array): void {
+    this.#reply = message;
+    this.#replies++;
+  }
+
+  onEnd(status: CallStatus): void {
+    // One that was given up here says no more.
+    if (this.#call === undefined) return;
+    this.#call = undefined;
+    if (status.code !== GrpcCode.OK) {
+      this.#failed(errorOfStatus(status));
+      return;
+    }
+    if (this.#replies !== 1) {
+      const message = `received ${this.#replies} messages from a unary call`;
+      this.#fail(errorOfStatus({ ...status, code: GrpcCode.Internal, message }));
+      return;
+    }
+    const reply = decodedReply(this.#method.response, ownBytes(this.#reply!));
+    if (reply instanceof EtcdError) {
+      this.#fail(reply);
+      return;
+    }
+    this.#finish();
+    this.#resolve(reply);
+  }
+
+  #failed(error: EtcdError): void {
+    const caller = this.#caller;
+    if (caller.isClosed) {
+      this.#fail(closedError());
+      return;
+    }
+    const { tokens } = caller;
+    if (error.code === GrpcCode.DeadlineExceeded) void tokens?.refresh();
+    if (tokens !== undefined && isStaleToken(error) && this.#renewals < RENEWALS_MAX) {
+      this.#renewals++;
+      this.#isTokenRefused = true;
+      tokens.forget(this.#token);
+      this.#attempt();
+      return;
+    }
+    const safe =
+      error.unprocessed ||
+      (this.#policy === "read" && error.code === GrpcCode.Unavailable) ||
+      (this.#pinned === undefined && caller.pool.hasOtherFor(error));
+    if (!safe || this.#attempts >= caller.attemptsMax || (this.#pinned !== undefined && !this.#pinned.usable)) {
+      this.#fail(error);
+      return;
+    }
+    let delayMs = caller.retryDelayMs();
+    if (this.#deadlineMs === undefined) {
+      if (error.kind === "NotConnected" && this.#attempts === SILENT_ATTEMPTS) caller.warn(error);
+    } else {
+      const leftMs = this.#deadlineMs - caller.clock.now();
+      if (leftMs <= 0) {
+        this.#fail(timeoutError(error));
+        return;
+      }
+      delayMs = Math.min(delayMs, leftMs);
+    }
+    this.#timer = caller.setPause(delayMs, () => {
+      this.#timer = undefined;
+      this.#attempt();
+    });
+  }
+
+  #renewToken(tokens: TokenKeeper): void {
+    this.#armTimeout();
+    tokens.renew().then(
+      () => {
+        this.#disarm();
+        this.#attempt(true);
+      },
+      (shared: EtcdError) => {
+        this.#disarm();
+        if (this.#done) return;
+        this.#attempts++;
+        // One for each caller: its stack is theirs.
+        const error = new EtcdError(shared.kind, shared.code, shared.message, shared);
+        // A server that cannot be reached is tried again, and a learner passed over, as for a call without a token.
+        if (isWorthAnotherTry(error, this.#caller.pool)) this.#failed(error);
+        else this.#fail(error);
+      },
+    );
+  }
+
+  /** While it waits for a connection or a token: afterwards the call has its own deadline. */
+  #armTimeout(): void {
+    if (this.#deadlineMs === undefined) return;
+    const leftMs = Math.max(0, this.#deadlineMs - this.#caller.clock.now());
+    this.#timer = this.#caller.clock.setTimer(leftMs, () => {
+      this.#timer = undefined;
+      this.#fail(timeoutError(this.#caller.pool.failure));
+    });
+  }
+
+  #disarm(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  #fail(error: EtcdError): void {
+    if (this.#done) return;
+    this.#finish();
+    this.#reject(error);
+  }
+
+  #finish(): void {
+    this.#done = true;
+    if (this.#timer !== undefined) this.#disarm();
+    this.#takeBack?.();
+    if (this.#onAbort !== undefined) forgetAborted(this.#signal, this.#onAbort);
+    const call = this.#call;
+    if (call !== undefined) {
+      this.#call = undefined;
+      call.cancel();
+    }
+  }
+}

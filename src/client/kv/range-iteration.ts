@@ -1,0 +1,141 @@
+/**
+ * All keys of a range, one after the other, as of one revision, however many there are: by RangeStream where the server has it (etcd 3.7), in
+ * pages where it has not. When a connection breaks, the rest is read from another one, behind the last key.
+ */
+import { keyAfter } from "../../base/bytes.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
+import type { RangeResponse } from "../../proto/generated/rpc.ts";
+import { KVService, type RangeRequest } from "../../proto/generated/rpc.ts";
+import type { Init } from "../../proto/message-codec.ts";
+import { checkedNumber } from "../argument-checks.ts";
+import type { CallOptions } from "../connection/call-options.ts";
+import type { Caller } from "../connection/caller.ts";
+import { isWorthAnotherTry } from "../connection/patience.ts";
+import { channelFor, replies, withinTime } from "../connection/reply-stream.ts";
+import { isStaleToken } from "../connection/token-keeper.ts";
+import { asEtcdError, EtcdError } from "../errors.ts";
+import type { KeyPrefix, KeySelector } from "./key-range.ts";
+import { KeyValue } from "./key-value.ts";
+import { type RangeOptions, rangeRequest } from "./operation.ts";
+
+export interface EntriesOptions extends Omit<RangeOptions, "sort">, CallOptions {
+  /** Keys of a page; default 1000. */
+  readonly pageSize?: number | undefined;
+  /** `stream` and `page` insist on one way; `auto` streams where the server can. Default `auto`. */
+  readonly by?: "auto" | "stream" | "page" | undefined;
+}
+
+const PAGE_SIZE = 1000;
+const ATTEMPTS_MAX = 10;
+
+/** Servers that have refused RangeStream as unknown; asked once per client. */
+export class StreamSupport {
+  isMissing = false;
+}
+
+export async function* rangeEntries(
+  caller: Caller,
+  prefix: KeyPrefix,
+  selector: KeySelector,
+  options: EntriesOptions,
+  support: StreamSupport,
+): AsyncGenerator<KeyValue, void, void> {
+  const base = rangeRequest(prefix, selector, options);
+  const limit = options.limit ?? 0;
+  const isOneKey = base.rangeEnd!.length === 0;
+  const timeoutMs = options.timeoutMs ?? caller.timeoutMs;
+  const beginByMs = timeoutMs === undefined ? undefined : caller.clock.now() + checkedNumber("timeoutMs", timeoutMs);
+  let from = base.key!;
+  let revision = options.revision ?? 0;
+  let given = 0;
+  let attempts = 0;
+  let streams = options.by === "stream" || (options.by !== "page" && !support.isMissing && !isOneKey);
+  /** Of the last stream. */
+  let channel: GrpcChannel | undefined;
+  for (;;) {
+    const rest = limit === 0 ? 0 : limit - given;
+    const request: Init<RangeRequest> = { ...base, key: from, revision, limit: rest };
+    try {
+      if (streams) channel = await withinTime(caller, options, (signal) => channelFor(caller, signal, channel));
+      const answers = streams
+        ? streamed(caller, channel!, request, options, beginByMs)
+        : paged(caller, request, options.pageSize ?? PAGE_SIZE, options);
+      for await (const response of answers) {
+        attempts = 0;
+        // What follows is read as of the revision of the first answer.
+        if (revision === 0) revision = response.header?.revision ?? 0;
+        for (const kv of response.kvs) {
+          given++;
+          // Before the yield: the reader may take long, and the key must not come twice.
+          from = keyAfter(kv.key);
+          yield new KeyValue(prefix.strip(kv.key), kv);
+        }
+      }
+      return;
+    } catch (thrown) {
+      const error = asEtcdError(thrown);
+      if (streams && options.by !== "stream" && error.code === GrpcCode.Unimplemented) {
+        support.isMissing = true;
+        streams = false;
+        continue;
+      }
+      // With `serializable` the rest may be asked of a member that has not come as far as the one that began.
+      const isBehind = error.kind === "FutureRev" && revision !== (options.revision ?? 0);
+      // A stream stays with its member for new tokens too, and one that is cut off knows none of them.
+      const isUnknownThere = streams && caller.tokens !== undefined && isStaleToken(error);
+      const isPassing = isBehind || isUnknownThere || isWorthAnotherTry(error, caller.pool);
+      const again = isPassing && !caller.isClosed && ++attempts < ATTEMPTS_MAX;
+      if (!again) throw error;
+      if (isOneKey && given > 0) return;
+      await caller.pause(attempts);
+    }
+    if (limit !== 0 && given >= limit) return;
+  }
+}
+
+/** `beginByMs`: of the clock, for all attempts to find the revision together. */
+async function* streamed(
+  caller: Caller,
+  channel: GrpcChannel,
+  request: Init<RangeRequest>,
+  options: CallOptions,
+  beginByMs: number | undefined,
+): AsyncGenerator<RangeResponse, void, void> {
+  let { revision } = request;
+  if (revision === 0) {
+    // A stream says its revision in its last part, too late for a caller that has to read the rest from another member. On the same connection: with
+    // `serializable` others may not have that revision yet.
+    const { key, serializable } = request;
+    const left = { ...options, timeoutMs: beginByMs === undefined ? undefined : beginByMs - caller.clock.now() };
+    // Not repeated on this connection: the member may be cut off, and the next attempt goes to another one.
+    const now = await caller.unary(KVService.range, { key, serializable, countOnly: true }, "probe", left, channel);
+    yield now;
+    revision = now.header?.revision;
+  }
+  const pinned = { ...request, revision };
+  for await (const { rangeResponse } of replies(caller, KVService.rangeStream, pinned, options, channel)) {
+    if (rangeResponse === undefined) throw new EtcdError("Other", GrpcCode.Internal, "a range stream without a range");
+    yield rangeResponse;
+  }
+}
+
+async function* paged(
+  caller: Caller,
+  request: Init<RangeRequest>,
+  pageSize: number,
+  options: CallOptions,
+): AsyncGenerator<RangeResponse, void, void> {
+  let { key, revision, limit: rest = 0 } = request;
+  const isLimited = rest !== 0;
+  for (;;) {
+    const limit = isLimited ? Math.min(pageSize, rest) : pageSize;
+    const response = await caller.unary(KVService.range, { ...request, key, revision, limit }, "read", options);
+    yield response;
+    const last = response.kvs.at(-1);
+    rest -= response.kvs.length;
+    if (!response.more || last === undefined || (isLimited && rest <= 0)) return;
+    key = keyAfter(last.key);
+    if (revision === undefined || revision === 0) revision = response.header?.revision ?? 0;
+  }
+}

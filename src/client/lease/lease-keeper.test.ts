@@ -1,0 +1,378 @@
+/** What a program may believe of a lease: never more than the server does. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { after, before, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { CutProxy } from "../../../test/support/cut-proxy.ts";
+import { HandClock } from "../../../test/support/fake-call.ts";
+import { LocalCluster } from "../../../test/support/local-cluster.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import type { CallListener } from "../../net/transport/client/grpc-client-call.ts";
+import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../../proto/generated/rpc.ts";
+import { type Etcd, startEtcd } from "../../server/index.ts";
+import type { Caller } from "../connection/caller.ts";
+import { EtcdClient } from "../etcd-client.ts";
+import { Lease } from "./lease.ts";
+import { LeaseKeeper } from "./lease-keeper.ts";
+
+/** Goes on by itself, and jumps when told: as for a process that was stopped for a while. */
+class JumpingClock extends NodeClock {
+  aheadMs = 0;
+
+  override now(): number {
+    return super.now() + this.aheadMs;
+  }
+}
+
+let etcd: Etcd;
+
+before(async () => {
+  etcd = await startEtcd();
+});
+after(async () => {
+  await etcd.close();
+});
+
+test("a renewal whose answer comes after the time of the lease leaves it uncertain", async (t) => {
+  const clock = new JumpingClock();
+  // A look at the lease between the two renewals would end the lock.
+  t.mock.method(clock, "setRepeating", () => ({ cancel: () => undefined }));
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl, clock });
+  const lock = await client.lock("door", { ttlSeconds: 4 });
+  const renewing = lock.lease.keepAliveOnce();
+  clock.aheadMs = 5000;
+  await renewing;
+  assert.equal(lock.isHeld, false);
+  // The next one was asked for afterwards.
+  await lock.lease.keepAliveOnce();
+  assert.equal(lock.isHeld, true);
+  await lock.release();
+});
+
+test("a timeout may be a part of a millisecond, or as long as one likes, also for what takes several calls", async () => {
+  for (const timeoutMs of [100_000 / 3, 1e12, Number.POSITIVE_INFINITY]) {
+    await using client = new EtcdClient({ endpoints: etcd.clientUrl, timeoutMs });
+    const lock = await client.lock("window", { timeoutMs });
+    assert.ok((await lock.lease.keepAliveOnce()) > 0);
+    for await (const { key } of client.entries({ prefix: "window" })) assert.match(key, /^window/);
+    await lock.release();
+  }
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  await assert.rejects(client.lock("window", { timeoutMs: -1 }), { kind: "CallTimeout" });
+});
+
+test("to keep one more lease alive takes no look at the others", async (t) => {
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const { mock } = t.mock.method(Lease.prototype, "checkTime");
+  for (let id = 1n; id <= 100n; id++) client.leases.keepAlive(id, 60);
+  assert.ok(mock.callCount() <= 100, `${mock.callCount()} looks`);
+});
+
+test("a lease that somebody else has granted is renewed at once: it may be near its end", async () => {
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const { id } = await client.lease(60);
+  await using other = new EtcdClient({ endpoints: etcd.clientUrl });
+  const lease = other.leases.keepAlive(id, 60);
+  assert.equal(lease.isCertain, false);
+  let isRenewed = false;
+  lease.on("renewed", () => {
+    isRenewed = true;
+  });
+  for (let i = 0; !isRenewed && i < 300; i++) await delay(10);
+  assert.deepEqual([isRenewed, lease.isCertain], [true, true]);
+});
+
+test("without a connection every lease is told when it is uncertain", async () => {
+  const clock = new JumpingClock();
+  const proxy = await CutProxy.start(etcd.port);
+  await using client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}`, clock });
+  const told: string[] = [];
+  for (const name of ["a", "b"]) (await client.lease(60)).on("uncertain", () => told.push(name));
+  await proxy.close();
+  clock.aheadMs = 60_000;
+  for (let i = 0; told.length < 2 && i < 200; i++) await delay(10);
+  assert.deepEqual(told, ["a", "b"]);
+});
+
+test("who keeps a lease alive that is kept alive already hears of its end like the other", async () => {
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const granted = await client.lease(2);
+  const found = client.leases.keepAlive(granted.id, 2);
+  await client.leases.revoke(granted.id);
+  for (let i = 0; !(granted.isEnded && found.isEnded) && i < 300; i++) await delay(10);
+  assert.deepEqual([granted.isEnded, found.isEnded], [true, true]);
+  // The number is free again: the new lease is not the old one.
+  assert.equal((await client.lease(2, { id: granted.id })).isEnded, false);
+});
+
+test("renewals do not wait at a member that has lost its leader while another one answers", async () => {
+  const cluster = await LocalCluster.start(3, {});
+  const { clientUrl } = cluster.members[0]!;
+  await using client = new EtcdClient({ endpoints: [clientUrl, etcd.clientUrl] });
+  await using direct = new EtcdClient({ endpoints: etcd.clientUrl });
+  try {
+    await Promise.all([cluster.stopMember(1), cluster.stopMember(2)]);
+    await delay(2000);
+    const granted = await direct.lease(60);
+    const lease = client.leases.keepAlive(granted.id, 3);
+    let isRenewed = false;
+    lease.on("renewed", () => {
+      isRenewed = true;
+    });
+    for (let i = 0; !isRenewed && i < 50; i++) await delay(100);
+    assert.ok(isRenewed);
+  } finally {
+    await cluster.close();
+  }
+});
+
+test("a closed client keeps no lease alive", async () => {
+  const client = new EtcdClient({ endpoints: etcd.clientUrl });
+  await client.close();
+  assert.equal(client.leases.keepAlive(1n, 10).error?.kind, "ClientClosed");
+});
+
+test("a lease ends at once when its own client revokes it by its number, or a single renewal does not find it", async () => {
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  await using other = new EtcdClient({ endpoints: etcd.clientUrl });
+  const lock = await client.lock("door");
+  await client.leases.revoke(lock.lease.id);
+  const lease = await client.lease(60);
+  await other.leases.revoke(lease.id);
+  await assert.rejects(lease.keepAliveOnce(), { kind: "LeaseNotFound" });
+  assert.deepEqual([lock.isHeld, lock.signal.aborted], [false, true]);
+  assert.deepEqual([lease.isCertain, lease.signal.aborted], [false, true]);
+});
+
+test("renewals move to another endpoint when theirs falls silent, long before a ping finds that out", async () => {
+  const proxy = await CutProxy.start(etcd.port);
+  const silent = `127.0.0.1:${proxy.port}`;
+  const clock = new JumpingClock();
+  await using client = new EtcdClient({ endpoints: silent, clock, keepaliveIntervalMs: 1e6 });
+  const lease = await client.lease(60);
+  const renewal = (): Promise<unknown> => {
+    clock.aheadMs += 20_000;
+    return once(lease, "renewed", { signal: AbortSignal.timeout(20_000) });
+  };
+  try {
+    await renewal();
+    client.setEndpoints([silent, etcd.clientUrl]);
+    proxy.freeze();
+    const moved = renewal();
+    while (lease.askedAtMs === undefined) await delay(10);
+    clock.aheadMs += 10_000;
+    await moved;
+    await renewal();
+  } finally {
+    lease.release();
+    await proxy.close();
+  }
+});
+
+test("a lease that its user may not renew does not keep the others from being renewed", async () => {
+  await using guarded = await startEtcd();
+  const endpoints = guarded.clientUrl;
+  await using root = new EtcdClient({ endpoints, auth: { username: "root", password: "secret" } });
+  for (const name of ["root", "user"]) await root.auth.addUser(name, "secret");
+  await root.auth.grantRole("root", "root");
+  await root.auth.enable();
+  const clock = new JumpingClock();
+  await using client = new EtcdClient({ endpoints, clock, auth: { username: "user", password: "secret" } });
+  const refused = await client.lease(600);
+  const other = await client.lease(600);
+  await root.put("not the user's", "", { lease: refused.id });
+  for (let round = 0; round < 2; round++) {
+    clock.aheadMs += 600_000;
+    await once(other, "renewed", { signal: AbortSignal.timeout(20_000) });
+  }
+  assert.deepEqual([refused.isCertain, other.isCertain], [false, true]);
+});
+
+/** A member that is played by hand. It grants lease 1 for 30 seconds, and takes one second for that. */
+function playedMember() {
+  const clock = new HandClock();
+  let listener: CallListener | undefined;
+  const unanswered: Uint8Array[] = [];
+  const open = (_path: string, given: CallListener): unknown => {
+    listener = given;
+    return { send: (request: Uint8Array) => unanswered.push(request), cancel: () => undefined };
+  };
+  const pool = {
+    whenReady: (onChannel: (channel: unknown) => void) => onChannel({ open }),
+    readyAfter: () => undefined,
+  };
+  const unary = async (): Promise<unknown> => {
+    clock.advance(1000);
+    return { id: 1n, ttl: 30, error: "" };
+  };
+  const setPause = clock.setTimer.bind(clock);
+  const keeper = new LeaseKeeper({ clock, pool, unary, setPause, register: () => undefined } as unknown as Caller);
+  return {
+    clock,
+    keeper,
+    unanswered,
+    grant: () => keeper.grant(30, 1n, {}),
+    async goTo(ms: number): Promise<void> {
+      clock.advance(ms - clock.now());
+      await new Promise(setImmediate);
+    },
+    answer: (ttl: number, id = 1n) => listener!.onMessage(LeaseKeepAliveResponse.encode({ id, ttl })),
+    breakOff: () => listener!.onEnd({ code: GrpcCode.Unavailable, message: "", trailers: [], unprocessed: false }),
+  };
+}
+
+test("the time of a lease counts from the request that was answered: not from the answer, nor from another request", async () => {
+  const { grant, goTo, answer, breakOff } = playedMember();
+  const lease = await grant();
+  let warnings = 0;
+  lease.on("uncertain", () => warnings++);
+  const certainUntil = async (ms: number): Promise<void> => {
+    await goTo(ms - 1);
+    assert.equal(lease.isCertain, true, `before ${ms}`);
+    await goTo(ms);
+    assert.equal(lease.isCertain, false, `at ${ms}`);
+  };
+  await goTo(10_000);
+  await certainUntil(30_000);
+  answer(30);
+  await certainUntil(40_000);
+  breakOff();
+  await goTo(50_000);
+  answer(30);
+  await certainUntil(80_000);
+  answer(0);
+  assert.deepEqual([warnings, lease.error?.kind], [3, "LeaseLost"]);
+});
+
+test("a lease that is granted with the number of an earlier one ends that, and is renewed whatever is done with it", async () => {
+  const { grant, goTo, answer } = playedMember();
+  const earlier = await grant();
+  const lease = await grant();
+  assert.deepEqual([earlier.isEnded, lease.isEnded], [true, false]);
+  earlier.release();
+  await goTo(40_000);
+  answer(30);
+  assert.equal(lease.isCertain, true);
+});
+
+test("a member that renews one lease after the other catches up after it stood still", async () => {
+  const { keeper, unanswered, goTo, answer } = playedMember();
+  // They need 3 renewals a second, and the member makes 10.
+  const leases = Array.from({ length: 30 }, (_, i) => keeper.keep(BigInt(i + 1), 30, 0));
+  for (let ms = 0; ms <= 120_000; ms += 100) {
+    await goTo(ms);
+    const request = ms < 25_000 ? undefined : unanswered.shift();
+    if (request !== undefined) answer(30, LeaseKeepAliveRequest.decode(request).id);
+  }
+  assert.equal(leases.filter(({ isCertain }) => isCertain).length, leases.length);
+  assert.ok(unanswered.length <= leases.length, `${unanswered.length} requests wait`);
+});
+
+test("renewals go on while their answers wait behind a long reply, and each answer counts from its own request", async () => {
+  const { grant, goTo, answer, unanswered } = playedMember();
+  const lease = await grant();
+  const askedAtSeconds: number[] = [];
+  for (let second = 2; second <= 140; second++) {
+    await goTo(1000 * second);
+    if (unanswered.length > askedAtSeconds.length) askedAtSeconds.push(second);
+  }
+  assert.deepEqual(askedAtSeconds, [10, 25, 40, 55, 70, 85, 100, 115]);
+  for (let i = 0; i < 7; i++) answer(30);
+  assert.equal(lease.isCertain, false);
+  answer(30);
+  assert.equal(lease.isCertain, true);
+  await goTo(145_000);
+  assert.equal(lease.isCertain, false);
+});
+
+test("a suspend of the machine counts against a lease, and a wall clock that is set back gives it no more time", async () => {
+  const { clock, grant, goTo, answer, unanswered } = playedMember();
+  let wallAheadMs = 1e12;
+  clock.wallNow = () => clock.now() + wallAheadMs;
+  const lease = await grant();
+  wallAheadMs += 20_000;
+  assert.equal(lease.isCertain, true);
+  wallAheadMs += 20_000;
+  assert.equal(lease.isCertain, false);
+  // It is renewed at the next look, not when a third of its time has passed awake.
+  await goTo(1500);
+  assert.equal(unanswered.length, 1);
+  answer(30);
+  wallAheadMs -= 3_600_000;
+  await goTo(31_499);
+  assert.equal(lease.isCertain, true);
+  await goTo(31_500);
+  assert.equal(lease.isCertain, false);
+  answer(30);
+  assert.equal(lease.isCertain, true);
+  wallAheadMs += 30_000;
+  assert.equal(lease.isCertain, false);
+});
+
+test("a lease is told to be uncertain when its time has passed, not at the next look: by then another may hold its lock", async () => {
+  const { keeper, goTo } = playedMember();
+  const lease = keeper.keep(1n, 30, 100);
+  let warnings = 0;
+  lease.on("uncertain", () => warnings++);
+  for (let ms = 500; ms <= 30_000; ms += 500) await goTo(ms);
+  assert.equal(warnings, 0);
+  await goTo(30_101);
+  assert.equal(warnings, 1);
+});
+
+test("the late answer to an earlier renewal takes no time away from a lease", async () => {
+  const { grant, goTo } = playedMember();
+  const lease = await grant();
+  lease.onRenewed(30, 20_000);
+  lease.onRenewed(30, 10_000);
+  await goTo(49_999);
+  assert.equal(lease.isCertain, true);
+});
+
+test("an answer that was asked for before a lease was released says nothing of the next one with its number", async () => {
+  const { keeper, grant, goTo, answer, breakOff } = playedMember();
+  // It keeps the stream open.
+  keeper.keep(2n, 3000, 0);
+  const released = await grant();
+  await goTo(10_000);
+  released.release();
+  await goTo(35_000);
+  const attached = keeper.keep(1n, 30);
+  answer(30);
+  await goTo(40_000);
+  assert.equal(attached.isCertain, false);
+  answer(30);
+  assert.equal(attached.isCertain, true);
+
+  await goTo(45_000);
+  const granted = await grant();
+  answer(0);
+  assert.equal(granted.isEnded, false);
+
+  // A new stream owes nothing.
+  await goTo(55_000);
+  granted.release();
+  breakOff();
+  const last = keeper.keep(1n, 30);
+  await goTo(55_000);
+  answer(30);
+  assert.equal(last.isCertain, true);
+});
+
+test("each answer that a released lease is owed is passed over, also when it was released twice", async () => {
+  const { keeper, grant, goTo, answer, unanswered } = playedMember();
+  keeper.keep(2n, 3000, 0);
+  const released = await grant();
+  await goTo(10_000);
+  await goTo(26_000);
+  released.release();
+  keeper.keep(1n, 30).release();
+  const attached = keeper.keep(1n, 30);
+  const owed = unanswered.filter((request) => LeaseKeepAliveRequest.decode(request).id === 1n).length - 1;
+  assert.equal(owed, 3);
+  for (let i = 0; i < owed; i++) answer(30);
+  assert.equal(attached.isCertain, false);
+  answer(30);
+  assert.equal(attached.isCertain, true);
+});

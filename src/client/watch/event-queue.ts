@@ -1,0 +1,114 @@
+/** Events that a watch has got and its user has not asked for yet; or users who have asked, and wait. When it is full no more are sent for, until half of it is read. */
+import type { EtcdError } from "../errors.ts";
+import type { WatchEvent } from "./watch-types.ts";
+
+interface Reader {
+  readonly resolve: (result: IteratorResult<WatchEvent, undefined>) => void;
+  readonly reject: (error: EtcdError) => void;
+}
+
+/** Where the events come from. */
+export interface EventSupply {
+  pause(): void;
+  resume(): void;
+}
+
+export class EventQueue {
+  readonly #eventsMax: number;
+  readonly #supply: EventSupply;
+  #events: WatchEvent[];
+  /** Those before it were read. */
+  #start: number;
+  #readers: Reader[];
+  #isRead: boolean;
+  #isPaused: boolean;
+  #isEnded: boolean;
+  /** What it ended with, until somebody is told. */
+  #error: EtcdError | undefined;
+
+  constructor(eventsMax: number, supply: EventSupply) {
+    this.#eventsMax = eventsMax;
+    this.#supply = supply;
+    this.#events = [];
+    this.#start = 0;
+    this.#readers = [];
+    this.#isRead = false;
+    this.#isPaused = false;
+    this.#isEnded = false;
+    this.#error = undefined;
+  }
+
+  /** Somebody has asked for the next event. */
+  get isRead(): boolean {
+    return this.#isRead;
+  }
+
+  get isEnded(): boolean {
+    return this.#isEnded;
+  }
+
+  get waiting(): readonly WatchEvent[] {
+    return this.#events.slice(this.#start);
+  }
+
+  push(events: readonly WatchEvent[]): void {
+    let i = 0;
+    while (i < events.length && this.#readers.length > 0) {
+      this.#readers.shift()!.resolve({ done: false, value: events[i++]! });
+    }
+    for (; i < events.length; i++) this.#events.push(events[i]!);
+    if (this.#events.length - this.#start > this.#eventsMax && !this.#isPaused) {
+      this.#isPaused = true;
+      this.#supply.pause();
+    }
+  }
+
+  /** The next event; `done` when there will be none. Rejects once with the error that it ended with. */
+  next(): Promise<IteratorResult<WatchEvent, undefined>> {
+    this.#isRead = true;
+    if (this.#start < this.#events.length) {
+      const event = this.#events[this.#start++]!;
+      // Not before half is read: one revision may bring a million events, far more than the queue is meant for.
+      if (this.#start === this.#events.length || this.#start >= Math.max(1024, this.#events.length / 2)) {
+        this.#events = this.#events.slice(this.#start);
+        this.#start = 0;
+      }
+      if (this.#events.length - this.#start <= this.#eventsMax / 2) this.resume();
+      return Promise.resolve({ done: false, value: event });
+    }
+    if (this.#error !== undefined) {
+      const error = this.#error;
+      this.#error = undefined;
+      return Promise.reject(error);
+    }
+    if (this.#isEnded) return Promise.resolve({ done: true, value: undefined });
+    return new Promise((resolve, reject) => {
+      this.#readers.push({ resolve, reject });
+    });
+  }
+
+  clear(): void {
+    this.#events = [];
+    this.#start = 0;
+  }
+
+  /** There is room again. */
+  resume(): void {
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    if (!this.#isEnded) this.#supply.resume();
+  }
+
+  /** What is in it can still be read. */
+  end(error: EtcdError | undefined): void {
+    this.#isEnded = true;
+    const readers = this.#readers;
+    this.#readers = [];
+    if (error !== undefined) {
+      const first = readers.shift();
+      if (first === undefined) this.#error = error;
+      else first.reject(error);
+    }
+    for (const { resolve } of readers) resolve({ done: true, value: undefined });
+  }
+}

@@ -1,0 +1,140 @@
+/** What look-ups read and keep when the file is up to five times as large as the cache. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { checked, clock, options } from "../../../../test/support/disk-backend.ts";
+import { MemoryDisk } from "../../../../test/support/memory-disk.ts";
+import { utf8 } from "../../../base/bytes.ts";
+import { Bucket } from "../../../core/mvcc/backend.ts";
+import { yieldTurn } from "../../../io/clock.ts";
+import { BoltBackend } from "../backend.ts";
+
+const KEYS = 20_000;
+const PAGE_BYTES = 1024;
+
+const keyOf = (i: number): Uint8Array => utf8(`k${String(i).padStart(6, "0")}`);
+const inOrder = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
+/** Each key once, and far from the last one. */
+const SCATTERED = inOrder(KEYS).map((i) => (i * 7919) % KEYS);
+
+async function opened(cacheBytes = 1 << 20): Promise<BoltBackend> {
+  const disk = new MemoryDisk();
+  const before = await BoltBackend.open(options(disk));
+  for (let i = 0; i < KEYS; i++) before.put(Bucket.Key, keyOf(i), new Uint8Array(200).fill(i));
+  before.endBatch();
+  await before.close();
+  return BoltBackend.open(options(disk, { cacheBytes }));
+}
+
+/** Gets the keys, some in each turn. Resolves to the lengths of the reads from the file. */
+async function readsFor(t: TestContext, backend: BoltBackend, keys: readonly number[]): Promise<number[]> {
+  const { mock } = t.mock.method(backend.file.file, "readSync");
+  for (const [n, i] of keys.entries()) {
+    assert.deepEqual(backend.get(Bucket.Key, keyOf(i)), new Uint8Array(200).fill(i));
+    if (n % 20 === 0) await yieldTurn(clock);
+  }
+  const lengths = mock.calls.map((call) => call.arguments[0].length);
+  mock.restore();
+  return lengths;
+}
+
+test("scattered look-ups read the neighbours of a page only while the cache has room for them", async (t) => {
+  const backend = await opened();
+  const first = await readsFor(t, backend, SCATTERED.slice(0, 20));
+  assert.deepEqual(new Set(first), new Set([16 * PAGE_BYTES]));
+  await readsFor(t, backend, SCATTERED.slice(20, 1000));
+  const later = await readsFor(t, backend, SCATTERED.slice(1000, 3000));
+  const single = later.filter((bytes) => bytes === PAGE_BYTES).length;
+  assert.ok(later.length > 1000 && single > 0.95 * later.length, `${single} of ${later.length} reads`);
+  await backend.close();
+});
+
+test("look-ups in the order of the file read ahead in a full cache too", async (t) => {
+  const backend = await opened();
+  await readsFor(t, backend, SCATTERED.slice(0, 1000));
+  const reads = await readsFor(t, backend, inOrder(KEYS));
+  assert.ok(reads.length < backend.file.pager.pageCount / 5, `${reads.length} reads`);
+  await backend.close();
+});
+
+test("a list of all keys leaves in the cache what was read before, and what is read again and again gets in", async (t) => {
+  const backend = await opened();
+  const early = inOrder(800);
+  await readsFor(t, backend, early);
+  await readsFor(t, backend, SCATTERED.slice(0, 5000));
+  const again = await readsFor(t, backend, early);
+  assert.ok(again.length < 5, `${again.length} reads`);
+
+  const popular = inOrder(10).map((i) => 5000 + 1001 * i);
+  await readsFor(t, backend, [...popular, ...popular]);
+  await readsFor(t, backend, SCATTERED.slice(5000, 6000));
+  assert.deepEqual(await readsFor(t, backend, popular), []);
+  await backend.close();
+});
+
+test("lists in the order of the file leave in the cache what was read before", async (t) => {
+  // Branches do stay. The last eighth of this cache has room for them.
+  const backend = await opened(3 << 20);
+  const early = inOrder(800);
+  await readsFor(t, backend, early);
+  for (let list = 0; list < 2; list++) await readsFor(t, backend, inOrder(KEYS).slice(early.length));
+  assert.deepEqual(await readsFor(t, backend, early), []);
+  await backend.close();
+});
+
+test("a short list in the order of the file gets into a full cache when it is repeated", async (t) => {
+  const backend = await opened();
+  await readsFor(t, backend, inOrder(5000));
+  const folder = inOrder(800).map((i) => 10_000 + i);
+  await readsFor(t, backend, [...folder, ...folder]);
+  assert.deepEqual(await readsFor(t, backend, folder), []);
+  await backend.close();
+});
+
+for (const isNew of [false, true]) {
+  test(`a list drops no page behind it that a commit has ${isNew ? "made under the same number" : "pinned"}`, async (t) => {
+    const backend = await opened();
+    const { pager } = backend.file;
+    const keys = inOrder(6000);
+    const { mock } = t.mock.method(pager, "nextLeaf");
+    await readsFor(t, backend, keys.slice(0, 5000));
+    const [other, leaf] = mock.calls.slice(-3).map((call) => call.result!);
+    const page = isNew ? pager.newPage(leaf!.id, 1) : leaf!;
+    page.pins = 1;
+    await readsFor(t, backend, keys.slice(5000));
+    assert.ok(pager.cached(other!.id) === undefined);
+    assert.ok(pager.cached(page.id) === page);
+    page.pins = 0;
+    await backend.close();
+  });
+}
+
+test("look-ups during a commit take no page away from it", async (t) => {
+  const backend = await opened();
+  for (let round = 0; round < 5; round++) {
+    const keys = (round < 3 ? SCATTERED : inOrder(KEYS)).slice(round * 4000, (round + 1) * 4000);
+    for (const i of keys) backend.put(Bucket.Key, keyOf(i + 1).subarray(0, 6), new Uint8Array(round));
+    backend.endBatch();
+    await Promise.all([backend.commit(), readsFor(t, backend, keys)]);
+  }
+  await checked(backend);
+  await readsFor(t, backend, inOrder(KEYS));
+  await backend.close();
+});
+
+test("what a look-up waits for includes the memory that its pages are given", async (t) => {
+  const backend = await opened();
+  const { cache } = backend.file.pager;
+  const tryAllocate = cache.tryAllocate.bind(cache);
+  let faults = 0;
+  t.mock.method(cache.clock, "now", () => faults);
+  t.mock.method(cache, "tryAllocate", (...args: Parameters<typeof tryAllocate>) => {
+    faults++;
+    return tryAllocate(...args);
+  });
+  const { waitedMs } = backend;
+  backend.get(Bucket.Key, keyOf(KEYS / 2));
+  assert.ok(faults > 0);
+  assert.equal(Math.round(backend.waitedMs - waitedMs), faults);
+  t.mock.restoreAll();
+  await backend.close();
+});

@@ -1,0 +1,297 @@
+/**
+ * The pages of one bbolt file: looks them up in the cache, reads what is missing, checks what it read.
+ *
+ * A page that entered the cache has passed `checkNodePage`, so that later reads stay inside of it whatever the file holds.
+ * Cold single pages are read synchronously, with their neighbours of the same 16 kB where those are likely to be of use; whoever walks many
+ * pages has them read before (`page-window.ts`).
+ */
+
+import { SpareMemory } from "../../../base/memory/spare-memory.ts";
+import { LOW_WORD } from "../../../codec/bolt/layout.ts";
+import { checkNodePage, type NodeBounds, type NodePage, overflowOf } from "../../../codec/bolt/node-page.ts";
+import type { File } from "../../../io/file-system.ts";
+import { readMemory } from "../../../io/read-memory.ts";
+import { Slices } from "../../../io/slices.ts";
+import { BoltDamagedError } from "../errors.ts";
+import type { CachedPage, PageOwner } from "./cached-page.ts";
+import type { PageCache } from "./page-cache.ts";
+import { PageTable } from "./page-table.ts";
+import { PassingLeaves } from "./passing-leaves.ts";
+import { ScatteredReads } from "./scattered-reads.ts";
+
+/** What one synchronous read takes (64-kB reads cost a cold get 24 us, 16 kB 11 us). */
+const SYNC_READ_BYTES = 16384;
+/** What one read takes; bbolt's values are shorter (MaxValueSize). */
+const RUN_BYTES_MAX = 2 ** 31 - 1;
+/** Pages between two looks at the clock. */
+const FORGOTTEN_AT_ONCE = 1024;
+
+export class Pager implements PageOwner {
+  readonly pageSize: number;
+  readonly cache: PageCache;
+  readonly file: File;
+  /** For pages that walks read past the cache. A compaction begins a walk each second. */
+  readonly windowMemory: SpareMemory;
+  readonly scatteredReads: ScatteredReads;
+  readonly #table: PageTable;
+  readonly #passing: PassingLeaves;
+  /** Page numbers are below this; grows with commits. */
+  #bounds: NodeBounds;
+  readonly #scratchBytes: Uint8Array;
+  readonly #scratchWords: Uint32Array;
+  /** The first page of the scratch memory. */
+  readonly #scratchPage: Uint8Array;
+  /** The page behind the last synchronous read. */
+  #nextId: number;
+  /** Pages read from the file; for tests and benchmarks. */
+  pagesRead: number;
+  /** Milliseconds that synchronous reads took. While the cache fills, most of that is the first touch of its memory. */
+  waitedMs: number;
+
+  constructor(file: File, cache: PageCache, pageCount: number) {
+    this.pageSize = cache.pageSize;
+    this.cache = cache;
+    this.file = file;
+    this.windowMemory = new SpareMemory(readMemory);
+    this.scatteredReads = new ScatteredReads(file, cache.clock);
+    this.#table = new PageTable();
+    this.#table.reserve(pageCount);
+    this.#bounds = { pageCount, inline: false };
+    this.#scratchBytes = new Uint8Array(Math.max(SYNC_READ_BYTES, this.pageSize));
+    this.#scratchWords = new Uint32Array(this.#scratchBytes.buffer);
+    this.#scratchPage = this.#scratchBytes.subarray(0, this.pageSize);
+    this.#passing = new PassingLeaves((leaf) => this.#dropBehind(leaf));
+    this.#nextId = 0;
+    this.pagesRead = 0;
+    this.waitedMs = 0;
+  }
+
+  get pageCount(): number {
+    return this.#bounds.pageCount;
+  }
+
+  set pageCount(pageCount: number) {
+    this.#bounds = { pageCount, inline: false };
+    this.#table.reserve(pageCount);
+  }
+
+  /** The page, read now when it is not cached. Throws {@link BoltDamagedError} or FileError. */
+  page(id: number): CachedPage {
+    const page = this.cached(id) ?? this.#readNow(id);
+    this.cache.touch(page);
+    return page;
+  }
+
+  /**
+   * As {@link page}, for look-ups of single keys: a leaf stays in a full cache only if it is read again soon. A result that is no CachedPage is a leaf
+   * that the cache's bypass has lent.
+   */
+  lookUp(id: number): NodePage {
+    if (this.#table.slotOf(id) >= 0) return this.page(id);
+    const length = (this.spanOf(id) ?? 1) * this.pageSize;
+    if (!this.cache.hasRoomFor(length) && !this.#followsLastRead(id)) {
+      if (this.#table.pagesSinceBypass(id) * this.pageSize <= this.cache.probationBytes) return this.page(id);
+      const lent = this.cache.bypass.lend(id, length);
+      if (lent !== undefined && this.#readLeaf(lent)) return lent;
+    }
+    const page = this.#readNow(id);
+    this.cache.touch(page);
+    if (page.isLeaf && !this.cache.hasRoomFor(page.length)) this.cache.putOnProbation(page);
+    return page;
+  }
+
+  /**
+   * As {@link page}, for the next leaf of look-ups in order: it stays in a full cache only if the list is repeated and not too long, or if it has overflow
+   * pages. Not within a slice of a merge, as {@link PageCache.putOnProbation}.
+   */
+  nextLeaf(id: number): CachedPage {
+    const { cache, pageSize } = this;
+    if (this.#table.slotOf(id) >= 0 || cache.hasRoomFor(pageSize)) return this.page(id);
+    if (this.#table.pagesSinceBypass(id) * pageSize <= cache.repeatedListBytes) return this.page(id);
+    const page = this.#readNow(id, this.#passing);
+    cache.touch(page);
+    if (page.length === pageSize) this.#passing.add(page);
+    return page;
+  }
+
+  #dropBehind(leaf: CachedPage): void {
+    // A commit may have given its number to a page that is not written yet.
+    if (this.cached(leaf.id) !== leaf) return;
+    this.forget(leaf.id);
+    this.#table.noteBypass(leaf.id, 1);
+  }
+
+  /** The page if it is cached, without counting as use. */
+  cached(id: number): CachedPage | undefined {
+    const slot = this.#table.slotOf(id);
+    return slot >= 0 ? this.cache.page(slot) : undefined;
+  }
+
+  /** As {@link page}, but does not save the page from eviction later: for walks over everything. */
+  peek(id: number): CachedPage {
+    const page = this.cached(id) ?? this.#readNow(id);
+    this.cache.hold(page);
+    return page;
+  }
+
+  /** Memory for a page that a commit writes, pinned. Whatever was cached under its numbers before is stale and goes. */
+  newPage(id: number, pages: number): CachedPage {
+    for (let i = id; i < id + pages; i++) this.forget(i);
+    const page = this.cache.allocate(this, id, pages * this.pageSize);
+    page.pins = 1;
+    this.#table.setSlot(id, page.slot);
+    this.#table.setSpan(id, pages);
+    return page;
+  }
+
+  /** Takes a page that is free now out of the cache. */
+  forget(id: number): void {
+    const page = this.cached(id);
+    if (page === undefined) return;
+    this.#table.setSlot(id, -1);
+    this.cache.retire(page);
+  }
+
+  /** The cache evicted a page. */
+  dropSlot(id: number, slot: number): void {
+    if (this.#table.slotOf(id) === slot) this.#table.setSlot(id, -1);
+  }
+
+  /** Takes all pages out of the cache, once the file is closed. In slices: a full cache takes 10 ms. */
+  async forgetAll(): Promise<void> {
+    const slices = new Slices(this.cache.clock);
+    for (let id = 0; id < this.pageCount; id++) {
+      this.forget(id);
+      if (id % FORGOTTEN_AT_ONCE === 0 && slices.isOver) await slices.next();
+    }
+  }
+
+  damaged(page: number, reason: string): BoltDamagedError {
+    return new BoltDamagedError(this.file.path, page, page * this.pageSize, reason);
+  }
+
+  /** Copies a page that was read elsewhere into the cache. */
+  keep(page: NodePage): void {
+    if (this.#table.slotOf(page.id) < 0) this.#install(page.bytes, page.at, page.id, page.length / this.pageSize - 1);
+  }
+
+  #readSync(into: Uint8Array, position: number): number {
+    const got = this.file.readSync(into, position);
+    this.#nextId = (position + into.length) / this.pageSize;
+    return got;
+  }
+
+  #followsLastRead(id: number): boolean {
+    return id >= this.#nextId && (id - this.#nextId) * this.pageSize < SYNC_READ_BYTES;
+  }
+
+  /** False unless the file has a sound leaf of that length there. What else it has is for {@link page} to find out. */
+  #readLeaf(leaf: NodePage): boolean {
+    const { clock } = this.cache;
+    const pages = leaf.length / this.pageSize;
+    const startMs = clock.now();
+    const got = this.#readSync(leaf.bytes.subarray(0, leaf.length), leaf.id * this.pageSize);
+    this.waitedMs += clock.now() - startMs;
+    this.pagesRead += pages;
+    this.#table.noteBypass(leaf.id, pages);
+    if (got < leaf.length || overflowOf(leaf.words, 0) !== pages - 1) return false;
+    return checkNodePage(leaf, this.#bounds) === undefined && leaf.isLeaf;
+  }
+
+  /** `passing` gets the neighbours that came along. */
+  #readNow(id: number, passing?: PassingLeaves): CachedPage {
+    const { clock } = this.cache;
+    const startMs = clock.now();
+    const page = this.#readIntoCache(id, passing);
+    this.waitedMs += clock.now() - startMs;
+    return page;
+  }
+
+  #readIntoCache(id: number, passing: PassingLeaves | undefined): CachedPage {
+    const pageSize = this.pageSize;
+    // In a full cache the neighbours of a page anywhere in the file only push out others that are as likely to be read (ADR 0042).
+    const wantsNeighbours =
+      this.#followsLastRead(id) || ((this.spanOf(id) ?? 1) === 1 && this.cache.hasRoomFor(pageSize));
+    const scratch = wantsNeighbours ? this.#scratchBytes : this.#scratchPage;
+    const perRead = scratch.length / pageSize;
+    const first = id - (id % perRead);
+    const got = this.#readSync(scratch, first * pageSize);
+    const at = (id - first) * pageSize;
+    if (at + pageSize > got) throw this.damaged(id, `the file ends at ${first * pageSize + got}`);
+    const overflow = this.overflowOf(this.#scratchWords, at, id);
+    let page: CachedPage;
+    if (at + (overflow + 1) * pageSize <= got) page = this.#install(this.#scratchBytes, at, id, overflow);
+    else {
+      page = this.cache.allocate(this, id, (overflow + 1) * pageSize);
+      const view = page.bytes.subarray(page.at, page.at + page.length);
+      let read: number;
+      try {
+        read = this.#readSync(view, id * pageSize);
+      } catch (error) {
+        this.cache.drop(page);
+        throw error;
+      }
+      if (read < page.length) {
+        this.cache.drop(page);
+        throw this.damaged(id, `the file ends at ${id * pageSize + read}`);
+      }
+      this.#admit(page);
+    }
+    // The neighbours came along: keep those that are pages in their own right.
+    page.pins++;
+    for (let other = first; other < first + perRead && other < this.pageCount; other++) {
+      const otherAt = (other - first) * pageSize;
+      if (other < 2 || other === id || otherAt + pageSize > got || this.#table.slotOf(other) >= 0) continue;
+      const head = otherAt >>> 2;
+      if (this.#scratchWords[head + LOW_WORD] !== other || this.#scratchWords[head + 3] !== 0) continue;
+      const neighbour = this.cache.tryAllocate(this, other);
+      if (neighbour === undefined) break;
+      neighbour.bytes.set(this.#scratchBytes.subarray(otherAt, otherAt + pageSize), neighbour.at);
+      if (checkNodePage(neighbour, this.#bounds) === undefined) {
+        this.#table.setSlot(other, neighbour.slot);
+        passing?.add(neighbour);
+      } else this.cache.drop(neighbour);
+    }
+    page.pins--;
+    return page;
+  }
+
+  /** See {@link PageTable.spanOf}. */
+  spanOf(id: number): number | undefined {
+    return this.#table.spanOf(id);
+  }
+
+  /** What a sound page of the file keeps to. */
+  get bounds(): NodeBounds {
+    return this.#bounds;
+  }
+
+  /** Overflow pages as the header says, checked against the file. They are noted for the next read of the page. */
+  overflowOf(words: Uint32Array, at: number, id: number): number {
+    const overflow = overflowOf(words, at);
+    if (overflow >= this.pageCount || id + overflow >= this.pageCount)
+      throw this.damaged(id, `${overflow} overflow pages go beyond the page count ${this.pageCount}`);
+    if ((overflow + 1) * this.pageSize > RUN_BYTES_MAX)
+      throw this.damaged(id, `${overflow} overflow pages are more than any value takes`);
+    this.#table.setSpan(id, overflow + 1);
+    return overflow;
+  }
+
+  #install(from: Uint8Array, at: number, id: number, overflow: number): CachedPage {
+    const length = (overflow + 1) * this.pageSize;
+    const page = this.cache.allocate(this, id, length);
+    page.bytes.set(from.subarray(at, at + length), page.at);
+    this.#admit(page);
+    return page;
+  }
+
+  #admit(page: CachedPage): void {
+    const reason = checkNodePage(page, this.#bounds);
+    if (reason !== undefined) {
+      this.cache.drop(page);
+      throw this.damaged(page.id, reason);
+    }
+    this.#table.setSlot(page.id, page.slot);
+    this.pagesRead += page.length / this.pageSize;
+  }
+}

@@ -1,0 +1,307 @@
+/**
+ * Writes gather in a buffer and are committed together. A commit takes the whole buffer at the end of a batch and merges it into the file in
+ * slices while the next buffer gathers.
+ *
+ *   write -> [ buffer ] --commit--> [ committing ] --merge, write, sync--> file
+ *
+ * Invariants: one commit at a time; a buffer is in the file or in one of the two, so that a reader that looks at buffer, committing and file in this order misses
+ * nothing. A disk that fails is final: `onFatal` is told once and nothing is written any more. A full disk is not: the commit is undone, its
+ * writes stay buffered, `onOutOfSpace` is told, and it is tried again.
+ */
+import { assert } from "../../../base/assert.ts";
+import type { SortedEntries } from "../../../core/mvcc/backend.ts";
+import { type Timer, yieldTurn } from "../../../io/clock.ts";
+import type { BackendOptions } from "../backend-options.ts";
+import type { BoltFile } from "../bolt-file.ts";
+import { BackendClosedError, BackendFatalError, BackendOutOfSpaceError } from "../errors.ts";
+import { WriteBuffer } from "./write-buffer.ts";
+
+const BATCH_INTERVAL_MS = 100;
+const BATCH_LIMIT = 10000;
+const BATCH_BYTES = 16 << 20;
+const OUT_OF_SPACE_RETRY_MS = 1000;
+/** A commit that takes longer meets a slow disk, or a busy one. */
+const SLOW_COMMIT_MS = 1000;
+
+/** Callers that wait for a buffer to become durable. */
+class Waiters {
+  readonly promise: Promise<void>;
+  bothMetaPages: boolean;
+  resolve!: () => void;
+  reject!: (error: Error) => void;
+
+  constructor() {
+    this.bothMetaPages = false;
+    this.promise = new Promise((resolve, reject) => {
+      this.resolve = resolve;
+      this.reject = reject;
+    });
+  }
+}
+
+export class GroupCommit {
+  /** Commits that changed the file. */
+  count: number;
+  readonly #options: BackendOptions;
+  readonly #batchIntervalMs: number;
+  readonly #batchLimit: number;
+  readonly #batchBytes: number;
+  readonly #onCommitted: (buffer: WriteBuffer) => void;
+  #file: BoltFile;
+  #buffer: WriteBuffer;
+  #committing: WriteBuffer | undefined;
+  /** For the commit that takes #buffer. */
+  #waiters: Waiters | undefined;
+  /** When #committing was taken. */
+  #committingSinceMs: number;
+  /** The commit under way; settles without rejecting. */
+  #running: Promise<void> | undefined;
+  #wanted: boolean;
+  #batchOpen: boolean;
+  #timer: Timer | undefined;
+  /** Commits wait while another file takes the place of this one. */
+  #held: boolean;
+  #outOfSpace: boolean;
+  #fatal: BackendFatalError | undefined;
+  #closed: boolean;
+
+  /** `onCommitted` hears what each commit has brought into the file, and must not keep the buffer. */
+  constructor(file: BoltFile, options: BackendOptions, onCommitted: (buffer: WriteBuffer) => void) {
+    this.count = 0;
+    this.#options = options;
+    this.#batchIntervalMs = options.batchIntervalMs ?? BATCH_INTERVAL_MS;
+    this.#batchLimit = options.batchLimit ?? BATCH_LIMIT;
+    this.#batchBytes = options.batchBytes ?? BATCH_BYTES;
+    this.#onCommitted = onCommitted;
+    this.#file = file;
+    this.#buffer = new WriteBuffer();
+    this.#committing = undefined;
+    this.#committingSinceMs = 0;
+    this.#waiters = undefined;
+    this.#running = undefined;
+    this.#wanted = false;
+    this.#batchOpen = false;
+    this.#timer = undefined;
+    this.#held = false;
+    this.#outOfSpace = false;
+    this.#fatal = undefined;
+    this.#closed = false;
+  }
+
+  /** What has been committed. Another one after {@link switchFile}. */
+  get file(): BoltFile {
+    return this.#file;
+  }
+
+  /** The newest writes. */
+  get buffer(): WriteBuffer {
+    return this.#buffer;
+  }
+
+  /** Older writes, which are on their way into the file. */
+  get committing(): WriteBuffer | undefined {
+    return this.#committing;
+  }
+
+  /** The last commit found no space; its writes are still buffered. */
+  get outOfSpace(): boolean {
+    return this.#outOfSpace;
+  }
+
+  get fatalError(): BackendFatalError | undefined {
+    return this.#fatal;
+  }
+
+  /** The disk is slower than the writers: a full batch waits behind a commit that has been under way for long. */
+  get isBehind(): boolean {
+    if (this.#committing === undefined || this.#outOfSpace) return false;
+    const { clock, waitingWritesMax = Number.POSITIVE_INFINITY } = this.#options;
+    if (this.#buffer.bytes < this.#batchBytes && this.#buffer.writes < waitingWritesMax) return false;
+    return clock.now() - this.#committingSinceMs > SLOW_COMMIT_MS;
+  }
+
+  /** A null value deletes. Throws when the backend is closed or takes no more writes. */
+  write(bucket: string, key: Uint8Array, value: Uint8Array | null): void {
+    if (this.#fatal !== undefined || this.#closed) this.#refuse();
+    this.#batchOpen = true;
+    this.#buffer.set(bucket, key, value);
+  }
+
+  /** The same for many new keys behind all others. */
+  append(bucket: string, entries: SortedEntries): void {
+    if (this.#fatal !== undefined || this.#closed) this.#refuse();
+    this.#batchOpen = true;
+    this.#buffer.append(bucket, entries);
+  }
+
+  #refuse(): never {
+    throw this.#fatal ?? new BackendClosedError(this.#options.path);
+  }
+
+  /** After the last write of a turn. */
+  endBatch(): void {
+    this.#batchOpen = false;
+    // A full disk is tried again by timer, and when somebody asks.
+    if (this.#outOfSpace && !this.#wanted) return;
+    if (this.#wanted || this.#buffer.writes >= this.#batchLimit || this.#buffer.bytes >= this.#batchBytes)
+      this.#start();
+    else if (this.#timer === undefined && this.#running === undefined && !this.#buffer.isEmpty)
+      this.#arm(this.#batchIntervalMs);
+  }
+
+  /** See the backend's `commit`. */
+  commit(bothMetaPages: boolean): Promise<void> {
+    if (this.#fatal !== undefined) return Promise.reject(this.#fatal);
+    if (this.#closed) return Promise.reject(new BackendClosedError(this.#options.path));
+    return this.#commitAll(bothMetaPages);
+  }
+
+  #commitAll(bothMetaPages: boolean): Promise<void> {
+    if (this.#buffer.isEmpty && this.#waiters === undefined) {
+      if (this.#committing === undefined && (!bothMetaPages || this.#file.isInBothMetaPages)) return Promise.resolve();
+      // What is being committed may fail for want of space: then it is in the buffer again, and wanted.
+    }
+    this.#waiters ??= new Waiters();
+    this.#waiters.bothMetaPages ||= bothMetaPages;
+    const { promise } = this.#waiters;
+    this.#wanted = true;
+    if (!this.#batchOpen) this.#start();
+    return promise;
+  }
+
+  #arm(delayMs: number): void {
+    this.#timer?.cancel();
+    this.#timer = this.#options.clock.setTimer(delayMs, () => {
+      this.#timer = undefined;
+      // A timer fires between turns, when no batch is open.
+      this.#start();
+    });
+  }
+
+  #disarm(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  #start(): void {
+    this.#wanted = true;
+    if (this.#running !== undefined || this.#held || this.#fatal !== undefined) return;
+    this.#disarm();
+    this.#running = this.#run();
+  }
+
+  /** Commits until nothing more is wanted. Never rejects. */
+  async #run(): Promise<void> {
+    while (this.#wanted && !this.#held && this.#fatal === undefined) {
+      // Off the caller's turn, and then all batches are closed.
+      await yieldTurn(this.#options.clock);
+      if (this.#fatal !== undefined) break;
+      assert(!this.#batchOpen, "endBatch() is called before control returns to the event loop");
+      this.#wanted = false;
+      const buffer = this.#buffer;
+      const waiters = this.#waiters;
+      this.#waiters = undefined;
+      const bothMetaPages = waiters?.bothMetaPages === true && (!buffer.isEmpty || !this.#file.isInBothMetaPages);
+      if (buffer.isEmpty && !bothMetaPages) {
+        waiters?.resolve();
+        continue;
+      }
+      this.#buffer = new WriteBuffer();
+      this.#committing = buffer;
+      this.#committingSinceMs = this.#options.clock.now();
+      const error = await this.#commitBuffer(buffer, bothMetaPages);
+      if (error === undefined) waiters?.resolve();
+      else waiters?.reject(error);
+      if (this.#outOfSpace) {
+        this.#wanted = false;
+        break;
+      }
+    }
+    this.#running = undefined;
+    if (this.#fatal !== undefined) return;
+    if (this.#outOfSpace) this.#arm(OUT_OF_SPACE_RETRY_MS);
+    else if (!this.#buffer.isEmpty && !this.#held) this.#arm(this.#batchIntervalMs);
+  }
+
+  async #commitBuffer(buffer: WriteBuffer, bothMetaPages: boolean): Promise<Error | undefined> {
+    const startMs = this.#options.clock.now();
+    const observer = this.#options.observer;
+    const bucketsBefore = this.#file.state.buckets;
+    try {
+      const times = await this.#file.commit(buffer.buckets, { bothMetaPages });
+      this.#committing = undefined;
+      this.#onCommitted(buffer);
+      buffer.clear();
+      this.count++;
+      observer?.commit?.((this.#options.clock.now() - startMs) / 1000);
+      observer?.spill?.(times.buildMs / 1000);
+      observer?.write?.(times.writeMs / 1000);
+      this.#setOutOfSpace(false);
+      return undefined;
+    } catch (cause) {
+      if (cause instanceof BackendOutOfSpaceError) {
+        this.#options.logger.warn("no space left to commit the backend, keeping the writes in memory", {
+          path: this.#options.path,
+        });
+        // Only the second meta page found none: the file has the writes, and a copy of it must not get just some of them.
+        if (this.#file.state.buckets !== bucketsBefore) this.#onCommitted(buffer);
+        this.#buffer.mergeUnder(buffer);
+        this.#committing = undefined;
+        // Only a commit ends that state: without writes to try again it would last, as a member refuses new ones.
+        this.#setOutOfSpace(!this.#buffer.isEmpty);
+        return cause;
+      }
+      return this.fail(cause);
+    }
+  }
+
+  /** Nothing is written any more, for this reason. */
+  fail(cause: unknown): BackendFatalError {
+    if (this.#fatal !== undefined) return this.#fatal;
+    const error = new BackendFatalError(this.#options.path, cause);
+    this.#fatal = error;
+    this.#batchOpen = false;
+    this.#waiters?.reject(error);
+    this.#disarm();
+    this.#options.logger.error("the backend failed", { path: this.#options.path, error: String(cause) });
+    this.#options.onFatal?.(error);
+    return error;
+  }
+
+  #setOutOfSpace(outOfSpace: boolean): void {
+    if (this.#outOfSpace === outOfSpace) return;
+    this.#outOfSpace = outOfSpace;
+    this.#options.onOutOfSpace?.(outOfSpace);
+  }
+
+  /** Lets the commit under way end, and has later ones go to the file that `replace` resolves with. */
+  async switchFile(replace: () => Promise<BoltFile>): Promise<void> {
+    this.#held = true;
+    try {
+      await this.#running;
+      if (this.#fatal !== undefined) throw this.#fatal;
+      this.#file = await replace();
+    } finally {
+      this.#held = false;
+      if (this.#wanted) this.#start();
+      else if (!this.#buffer.isEmpty) this.#arm(this.#batchIntervalMs);
+    }
+  }
+
+  /** Takes no more writes from now on. */
+  stop(): void {
+    assert(!this.#batchOpen, "no batch is open when the backend is closed");
+    this.#closed = true;
+  }
+
+  /** After `stop`: the last commit. Rejects when it fails. */
+  async finish(): Promise<void> {
+    try {
+      if (this.#fatal === undefined) await this.#commitAll(false);
+    } finally {
+      this.#disarm();
+      await this.#running;
+      this.#disarm();
+    }
+  }
+}

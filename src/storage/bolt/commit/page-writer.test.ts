@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { checked, options, PATH, put } from "../../../../test/support/disk-backend.ts";
+import { MemoryDisk } from "../../../../test/support/memory-disk.ts";
+import { utf8 } from "../../../base/bytes.ts";
+import { Bucket } from "../../../core/mvcc/backend.ts";
+import { BoltBackend } from "../backend.ts";
+
+test("a commit into many holes waits for one turn of the loop, not for one after each hole", async () => {
+  const disk = new MemoryDisk();
+  const backend = await BoltBackend.open(options(disk, { batchIntervalMs: 1e6 }));
+  put(backend, 0, 5000, "a");
+  await backend.commit();
+  // Leaves here and there become free, as by a compaction; and with the next commit they may be written.
+  for (let i = 0; i < 5000; i++) if (i % 200 < 60) backend.delete(Bucket.Key, utf8(`k${String(i).padStart(6, "0")}`));
+  backend.endBatch();
+  await backend.commit();
+  put(backend, 0, 1, "b");
+  await backend.commit();
+
+  let turn = 0;
+  let next = setImmediate(function count() {
+    turn++;
+    next = setImmediate(count);
+  });
+  const turns: number[] = [];
+  disk.onOperation = (operation, path) => void (operation === "write" && path === PATH && turns.push(turn));
+  put(backend, 5000, 5800, "c");
+  await backend.commit();
+  clearImmediate(next);
+  disk.onOperation = undefined;
+  assert.ok(turns.length > 10, `${turns.length} writes`);
+  assert.equal(new Set(turns).size, 2, "the pages, then the meta page");
+  await checked(backend);
+  await backend.close();
+});

@@ -1,0 +1,118 @@
+/**
+ * A database on a full disk, as it would be if its last writes had room there: they are committed to a file whose new pages are in memory, over those of the
+ * last transaction on disk. For snapshots, which are a stream of pages.
+ */
+import { encodeMeta } from "../../../codec/bolt/meta.ts";
+import type { Clock } from "../../../io/clock.ts";
+import type { File } from "../../../io/file-system.ts";
+import { BoltFile } from "../bolt-file.ts";
+import { BoltPinnedReader } from "../pinned-reader.ts";
+import type { WriteBuffer } from "./write-buffer.ts";
+
+const CACHE_BYTES = 8 << 20;
+
+/**
+ * A reader of one transaction with all that the given one sees in the file, and `buffered`. It takes the place of the other, which is released with it.
+ * Reads the whole file once. Rejects with BoltDamagedError or FileError.
+ */
+export async function committedInMemory(
+  reader: BoltPinnedReader,
+  buffered: WriteBuffer,
+  clock: Clock,
+): Promise<BoltPinnedReader> {
+  try {
+    const settings = { clock, cache: CACHE_BYTES, unsafeNoFsync: true };
+    const file = await BoltFile.open(new OverlaidFile(reader), settings);
+    await file.commit(buffered.buckets);
+    return new BoltPinnedReader(file, clock, { onRelease: () => reader.release(), buffered: undefined });
+  } catch (error) {
+    reader.release();
+    throw error;
+  }
+}
+
+/** The file below is read only. */
+class OverlaidFile implements File {
+  readonly path: string;
+  readonly #below: File;
+  readonly #pageSize: number;
+  #size: number;
+  /** What was written, by page number. */
+  readonly #pages: Map<number, Uint8Array>;
+
+  constructor({ file, state, sizeBytes }: BoltPinnedReader) {
+    const { meta } = state;
+    this.path = file.file.path;
+    this.#below = file.file;
+    this.#pageSize = meta.pageSize;
+    this.#size = sizeBytes;
+    this.#pages = new Map();
+    // Those on disk may name a later transaction soon.
+    for (const txid of [meta.txid, meta.txid + 1]) {
+      const page = new Uint8Array(meta.pageSize);
+      encodeMeta({ ...meta, freelist: undefined, txid }, page);
+      this.#pages.set(txid % 2, page);
+    }
+  }
+
+  async read(into: Uint8Array, position: number): Promise<number> {
+    return this.#overlay(into, position, await this.#below.read(into, position));
+  }
+
+  readSync(into: Uint8Array, position: number): number {
+    return this.#overlay(into, position, this.#below.readSync(into, position));
+  }
+
+  #overlay(into: Uint8Array, position: number, read: number): number {
+    const length = Math.max(0, Math.min(into.length, this.#size - position));
+    into.fill(0, Math.min(read, length), length);
+    const pageSize = this.#pageSize;
+    for (let id = Math.floor(position / pageSize); id * pageSize < position + length; id++) {
+      const start = id * pageSize - position;
+      const page = this.#pages.get(id)?.subarray(Math.max(0, -start), length - start);
+      if (page !== undefined) into.set(page, Math.max(0, start));
+    }
+    return length;
+  }
+
+  async writev(parts: readonly Uint8Array[], position: number): Promise<void> {
+    const pageSize = this.#pageSize;
+    let id = position / pageSize;
+    for (const part of parts)
+      for (let at = 0; at < part.length; at += pageSize) {
+        const page = new Uint8Array(pageSize);
+        page.set(part.subarray(at, at + pageSize));
+        this.#pages.set(id++, page);
+      }
+  }
+
+  writevDurable(parts: readonly Uint8Array[], position: number): Promise<void> {
+    return this.writev(parts, position);
+  }
+
+  writevDurableSync(): boolean {
+    return false;
+  }
+
+  async datasync(): Promise<void> {}
+
+  async size(): Promise<number> {
+    return this.#size;
+  }
+
+  isAtPath(): Promise<boolean> {
+    return this.#below.isAtPath();
+  }
+
+  async truncate(size: number): Promise<void> {
+    this.#size = size;
+  }
+
+  async preallocate(): Promise<void> {}
+
+  async lock(): Promise<boolean> {
+    return true;
+  }
+
+  async close(): Promise<void> {}
+}

@@ -1,0 +1,115 @@
+/** Runs the defragmentations of a backend, one at a time: has the copy made (`defragment.ts`), and lets commits go on in the new file. */
+import type { BackendOptions } from "../backend-options.ts";
+import type { BoltFile } from "../bolt-file.ts";
+import type { GroupCommit } from "../commit/group-commit.ts";
+import type { WriteBuffer } from "../commit/write-buffer.ts";
+import { BackendClosedError } from "../errors.ts";
+import { Defragmentation } from "./defragment.ts";
+
+export class Defragmenter {
+  readonly #writes: GroupCommit;
+  readonly #options: BackendOptions;
+  readonly #onReplaced: (old: BoltFile) => void;
+  #stopped: boolean;
+  #defragmentation: Defragmentation | undefined;
+  #defragmenting: Promise<void> | undefined;
+
+  /** `onReplaced` gets the old file still open: it may have readers. */
+  constructor(writes: GroupCommit, options: BackendOptions, onReplaced: (old: BoltFile) => void) {
+    this.#writes = writes;
+    this.#options = options;
+    this.#onReplaced = onReplaced;
+    this.#stopped = false;
+    this.#defragmentation = undefined;
+    this.#defragmenting = undefined;
+  }
+
+  get isCopying(): boolean {
+    return this.#defragmentation !== undefined;
+  }
+
+  /** Writers are to wait a little. */
+  get isOutpaced(): boolean {
+    return this.#defragmentation?.isOutpaced === true;
+  }
+
+  /** A commit was made durable. */
+  note(buffer: WriteBuffer): void {
+    this.#defragmentation?.note(buffer);
+  }
+
+  /** Begins one, or joins the one under way. */
+  run(): Promise<void> {
+    this.#defragmenting ??= this.#defragment().finally(() => {
+      this.#defragmenting = undefined;
+    });
+    return this.#defragmenting;
+  }
+
+  /** Gives up the one under way, and refuses later ones. Resolves when it has ended, in whichever way. */
+  stop(): Promise<unknown> {
+    this.#stopped = true;
+    this.#defragmentation?.cancel();
+    return Promise.allSettled([this.#defragmenting]);
+  }
+
+  async #defragment(): Promise<void> {
+    const { fileSystem, clock, logger, path } = this.#options;
+    await this.#writes.commit(false);
+    if (this.#stopped) throw new BackendClosedError(path);
+    const startMs = clock.now();
+    const before = { size: this.#writes.file.sizeBytes, inUse: this.#writes.file.sizeInUseBytes };
+    logger.info("defragmenting", {
+      path,
+      "current-db-size-bytes": before.size,
+      "current-db-size-in-use-bytes": before.inUse,
+    });
+    const defragmentation = new Defragmentation({
+      fileSystem,
+      clock,
+      path,
+      source: this.#writes.file,
+      sync: this.#options.unsafeNoFsync !== true,
+    });
+    this.#defragmentation = defragmentation;
+    try {
+      await defragmentation.copy();
+      await this.#switchTo(defragmentation);
+    } catch (error) {
+      // The first error matters more. The next start removes a copy that stays.
+      await defragmentation.abandon().catch((left: unknown) => {
+        logger.warn("failed to remove the copy of a defragmentation", { path, error: String(left) });
+      });
+      throw error;
+    } finally {
+      this.#defragmentation = undefined;
+    }
+    const after = this.#writes.file;
+    const tookMs = clock.now() - startMs;
+    this.#options.observer?.defragment?.(tookMs / 1000);
+    logger.info("finished defragmenting directory", {
+      path,
+      "current-db-size-bytes-diff": after.sizeBytes - before.size,
+      "current-db-size-bytes": after.sizeBytes,
+      "current-db-size-in-use-bytes-diff": after.sizeInUseBytes - before.inUse,
+      "current-db-size-in-use-bytes": after.sizeInUseBytes,
+      took: `${(tookMs / 1000).toFixed(3)}s`,
+    });
+  }
+
+  async #switchTo(defragmentation: Defragmentation): Promise<void> {
+    const old = this.#writes.file;
+    await this.#writes.switchFile(async () => {
+      const fresh = await defragmentation.finish();
+      try {
+        await defragmentation.publish();
+      } catch (error) {
+        if (await defragmentation.isUnpublished(error)) throw error;
+        // Either file may have the name now, and writes to the wrong one would be lost.
+        throw this.#writes.fail(error);
+      }
+      return fresh;
+    });
+    this.#onReplaced(old);
+  }
+}

@@ -1,0 +1,79 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { countOf, options, put } from "../../../../test/support/disk-backend.ts";
+import { MemoryDisk } from "../../../../test/support/memory-disk.ts";
+import { utf8, utf8Text } from "../../../base/bytes.ts";
+import { Bucket } from "../../../core/mvcc/backend.ts";
+import { SILENT_LOGGER } from "../../../io/logger.ts";
+import { NodeClock } from "../../../io/node/clock.ts";
+import { BoltBackend } from "../backend.ts";
+import { checkBoltFile } from "../checker.ts";
+
+const VALUES = 50;
+
+/** Bytes written to the file per byte of value, and pages read, when each value has a commit of its own. */
+async function commitEach(valueBytes: number): Promise<{ writtenPerByte: number; pagesRead: number }> {
+  const disk = new MemoryDisk({ recording: true });
+  const clock = new NodeClock();
+  const backend = await BoltBackend.open({ fileSystem: disk, clock, logger: SILENT_LOGGER, path: "db" });
+  const before = disk.events("db").length;
+  const { pager } = backend.file;
+  const readBefore = pager.pagesRead;
+  for (let i = 0; i < VALUES; i++) {
+    backend.put(Bucket.Key, utf8(`r${1000 + i}`), new Uint8Array(valueBytes).fill(i));
+    backend.endBatch();
+    await backend.commit();
+  }
+  let written = 0;
+  for (const event of disk.events("db").slice(before)) if (event.kind === "write") written += event.bytes.length;
+  const pagesRead = pager.pagesRead - readBefore;
+  await backend.close();
+  assert.deepEqual((await checkBoltFile(await disk.open("db", "read"), clock)).problems, []);
+  return { writtenPerByte: written / (VALUES * valueBytes), pagesRead };
+}
+
+test("a large value is written once, not again with each of the next ones, nor read for them", async () => {
+  const { writtenPerByte, pagesRead } = await commitEach(200_000);
+  assert.ok(writtenPerByte < 1.4, `${writtenPerByte}`);
+  assert.ok(pagesRead < 4 * VALUES, `${pagesRead} pages`);
+});
+
+test("values of some pages are written again once at most", async () => {
+  const { writtenPerByte } = await commitEach(20_000);
+  assert.ok(writtenPerByte < 2.5, `${writtenPerByte}`);
+});
+
+test("very many changes behind the last leaf give a sound tree, also if 10,000 in a row delete nothing", async () => {
+  const disk = new MemoryDisk();
+  const clock = new NodeClock();
+  const backend = await BoltBackend.open({ fileSystem: disk, clock, logger: SILENT_LOGGER, path: "db" });
+  const expected: string[] = [];
+  let next = 100_000;
+  for (const count of [500, 30_001, 1, 10_001]) {
+    for (let i = 0; i < count; i++) {
+      const key = `r${next++}`;
+      if (i >= 10_000 && i < 20_000) backend.delete(Bucket.Key, utf8(key));
+      else {
+        backend.put(Bucket.Key, utf8(key), utf8(key));
+        expected.push(key);
+      }
+    }
+    backend.endBatch();
+    await backend.commit();
+  }
+  const found: string[] = [];
+  backend.scan(Bucket.Key, utf8("r"), undefined, (_key, value) => void found.push(utf8Text(value)));
+  assert.deepEqual(found, expected);
+  await backend.close();
+  assert.deepEqual((await checkBoltFile(await disk.open("db", "read"), clock)).problems, []);
+});
+
+test("a new value for the last key of a full leaf replaces the old one, and is not appended behind it", async () => {
+  const backend = await BoltBackend.open(options(new MemoryDisk()));
+  for (const from of [0, 9]) {
+    put(backend, from, 10, "v".repeat(400));
+    await backend.commit();
+  }
+  assert.equal(countOf(backend), 10);
+  await backend.close();
+});

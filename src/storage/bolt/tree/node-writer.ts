@@ -1,0 +1,133 @@
+/**
+ * Builds the nodes of the new tree: loads them from pages of the old one, joins them with a neighbour when they are too small, splits them by bbolt's rule, writes them.
+ * A node of a lower level than its place, a *stub* (see `tree-merge.ts`), is grafted onto its neighbour's edge.
+ */
+import { assert } from "../../../base/assert.ts";
+import { ELEMENT_BYTES, KEYS_PER_PAGE_MIN, PAGE_HEADER_BYTES, PageFlag } from "../../../codec/bolt/layout.ts";
+import { writePageHeader } from "../../../codec/bolt/node-page.ts";
+import type { CachedPage } from "../cache/cached-page.ts";
+import type { ColdPages } from "../cache/cold-pages.ts";
+import type { Pager } from "../cache/pager.ts";
+import type { WriteTransaction } from "../commit/write-transaction.ts";
+import { encodeEntries } from "./entry-encoding.ts";
+import { entriesOfNextPage, NodeContent } from "./node-content.ts";
+import type { TreeOps } from "./tree-ops.ts";
+
+export type MergeStep = ColdPages | undefined;
+export type Merge<T> = Generator<MergeStep, T, void>;
+
+export class NodeWriter {
+  readonly #transaction: WriteTransaction;
+  readonly #pager: Pager;
+  readonly #ops: TreeOps;
+  readonly #fillPercent: number;
+  readonly #elementFlags: number;
+
+  constructor(
+    transaction: WriteTransaction,
+    ops: TreeOps,
+    settings: { readonly fillPercent: number; readonly elementFlags: number },
+  ) {
+    this.#transaction = transaction;
+    this.#pager = transaction.pager;
+    this.#ops = ops;
+    this.#fillPercent = settings.fillPercent;
+    this.#elementFlags = settings.elementFlags;
+  }
+
+  /** Up to here a node is filled when there is more. */
+  get fullBytes(): number {
+    return this.#pager.pageSize * this.#fillPercent;
+  }
+
+  /** A node of the tree as content; its page is not part of the new tree any more. */
+  load(id: number, level: number): NodeContent {
+    const page = this.#pager.page(id);
+    assert(page.isLeaf === (level === 0), "all leaves are on one level");
+    const content = new NodeContent(level);
+    content.pin(page);
+    if (page.isLeaf) content.addLeafEntries(page, 0, page.count);
+    else for (let i = 0; i < page.count; i++) content.addChild(page, i, page.child(i));
+    this.#transaction.freePage(page);
+    return content;
+  }
+
+  /** bbolt's rule (node.go rebalance): only nodes that lost something, below half of the fill or with hardly a key. Stubs always. */
+  isTooSmall(content: NodeContent, level: number): boolean {
+    if (content.level < level) return true;
+    if (!content.shrunk) return false;
+    const keysMin = content.level === 0 ? 1 : KEYS_PER_PAGE_MIN;
+    return content.size <= Math.floor(this.fullBytes) / 2 || content.count <= keysMin;
+  }
+
+  /** Puts neighbours together; the lower one becomes part of the higher one's edge. */
+  *join(left: NodeContent, right: NodeContent): Merge<NodeContent> {
+    if (left.level === right.level) {
+      left.append(right);
+      return left;
+    }
+    if (left.level > right.level) {
+      const edge = yield* this.join(this.load(left.popChild(), left.level - 1), right);
+      yield* this.write(edge, left);
+      return left;
+    }
+    const edge = yield* this.join(left, this.load(right.shiftChild(), right.level - 1));
+    const front = new NodeContent(right.level);
+    front.shrunk = right.shrunk;
+    yield* this.write(edge, front);
+    front.append(right);
+    return front;
+  }
+
+  /** Cuts a node into pages, encodes them and adds them to its parent. Returns the last page. */
+  *write(content: NodeContent, parent: NodeContent): Merge<CachedPage> {
+    const rule = { pageSize: this.#pager.pageSize, fillPercent: this.#fillPercent };
+    assert(content.level === parent.level - 1, "children are one level below their parent");
+    let from = 0;
+    let sizeLeft = content.size;
+    for (;;) {
+      const count = entriesOfNextPage(content.dataSize, from, sizeLeft, rule);
+      let size = PAGE_HEADER_BYTES;
+      for (let i = from; i < from + count; i++) size += ELEMENT_BYTES + content.dataSize[i]!;
+      const page = this.#encode(content, from, count, size);
+      parent.addWritten(page);
+      from += count;
+      sizeLeft -= size - PAGE_HEADER_BYTES;
+      if (from === content.count) {
+        content.unpin();
+        return page;
+      }
+      if (this.#transaction.slices.isOver) yield undefined;
+    }
+  }
+
+  #encode(content: NodeContent, from: number, count: number, size: number): CachedPage {
+    assert(
+      count > 0 && count < 0xffff && (content.level === 0 || count >= KEYS_PER_PAGE_MIN),
+      "a page has a sound number of entries",
+    );
+    const pages = Math.ceil(size / this.#pager.pageSize);
+    const page = this.#transaction.newPage(pages);
+    page.count = count;
+    page.isLeaf = content.level === 0;
+    const flags = page.isLeaf ? PageFlag.Leaf : PageFlag.Branch;
+    writePageHeader(page.words, page.at, page.id, flags, count, pages - 1);
+    const end = encodeEntries(page, content, { from, count, ops: this.#ops, elementFlags: this.#elementFlags });
+    page.bytes.fill(0, end, page.at + page.length);
+    return page;
+  }
+
+  /** Writes a root node, with as many levels above it as it takes. Returns the root page. */
+  *writeRoot(content: NodeContent): Merge<CachedPage> {
+    let top = content;
+    for (;;) {
+      const parent = new NodeContent(top.level + 1);
+      const page = yield* this.write(top, parent);
+      if (parent.count === 1) {
+        parent.unpin();
+        return page;
+      }
+      top = parent;
+    }
+  }
+}
