@@ -1,6 +1,6 @@
 /**
  * Syncs of a large file while it is written. Otherwise the system keeps it in memory until the sync at its end, and every other sync on that disk waits behind
- * it: a member's log for seconds (test/bench/backups.ts). The file is not durable without that last sync.
+ * it: a member's log for seconds (bench/backups.ts). The file is not durable without that last sync.
  * Here the writer waits for a slow disk. A commit of the database goes on instead (storage/bolt/commit/early-sync.ts).
  *
  * Invariants: one at a time, and none after a failure. That failure must reach the writer: Linux reports lost pages once, so the next sync would succeed.

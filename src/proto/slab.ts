@@ -1,6 +1,6 @@
 /**
  * Room for encoded messages. V8 keeps the memory of typed arrays above 64 bytes outside of its heap and such an array costs 0.6 us to make;
- * a view into a larger array costs 0.05 us (test/bench/proto.ts), so middling messages are carved from a shared slab, like Node's Buffer pool.
+ * a view into a larger array costs 0.05 us (bench/proto.ts), so middling messages are carved from a shared slab, like Node's Buffer pool.
  * Each view's bytes are its own: nothing hands them out twice. A view that lives on keeps its slab of 64 KiB alive, so what is kept
  * for long and alone should be copied.
  */

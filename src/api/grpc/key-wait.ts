@@ -3,7 +3,7 @@
  * client/v3/concurrency/key.go). Each waiter watches only the key just before its own.
  *
  * An async function keeps all that it has seen while it waits, and a value may have a megabyte. So responses and events are looked at in functions that
- * end before the wait (`test/counted-memory.test.ts`).
+ * end before the wait (`test/memory/counted-memory.test.ts`).
  */
 import { concatBytes, EMPTY_BYTES, prefixRangeEnd, utf8 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
@@ -22,7 +22,7 @@ import {
 import type { CallerKv } from "./caller-kv.ts";
 import type { LocalWatch, LocalWatchRange } from "./local-kv.ts";
 
-/** What a waiting call holds: its watch and promises, and its name in prefixes, keys and the ends of ranges (`test/client-memory.test.ts`). */
+/** What a waiting call holds: its watch and promises, and its name in prefixes, keys and the ends of ranges (`test/memory/client-memory.test.ts`). */
 const WAIT_BYTES = 6144;
 const NAME_COPIES = 4;
 

@@ -155,7 +155,7 @@ export class GatewayAnswer implements GatewayReceiver {
 
   async #respond(parts: readonly Uint8Array[]): Promise<void> {
     const json = wholeJson(this.#route.response as MessageCodec<object>, parts);
-    // The other requests at hand are read first, and all answers leave in a row: 1.1 to 1.6 times the gets (test/bench/beside-floods.ts).
+    // The other requests at hand are read first, and all answers leave in a row: 1.1 to 1.6 times the gets (bench/beside-floods.ts).
     await yieldTurn(this.#clock);
     if (json === undefined) await this.#respondInPieces(ArrivingMessage.of(parts));
     else this.#exchange.respond(200, ANSWERED, json);

@@ -1,6 +1,6 @@
 /** A list of up to millions of values, in chunks that never move. A plain array copies megabytes in one turn of the event loop when it grows. */
 
-/** V8 never moves an array of more than 128 KiB. Shorter ones are copied by two scavenges: up to 8 ms each for a million keys (test/bench/stalls.ts). */
+/** V8 never moves an array of more than 128 KiB. Shorter ones are copied by two scavenges: up to 8 ms each for a million keys (bench/stalls.ts). */
 const CHUNK_BITS = 15;
 const CHUNK_LENGTH = 1 << CHUNK_BITS;
 const CHUNK_MASK = CHUNK_LENGTH - 1;

@@ -16,7 +16,7 @@ import { KeyBlock } from "./key-block.ts";
 import type { KeyEntry } from "./key-entry.ts";
 
 export const BLOCK_ENTRIES_MAX = 256;
-/** To put an entry in its place costs a slice as much as to look at so many (test/bench/key-index.ts). */
+/** To put an entry in its place costs a slice as much as to look at so many (bench/key-index.ts). */
 const ORDERING_ENTRIES = 5;
 /** To add the count of a block that knows it costs as much as to look at so many. */
 const KNOWN_COUNT_ENTRIES = 0.25;

@@ -74,7 +74,7 @@ function previousOf(event: WatchEvent, source: EventSource): Uint8Array | undefi
 
 /**
  * Events of one revision in blocks of up to {@link BLOCK_BYTES}, with prev_kv if there is a `source`. They are written straight into their blocks: memory of its own
- * for each held the loop for tens of milliseconds (test/bench/large-values.ts).
+ * for each held the loop for tens of milliseconds (bench/large-values.ts).
  */
 export function encodeBlocks(events: readonly WatchEvent[], source: EventSource | undefined): EncodedEvent[] {
   const all = events.map((event) => {

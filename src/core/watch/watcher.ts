@@ -63,7 +63,7 @@ export function watchSpec(given: Pick<WatchSpec, "key"> & Partial<WatchSpec>): W
   };
 }
 
-/** A watcher of a key that nobody else watches, with its places in the indexes and without that key (`test/client-memory.test.ts`). */
+/** A watcher of a key that nobody else watches, with its places in the indexes and without that key (`test/memory/client-memory.test.ts`). */
 const WATCHER_BYTES = 768;
 
 export class Watcher {

@@ -42,7 +42,7 @@ import { logTransfer } from "../raft/leadership-transfer.ts";
 import type { AskingCall } from "../raft/pending-requests.ts";
 
 const HASH_KEYS_PER_STEP = 1000;
-/** Hashed and sent in one turn. Without SHA instructions, 512 KiB made turns of 7 ms at p99.9, and this makes 3 (test/bench/stalls.ts). */
+/** Hashed and sent in one turn. Without SHA instructions, 512 KiB made turns of 7 ms at p99.9, and this makes 3 (bench/stalls.ts). */
 const BACKUP_PIECE_BYTES = 128 * 1024;
 /** Left out of Hash: they differ between members that hold the same. */
 const UNHASHED_META: ReadonlySet<string> = new Set(["consistent_index", "term", "storageVersion"]);

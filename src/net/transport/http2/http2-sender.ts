@@ -94,7 +94,7 @@ export abstract class Http2Sender {
   queueFlush(): void {
     if (this.reading || this.#flushQueued) return;
     this.#flushQueued = true;
-    // Measured (test/bench/transport.ts): the next turn instead costs 1-2 us more per call with one caller and saves little with many,
+    // Measured (bench/transport.ts): the next turn instead costs 1-2 us more per call with one caller and saves little with many,
     // since replies that belong together are written in one callback anyway.
     this.#flushes.add(this);
   }

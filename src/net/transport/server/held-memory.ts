@@ -9,9 +9,9 @@ import type { MemoryAccount } from "../socket/client-memory.ts";
 import type { TransportLimits } from "../socket/limits.ts";
 import type { RequestHead } from "./request-head.ts";
 
-/** An open call without its headers: a stream of watches that has none yet (`test/client-memory.test.ts`). */
+/** An open call without its headers: a stream of watches that has none yet (`test/memory/client-memory.test.ts`). */
 const CALL_BYTES = 2048;
-/** The same as JSON (`test/counted-memory.test.ts`). */
+/** The same as JSON (`test/memory/counted-memory.test.ts`). */
 const PLAIN_CALL_BYTES = 6144;
 /** Unsent replies from which on large reads wait, and their share of a small budget. The kernel has further megabytes. */
 const UNSENT_BYTES_MAX = 2 << 20;

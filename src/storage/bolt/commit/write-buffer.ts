@@ -88,7 +88,7 @@ export class BucketBuffer implements TreeOps {
     this.#gatheredValues.length = 0;
   }
 
-  /** Copies references only. For a million that is the longest turn of their deletion, some 50 ms (test/bench/stalls.ts). */
+  /** Copies references only. For a million that is the longest turn of their deletion, some 50 ms (bench/stalls.ts). */
   append({ entries }: SortedEntries): void {
     const last = this.keys.at(-1);
     const isBehind = entries.length > 0 && (last === undefined || compareKey(last, bytesOfKey(entries[0]!)) < 0);

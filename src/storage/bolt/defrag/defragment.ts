@@ -24,7 +24,7 @@ import { KeyLog } from "./key-log.ts";
 
 /**
  * etcd's batches have 10000 keys. The objects of a batch of changes live until it is written: with 10000 every scavenge meanwhile copied megabytes,
- * 10 to 40 ms each on a busy machine (test/bench/stalls.ts).
+ * 10 to 40 ms each on a busy machine (bench/stalls.ts).
  */
 const BATCH_KEYS = 2000;
 const BATCH_BYTES = 1 << 20;
@@ -219,7 +219,7 @@ export class Defragmentation {
     const target = this.#target!;
     // No meta page names the transaction before, a smaller part of the copy: its pages are free for the next batch.
     await target.commit(batch, { bothMetaPages: true });
-    // The log waits behind a sync: all of 250 MB at the end held writers for 100 ms (test/bench/stalls.ts).
+    // The log waits behind a sync: all of 250 MB at the end held writers for 100 ms (bench/stalls.ts).
     if (!this.#options.sync || target.sizeBytes < this.#syncedBytes + SYNC_STEP_BYTES) return;
     const { sizeBytes } = target;
     await target.file.datasync();

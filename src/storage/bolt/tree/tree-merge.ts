@@ -28,7 +28,7 @@ import type { TreeRoot } from "./tree-read.ts";
 const UNCHANGED = "unchanged";
 /** Changes to one leaf between two looks at the clock. */
 const OPS_AT_ONCE = 500;
-/** Appended changes that are gathered before they are written. Lists of a million held the loop for 100 ms when they grew (test/bench/stalls.ts). */
+/** Appended changes that are gathered before they are written. Lists of a million held the loop for 100 ms when they grew (bench/stalls.ts). */
 const APPENDED_OPS_MAX = 10_000;
 
 export class TreeMerge {

@@ -22,7 +22,7 @@ import { clock } from "../../connection/session.ts";
 import { Progress } from "../../terminal/progress.ts";
 
 export const SHA256_BYTES = 32;
-/** Of what has come and is not yet written. With 8 MiB the program grew to 150-183 MB, with this to 105 MB at the same speed (test/bench/tools.ts). */
+/** Of what has come and is not yet written. With 8 MiB the program grew to 150-183 MB, with this to 105 MB at the same speed (bench/tools.ts). */
 const QUEUE_BYTES_MAX = 2 * 1024 * 1024;
 const RETRY_MS = 100;
 

@@ -1,0 +1,62 @@
+/**
+ * The writer of write-during.ts, a process of its own (port, puts per second, bytes per value, a file): puts at a steady rate until it is told to stop, then sends the latencies in
+ * milliseconds, sorted. A put that fails (etcd times some out while it defragments) counts with the time until it failed.
+ * Meanwhile it syncs a block of the file now and then, to tell a stalled disk from a stalled server.
+ */
+import { open } from "node:fs/promises";
+import { setTimeout as sleep } from "node:timers/promises";
+import { NodeClock } from "../src/io/node/clock.ts";
+import { GrpcChannel } from "../src/net/transport/client/grpc-channel.ts";
+import { PutRequest } from "../src/proto/generated/rpc.ts";
+
+const SYNC_PAUSE_MS = 50;
+
+const [port = 0, rate = 0, valueBytes = 0] = process.argv.slice(2).map(Number);
+const value = new Uint8Array(valueBytes).fill(121);
+const text = new TextEncoder();
+const latencies: number[] = [];
+const pending: Promise<void>[] = [];
+let failures = 0;
+let over = false;
+process.on("message", () => {
+  over = true;
+});
+process.on("disconnect", () => process.exit());
+
+async function longestSyncMs(path: string): Promise<number> {
+  const file = await open(path, "w");
+  const block = new Uint8Array(4096);
+  let longestMs = 0;
+  while (!over) {
+    const startMs = performance.now();
+    await file.write(block, 0, block.length, 0);
+    await file.datasync();
+    longestMs = Math.max(longestMs, performance.now() - startMs);
+    await sleep(SYNC_PAUSE_MS);
+  }
+  await file.close();
+  return longestMs;
+}
+
+const syncing = longestSyncMs(process.argv[5]!);
+const channel = await GrpcChannel.dial({ clock: new NodeClock(), address: { host: "127.0.0.1", port } });
+process.send!("ready");
+const begin = performance.now();
+for (let i = 0; !over; i++) {
+  const wait = begin + (i * 1000) / rate - performance.now();
+  if (wait > 0) await sleep(wait);
+  const started = performance.now();
+  pending.push(
+    channel
+      .unary("/etcdserverpb.KV/Put", PutRequest.encode({ key: text.encode(`writer/${i % 1000}`), value }), {
+        timeoutMs: 120_000,
+      })
+      .catch(() => failures++)
+      .then(() => {
+        latencies.push(performance.now() - started);
+      }),
+  );
+}
+await Promise.all(pending);
+channel.close();
+process.send!({ latencies: latencies.sort((a, b) => a - b), failures, syncMs: await syncing });

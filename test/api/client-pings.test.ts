@@ -1,0 +1,45 @@
+/** Where a client's keepalive pings count against it: in etcd only on connections that grpc-go serves, not on those of Go's HTTP server. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect } from "node:http2";
+import { test } from "node:test";
+import { hostUrl } from "../../src/base/go/go-url.ts";
+import { DEFAULT_SERVER_CONFIG, startEtcd } from "../../src/server/index.ts";
+import { freePort } from "../support/free-port.ts";
+
+const clientTls = { ...DEFAULT_SERVER_CONFIG.clientTls, autoTls: true };
+
+/** Pings one after the other, without a call. Resolves to "kept", or to the reason of the GOAWAY. */
+async function afterPings(url: string, count = 8): Promise<string> {
+  const session = connect(url, { rejectUnauthorized: false });
+  let outcome = "kept";
+  session.on("error", () => undefined);
+  session.once("goaway", (_code, _lastStreamId, reason) => {
+    outcome = String(reason);
+  });
+  await once(session, "remoteSettings");
+  for (let i = 0; i < count && outcome === "kept"; i++) await new Promise((resolve) => session.ping(resolve));
+  session.destroy();
+  return outcome;
+}
+
+test("on an address for gRPC and HTTP, pings without calls end a plain connection, and not one with TLS", async () => {
+  const host = `127.0.0.1:${await freePort()}`;
+  const listenClientUrls = [hostUrl("http", host), hostUrl("https", host)];
+  await using _ = await startEtcd({ config: { listenClientUrls, clientTls } });
+  assert.equal(await afterPings(`http://${host}`), "too_many_pings");
+  assert.equal(await afterPings(`https://${host}`), "kept");
+  assert.equal(await afterPings(`https://${host}`, 20_000), "flood");
+});
+
+test("with TLS they end a connection to an address for gRPC alone, and not to one for HTTP or metrics", async () => {
+  const grpc = hostUrl("https", `127.0.0.1:${await freePort()}`);
+  const http = hostUrl("https", `127.0.0.1:${await freePort()}`);
+  const metrics = hostUrl("https", `127.0.0.1:${await freePort()}`);
+  await using _ = await startEtcd({
+    config: { listenClientUrls: [grpc], listenClientHttpUrls: [http], listenMetricsUrls: [metrics], clientTls },
+  });
+  assert.equal(await afterPings(grpc.text), "too_many_pings");
+  assert.equal(await afterPings(http.text), "kept");
+  assert.equal(await afterPings(metrics.text), "kept");
+});

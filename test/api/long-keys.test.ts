@@ -1,0 +1,61 @@
+/** Keys that V8 does not hash (`src/core/mvcc/long-keys.ts`). */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { utf8 } from "../../src/base/bytes.ts";
+import { LiveKeys } from "../../src/cli/etcdutl/snapshot-status.ts";
+import { LeaseKeys } from "../../src/core/lease/lease-keys.ts";
+import { KeyEntry } from "../../src/core/mvcc/key-entry.ts";
+import { KeyIndex } from "../../src/core/mvcc/key-index.ts";
+import { KeyMap } from "../../src/core/mvcc/key-map.ts";
+import { KeyValue } from "../../src/proto/generated/kv.ts";
+
+const [a, b, c] = ["a".padStart(16_384), "b".padStart(16_384), "c".padStart(16_384)] as const;
+
+/** Fails if `work` puts one of them into a Map or a Set. */
+function withoutHashing(work: () => void): void {
+  const set = Reflect.get(Map.prototype, "set");
+  const add = Reflect.get(Set.prototype, "add");
+  const guarded = <Table>(method: (key: unknown, value?: unknown) => Table) =>
+    function (this: Table, key: unknown, value?: unknown): Table {
+      assert.ok(key !== a && key !== b && key !== c, "a long key was hashed");
+      return method.call(this, key, value);
+    };
+  Map.prototype.set = guarded(set);
+  Set.prototype.add = guarded(add);
+  try {
+    work();
+  } finally {
+    Map.prototype.set = set;
+    Set.prototype.add = add;
+  }
+}
+
+test("the index keeps long keys out of V8's tables", () => {
+  withoutHashing(() => new KeyMap<number>().set(a, 1));
+  withoutHashing(() => new KeyIndex().create(new KeyEntry(a, 2, 0, 2, 1, 0)));
+});
+
+test("so does a lease, which lists and checks them like the others", () => {
+  const keys = new LeaseKeys();
+  const user = { username: "u", revision: 1 };
+  withoutHashing(() => {
+    keys.add("short");
+    keys.add(c);
+    keys.markWritable(user, 1);
+    keys.add(a);
+    keys.add(b);
+    keys.delete(a);
+  });
+  assert.deepEqual([...keys], ["short", b, c]);
+  assert.deepEqual([...keys.toCheck(user, 1)], [b]);
+  assert.equal(keys.size, 3);
+});
+
+test("and the count of a snapshot's keys", () => {
+  const keys = new LiveKeys();
+  const revision = utf8("\0\0\0\0\0\0\0\x02_\0\0\0\0\0\0\0\0");
+  withoutHashing(() => {
+    for (const key of [a, b, a]) keys.add(revision, KeyValue.encode(KeyValue.create({ key: utf8(key) })));
+  });
+  assert.equal(keys.count, 2);
+});

@@ -1,0 +1,362 @@
+/** What `etcdctl` asks of members, where its output does not show that, and what it makes of answers that a healthy cluster of one never gives. */
+
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, constants, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";
+import { Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { type TestContext, test } from "node:test";
+import { utf8 } from "../../src/base/bytes.ts";
+import { type EtcdErrorName, etcdError } from "../../src/base/errors/etcd-error.ts";
+import { settlement } from "../../src/base/settlement.ts";
+import type { GrpcMethod, ServerCall } from "../../src/net/transport/grpc/server-call.ts";
+import type { Event } from "../../src/proto/generated/kv.ts";
+import {
+  AlarmAction,
+  AlarmType,
+  AuthService,
+  ClusterService,
+  KVService,
+  LeaseKeepAliveResponse,
+  LeaseService,
+  MaintenanceService,
+  WatchRequest,
+  WatchResponse,
+  WatchService,
+} from "../../src/proto/generated/rpc.ts";
+import type { Init, MethodInfo } from "../../src/proto/message-codec.ts";
+import { echoTransport } from "../support/echo-transport.ts";
+import { repository } from "../support/repository.ts";
+import { SKIP_WITHOUT_PROGRAM as skip } from "../support/server-program.ts";
+import { until } from "../support/until.ts";
+
+/** A method that gives these answers in turn, the last one from then on, and keeps its requests. */
+function played<Q extends object, R extends object>(info: MethodInfo<Q, R>, ...answers: (Init<R> | "timeout")[]) {
+  const requests: Q[] = [];
+  const method: GrpcMethod = {
+    kind: "unary",
+    handle(call, message) {
+      const answer = answers[requests.length] ?? answers.at(-1)!;
+      requests.push(info.request.decode(message.slice()));
+      if (answer === "timeout") call.fail(etcdError("Timeout"));
+      else call.reply(info.response.encode(answer));
+    },
+  };
+  return { path: info.path, method, requests };
+}
+
+/** A watch that is created, tells of these changes in a message each, and ends for want of a leader or of permission. */
+function playedWatch(end: EtcdErrorName, messages: readonly Init<Event>[][] = []) {
+  const requests: WatchRequest[] = [];
+  const method: GrpcMethod = {
+    kind: "stream",
+    clientStreams: true,
+    open(call) {
+      call.onMessage = (message) => {
+        // A second stream is one too many, and must not be followed by more.
+        const isFirst = requests.push(WatchRequest.decode(message.slice())) === 1;
+        call.send(WatchResponse.encode({ created: true }));
+        for (const events of messages) call.send(WatchResponse.encode({ events }));
+        call.fail(etcdError(isFirst ? end : "PermissionDenied"));
+      };
+    },
+  };
+  return { path: WatchService.watch.path, method, requests };
+}
+
+/** The flag that names a member with these methods. */
+async function member(t: TestContext, ...methods: { path: string; method: GrpcMethod }[]): Promise<string> {
+  const { transport, port } = await echoTransport({ router: new Map(methods.map((m) => [m.path, m.method])) });
+  t.after(() => transport.close(0));
+  return `--endpoints=127.0.0.1:${port}`;
+}
+
+async function etcdctl(line: string, stdin = ""): Promise<{ stdout: string; stderr: string; code: unknown }> {
+  const program = [join(repository, "dist/cli/etcdctl.js"), ...line.split(" ")];
+  const child = spawn(process.execPath, program, {
+    env: { PATH: process.env.PATH },
+    timeout: 60_000,
+    killSignal: "SIGKILL",
+  });
+  child.stdin.on("error", () => undefined).end(stdin);
+  const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
+  return { stdout, stderr, code };
+}
+
+const header = { revision: 5 };
+
+test("txn refuses a wrong escape in the original's words", { skip }, async (t) => {
+  const { stderr, code } = await etcdctl(`${await member(t)} txn`, '\nput "C:\\dir" x\n\n\n');
+  assert.deepEqual([stderr, code], ["Error: invalid syntax\n", 3]);
+});
+
+test("a transaction that may have been done is sent again only if both its branches just read", { skip }, async (t) => {
+  for (const [stdin, times] of [
+    ["\nget a\n\nget b\n\n", 2],
+    ["\nput a 1\n\nget b\n\n", 1],
+    ["\nget a\n\ndel b\n\n", 1],
+  ] as const) {
+    const txn = played(KVService.txn, "timeout", { header });
+    await etcdctl(`${await member(t, txn)} txn`, stdin);
+    assert.equal(txn.requests.length, times, stdin);
+  }
+});
+
+test("a password may have colons, and a user without one is added as such", { skip }, async (t) => {
+  const [login, add] = [played(AuthService.authenticate, { token: "t" }), played(AuthService.userAdd, {})];
+  const at = await member(t, login, add);
+  await etcdctl(`${at} --user=root:a:b user add ann:c:d`);
+  await etcdctl(`${at} user add ben --no-password`);
+  const users = [...login.requests, ...add.requests].map(({ name, password }) => `${name} ${password}`);
+  assert.deepEqual(users, ["root a:b", "ann c:d", "ben "]);
+  assert.deepEqual([add.requests[0]!.options?.noPassword, add.requests[1]!.options?.noPassword], [false, true]);
+});
+
+test("compaction --physical asks for that, and member list for the members of now", { skip }, async (t) => {
+  const [compact, list] = [played(KVService.compact, { header }), played(ClusterService.memberList, { header })];
+  const at = await member(t, compact, list);
+  await etcdctl(`${at} compaction 3 --physical`);
+  await etcdctl(`${at} member list`);
+  assert.deepEqual([compact.requests[0]?.physical, list.requests[0]?.linearizable], [true, true]);
+});
+
+const ALARMS = [
+  { memberID: 1n, alarm: AlarmType.NOSPACE },
+  { memberID: 2n, alarm: AlarmType.CORRUPT },
+];
+
+test("endpoint health reads through the leader, and fails for alarms", { skip }, async (t) => {
+  const range = played(KVService.range, { header });
+  const at = await member(t, range, played(MaintenanceService.alarm, { alarms: ALARMS }));
+  const { stderr, code } = await etcdctl(`${at} endpoint health`);
+  assert.match(stderr, /is unhealthy: .*Active Alarm\(s\): NOSPACE CORRUPT/);
+  assert.deepEqual([code, range.requests[0]?.serializable], [1, false]);
+});
+
+test("alarm disarm takes back each alarm of each member", { skip }, async (t) => {
+  const alarm = played(MaintenanceService.alarm, { alarms: ALARMS }, {});
+  await etcdctl(`${await member(t, alarm)} alarm disarm`);
+  assert.deepEqual(
+    alarm.requests.slice(1).map((request) => ({ ...request })),
+    ALARMS.map((each) => ({ action: AlarmAction.DEACTIVATE, ...each })),
+  );
+});
+
+test("move-leader looks for the leader among its endpoints", { skip }, async (t) => {
+  const status = (memberId: bigint) => played(MaintenanceService.status, { header: { memberId }, leader: 2n });
+  const move = played(MaintenanceService.moveLeader, {});
+  const { code } = await etcdctl(`${await member(t, status(1n))} ${await member(t, status(2n), move)} move-leader a`);
+  assert.deepEqual([code, move.requests[0]?.targetID], [0, 10n]);
+});
+
+test("lock runs its program at the revision of its turn, and not if its place has gone meanwhile", {
+  skip,
+}, async (t) => {
+  const kv = { key: utf8("door/1"), createRevision: 2 };
+  const behindAnother = { header, succeeded: true, responses: [{}, { responseRange: { kvs: [kv] } }] };
+  for (const [own, expected] of [
+    [[kv], { stdout: "9\n", stderr: "", code: 0 }],
+    [[], { stdout: "", stderr: "Error: mutex: session is expired\n", code: 1 }],
+  ] as const) {
+    const at = await member(
+      t,
+      played(LeaseService.leaseGrant, { id: 7n, ttl: 60 }),
+      // Joining twice does no harm.
+      played(KVService.txn, "timeout", behindAnother),
+      played(KVService.range, { header }, { header: { revision: 9 }, kvs: [...own] }),
+      played(KVService.deleteRange, { header }),
+    );
+    assert.deepEqual(await etcdctl(`${at} lock door printenv ETCD_LOCK_REV`), expected);
+  }
+});
+
+test("lock and elect tell of nothing while somebody is before them", { skip }, async (t) => {
+  const kvs = [{ key: utf8("door/1"), createRevision: 2 }];
+  for (const command of ["lock door", "elect door me"]) {
+    const at = await member(
+      t,
+      played(LeaseService.leaseGrant, { id: 7n, ttl: 60 }),
+      played(KVService.txn, { header, succeeded: true, responses: [{}, { responseRange: { kvs } }] }),
+      played(KVService.range, { header, kvs }),
+    );
+    // The wait ends there: this member has no watches.
+    const { stdout, stderr } = await etcdctl(`${at} ${command}`);
+    assert.equal(stdout, "");
+    assert.match(stderr, /Unimplemented.*Watch/);
+  }
+});
+
+test("make-mirror copies all pages at one revision", { skip }, async (t) => {
+  const page = (key: string, more: boolean) => ({ header: { revision: 9 }, kvs: [{ key: utf8(key) }], more });
+  const range = played(KVService.range, { header }, page("a", true), page("b", false));
+  const destination = (await member(t, played(KVService.put, {}))).replace("--endpoints=", "");
+  await etcdctl(`${await member(t, range)} make-mirror ${destination}`);
+  assert.deepEqual(
+    range.requests.slice(1).map(({ revision }) => revision),
+    [5, 5],
+  );
+});
+
+test("make-mirror writes each revision in a transaction of its own, and reads on when its destination has caught up", {
+  skip,
+}, async (t) => {
+  const value = new Uint8Array(300_000);
+  const change = (modRevision: number) => ({ kv: { key: utf8("k"), value, modRevision } });
+  const messages = Array.from({ length: 30 }, (_, i) => [change(2 * i + 2), change(2 * i + 3)]);
+  const [watch, txn] = [playedWatch("PermissionDenied", messages), played(KVService.txn, {})];
+  const destination = (await member(t, txn)).replace("--endpoints=", "");
+  await etcdctl(`${await member(t, watch)} make-mirror --rev=2 ${destination}`);
+  assert.deepEqual([watch.requests[0]?.createRequest?.startRevision, txn.requests.length], [2, 60]);
+});
+
+test("watch asks for progress if it is told to, and ends without a leader", { skip }, async (t) => {
+  const watch = playedWatch("NoLeader");
+  const { stderr } = await etcdctl(`${await member(t, watch)} watch k --progress-notify`);
+  assert.match(stderr, /no leader/);
+  assert.equal(watch.requests[0]?.createRequest?.progressNotify, true);
+});
+
+test("lock does not claim a lock whose key has gone at once", { skip }, async (t) => {
+  const at = await member(
+    t,
+    played(LeaseService.leaseGrant, { id: 7n, ttl: 60 }),
+    played(KVService.txn, { header, succeeded: true }),
+    played(KVService.range, { header }),
+  );
+  assert.deepEqual(await etcdctl(`${at} lock door`), { stdout: "", stderr: "Error: lock lost on init\n", code: 1 });
+});
+
+test("elect ends with an error when its lease has gone", { skip }, async (t) => {
+  const open = (call: ServerCall): void => void call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: 0 }));
+  const at = await member(
+    t,
+    { path: LeaseService.leaseKeepAlive.path, method: { kind: "stream", clientStreams: true, open } },
+    played(LeaseService.leaseGrant, { id: 7n, ttl: 60 }),
+    played(KVService.txn, { header, succeeded: true }),
+    played(KVService.range, { header }),
+  );
+  const { stderr, code } = await etcdctl(`${at} elect office me`);
+  assert.deepEqual([stderr, code], ["Error: elect: session expired\n", 1]);
+});
+
+/** Runs until the test ends; its stdout fills up. */
+function unread(t: TestContext, line: string) {
+  const program = [join(repository, "dist/cli/etcdctl.js"), ...line.split(" ")];
+  const child = spawn(process.execPath, program, { env: {}, timeout: 30_000, killSignal: "SIGKILL" });
+  t.after(() => child.kill("SIGKILL"));
+  return child;
+}
+
+test("lease keep-alive renews on while nobody reads its lines, and keeps only so many of them", { skip }, async (t) => {
+  const replies = 60_000;
+  const renewed = settlement<void>();
+  const open = (call: ServerCall): void => {
+    call.onMessage = () => {
+      call.onMessage = () => {
+        renewed.resolve();
+        call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: 0 }));
+      };
+      // The lines of days, and then a renewal is due within a second.
+      for (let i = 1; i <= replies; i++)
+        call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: i < replies ? 60 : 3 }));
+    };
+  };
+  const method = { kind: "stream", clientStreams: true, open } as const;
+  const at = await member(t, { path: LeaseService.leaseKeepAlive.path, method });
+  const child = unread(t, `${at} lease keep-alive 7`);
+  await Promise.race([renewed.promise, once(child, "exit").then(() => assert.fail("no second renewal"))]);
+  const lines = (await text(child.stdout)).trimEnd().split("\n");
+  assert.equal(lines.pop(), "lease 0000000000000007 expired or revoked.");
+  assert.deepEqual(new Set(lines), new Set(["lease 0000000000000007 keepalived with TTL(60)"]));
+});
+
+for (const command of ["lock door", "elect office me"])
+  test(`${command} keeps its lease while nobody reads what it prints`, { skip }, async (t) => {
+    const renewed = settlement<void>();
+    // More than a pipe takes.
+    const own = { key: utf8("key"), value: new Uint8Array(2 << 20), createRevision: header.revision };
+    let isPrinting = false;
+    const open = (call: ServerCall): void => {
+      let renewals = 0;
+      call.onMessage = () => {
+        // The first one may have left before the printing began.
+        if (isPrinting && ++renewals === 2) renewed.resolve();
+        call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: 3 }));
+      };
+    };
+    const at = await member(
+      t,
+      { path: LeaseService.leaseKeepAlive.path, method: { kind: "stream", clientStreams: true, open } },
+      played(LeaseService.leaseGrant, { id: 7n, ttl: 60 }),
+      played(KVService.txn, {
+        header,
+        succeeded: true,
+        responses: [{}, { responseRange: { kvs: [{ createRevision: 2 }] } }],
+      }),
+      // Who came before has gone.
+      played(KVService.range, { header }, { header, kvs: [own] }),
+    );
+    const child = unread(t, `${at} ${command}`);
+    await once(child.stdout, "readable");
+    assert.ok(child.stdout.readableLength > 0);
+    isPrinting = true;
+    await Promise.race([renewed.promise, once(child, "exit").then(() => assert.fail("no renewal"))]);
+  });
+
+test("make-mirror mirrors on while nobody reads its reports", { skip }, async (t) => {
+  // A named pipe, which another writer has filled. Node's own are sockets, which take a few more short lines.
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-pipe-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const pipe = join(folder, "stdout");
+  assert.equal(spawnSync("mkfifo", [pipe]).status, 0);
+  const fd = openSync(pipe, constants.O_RDWR | constants.O_NONBLOCK);
+  writeSync(fd, new Uint8Array(2 << 20));
+  // Half a minute passes at once, and stderr tells when a report was made.
+  const preload = `import { writeSync } from "node:fs";
+    const wait = setTimeout;
+    const report = (callback) => wait(() => (callback(), writeSync(2, ".")), 10);
+    globalThis.setTimeout = (callback, ms) => (ms > 25_000 ? report(callback) : wait(callback, ms));`;
+  const watched = settlement<ServerCall>();
+  const open = (call: ServerCall): void => {
+    call.send(WatchResponse.encode({ created: true }));
+    watched.resolve(call);
+  };
+  const source = await member(t, {
+    path: WatchService.watch.path,
+    method: { kind: "stream", clientStreams: true, open },
+  });
+  const txn = played(KVService.txn, {});
+  const destination = (await member(t, txn)).replace("--endpoints=", "");
+  const program = [
+    `--import=data:text/javascript,${encodeURIComponent(preload)}`,
+    join(repository, "dist/cli/etcdctl.js"),
+  ];
+  const stdout = openSync(pipe, "w");
+  const child = spawn(process.execPath, [...program, source, "make-mirror", "--rev=2", destination], {
+    stdio: ["ignore", stdout, "pipe"],
+  });
+  closeSync(stdout);
+  t.after(() => child.kill("SIGKILL"));
+  let reports = "";
+  child.stderr!.on("data", (dots) => (reports += dots));
+  await until(() => reports.length >= 5);
+  (await watched.promise).send(WatchResponse.encode({ events: [{ kv: { key: utf8("k"), modRevision: 2 } }] }));
+  await until(() => txn.requests.length === 1);
+  let printed = "";
+  const reader = new Socket({ fd });
+  t.after(() => reader.destroy());
+  reader.on("data", (chunk) => (printed += String(chunk).replaceAll("\0", "")));
+  await until(() => printed.endsWith("1\n"));
+  assert.match(printed, /^(0\n){5,}(1\n)+$/);
+});
+
+test("lease keep-alive refuses a format that has no form for its lines, as other commands do", { skip }, async (t) => {
+  const open = (call: ServerCall): void => void call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: 60 }));
+  const method = { kind: "stream", clientStreams: true, open } as const;
+  const at = await member(t, { path: LeaseService.leaseKeepAlive.path, method });
+  const { stderr, code } = await etcdctl(`${at} lease keep-alive 7 -w table`);
+  assert.deepEqual([stderr, code], ["Error: table not supported as output format\n", 4]);
+});

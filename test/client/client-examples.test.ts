@@ -1,0 +1,93 @@
+/**
+ * Runs every TypeScript example of docs/client.md and docs/server.md against a server and compares what it prints with its `// prints:` comments.
+ * Examples that make no client of their own get one.
+ */
+import assert from "node:assert/strict";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { after, before, test } from "node:test";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { format } from "node:util";
+import { transformSync } from "esbuild";
+import { EtcdClient } from "../../src/client/index.ts";
+import { type Etcd, startEtcd } from "../../src/server/index.ts";
+
+const here = fileURLToPath(import.meta.url);
+/** The same module as this test's, source or compiled. */
+const moduleOf = (name: string): string =>
+  new URL(`../../src/${name}/index${here.endsWith(".ts") ? ".ts" : ".js"}`, import.meta.url).href;
+const folder = mkdtempSync(join(tmpdir(), "etcd-ts-examples-"));
+const DEFAULT_ENDPOINT = "http://127.0.0.1:2379";
+let etcd: Etcd;
+
+function documentText(name: string): string {
+  for (let dir = dirname(here); ; dir = dirname(dir)) {
+    const path = join(dir, "docs", name);
+    if (existsSync(path)) return readFileSync(path, "utf8");
+    assert.notEqual(dir, dirname(dir), `docs/${name} not found`);
+  }
+}
+
+interface Example {
+  readonly title: string;
+  readonly code: string;
+}
+
+function examplesOf(text: string): Example[] {
+  const examples: Example[] = [];
+  let heading = "";
+  for (const [, title, code] of text.matchAll(/^#+ (.+)$|^```ts\n([\s\S]*?)^```$/gm)) {
+    if (title !== undefined) heading = title;
+    else examples.push({ title: `${heading} (${examples.length + 1})`, code: code! });
+  }
+  return examples;
+}
+
+before(async () => {
+  etcd = await startEtcd();
+});
+after(async () => {
+  await etcd.close();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+const ofClient = examplesOf(documentText("client.md"));
+const ofServer = examplesOf(documentText("server.md"));
+
+test("the examples are found", () => {
+  assert.ok(ofClient.length >= 12, `${ofClient.length} of the client`);
+  assert.ok(ofServer.length >= 4, `${ofServer.length} of the server`);
+});
+
+for (const [i, { title, code }] of [...ofClient, ...ofServer].entries()) {
+  test(`example: ${title}`, async () => {
+    const cleaner = new EtcdClient({ endpoints: etcd.clientUrl });
+    await cleaner.delete({ prefix: "" });
+    await cleaner.close();
+    const own = code.includes("new EtcdClient");
+    const source = own
+      ? code
+      : `import { EtcdClient as Client } from "etcd-ts/client";\nconst client = new Client({ endpoints: "${DEFAULT_ENDPOINT}" });\ntry {\n${code.replace(/^import .*$/gm, "")}\n} finally { await client.close(); }`;
+    const imports = own ? "" : [...code.matchAll(/^import .*$/gm)].map(([line]) => `${line}\n`).join("");
+    const { code: compiled } = transformSync(
+      (imports + source)
+        .replace(/"etcd-ts\/(client|server)"/g, (_, name: string) => JSON.stringify(moduleOf(name)))
+        .replaceAll(DEFAULT_ENDPOINT, etcd.clientUrl),
+      { loader: "ts", format: "esm", target: "node20" },
+    );
+    const path = join(folder, `example-${i}.mjs`);
+    writeFileSync(path, compiled);
+    const printed: string[] = [];
+    const { log } = console;
+    console.log = (...parts: unknown[]) => void printed.push(format(...parts));
+    try {
+      await import(pathToFileURL(path).href);
+    } finally {
+      console.log = log;
+    }
+    const wanted = [...code.matchAll(/\/\/ prints: (.*)$/gm)].map(([, text]) => text!);
+    assert.ok(wanted.length > 0, "an example that prints nothing shows nothing");
+    assert.deepEqual(printed, wanted);
+  });
+}

@@ -1,0 +1,44 @@
+/** Discovery is as strict about certificates as etcdctl is. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { createServer } from "node:tls";
+import { NodeClock } from "../../src/io/node/clock.ts";
+import { BootstrapError } from "../../src/server/bootstrap/bootstrap-error.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import { DiscoveryService } from "../../src/server/discovery/discovery-service.ts";
+import { CertificateAuthority, type TestCertificate } from "../support/certificate-authority.ts";
+
+const authority = new CertificateAuthority("authority");
+
+/** Asks a service that hangs up after the handshake. */
+async function ask(t: TestContext, pairs: { service: TestCertificate; own: TestCertificate }): Promise<void> {
+  const dir = await mkdtemp(join(tmpdir(), "etcd-ts-discovery-"));
+  t.after(() => rm(dir, { recursive: true, force: true }));
+  const files = { cacert: join(dir, "ca.pem"), cert: join(dir, "cert.pem"), key: join(dir, "key.pem") };
+  await writeFile(files.cacert, authority.cert);
+  await writeFile(files.cert, pairs.own.cert);
+  await writeFile(files.key, pairs.own.key);
+  const server = createServer({ ...pairs.service, ALPNProtocols: ["h2"] }, (socket) => socket.destroy());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  const endpoints = [`https://localhost:${(server.address() as AddressInfo).port}`];
+  await new DiscoveryService({ ...DEFAULT_SERVER_CONFIG.discovery, ...files, endpoints }, new NodeClock()).get("k");
+}
+
+test("a service whose certificate has its host as the common name only is not believed", async (t) => {
+  const service = authority.issue({ commonName: "localhost", hosts: [] });
+  await assert.rejects(ask(t, { service, own: authority.issue() }), /x509: certificate /);
+});
+
+test("a key that is not the certificate's ends the start: asking again would not help", async (t) => {
+  const own = { ...authority.issue(), key: authority.issue().key };
+  await assert.rejects(
+    ask(t, { service: authority.issue(), own }),
+    new BootstrapError("failed to join discovery cluster (tls: private key does not match public key)"),
+  );
+});

@@ -1,0 +1,80 @@
+/** What speaks against promoting a member that is no learner: first what its log says, as for a learner, then what it is. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { EtcdClient } from "../../src/client/index.ts";
+import { createMember } from "../../src/core/membership/member.ts";
+import { DialError } from "../../src/net/peer/dialer.ts";
+import { PeerResponseError } from "../../src/net/peer/peer-error.ts";
+import { NO_PEER_REQUESTS, type PeerRequests } from "../../src/server/peer-transport.ts";
+import { MemberClusterServer } from "../../src/server/services/cluster-server.ts";
+import { FakeCall } from "../support/fake-call.ts";
+import { LocalCluster } from "../support/local-cluster.ts";
+import { until } from "../support/until.ts";
+
+/** As the leader sees it. The log is so short that one entry less is "not in sync". */
+function haveEqualLogs({ members }: LocalCluster): boolean {
+  const leader = members.map(({ server }) => server!.running.member).find(({ isLeader }) => isLeader);
+  const matches = new Set<number>();
+  leader?.node.withProgress(({ match }) => matches.add(match));
+  return matches.size === 1;
+}
+
+test("a voter that never started is refused for its log, one that runs for being a voter", {
+  timeout: 60_000,
+}, async () => {
+  const cluster = await LocalCluster.start(3, { strictReconfigCheck: false });
+  const client = new EtcdClient({ endpoints: cluster.members.map((member) => member.clientUrl) });
+  try {
+    await until(() => haveEqualLogs(cluster));
+    const running = (await client.cluster.members())[0]!;
+    await assert.rejects(client.cluster.promote(running.id), /can only promote a learner member$/);
+    const added = await client.cluster.add(["http://127.0.0.1:1"]);
+    await assert.rejects(
+      client.cluster.promote(added.member!.id),
+      /can only promote a learner member which is in sync with leader$/,
+    );
+  } finally {
+    await client.close();
+    await cluster.close();
+  }
+});
+
+test("a follower whose leader cannot be reached, also by a proxy, asks on, and gives the members as the leader tells them", {
+  timeout: 60_000,
+}, async () => {
+  const cluster = await LocalCluster.start(2, {});
+  try {
+    const follower = cluster.members.map(({ server }) => server!.running.member).find(({ isLeader }) => !isLeader)!;
+    const told = [createMember({ id: 7n, peerURLs: ["http://127.0.0.1:1"] })];
+    const unreachable = new DialError("connect ECONNREFUSED 127.0.0.1:1");
+    const answers: PeerRequests["promoteMember"][] = [
+      () => Promise.reject(unreachable),
+      () => Promise.reject(new PeerResponseError(502, "Bad Gateway")),
+      () => Promise.resolve(told),
+    ];
+    const requests = { ...NO_PEER_REQUESTS, promoteMember: (...asked) => answers.shift()!(...asked) } as PeerRequests;
+    assert.deepEqual(await new MemberClusterServer(follower, requests).promoteMember(7n, undefined), told);
+  } finally {
+    await cluster.close();
+  }
+});
+
+test("a follower passes the caller's token to the leader, and what the leader refuses is not asked again", {
+  timeout: 60_000,
+}, async (t) => {
+  const cluster = await LocalCluster.start(2, {});
+  t.after(() => cluster.close());
+  const follower = cluster.members.map(({ server }) => server!.running.member).find(({ isLeader }) => !isLeader)!;
+  const refusal = new PeerResponseError(500, "auth: permission denied");
+  const tokens: (string | undefined)[] = [];
+  const promoteMember: PeerRequests["promoteMember"] = (_urls, _id, token) => {
+    tokens.push(token);
+    return Promise.reject(refusal);
+  };
+  const service = new MemberClusterServer(follower, { ...NO_PEER_REQUESTS, promoteMember });
+  for (const header of ["token", "authorization"]) {
+    const call = Object.assign(new FakeCall(), { metadata: (name: string) => (name === header ? header : undefined) });
+    await assert.rejects(service.promoteMember(7n, call), refusal);
+  }
+  assert.deepEqual(tokens, ["token", "authorization"]);
+});

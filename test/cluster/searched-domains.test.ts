@@ -1,0 +1,40 @@
+/** Discovery by SRV records with the resolver of a pod: a relative domain is completed, and a full target is not. */
+import assert from "node:assert/strict";
+import { Resolver } from "node:dns/promises";
+import { test } from "node:test";
+import { MACHINE_NAMES } from "../../src/cli/proxy/proxy-surroundings.ts";
+import { endpointAddress } from "../../src/net/transport/client/endpoint-address.ts";
+import { hostAddresses, MACHINE_SOURCES } from "../../src/net/transport/socket/host-lookup.ts";
+import { srvClients } from "../../src/proxy/srv-clients.ts";
+import { MACHINE_RESOLVER } from "../../src/server/discovery/name-resolver.ts";
+import { startDnsServer } from "../support/dns-server.ts";
+
+test("members, clients and proxies go by the search list", async (t) => {
+  const records = [
+    { name: "_etcd-client._tcp.etcd.second", target: "a.test", port: 2379 },
+    { name: "a.test", address: "10.0.0.1" },
+    { name: "a.test.first", address: "10.0.0.2" },
+  ];
+  const server = await startDnsServer("127.0.0.1", records, 0);
+  t.after(() => server.close());
+  const resolver = new Resolver();
+  resolver.setServers([`127.0.0.1:${server.port}`]);
+  t.mock.method(MACHINE_SOURCES, "resolver", () => resolver);
+  t.mock.method(MACHINE_SOURCES, "file", async (path: string) =>
+    path === "/etc/resolv.conf" ? "search first second\noptions ndots:5" : undefined,
+  );
+
+  await t.test("for a relative domain", async () => {
+    assert.deepEqual(await MACHINE_RESOLVER.srv("_etcd-client._tcp.etcd"), [{ host: "a.test", port: 2379 }]);
+    for (const resolve of [undefined, MACHINE_NAMES.resolveSrv])
+      assert.deepEqual((await srvClients("etcd", "", resolve)).endpoints, ["http://a.test.:2379"]);
+    await assert.rejects(srvClients("etcd.", ""), /no such host/);
+  });
+
+  await t.test("not for a target", async () => {
+    const { host } = endpointAddress("http://a.test.:2379").target as { host: string };
+    assert.deepEqual(await hostAddresses(host), ["10.0.0.1"]);
+    assert.deepEqual(await MACHINE_NAMES.lookupHost("a.test."), ["10.0.0.1"]);
+    await assert.rejects(MACHINE_NAMES.lookupHost("."), /no such host/);
+  });
+});

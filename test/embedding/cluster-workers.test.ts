@@ -1,0 +1,30 @@
+/** Programs that run as workers of node:cluster, as under pm2: Node gives all that listen on the same address one socket, unless they ask for their own. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { repository } from "../support/repository.ts";
+
+const library = join(repository, "dist/server/index.js");
+
+test("members in two workers have a port each, and none takes that of the other", {
+  skip: !existsSync(library) && "dist/ is not built",
+}, (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-workers-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const script = `
+    import cluster from "node:cluster";
+    import { once } from "node:events";
+    import { startEtcd } from ${JSON.stringify(library)};
+    if (cluster.isPrimary) {
+      const started = async (PORT) => (await once(cluster.fork({ PORT, TMPDIR: ${JSON.stringify(folder)} }), "message"))[0];
+      const first = await started(0);
+      console.log(JSON.stringify([first === (await started(0)), await started(first)]));
+      for (const worker of Object.values(cluster.workers)) worker.process.kill("SIGKILL");
+    } else process.send(await startEtcd({ port: Number(process.env.PORT) }).then(({ port }) => port, String));`;
+  writeFileSync(join(folder, "main.mjs"), script);
+  const { stdout, stderr } = spawnSync(process.execPath, [join(folder, "main.mjs")], { encoding: "utf8" });
+  assert.match(stdout, /^\[false,".*address already in use"\]$/m, stderr + stdout);
+});

@@ -1,0 +1,61 @@
+/** Jest runs a test, and what it requires, in a context with globals and a `require` of its own. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import { createRequire, isBuiltin } from "node:module";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { compileFunction, createContext, runInContext } from "node:vm";
+import type * as Client from "../../src/client/index.ts";
+import type * as Server from "../../src/server/index.ts";
+import { repository } from "../support/repository.ts";
+import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
+
+const nodeRequire = createRequire(import.meta.url);
+
+/** That of Jest takes no ES modules (jose), and gives packages another `Object` than their callers have (bcrypt): this one takes no packages at all. */
+function sandboxRequire(name: string): unknown {
+  if (!isBuiltin(name)) throw new Error(`not for the sandbox: ${name}`);
+  return name === "node:module" ? { createRequire: () => sandboxRequire } : nodeRequire(name);
+}
+
+function loadInSandbox(name: "client" | "server", replaced: object = {}): unknown {
+  const timers = { setTimeout, clearTimeout, setImmediate, queueMicrotask };
+  const others = { process, Buffer, URL, TextEncoder, TextDecoder, AbortController, AbortSignal };
+  const parsingContext = createContext({ ...timers, ...others, ...replaced });
+  // As Jest does: Node 20 has it in its own context only.
+  runInContext('Symbol.asyncDispose ??= Symbol.for("nodejs.asyncDispose")', parsingContext);
+  const path = join(repository, "dist", name, "index.js");
+  const module = { exports: {} };
+  const run = compileFunction(readFileSync(path, "utf8"), ["require", "module", "__filename"], { parsingContext });
+  run(sandboxRequire, module, path);
+  return module.exports;
+}
+
+test("a member in a sandbox checks passwords and signs tokens", { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
+  const { startEtcd } = loadInSandbox("server") as typeof Server;
+  const { EtcdClient } = loadInSandbox("client") as typeof Client;
+  const folder = await mkdtemp(join(tmpdir(), "etcd-ts-sandbox-"));
+  t.after(() => rm(folder, { recursive: true }));
+  const secret = join(folder, "secret");
+  writeFileSync(secret, "s".repeat(64));
+  await using etcd = await startEtcd({ config: { authToken: `jwt,priv-key=${secret},sign-method=HS256` } });
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl, auth: { username: "root", password: "secret" } });
+  await client.auth.addUser("root", "secret");
+  await client.auth.grantRole("root", "root");
+  await client.auth.enable();
+  await client.put("key", "value");
+});
+
+test("a client goes on in a sandbox whose timers were fake before it was loaded", {
+  skip: SKIP_WITHOUT_PROGRAM,
+}, async () => {
+  const fake = (): never => assert.fail("a fake timer would never fire");
+  const timers = { setTimeout: fake, clearTimeout: fake, setImmediate: fake, queueMicrotask: fake };
+  const { startEtcd } = loadInSandbox("server") as typeof Server;
+  const { EtcdClient } = loadInSandbox("client", { ...timers, process: { hrtime: fake } }) as typeof Client;
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  await client.put("key", "value", { timeoutMs: 5000 });
+});

@@ -1,0 +1,65 @@
+/** What a member has replaced, or needed only for its start, is garbage. The key index is most of its heap: there must not be two. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { EtcdClient } from "../../src/client/index.ts";
+import { StoreRestore } from "../../src/core/mvcc/store-restore.ts";
+import type { Member } from "../../src/server/member.ts";
+import { BoltFile } from "../../src/storage/bolt/bolt-file.ts";
+import { ContentsCollector } from "../../src/storage/wal/wal-reader.ts";
+import { busyClient } from "../support/busy-client.ts";
+import { collectGarbage, instancesOf } from "../support/garbage.ts";
+import { LocalCluster } from "../support/local-cluster.ts";
+import { until } from "../support/until.ts";
+
+const SNAPSHOTS = { snapshotCount: 10, snapshotCatchupEntries: 2 };
+
+async function isCollected(reference: WeakRef<object>): Promise<boolean> {
+  // Who has looked at it keeps it until the end of the turn.
+  await nextTurn();
+  collectGarbage();
+  return reference.deref() === undefined;
+}
+
+function weakParts({ state }: Member): [string, WeakRef<object>][] {
+  const { store, lessor, backend } = state;
+  return Object.entries({ index: store.index, lessor, backend }).map(([name, part]) => [name, new WeakRef(part)]);
+}
+
+test("a member keeps neither what its start has read, nor its file from before a defragmentation", async (t) => {
+  const cluster = await LocalCluster.start(1, SNAPSHOTS);
+  t.after(() => cluster.close());
+  const { clientUrl } = cluster.members[0]!;
+  await (await busyClient(clientUrl)).close();
+  await cluster.stopMember(0);
+  await cluster.startMember(0);
+  await using _client = await busyClient(clientUrl);
+  await until(() => instancesOf(BoltFile) === 1, "there is one file");
+  assert.deepEqual([instancesOf(StoreRestore), instancesOf(ContentsCollector)], [0, 0]);
+});
+
+test("a follower forgets its database when it installs a snapshot, though its clients stay", async (t) => {
+  const cluster = await LocalCluster.start(3, { ...SNAPSHOTS, electionTimeoutMs: 2000 });
+  t.after(() => cluster.close());
+  const leader = cluster.members.find(({ server }) => server!.running.member.isLeader)!;
+  const follower = cluster.members.find((other) => other !== leader)!;
+  const { member } = follower.server!.running;
+  await using _client = await busyClient(follower.clientUrl);
+  const parts = weakParts(member);
+
+  await using writer = new EtcdClient({ endpoints: leader.clientUrl });
+  const deaf = t.mock.method(member.raft.driver, "step", () => undefined);
+  for (let i = 0; i < 60; i++) await writer.put("missed", "v");
+  deaf.mock.restore();
+  for (const [name, part] of parts) await until(() => isCollected(part), `the old ${name} is gone`);
+  await until(() => member.state.store.index.get("missed") !== undefined, "it has caught up");
+});
+
+test("a member that has stopped is garbage", async (t) => {
+  const cluster = await LocalCluster.start(1, {});
+  t.after(() => cluster.close());
+  await (await busyClient(cluster.members[0]!.clientUrl)).close();
+  const parts = weakParts(cluster.members[0]!.server!.running.member);
+  await cluster.stopMember(0);
+  for (const [name, part] of parts) await until(() => isCollected(part), `its ${name} is gone`);
+});

@@ -1,0 +1,20 @@
+/** Calls that have ended must be garbage while they are young: otherwise the heap fills with them until all of it is collected. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { extname } from "node:path";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+
+/** Calls that are kept take 900 bytes or more, the others some 30. */
+const BYTES_MAX = 300;
+
+test("calls and short streams do not reach V8's old generation", () => {
+  const program = fileURLToPath(new URL(`../support/promoted-calls${extname(import.meta.url)}`, import.meta.url));
+  const printed = execFileSync(process.execPath, [
+    ...process.execArgv.filter((arg) => !arg.startsWith("--test")),
+    program,
+  ]);
+  const bytes = JSON.parse(String(printed)) as Record<string, number>;
+  assert.deepEqual(Object.keys(bytes), ["get", "getWithSignal", "largeGet", "rangeStream", "renewal", "watch"]);
+  for (const [name, each] of Object.entries(bytes)) assert.ok(each < BYTES_MAX, `${each} bytes for each ${name}`);
+});

@@ -1,0 +1,40 @@
+/** A member that is told to stop does not wait for clients that would stay for good: it ends their streams with a status that makes them go elsewhere. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { utf8 } from "../../src/base/bytes.ts";
+import { GrpcCode } from "../../src/base/errors/grpc-code.ts";
+import { NodeClock } from "../../src/io/node/clock.ts";
+import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
+import type { CallStatus } from "../../src/net/transport/client/grpc-client-call.ts";
+import { HealthCheckRequest } from "../../src/proto/generated/health.ts";
+import { LeaseGrantRequest, LeaseKeepAliveRequest, WatchRequest } from "../../src/proto/generated/rpc.ts";
+import { startEtcd } from "../../src/server/index.ts";
+
+test("watches, leases that are kept alive and watches of the health end by the server's word when it stops", async () => {
+  const etcd = await startEtcd();
+  const channel = await GrpcChannel.dial({ clock: new NodeClock(), address: { host: "127.0.0.1", port: etcd.port } });
+  await channel.unary("/etcdserverpb.Lease/LeaseGrant", LeaseGrantRequest.encode({ id: 7n, ttl: 60 }));
+  const streams = [
+    ["/etcdserverpb.Watch/Watch", WatchRequest.encode({ createRequest: { key: utf8("k") } })],
+    ["/etcdserverpb.Lease/LeaseKeepAlive", LeaseKeepAliveRequest.encode({ id: 7n })],
+    ["/grpc.health.v1.Health/Watch", HealthCheckRequest.encode({})],
+    ["/grpc.health.v1.Health/Watch", HealthCheckRequest.encode({ service: "unknown" })],
+  ] as const;
+  const ends: Promise<CallStatus>[] = [];
+  for (const [method, request] of streams) {
+    await new Promise<void>((answered) => {
+      ends.push(
+        new Promise((onEnd) => {
+          const call = channel.open(method, { onMessage: () => answered(), onEnd });
+          // A watch of the health is the reply to one request; the others take more.
+          if (method.startsWith("/grpc.health")) call.sendLast(request);
+          else call.send(request);
+        }),
+      );
+    });
+  }
+  await etcd.close();
+  for (const [at, { code, message }] of (await Promise.all(ends)).entries())
+    assert.deepEqual([code, message], [GrpcCode.Unavailable, "etcdserver: server stopped"], streams[at]![0]);
+  channel.close();
+});

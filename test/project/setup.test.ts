@@ -1,0 +1,48 @@
+/** What `npm start` and `npm test` install in a clone. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { repository } from "../support/repository.ts";
+
+test("the tools of the build are installed on machines for production too, and where only the rest was", (t) => {
+  const root = mkdtempSync(join(tmpdir(), "setup-"));
+  t.after(() => rmSync(root, { recursive: true, force: true }));
+  const write = (file: string, content: object): void => writeFileSync(join(root, file), JSON.stringify(content));
+  const project = { name: "clone", version: "1.0.0", devDependencies: { typescript: "file:compiler" } };
+  const compiler = { name: "typescript", version: "1.0.0" };
+  mkdirSync(join(root, "compiler"));
+  write("compiler/package.json", compiler);
+  write("package.json", project);
+  const link = { resolved: "compiler", link: true, dev: true };
+  const packages = { "": project, compiler: { ...compiler, dev: true }, "node_modules/typescript": link };
+  write("package-lock.json", { name: "clone", version: "1.0.0", lockfileVersion: 3, requires: true, packages });
+  cpSync("scripts/setup.mjs", join(root, "scripts/setup.mjs"));
+  const run = (program: string, args: readonly string[]): void => {
+    const ran = spawnSync(program, args, {
+      cwd: root,
+      env: { ...process.env, NODE_ENV: "production" },
+      encoding: "utf8",
+    });
+    assert.equal(ran.status, 0, ran.stderr);
+  };
+
+  run("npm", ["install", "--offline", "--no-audit", "--no-fund"]);
+  assert.ok(!existsSync(join(root, "node_modules/typescript")));
+  run(process.execPath, ["scripts/setup.mjs"]);
+  assert.ok(existsSync(join(root, "node_modules/typescript")));
+});
+
+test("the lock has the prebuilt programs of every platform, without which `npm ci` refuses it", () => {
+  const { packages } = JSON.parse(readFileSync(join(repository, "package-lock.json"), "utf8")) as {
+    packages: Record<string, { optionalDependencies?: object }>;
+  };
+  const missing = Object.entries(packages).flatMap(([path, { optionalDependencies = {} }]) =>
+    Object.keys(optionalDependencies).filter(
+      (name) => !(`node_modules/${name}` in packages || `${path}/node_modules/${name}` in packages),
+    ),
+  );
+  assert.deepEqual(missing, []);
+});

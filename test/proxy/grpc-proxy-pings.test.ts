@@ -1,0 +1,29 @@
+/** --dial-keepalive-time, --dial-keepalive-timeout and the time for a connection hold for what the gRPC proxy asks of the cluster for its own sake. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
+import { startEtcd } from "../../src/server/index.ts";
+import { CutProxy } from "../support/cut-proxy.ts";
+import { startLocalProxy } from "../support/local-proxy.ts";
+import { until } from "../support/until.ts";
+
+test("the proxy's own connection to a silent member is given up when the flags say", async (t) => {
+  await using etcd = await startEtcd({ config: { grpcKeepaliveMinTimeMs: 1 } });
+  const way = await CutProxy.start(etcd.port);
+  t.after(() => way.close());
+  const clusterKeepalive = { intervalMs: 200, timeoutMs: 200 };
+  const proxy = await startLocalProxy([`127.0.0.1:${way.port}`], { clusterKeepalive });
+  t.after(() => proxy.close());
+  const isHealthy = async () => (await (await fetch(`http://127.0.0.1:${proxy.port}/health`)).text()).includes("true");
+  await until(isHealthy, "it is connected");
+  way.freeze();
+  await until(isHealthy, "it has connected again", 10_000);
+});
+
+test("the proxy's own connection to a member far away has twenty seconds, as those for its clients", async (t) => {
+  const dials = t.mock.method(GrpcChannel, "startDialling").mock;
+  const proxy = await startLocalProxy(["127.0.0.1:1"], { resolverPrefix: "proxies", resolverTtlSeconds: 5 });
+  t.after(() => proxy.close());
+  await until(() => dials.callCount() > 0);
+  assert.equal(dials.calls[0]!.arguments[0].dialTimeoutMs, 20_000);
+});

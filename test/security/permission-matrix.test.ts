@@ -1,0 +1,60 @@
+/**
+ * Every RPC by every kind of caller gives what a real etcd 3.7.1 gave (test/golden/permission-matrix.golden.json, recorded by
+ * test/real/record-permission-matrix.ts): the code and the text.
+ */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { EtcdClient } from "../../src/client/index.ts";
+import { type Etcd, startEtcd } from "../../src/server/index.ts";
+import { type PermissionMatrix, permissionMatrix } from "../support/permission-matrix.ts";
+
+test("each caller is allowed and refused what a real etcd allows and refuses it", async () => {
+  const path = join(import.meta.dirname, "../golden/permission-matrix.golden.json");
+  const golden = JSON.parse(readFileSync(path, "utf8")) as { matrix: PermissionMatrix };
+  await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
+  const matrix = await permissionMatrix(`127.0.0.1:${etcd.port}`);
+  assert.deepEqual(Object.keys(matrix), Object.keys(golden.matrix));
+  const differences: string[] = [];
+  for (const [name, row] of Object.entries(golden.matrix)) {
+    for (const [caller, expected] of Object.entries(row)) {
+      const actual = matrix[name]?.[caller];
+      if (actual !== expected) differences.push(`${name} by ${caller}: ${actual}, etcd: ${expected}`);
+    }
+  }
+  assert.deepEqual(differences, []);
+});
+
+async function addRoot(etcd: Etcd): Promise<EtcdClient> {
+  const auth = { username: "root", password: "secret" };
+  const root = new EtcdClient({ endpoints: etcd.clientUrl, auth });
+  await root.auth.addUser(auth.username, auth.password);
+  await root.auth.grantRole("root", "root");
+  return root;
+}
+
+test("who is nobody hears no more of a watch once authentication is on", async () => {
+  await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
+  await using root = await addRoot(etcd);
+  await using nobody = new EtcdClient({ endpoints: etcd.clientUrl });
+  const watcher = nobody.watch("k");
+  await watcher.established;
+  await root.auth.enable();
+  await root.put("k", "a secret");
+  await assert.rejects(watcher.next(), /user name is empty/);
+});
+
+test("who is nobody makes no lease by way of a lock or an election", async () => {
+  await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
+  await using root = await addRoot(etcd);
+  await root.auth.enable();
+  for (const path of ["lock/lock", "election/campaign", "election/proclaim", "election/resign"]) {
+    const response = await fetch(`${etcd.clientUrl}/v3/${path}`, {
+      method: "POST",
+      body: '{"name":"YQ==","leader":{}}',
+    });
+    assert.match(await response.text(), /user name is empty/, path);
+  }
+  assert.deepEqual(await root.leases.list(), []);
+});
