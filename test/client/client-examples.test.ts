@@ -1,5 +1,5 @@
 /**
- * Runs every TypeScript example of docs/client.md and docs/server.md against a server and compares what it prints with its `// prints:` comments.
+ * Runs every TypeScript example of docs/reference/client.md and docs/reference/embedding.md against a server and compares what it prints with its `// prints:` comments.
  * Examples that make no client of their own get one.
  */
 import assert from "node:assert/strict";

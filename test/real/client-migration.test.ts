@@ -1,5 +1,5 @@
 /**
- * The program that docs/client.md shows for npm `etcd3` and for this client really runs in both and prints the same. ETCD_TS_ETCD3 names a folder
+ * The program that docs/reference/client.md shows for npm `etcd3` and for this client really runs in both and prints the same. ETCD_TS_ETCD3 names a folder
  * where `npm install etcd3` was run.
  */
 import assert from "node:assert/strict";
@@ -17,7 +17,9 @@ test("the same program on etcd3 and on this client prints the same", { skip, tim
   const folder = temporaryFolder("migration");
   const member = await startMember({ command: OUR_ETCD, dataDir: join(folder.path, "data") });
   try {
-    const section = readFileSync(join(repository, "docs/client.md"), "utf8").split("The same program in both")[1]!;
+    const section = readFileSync(join(repository, "docs/reference/client.md"), "utf8").split(
+      "The same program in both",
+    )[1]!;
     const [, before] = /^```js\n([\s\S]*?)^```$/m.exec(section)!;
     const [, after] = /^```ts\n([\s\S]*?)^```$/m.exec(section)!;
     symlinkSync(packages, join(folder.path, "node_modules"));

@@ -41,7 +41,7 @@ const CASES: readonly Case[] = [
   ["path with a query", `${RANGE}?a=b`, range],
   ["path of three parts", `/x${RANGE}`, range],
   ["path in other letters", "/etcdserverpb.kv/range", range],
-  // Other types reach the HTTP paths on this port, where etcd has gRPC alone: docs/compat/http.md.
+  // Other types reach the HTTP paths on this port, where etcd has gRPC alone: docs/reference/compat/http.md.
   ...["application/grpc+proto", "application/grpc;x=y", "application/grpc+json", "application/grpc+"].map(
     (type): Case => [`content type "${type}"`, RANGE, range, { "content-type": type }],
   ),

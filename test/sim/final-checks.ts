@@ -23,7 +23,7 @@ const VERSIONS_MS = 30_000;
 /** A lease lives on for up to its time to live at each change of the leader, and is revoked at a limited rate. */
 const LEASES_MS = 23_000;
 
-/** It was removed, and has started again, before it had heard of any member: it has nobody to ask. The operator wipes it (docs/runbook.md). */
+/** It was removed, and has started again, before it had heard of any member: it has nobody to ask. The operator wipes it (docs/guide/runbook.md). */
 function isRemovedUnaware({ running }: SimulatedNode, leader: SimulatedNode): boolean {
   if (running === undefined || running.member.state.cluster.members().length > 0) return false;
   return leader.running!.member.state.cluster.isRemoved(running.member.memberId);

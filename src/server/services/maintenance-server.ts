@@ -90,7 +90,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     const member = this.#member;
     const propose = () => member.proposer.request(RequestField.Alarm, AlarmRequest.encode(request), { identity, call });
     if (request.action !== AlarmAction.GET) return AlarmResponse.decode((await propose()).response);
-    // As in etcd the question goes through the log. DIVERGES: not on a full disk, which may not take it (docs/compat/failures.md).
+    // As in etcd the question goes through the log. DIVERGES: not on a full disk, which may not take it (docs/reference/compat/failures.md).
     if (!member.outOfSpace) await propose();
     return AlarmResponse.create({ alarms: [...toldAlarms(member, request.alarm)] });
   }
@@ -211,7 +211,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     };
   }
 
-  /** DIVERGES: etcd signs whatever the disk gives, and that a backup is of no use shows when it is needed (docs/compat/failures.md). */
+  /** DIVERGES: etcd signs whatever the disk gives, and that a backup is of no use shows when it is needed (docs/reference/compat/failures.md). */
   async *#checkedPieces(snapshot: BoltSnapshot, digest: Hash): AsyncGenerator<Uint8Array, void, void> {
     const { logger, state } = this.#member;
     try {

@@ -8,7 +8,7 @@
  *   page a        B-------N                  kept for the reader
  *   page b                B-------N          free once no meta page names 7
  *
- * DIVERGES: under such a backup etcd's file grows by all that is written, up to the quota (docs/compat/failures.md).
+ * DIVERGES: under such a backup etcd's file grows by all that is written, up to the quota (docs/reference/compat/failures.md).
  */
 import { assert } from "../../../base/assert.ts";
 
