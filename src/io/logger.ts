@@ -40,3 +40,14 @@ export const SILENT_LOGGER: Logger = {
   error() {},
   with: () => SILENT_LOGGER,
 };
+
+/** The flag `--log-rotation-config-json`. */
+export interface LogRotationConfig {
+  /** 0: 100 MB. */
+  readonly maxSizeMegabytes: number;
+  /** 0: no limit. */
+  readonly maxAgeDays: number;
+  readonly maxBackups: number;
+  readonly localTime: boolean;
+  readonly compress: boolean;
+}

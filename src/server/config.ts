@@ -4,6 +4,11 @@
  * Names are those of etcd's flags; `--flag` in a comment gives the flag where the name differs.
  */
 import type { GoUrl } from "../base/go/go-url.ts";
+import type { LogRotationConfig } from "../io/logger.ts";
+import type { TlsConfig, TlsVersion } from "../tls/tls-config.ts";
+
+export { TLS_VERSIONS } from "../tls/tls-config.ts";
+export type { LogRotationConfig, TlsConfig, TlsVersion };
 
 export type FeatureName =
   | "CompactHashCheck"
@@ -128,25 +133,6 @@ export interface ServerConfig {
   readonly unsafeNoFsync: boolean;
 }
 
-/** The empty text lets the platform choose. */
-export type TlsVersion = "" | "TLS1.2" | "TLS1.3";
-export const TLS_VERSIONS: readonly string[] = ["", "TLS1.2", "TLS1.3"] satisfies TlsVersion[];
-
-/** TLS of one kind of listener, and of the connections that the member dials itself. Paths are empty when not given. */
-export interface TlsConfig {
-  readonly certFile: string;
-  readonly keyFile: string;
-  readonly clientCertFile: string;
-  readonly clientKeyFile: string;
-  readonly clientCertAuth: boolean;
-  readonly trustedCaFile: string;
-  readonly crlFile: string;
-  readonly autoTls: boolean;
-  readonly allowedCNs: readonly string[];
-  readonly allowedHostnames: readonly string[];
-  readonly skipClientSanVerification: boolean;
-}
-
 /** The flags `--discovery-*`. */
 export interface DiscoveryConfig {
   readonly token: string;
@@ -181,17 +167,6 @@ export interface LoggingConfig {
 }
 
 export type LogLevel = "debug" | "info" | "warn" | "error" | "dpanic" | "panic" | "fatal";
-
-/** The flag `--log-rotation-config-json`. */
-export interface LogRotationConfig {
-  /** 0: 100 MB. */
-  readonly maxSizeMegabytes: number;
-  /** 0: no limit. */
-  readonly maxAgeDays: number;
-  readonly maxBackups: number;
-  readonly localTime: boolean;
-  readonly compress: boolean;
-}
 
 /** The flags `--distributed-tracing-*`. */
 export interface TracingConfig {

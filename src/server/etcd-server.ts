@@ -10,8 +10,9 @@ import { AcceptingTurns } from "../io/accepting-turns.ts";
 import { closeAfterFailure } from "../io/closing.ts";
 import { memoryLimits } from "../io/node/memory-usage.ts";
 import { ServingStatus } from "../proto/generated/health.ts";
+import { dataDir } from "../storage/data-dir.ts";
 import { walExists } from "../storage/wal/wal-reader.ts";
-import { dataDir } from "./bootstrap/data-dir.ts";
+import { prepareTls, type ServerTls } from "../tls/server-tls.ts";
 import type { ServerConfig } from "./config.ts";
 import { planInitialCluster } from "./discovery/initial-cluster.ts";
 import { MACHINE_RESOLVER } from "./discovery/name-resolver.ts";
@@ -32,7 +33,6 @@ import { createPeers, peerDialer } from "./peers.ts";
 import { handOverLeadership } from "./raft/leadership-transfer.ts";
 import { type RunningMember, runMember } from "./running-member.ts";
 import { logQuota, warnOfSizes } from "./size-warnings.ts";
-import { prepareTls, type ServerTls } from "./tls/server-tls.ts";
 import { createTransports, type Transports } from "./transports.ts";
 
 const CLOSE_GRACE_MS = 5000;

@@ -4,7 +4,7 @@ import { LOOKS_MAX } from "../core/watch/watch-hub.ts";
 import type { MemoryLimits } from "../io/node/memory-usage.ts";
 import { CONNECTION_TIMEOUT_MS } from "../net/peer/stall-watch.ts";
 import { serverIntervalMs } from "../net/transport/http2/keepalive.ts";
-import { BootstrapError } from "./bootstrap/bootstrap-error.ts";
+import { BootstrapError } from "../storage/bootstrap-error.ts";
 import { electionTicks, type ServerConfig, timingRefusal } from "./config.ts";
 import { type HeapBudget, heapBudget, type MemoryBudget, memoryBudget } from "./memory-budget.ts";
 import { type AutoCompactionPolicy, compactionPolicy } from "./upkeep/compaction-policy.ts";

@@ -3,7 +3,7 @@ import type { Clock } from "../io/clock.ts";
 import type { FileSystem } from "../io/file-system.ts";
 import type { Logger } from "../io/logger.ts";
 import type { Random } from "../io/random.ts";
-import type { DataDir } from "./bootstrap/data-dir.ts";
+import type { DataDir } from "../storage/data-dir.ts";
 import type { MemberConfig } from "./member-config.ts";
 import type { MemberMetrics } from "./monitoring/member-metrics.ts";
 

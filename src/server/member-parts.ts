@@ -1,8 +1,8 @@
 /** What a member (`member.ts`) is made from: where it runs, what its files held, and the others. */
 import type { TokenKeeper } from "../core/auth/auth-store.ts";
 import type { Tracer } from "../net/tracing/tracer.ts";
+import { BootstrapError } from "../storage/bootstrap-error.ts";
 import type { BootstrappedRaft, InitialCluster } from "./bootstrap/bootstrap.ts";
-import { BootstrapError } from "./bootstrap/bootstrap-error.ts";
 import type { MemberConfig } from "./member-config.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
 import type { MemberHost } from "./member-host.ts";

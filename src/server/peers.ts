@@ -9,8 +9,8 @@ import { findBootstrappedId, joinExistingCluster } from "../net/peer/join-cluste
 import { NodeDialer, type NodeDialerOptions } from "../net/peer/node-dialer.ts";
 import { PeerNetwork } from "../net/peer/peer-network.ts";
 import { PeerRequests } from "../net/peer/peer-requests.ts";
-import { BootstrapError } from "./bootstrap/bootstrap-error.ts";
-import { bootstrapRefusal, joinRefusal } from "./bootstrap/verify-bootstrap.ts";
+import { bootstrapRefusal, joinRefusal } from "../net/peer/verify-bootstrap.ts";
+import { BootstrapError } from "../storage/bootstrap-error.ts";
 import { discoverMembers } from "./discovery/initial-cluster.ts";
 import { MACHINE_RESOLVER, NameError } from "./discovery/name-resolver.ts";
 import { type MemberConfig, requestTimeoutMs } from "./member-config.ts";

@@ -5,12 +5,12 @@
 import { readFile } from "node:fs/promises";
 import { closeAfterFailure } from "../io/closing.ts";
 import type { Tracer } from "../net/tracing/tracer.ts";
+import { dataDir } from "../storage/data-dir.ts";
 import { whenApplied } from "./apply/when-applied.ts";
 import { tokenKeeper } from "./auth/authenticator.ts";
 import { type Bcrypt, lazyBcrypt, PasswordHasher } from "./auth/password-hasher.ts";
 import type { AppliedIndex } from "./auth/simple-tokens.ts";
 import { createTokenProvider } from "./auth/token-options.ts";
-import { dataDir } from "./bootstrap/data-dir.ts";
 import { openDataDir } from "./bootstrap/open-data-dir.ts";
 import { Member } from "./member.ts";
 import type { MemberConfig } from "./member-config.ts";

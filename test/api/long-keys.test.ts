@@ -1,8 +1,8 @@
 /** Keys that V8 does not hash (`src/core/mvcc/long-keys.ts`). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LiveKeys } from "../../src/backup/snapshot/snapshot-status.ts";
 import { utf8 } from "../../src/base/bytes.ts";
-import { LiveKeys } from "../../src/cli/etcdutl/snapshot-status.ts";
 import { LeaseKeys } from "../../src/core/lease/lease-keys.ts";
 import { KeyEntry } from "../../src/core/mvcc/key-entry.ts";
 import { KeyIndex } from "../../src/core/mvcc/key-index.ts";

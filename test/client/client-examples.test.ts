@@ -23,7 +23,7 @@ let etcd: Etcd;
 
 function documentText(name: string): string {
   for (let dir = dirname(here); ; dir = dirname(dir)) {
-    const path = join(dir, "docs", name);
+    const path = join(dir, "docs", "reference", name);
     if (existsSync(path)) return readFileSync(path, "utf8");
     assert.notEqual(dir, dirname(dir), `docs/${name} not found`);
   }
@@ -53,7 +53,7 @@ after(async () => {
 });
 
 const ofClient = examplesOf(documentText("client.md"));
-const ofServer = examplesOf(documentText("server.md"));
+const ofServer = examplesOf(documentText("embedding.md"));
 
 test("the examples are found", () => {
   assert.ok(ofClient.length >= 12, `${ofClient.length} of the client`);

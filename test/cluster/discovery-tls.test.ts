@@ -8,9 +8,9 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { createServer } from "node:tls";
 import { NodeClock } from "../../src/io/node/clock.ts";
-import { BootstrapError } from "../../src/server/bootstrap/bootstrap-error.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
 import { DiscoveryService } from "../../src/server/discovery/discovery-service.ts";
+import { BootstrapError } from "../../src/storage/bootstrap-error.ts";
 import { CertificateAuthority, type TestCertificate } from "../support/certificate-authority.ts";
 
 const authority = new CertificateAuthority("authority");

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { test } from "node:test";
 import { MACHINE_NAMES } from "../../src/cli/proxy/proxy-surroundings.ts";
+import { srvClients } from "../../src/client/connection/srv-clients.ts";
 import { endpointAddress } from "../../src/net/transport/client/endpoint-address.ts";
 import { hostAddresses, MACHINE_SOURCES } from "../../src/net/transport/socket/host-lookup.ts";
-import { srvClients } from "../../src/proxy/srv-clients.ts";
 import { MACHINE_RESOLVER } from "../../src/server/discovery/name-resolver.ts";
 import { startDnsServer } from "../support/dns-server.ts";
 

@@ -8,6 +8,7 @@ import { dirname, join, normalize, sep } from "node:path";
 import { test } from "node:test";
 import { repository as root } from "../support/repository.ts";
 
+const FOUNDATION = ["base", "proto", "codec", "core", "io", "io/node"];
 /** Layer -> the layers it may import. `io` are interfaces; `io/node` is the real outside. */
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
   base: [],
@@ -19,10 +20,12 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   storage: ["base", "proto", "codec", "core", "io"],
   net: ["base", "proto", "codec", "core", "io"],
   api: ["base", "proto", "codec", "core", "io", "net"],
-  server: ["base", "proto", "codec", "core", "io", "io/node", "storage", "net", "api"],
-  client: ["base", "proto", "codec", "io", "io/node", "net"],
-  proxy: ["base", "proto", "codec", "core", "io", "io/node", "net", "api", "server", "client"],
-  cli: ["base", "proto", "codec", "core", "io", "io/node", "storage", "net", "api", "server", "client", "proxy"],
+  tls: [...FOUNDATION, "net"],
+  client: ["base", "proto", "codec", "io", "io/node", "net", "tls"],
+  backup: [...FOUNDATION, "storage", "net"],
+  server: [...FOUNDATION, "storage", "net", "api", "tls", "backup"],
+  proxy: [...FOUNDATION, "net", "api", "tls", "server", "client"],
+  cli: [...FOUNDATION, "storage", "net", "api", "tls", "backup", "server", "client", "proxy"],
 };
 /** Rooms of large folders, each of which may import those before it; files beside the rooms may import all. */
 const ROOMS: Readonly<Record<string, readonly string[]>> = {
@@ -304,5 +307,5 @@ test("the server is started without loading the proxies", () => {
 
 test("keys are generated in the one place that keeps Node from waiting for itself", () => {
   const generating = sources.filter((s) => !s.isTest && /\bgenerateKeyPair(Sync)?\(/.test(s.code)).map((s) => s.path);
-  assert.deepEqual(generating, [join("src", "server", "tls", "ec-key.ts")]);
+  assert.deepEqual(generating, [join("src", "tls", "ec-key.ts")]);
 });

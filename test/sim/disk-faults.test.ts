@@ -17,8 +17,8 @@ import {
   RangeRequest,
   TxnRequest,
 } from "../../src/proto/generated/rpc.ts";
-import { BootstrapError } from "../../src/server/bootstrap/bootstrap-error.ts";
 import { BackendFatalError, BoltDamagedError, BoltUnsupportedError } from "../../src/storage/bolt/errors.ts";
+import { BootstrapError } from "../../src/storage/bootstrap-error.ts";
 import { WalWriteError } from "../../src/storage/wal/wal-problem.ts";
 import { SimulatedClock } from "./clock.ts";
 import { MemberEndedError, runLife } from "./life.ts";

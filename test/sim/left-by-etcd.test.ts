@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { databaseFileName, parseSnapshotFileName } from "../../src/codec/snap/snapshot-file.ts";
+import { saveConsistentIndex } from "../../src/core/apply/consistent-index.ts";
 import { saveMember } from "../../src/core/membership/membership-store.ts";
-import { saveConsistentIndex } from "../../src/server/apply/consistent-index.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import { checkSame } from "./lagging-follower.ts";
 import { memberNetwork } from "./member-network.ts";

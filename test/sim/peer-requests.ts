@@ -4,11 +4,11 @@ import { SERVER_VERSION_TEXT } from "../../src/core/version/server-version.ts";
 import { sleep } from "../../src/io/clock.ts";
 import type { PeerServer } from "../../src/net/peer/peer-server.ts";
 import type { InitialCluster } from "../../src/server/bootstrap/bootstrap.ts";
-import { BootstrapError } from "../../src/server/bootstrap/bootstrap-error.ts";
 import type { Member } from "../../src/server/member.ts";
 import type { MemberConfig } from "../../src/server/member-config.ts";
 import type { PeerRequests } from "../../src/server/peer-transport.ts";
 import { peerServer } from "../../src/server/services/peer-server.ts";
+import { BootstrapError } from "../../src/storage/bootstrap-error.ts";
 import type { SimulatedNetwork } from "./network.ts";
 import type { SimulatedNode } from "./node.ts";
 

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
+import { saveConfState } from "../../src/core/apply/consistent-index.ts";
 import { confStateOf } from "../../src/core/membership/conf-state-json.ts";
 import { createMember } from "../../src/core/membership/member.ts";
 import { saveMember } from "../../src/core/membership/membership-store.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import type { ConfState, Message, Snapshot } from "../../src/core/raft/types.ts";
-import { saveConfState } from "../../src/server/apply/consistent-index.ts";
 import { decodeV2Membership } from "../support/v2-membership.ts";
 import { checkSame, fallBehind, SNAPSHOTS } from "./lagging-follower.ts";
 import type { SimulatedNode } from "./node.ts";

@@ -1,9 +1,9 @@
 /** A certificate authority for tests: certificates of every kind of badness, and revocation lists, made on the spot. */
 import { createPrivateKey, type KeyObject, randomBytes } from "node:crypto";
 import { derInteger, derSequence } from "../../src/codec/der.ts";
-import { buildCertificate, derName, derTime, signed } from "../../src/server/tls/certificate-builder.ts";
-import { newEcKey } from "../../src/server/tls/ec-key.ts";
-import { pemText } from "../../src/server/tls/pem-blocks.ts";
+import { buildCertificate, derName, derTime, signed } from "../../src/tls/certificate-builder.ts";
+import { newEcKey } from "../../src/tls/ec-key.ts";
+import { pemText } from "../../src/tls/pem-blocks.ts";
 
 export interface TestCertificate {
   readonly cert: string;

@@ -1,5 +1,5 @@
 /** The lines of a JSON log, without time and caller, as the golden files have them. */
-import type { LogSink } from "../../src/cli/log/log-sink.ts";
+import type { LogSink } from "../../src/io/node/log-sink.ts";
 
 export class CollectedLog implements LogSink {
   readonly lines: Record<string, unknown>[] = [];

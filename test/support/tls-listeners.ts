@@ -11,7 +11,7 @@ import { Transport } from "../../src/net/transport/server/transport.ts";
 import type { ServerConfig, TlsConfig } from "../../src/server/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
 import { listenAll } from "../../src/server/listeners.ts";
-import type { ServerTls } from "../../src/server/tls/server-tls.ts";
+import type { ServerTls } from "../../src/tls/server-tls.ts";
 import { CertificateAuthority, type TestCertificate } from "./certificate-authority.ts";
 
 export const folder: string = mkdtempSync(join(tmpdir(), "server-tls-"));

@@ -2,27 +2,14 @@
  * Runs a program built from a {@link ProgramSpec}: finds the command, parses its flags, shows help or a refusal, calls it, and gives the exit
  * code. Source of behaviour: cobra 1.10.2 (Command.ExecuteC), etcd pkg/cobrautl (exit codes).
  */
+
+import { ExitCode } from "../../base/errors/exit-code.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { Command, type CommandSpec, type Invocation, type ProgramSpec } from "./command.ts";
 import type { ProgramOutput } from "./program-output.ts";
 import { helpText, usageText } from "./usage-text.ts";
 
-/** Exit codes of etcd's command-line tools. */
-export const ExitCode = {
-  Success: 0,
-  Error: 1,
-  BadConnection: 2,
-  /** Where the original panics. */
-  Crash: 2,
-  InvalidInput: 3,
-  BadFeature: 4,
-  ServerError: 4,
-  Interrupted: 5,
-  ClusterNotHealthy: 5,
-  IO: 6,
-  BadArgs: 128,
-} as const;
-export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
+export { ExitCode };
 
 /** Ends the command with an exit code, and `Error: <reason>` on stderr unless the reason is undefined. */
 export class CommandExit extends Error {

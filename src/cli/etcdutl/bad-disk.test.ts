@@ -5,16 +5,16 @@ import { SimulatedDisk } from "../../../test/sim/disk.ts";
 import type { DiskFault } from "../../../test/sim/disk-operations.ts";
 import { SeededRandom } from "../../../test/sim/random.ts";
 import { entry, opened } from "../../../test/support/simulated-wal.ts";
+import { RestoreStaging } from "../../backup/snapshot/restore-staging.ts";
 import { concatBytes, utf8 } from "../../base/bytes.ts";
 import { EtcdClient } from "../../client/index.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import type { Timer } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
-import { dataDir, prepareDataDir } from "../../server/bootstrap/data-dir.ts";
 import { startEtcd } from "../../server/index.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
-import { RestoreStaging } from "./restore-staging.ts";
+import { dataDir, prepareDataDir } from "../../storage/data-dir.ts";
 import { runEtcdutl } from "./run-etcdutl.ts";
 
 const RESTORE = ["snapshot", "restore", "snapshot.db", "--data-dir"];

@@ -3,12 +3,18 @@
  * Source of behaviour: etcd etcdutl/ctl.go and etcdutl/*_command.go.
  */
 
+import {
+  type CommandSurroundings,
+  databasePath,
+  requireFile,
+  storageFailure,
+  ToolError,
+} from "../../backup/tool-environment.ts";
 import { type CommandSpec, exactArgs, type ProgramSpec } from "../cobra/command.ts";
 import { COMPLETION_COMMAND } from "../cobra/completion-command.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { outputForm, resultText } from "./result-output.ts";
 import { snapshotCommand } from "./snapshot-commands.ts";
-import { type CommandSurroundings, databasePath, requireFile, storageFailure, ToolError } from "./tool-environment.ts";
 
 export function etcdutlProgram(surroundings: CommandSurroundings): ProgramSpec {
   return {

@@ -4,6 +4,13 @@
  * DIVERGES: the file is only read. The original opens it for writing, so afterwards the SHA-256 behind a saved snapshot no longer fits.
  */
 
+import {
+  requireFile,
+  type ToolEnvironment,
+  ToolError,
+  withLockWait,
+  withOpenErrors,
+} from "../../backup/tool-environment.ts";
 import { assert } from "../../base/assert.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
@@ -19,7 +26,6 @@ import { withClosing } from "../../io/closing.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import type { BoltPinnedReader } from "../../storage/bolt/pinned-reader.ts";
 import { crc32c } from "../../storage/crc32c.ts";
-import { requireFile, type ToolEnvironment, ToolError, withLockWait, withOpenErrors } from "./tool-environment.ts";
 
 const STEP_KEYS = 5000;
 

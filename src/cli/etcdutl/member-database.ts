@@ -1,8 +1,8 @@
 /** The database of a stopped member, opened for writing. */
 
+import { databasePath, type ToolEnvironment, withLockWait, withOpenErrors } from "../../backup/tool-environment.ts";
 import { withClosing } from "../../io/closing.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
-import { databasePath, type ToolEnvironment, withLockWait, withOpenErrors } from "./tool-environment.ts";
 
 const CACHE_BYTES = 64 << 20;
 

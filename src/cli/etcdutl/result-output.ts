@@ -2,9 +2,10 @@
  * What `snapshot status` and `hashkv` print, in the forms of --write-out: simple, json, fields and table (etcdutl/printer*.go).
  * `protobuf` is a known form that neither supports.
  */
+
+import { ToolError } from "../../backup/tool-environment.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { renderTable } from "../print/table.ts";
-import { ToolError } from "./tool-environment.ts";
 
 /** One value under its names in the three forms. */
 interface ResultField {

@@ -1,8 +1,9 @@
 /** Runs one command line of etcdutl and gives its exit status: the program, and tests without a process. */
+
+import { type CommandSurroundings, storageFailure, ToolError } from "../../backup/tool-environment.ts";
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
 import { ExitCode, runProgram } from "../cobra/program.ts";
 import { etcdutlProgram } from "./commands.ts";
-import { type CommandSurroundings, storageFailure, ToolError } from "./tool-environment.ts";
 
 /** Exit statuses: 0, 1 failed, 2 the database is locked, 4 output form not supported, 128 wrong arguments. */
 export async function runEtcdutl(args: readonly string[], surroundings: CommandSurroundings): Promise<number> {

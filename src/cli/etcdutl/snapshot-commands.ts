@@ -1,10 +1,15 @@
 /** `etcdutl snapshot status|restore` as data for the command-line parser. Source of behaviour: etcd etcdutl/snapshot_command.go. */
 
+import {
+  type CommandSurroundings,
+  requireFile,
+  type ToolEnvironment,
+  ToolError,
+} from "../../backup/tool-environment.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import type { CommandSpec, Invocation } from "../cobra/command.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { outputForm, resultText } from "./result-output.ts";
-import { type CommandSurroundings, requireFile, type ToolEnvironment, ToolError } from "./tool-environment.ts";
 
 /** Size that bbolt's memory map would begin with: shown, without effect. */
 const INITIAL_MAP_BYTES = 10_737_418_240n;
@@ -29,7 +34,7 @@ The items in the lists are hash, revision, total keys, total size.
       if (args.length !== 1) throw new ToolError("snapshot status requires exactly one argument", ExitCode.BadArgs);
       await requireFile(environment.fileSystem, args[0]!);
       const form = outputForm(flags.text("write-out"));
-      const { snapshotStatus } = await import("./snapshot-status.ts");
+      const { snapshotStatus } = await import("../../backup/snapshot/snapshot-status.ts");
       const status = await snapshotStatus(environment, args[0]!);
       stdout(
         resultText(form, [
@@ -122,7 +127,7 @@ async function restore(environment: ToolEnvironment, { args, flags }: Invocation
     throw new ToolError(`revisions above ${Number.MAX_SAFE_INTEGER} are not supported`, ExitCode.BadArgs);
   const name = flags.text("name");
   const dataDir = flags.text("data-dir");
-  const { restoreSnapshot } = await import("./snapshot-restore.ts");
+  const { restoreSnapshot } = await import("../../backup/snapshot/snapshot-restore.ts");
   await restoreSnapshot(environment, {
     snapshotPath: args[0]!,
     name,

@@ -3,6 +3,7 @@
  * Source of behaviour: etcd etcdutl/migrate_command.go, server/storage/schema.
  */
 
+import { joinPath, type ToolEnvironment, ToolError } from "../../backup/tool-environment.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import {
@@ -21,7 +22,6 @@ import type { BoltBackend } from "../../storage/bolt/backend.ts";
 import { problemText } from "../../storage/wal/wal-problem.ts";
 import { readWal, validSnapshotEntries } from "../../storage/wal/wal-reader.ts";
 import { ExitCode } from "../cobra/program.ts";
-import { joinPath, type ToolEnvironment, ToolError } from "./tool-environment.ts";
 
 /** Reads `X.Y`. Throws ToolError. */
 export function migrationTarget(text: string): Version {

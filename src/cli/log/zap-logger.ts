@@ -8,9 +8,9 @@
 import { parseGoUrl } from "../../base/go/go-url.ts";
 import type { LogFields, Logger } from "../../io/logger.ts";
 import { fileErrorText } from "../../io/node/file-error.ts";
+import { DescriptorSink, fileSink, type LogSink } from "../../io/node/log-sink.ts";
+import { RotatingSink } from "../../io/node/rotating-sink.ts";
 import type { LoggingConfig, LogLevel } from "../../server/config.ts";
-import { DescriptorSink, fileSink, type LogSink } from "./log-sink.ts";
-import { RotatingSink } from "./rotating-sink.ts";
 import { consoleLine, fieldsText, jsonLine } from "./zap-line.ts";
 
 const LEVEL_RANK: Readonly<Record<LogLevel, number>> = {

@@ -5,10 +5,10 @@
 import { splitHostPort } from "../../base/go/go-address.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { parseGoUrl } from "../../base/go/go-url.ts";
+import { discoveredClients } from "../../client/connection/srv-clients.ts";
 import { listenErrorText } from "../../net/transport/socket/bind-host.ts";
 import { EndpointPicker, type SrvRecord } from "../../proxy/gateway/endpoint-picker.ts";
 import { listenTarget, TcpGateway } from "../../proxy/gateway/tcp-gateway.ts";
-import { discoveredClients } from "../../proxy/srv-clients.ts";
 import type { CommandSpec } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";

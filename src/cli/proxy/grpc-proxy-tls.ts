@@ -12,12 +12,12 @@ import { endpointAddress } from "../../net/transport/client/endpoint-address.ts"
 import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import type { TlsConfig } from "../../server/config.ts";
 import { NO_TLS } from "../../server/default-config.ts";
-import { chooseCiphers } from "../../server/tls/cipher-suites.ts";
-import { readTlsFile } from "../../server/tls/followed-files.ts";
-import { plainPem } from "../../server/tls/pem-blocks.ts";
-import { selfSignedCertificate } from "../../server/tls/self-signed.ts";
-import { dialTls, listenerTls } from "../../server/tls/server-tls.ts";
-import { type TlsOutside, type TlsSettings, TlsSettingsError, tlsText } from "../../server/tls/tls-settings.ts";
+import { chooseCiphers } from "../../tls/cipher-suites.ts";
+import { readTlsFile } from "../../tls/followed-files.ts";
+import { plainPem } from "../../tls/pem-blocks.ts";
+import { selfSignedCertificate } from "../../tls/self-signed.ts";
+import { dialTls, listenerTls } from "../../tls/server-tls.ts";
+import { type TlsOutside, type TlsSettings, TlsSettingsError, tlsText } from "../../tls/tls-settings.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 
 export interface OwnTls {

@@ -9,15 +9,10 @@
  * DIVERGES from etcd (server/proxy/tcpproxy), whose draw favours the first of several weights and whose turns leave priorities out (ADR 0040).
  */
 import { joinHostPort } from "../../base/go/go-address.ts";
+import type { SrvRecord } from "../../client/connection/srv-clients.ts";
 import type { Random } from "../../io/random.ts";
 
-/** One endpoint as an SRV record tells of it; given ones have priority and weight 0. */
-export interface SrvRecord {
-  readonly target: string;
-  readonly port: number;
-  readonly priority: number;
-  readonly weight: number;
-}
+export type { SrvRecord };
 
 export interface Remote {
   readonly record: SrvRecord;

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import type { ApplyResult, EntryContext } from "../../core/apply/applier.ts";
+import { loadConsistentIndex, saveConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { encodeRaftRequest, RequestField } from "../../core/apply/raft-request.ts";
 import type { Backend } from "../../core/mvcc/backend.ts";
 import { newConfChange } from "../../core/raft/conf-change.ts";
@@ -25,7 +26,6 @@ import type { RaftDriver } from "../raft/raft-driver.ts";
 import { MemberEffects } from "./apply-effects.ts";
 import { type ApplyEffects, ApplyLoop } from "./apply-loop.ts";
 import { ClaimedEntries } from "./claimed-entries.ts";
-import { loadConsistentIndex, saveConsistentIndex } from "./consistent-index.ts";
 
 test("an entry that took long is the last of its turn, and the next one is applied at its own time: leases last from there on", () => {
   const clock = new HandClock();

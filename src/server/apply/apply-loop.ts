@@ -10,6 +10,7 @@
 import { assert } from "../../base/assert.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { ApplyResult, EntryContext } from "../../core/apply/applier.ts";
+import { loadConsistentIndex, saveConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { RaftRequestReader } from "../../core/apply/raft-request.ts";
 import { translateV2Request } from "../../core/apply/v2-request.ts";
 import { dropResponse } from "../../core/kv/encoded-pieces.ts";
@@ -24,7 +25,6 @@ import type { MemberState } from "../member-state.ts";
 import type { PendingRequests, PendingSlot } from "../raft/pending-requests.ts";
 import type { ClaimedEntries } from "./claimed-entries.ts";
 import { type ConfChangeEffects, ConfChanges } from "./conf-changes.ts";
-import { loadConsistentIndex, saveConsistentIndex } from "./consistent-index.ts";
 
 /** Longest slice, milliseconds. */
 const SLICE_MS = 4;

@@ -6,7 +6,7 @@
  * DIVERGES: etcd passes over them too. It does not serve until the log has come so far, and then serves without their writes.
  */
 import { type Version, version, versionLessThan } from "../../base/text/semver.ts";
-import type { ConsistentIndex } from "./consistent-index.ts";
+import type { ConsistentIndex } from "../../core/apply/consistent-index.ts";
 
 /** etcd 3.4 moves the index on, and leaves a term that it finds beside it. */
 const FIRST_WITH_TERM = version(3, 5);

@@ -1,5 +1,6 @@
 /** Committed changes of the membership: they go to the members in the database and to raft's configuration, which must not part. */
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
+import { saveConfState } from "../../core/apply/consistent-index.ts";
 import type { MembershipChange } from "../../core/membership/cluster.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
 import { membershipError } from "../../core/membership/membership-error.ts";
@@ -7,7 +8,6 @@ import { loadMembers } from "../../core/membership/membership-store.ts";
 import type { ConfState } from "../../core/raft/types.ts";
 import { type ConfChange, ConfChangeType } from "../../proto/generated/raft.ts";
 import type { MemberState } from "../member-state.ts";
-import { saveConfState } from "./consistent-index.ts";
 
 export interface ConfChangeEffects {
   /** Tells raft; `index` is that of the entry. Undefined: raft knows more than this entry says. */

@@ -17,7 +17,7 @@ import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { Semaphore } from "../../io/semaphore.ts";
-import { plainPem } from "../tls/pem-blocks.ts";
+import { plainPem } from "../../tls/pem-blocks.ts";
 import { AuthOptionsError, INVALID_AUTH_OPTIONS, type TokenProvider, tokenFingerprint } from "./token-provider.ts";
 
 const KNOWN_OPTIONS: ReadonlySet<string> = new Set(["sign-method", "pub-key", "priv-key", "ttl"]);

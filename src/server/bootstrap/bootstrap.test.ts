@@ -5,10 +5,10 @@ import { SimulatedDisk } from "../../../test/sim/disk.ts";
 import { SeededRandom } from "../../../test/sim/random.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
+import { dataDir, prepareDataDir } from "../../storage/data-dir.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
 import { bootstrapNew, bootstrapRestart } from "./bootstrap.ts";
-import { dataDir, prepareDataDir } from "./data-dir.ts";
 
 /** How many members raft is to put into the log at a start with this flag, after a first start that has left it empty. */
 function foundersAfterCut(initialClusterState: "new" | "existing"): Promise<number> {

@@ -19,6 +19,7 @@ import { type Entry, EntryType, type HardState, NONE, type Peer } from "../../co
 import { closeAfterFailure } from "../../io/closing.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import type { ConfState } from "../../proto/generated/raft.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { newestSnapshotEntry, type ReadTail } from "../../storage/wal/newest-snapshot.ts";
 import type { AppliedEntry } from "../../storage/wal/opened-log.ts";
 import { repairWal } from "../../storage/wal/repair.ts";
@@ -29,7 +30,6 @@ import type { WalContents } from "../../storage/wal/wal-reader.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
-import { BootstrapError } from "./bootstrap-error.ts";
 import { confStateOfSnapshot, correctMembers } from "./correct-members.ts";
 import { forceRefusal, holdsOnlyFirstMember, restartRefusal } from "./own-membership.ts";
 

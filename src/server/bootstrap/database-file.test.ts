@@ -4,13 +4,13 @@ import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { clock, options } from "../../../test/support/disk-backend.ts";
 import { MemoryDisk } from "../../../test/support/memory-disk.ts";
 import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
+import { saveConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
 import { BoltLockedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
-import { saveConsistentIndex } from "../apply/consistent-index.ts";
+import { dataDir } from "../../storage/data-dir.ts";
 import type { OpenDatabase } from "../member-state.ts";
-import { dataDir } from "./data-dir.ts";
 import { adoptReceivedDatabase, checkDatabase } from "./database-file.ts";
 
 test("a received database is left to the member that runs on the data directory, and adopted when none does", async () => {

@@ -4,6 +4,7 @@
  */
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
+import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { loadMembers } from "../../core/membership/membership-store.ts";
 import { validateStorageVersion } from "../../core/version/storage-version.ts";
 import { withClosing } from "../../io/closing.ts";
@@ -11,12 +12,11 @@ import type { FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import { BoltDamagedError, BoltLockedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt, type OfflineOptions } from "../../storage/bolt/offline.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { type DataDir, dataDir } from "../../storage/data-dir.ts";
 import { walExists } from "../../storage/wal/wal-reader.ts";
-import { loadConsistentIndex } from "../apply/consistent-index.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
-import { BootstrapError } from "./bootstrap-error.ts";
-import { type DataDir, dataDir } from "./data-dir.ts";
 
 /** The database that came with the snapshot of this index takes the place of the present one. */
 export async function installReceivedDatabase(fileSystem: FileSystem, dirs: DataDir, index: number): Promise<void> {

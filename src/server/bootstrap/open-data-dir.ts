@@ -1,11 +1,11 @@
 /** From a data directory, which may be empty, to the database and the raft that a member goes on with (etcd server/etcdserver/bootstrap.go). */
 
 import { closeAfterFailure } from "../../io/closing.ts";
+import { prepareDataDir, removeUnfinished } from "../../storage/data-dir.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { MemberNetwork } from "../member-parts.ts";
 import { type OpenDatabase, openDatabase } from "../member-state.ts";
 import { type BootstrappedRaft, bootstrapNew, bootstrapRestart, newestSnapshot, syncLog } from "./bootstrap.ts";
-import { prepareDataDir, removeUnfinished } from "./data-dir.ts";
 import {
   adoptReceivedDatabase,
   checkDatabase,

@@ -6,7 +6,7 @@ import { createMember } from "../../core/membership/member.ts";
 import { saveMember, saveMemberRemoval } from "../../core/membership/membership-store.ts";
 import { type Entry, EntryType } from "../../core/raft/types.ts";
 import { ConfChange } from "../../proto/generated/raft.ts";
-import { dataDir } from "./data-dir.ts";
+import { dataDir } from "../../storage/data-dir.ts";
 import { forcedChanges } from "./force-new-cluster.ts";
 import { forceRefusal, holdsOnlyFirstMember, restartRefusal } from "./own-membership.ts";
 

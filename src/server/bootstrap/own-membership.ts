@@ -8,7 +8,7 @@ import { loadMembers, loadRemovedIds } from "../../core/membership/membership-st
 import type { BackendReader } from "../../core/mvcc/backend.ts";
 import { type Entry, EntryType } from "../../core/raft/types.ts";
 import { ConfChange, ConfChangeType, type ConfState } from "../../proto/generated/raft.ts";
-import type { DataDir } from "./data-dir.ts";
+import type { DataDir } from "../../storage/data-dir.ts";
 
 export interface KnownDatabase {
   readonly backend: BackendReader;

@@ -26,10 +26,10 @@ import {
   WatchResponse,
   WatchService,
 } from "../../proto/generated/rpc.ts";
-import { BootstrapError } from "../bootstrap/bootstrap-error.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { clientTls } from "../../tls/client-tls.ts";
+import { TlsSettingsError } from "../../tls/tls-settings.ts";
 import type { DiscoveryConfig } from "../config.ts";
-import { clientTls } from "../tls/client-tls.ts";
-import { TlsSettingsError } from "../tls/tls-settings.ts";
 
 export interface RegistryEntry {
   readonly key: string;

@@ -9,7 +9,7 @@ import { staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { parseUrlsMap, urlsMapText } from "../../core/membership/member-urls.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
-import { BootstrapError } from "../bootstrap/bootstrap-error.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { ServerConfig } from "../config.ts";
 import type { MemberConfig } from "../member-config.ts";
 import { joinByDiscovery } from "./join-cluster.ts";

@@ -7,7 +7,7 @@ import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { type Clock, sleep } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
-import { BootstrapError } from "../bootstrap/bootstrap-error.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { DiscoveryConfig } from "../config.ts";
 import { DiscoveryService, type RegistryEntry } from "./discovery-service.ts";
 import { memberKey, membersPrefix, parseClusterSize, RegisteredMembers, sizeKey } from "./registered-members.ts";

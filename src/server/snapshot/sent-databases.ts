@@ -5,13 +5,13 @@
  * refusal may be the follower's fault.
  */
 import { idHex } from "../../base/bytes.ts";
+import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
 import { loadMembership } from "../../core/membership/membership-store.ts";
 import { encodeV2Membership } from "../../core/membership/v2-snapshot.ts";
 import type { MemoryStorage } from "../../core/raft/memory-storage.ts";
 import { type Message, NONE } from "../../core/raft/types.ts";
 import { type BoltSnapshot, SNAPSHOT_PIECE_BYTES } from "../../storage/bolt/snapshot.ts";
-import { loadConsistentIndex } from "../apply/consistent-index.ts";
 import { entryCheck } from "../entry-check.ts";
 import type { MemberHost } from "../member-host.ts";
 import { successorOf } from "../raft/leadership-transfer.ts";

@@ -23,7 +23,7 @@ import type { KeyValueHash } from "../../core/mvcc/hash.ts";
 import { sleep, type Timer } from "../../io/clock.ts";
 import type { HashKv } from "../../net/peer/peer-server.ts";
 import { AlarmAction, AlarmRequest, AlarmType } from "../../proto/generated/rpc.ts";
-import { BootstrapError } from "../bootstrap/bootstrap-error.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { Member } from "../member.ts";
 import { requestTimeoutMs } from "../member-config.ts";
 import type { PeerRequests } from "../peer-transport.ts";

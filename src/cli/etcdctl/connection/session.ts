@@ -167,7 +167,7 @@ async function endpointsFromFlags(invocation: Invocation): Promise<readonly stri
   const { flags } = invocation;
   const domain = flags.text("discovery-srv");
   if (domain !== "") {
-    const { srvClients } = await import("../../../proxy/srv-clients.ts");
+    const { srvClients } = await import("../../../client/connection/srv-clients.ts");
     let found: readonly string[];
     try {
       found = (await srvClients(domain, flags.text("discovery-srv-name"))).endpoints;

@@ -1,7 +1,7 @@
 /** TLS from the flags --cert, --key, --cacert. */
 import type { DialTls } from "../../../net/transport/socket/second-opinion.ts";
-import { type ClientTlsFlags, clientTls } from "../../../server/tls/client-tls.ts";
-import { TlsSettingsError } from "../../../server/tls/tls-settings.ts";
+import { type ClientTlsFlags, clientTls } from "../../../tls/client-tls.ts";
+import { TlsSettingsError } from "../../../tls/tls-settings.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
 
 export interface SecureFlags extends ClientTlsFlags {

@@ -1,0 +1,82 @@
+/**
+ * Where a restore makes its database before that gets its place:
+ *
+ *   <data>/restore.unfinished   empty; locked while a restore runs, and removed when one has succeeded
+ *   <data>/restore.db           the database, until it becomes <data>/member/snap/db
+ *
+ * DIVERGES: the original writes into `member` from the first byte on. What it leaves when it fails is in the way of the next attempt, and a member
+ * that starts there may begin an empty cluster. Here the command can be repeated, and no member starts until then (`storage/data-dir.ts`).
+ */
+import { goQuote } from "../../base/go/go-quote.ts";
+import { parentOf } from "../../base/text/parent-path.ts";
+import { closeAfterFailure } from "../../io/closing.ts";
+import type { File, FileSystem } from "../../io/file-system.ts";
+import { LOCK_FILE_PREFIX } from "../../io/node/file-lock.ts";
+import { makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
+import { joinPath, ToolError } from "../tool-environment.ts";
+
+const DATABASE = "restore.db";
+
+/** Throws ToolError unless the directory is absent, empty, or holds nothing but what an unfinished restore has staged. */
+export async function requireVacant(fileSystem: FileSystem, dataDir: string): Promise<void> {
+  const found = await fileSystem.stat(dataDir);
+  if (found === undefined) return;
+  if (found.isDirectory) {
+    const names = await fileSystem.list(dataDir);
+    const isStaged = (name: string): boolean =>
+      name === RESTORE_MARK || name === DATABASE || name.startsWith(LOCK_FILE_PREFIX);
+    if (names.length === 0 || (names.includes(RESTORE_MARK) && names.every(isStaged))) return;
+  }
+  throw new ToolError(`data-dir ${goQuote(dataDir)} not empty or could not be read`);
+}
+
+export class RestoreStaging {
+  readonly databasePath: string;
+  readonly #fileSystem: FileSystem;
+  readonly #dataDir: string;
+  readonly #mark: File;
+
+  private constructor(fileSystem: FileSystem, dataDir: string, mark: File) {
+    this.databasePath = joinPath(dataDir, DATABASE);
+    this.#fileSystem = fileSystem;
+    this.#dataDir = dataDir;
+    this.#mark = mark;
+  }
+
+  /** Makes the directory, marks it, and keeps other restores out until {@link close}. Rejects with ToolError or FileError. */
+  static async claim(fileSystem: FileSystem, dataDir: string): Promise<RestoreStaging> {
+    await makeDurableDirectory(fileSystem, dataDir, true);
+    const mark = await fileSystem.open(joinPath(dataDir, RESTORE_MARK), "write");
+    try {
+      if (!(await mark.lock({ flockOnly: true, mayHoldLoop: true })))
+        throw new ToolError(`data-dir ${goQuote(dataDir)} is being restored by another process`);
+      // Whoever had the lock a moment ago may have finished.
+      await requireVacant(fileSystem, dataDir);
+      await fileSystem.syncDirectory(dataDir);
+      return new RestoreStaging(fileSystem, dataDir, mark);
+    } catch (error) {
+      await closeAfterFailure(mark);
+      throw error;
+    }
+  }
+
+  /** Moves the database, which must be synced, to `path`, making its folders. */
+  async install(path: string): Promise<void> {
+    await makeDurableDirectory(this.#fileSystem, parentOf(path));
+    await this.#fileSystem.rename(this.databasePath, path);
+    await this.#fileSystem.syncDirectory(parentOf(path));
+  }
+
+  /** The directory is whole: members may start in it. */
+  async finish(): Promise<void> {
+    await this.#fileSystem.remove(this.#mark.path);
+    await this.#fileSystem.syncDirectory(this.#dataDir);
+  }
+
+  /** Gives back the space of a database that was not installed, and the lock. */
+  async close(): Promise<void> {
+    // The next attempt writes over one that stays, and the reason why this one failed matters more.
+    await this.#fileSystem.remove(this.databasePath).catch(() => undefined);
+    await this.#mark.close();
+  }
+}

@@ -1,0 +1,99 @@
+/**
+ * Copies a snapshot into a data directory and checks the SHA-256 that `snapshot save` put behind it: the last 32 bytes of a file whose size
+ * leaves 32 when divided by 512. One pass: the next piece is read and the last one written while this one is hashed.
+ *
+ *   +-----------------------+---------+
+ *   | database, n * 512 B   | SHA-256 |
+ *   +-----------------------+---------+
+ */
+import { createHash } from "node:crypto";
+import { equalBytes } from "../../base/bytes.ts";
+import { closeAfterFailure, withClosing } from "../../io/closing.ts";
+import { type File, FileError, type FileSystem } from "../../io/file-system.ts";
+import { IncrementalSync } from "../../io/incremental-sync.ts";
+import { wasNeverCreated } from "../../storage/bolt/database-path.ts";
+import { ToolError } from "../tool-environment.ts";
+
+const PIECE_BYTES = 1 << 20;
+const HASH_BYTES = 32;
+const SECTOR_BYTES = 512;
+
+export interface SnapshotSource {
+  readonly file: File;
+  /** Of the database, without the hash behind it. */
+  readonly bytes: number;
+  /** What the database must hash to; undefined when that is not checked. */
+  readonly hash: Uint8Array | undefined;
+}
+
+/** The caller closes the file. Throws ToolError when there is none, or its hash is missing. */
+export async function openSnapshot(
+  fileSystem: FileSystem,
+  path: string,
+  skipHashCheck: boolean,
+): Promise<SnapshotSource> {
+  const file = await fileSystem.open(path, "read").catch((error: unknown) => {
+    throw error instanceof FileError ? new ToolError(error.message, undefined, error) : error;
+  });
+  try {
+    const size = await file.size();
+    if (size < HASH_BYTES) throw new ToolError(`seek ${path}: invalid argument`);
+    const hash = new Uint8Array(HASH_BYTES);
+    await file.read(hash, size - HASH_BYTES);
+    const hasHash = size % SECTOR_BYTES === HASH_BYTES;
+    if (!hasHash && !skipHashCheck) throw new ToolError("snapshot missing hash but --skip-hash-check=false");
+    return { file, bytes: hasHash ? size - HASH_BYTES : size, hash: skipHashCheck ? undefined : hash };
+  } catch (error) {
+    await closeAfterFailure(file);
+    throw error;
+  }
+}
+
+/** Writes over what is at `path`, and leaves the last sync to the caller. Throws ToolError when the hash is wrong. */
+export async function copySnapshot(
+  fileSystem: FileSystem,
+  { file, bytes, hash }: SnapshotSource,
+  path: string,
+): Promise<void> {
+  const target = await fileSystem.open(path, "truncate");
+  await withClosing(target, async () => {
+    const syncs = new IncrementalSync(() => target.datasync());
+    const write: Write = (piece, at) => target.writev([piece], at).then(() => syncs.wrote(piece.length));
+    const found = await withClosing(syncs, () => copyBytes(file, write, bytes, hash !== undefined));
+    if (hash !== undefined && !equalBytes(found, hash))
+      throw new ToolError(`expected sha256 [${hash.join(" ")}], got [${found.join(" ")}]`);
+    // A member would take it for a database that it has yet to make.
+    if (await wasNeverCreated(target)) throw new ToolError("invalid database");
+  });
+}
+
+type Write = (piece: Uint8Array, at: number) => Promise<void>;
+
+/** Returns the SHA-256 of what was copied, empty unless asked for. */
+async function copyBytes(source: File, write: Write, bytes: number, hashes: boolean): Promise<Uint8Array> {
+  const hash = createHash("sha256");
+  // Three pieces of memory: one being read, one being hashed, one being written.
+  const pieces = [new Uint8Array(PIECE_BYTES), new Uint8Array(PIECE_BYTES), new Uint8Array(PIECE_BYTES)] as const;
+  const read = (at: number, turn: number): Promise<number> =>
+    at >= bytes
+      ? Promise.resolve(0)
+      : source.read(pieces[turn % 3]!.subarray(0, Math.min(PIECE_BYTES, bytes - at)), at);
+  let reading = read(0, 0);
+  let writing: Promise<void> = Promise.resolve();
+  for (let at = 0, turn = 0; at < bytes; turn++) {
+    // Also when the read fails: no write may be under way when the file is closed.
+    await writing;
+    const length = await reading;
+    if (length === 0) throw new ToolError(`unexpected end of ${source.path}`);
+    const piece = pieces[turn % 3]!.subarray(0, length);
+    reading = read(at + length, turn + 1);
+    // Should the write fail first, the failure of this read is of no interest.
+    reading.catch(() => undefined);
+    writing = write(piece, at);
+    writing.catch(() => undefined);
+    if (hashes) hash.update(piece);
+    at += length;
+  }
+  await writing;
+  return hashes ? new Uint8Array(hash.digest()) : new Uint8Array(0);
+}

@@ -1,0 +1,88 @@
+/**
+ * TLS from the flags --cert, --key, --cacert of etcdctl, and their like of discovery. Source of behaviour: client/v3/config.go (newTLSConfig), client/pkg/transport (TLSInfo).
+ */
+import { readFileSync } from "node:fs";
+import { createSecureContext, type PeerCertificate, type SecureContext } from "node:tls";
+import type { Clock } from "../io/clock.ts";
+import { SILENT_LOGGER } from "../io/logger.ts";
+import { readErrorText } from "../io/node/file-error.ts";
+import { alternativeNames, hostMismatch, matchesHost } from "../net/transport/socket/certificate-names.ts";
+import type { DialTls } from "../net/transport/socket/second-opinion.ts";
+import { goTrust } from "./go-trust.ts";
+import { keyPairRefusal } from "./key-pair-check.ts";
+import { missingBlock, pemCertificates, plainAuthorities, plainPem } from "./pem-blocks.ts";
+import { systemAuthorities } from "./system-authorities.ts";
+import { FollowedValue } from "./tls-material.ts";
+import { TlsSettingsError } from "./tls-settings.ts";
+
+export interface ClientTlsFlags {
+  readonly cert: string;
+  readonly key: string;
+  readonly cacert: string;
+  readonly serverName: string;
+  readonly insecureSkipVerify: boolean;
+}
+
+/** Throws {@link TlsSettingsError} when files are missing or do not fit. */
+export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">): DialTls {
+  const { cert, key, cacert, serverName } = flags;
+  if ((cert === "") !== (key === ""))
+    throw new TlsSettingsError(`KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`);
+  const { ca, secondOpinion } =
+    cacert === "" ? { ca: systemAuthorities(), secondOpinion: undefined } : authorities(cacert, clock);
+  // Go reads these two at each handshake: a watch or a mirror outlives the certificate that it began with.
+  const pair = new FollowedValue(
+    [cert, key],
+    () => (cert === "" ? {} : keyPair(cert, key)),
+    "the key pair",
+    SILENT_LOGGER,
+  );
+  let parsed: { readonly own: object; readonly context: SecureContext } | undefined;
+  return {
+    rejectUnauthorized: !flags.insecureSkipVerify,
+    checkServerIdentity: refuseName,
+    secondOpinion,
+    ...(serverName === "" ? {} : { servername: serverName }),
+    // One for all connections: the machine's authorities take tens of milliseconds to parse, and a check has up to a thousand clients.
+    get secureContext() {
+      const own = pair.current();
+      // Go trusts whatever is in the file, roots or not.
+      if (parsed?.own !== own)
+        parsed = {
+          own,
+          context: createSecureContext({ minVersion: "TLSv1.2", ca, allowPartialTrustChain: true, ...own }),
+        };
+      return parsed.context;
+    },
+  };
+}
+
+function authorities(path: string, clock: Pick<Clock, "wallNow">): DialTls {
+  const pem = plainAuthorities(read(path));
+  // As for Go, a text without any block is a list of no authorities.
+  if (pem !== "" && missingBlock(pem, "certificate") !== undefined)
+    throw new TlsSettingsError(`${path} holds no PEM certificate`);
+  // In a list: for an empty text Node would take its own authorities.
+  return { ca: [pem], secondOpinion: goTrust(pemCertificates(pem), "server", clock) };
+}
+
+/** Node takes the common name where a certificate has no alternative names; Go does not, since anybody may have got it signed. */
+function refuseName(host: string, { subjectaltname }: PeerCertificate): Error | undefined {
+  const listed = alternativeNames(subjectaltname);
+  return matchesHost(listed, host) ? undefined : new Error(hostMismatch(listed, host));
+}
+
+function keyPair(certFile: string, keyFile: string): { cert: string; key: string } {
+  const pair = { cert: read(certFile), key: read(keyFile) };
+  const reason = keyPairRefusal(pair.cert, pair.key);
+  if (reason !== undefined) throw new TlsSettingsError(reason);
+  return pair;
+}
+
+function read(path: string): string {
+  try {
+    return plainPem(readFileSync(path, "utf8"));
+  } catch (error) {
+    throw new TlsSettingsError(readErrorText(path, error));
+  }
+}

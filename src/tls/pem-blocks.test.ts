@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { test } from "node:test";
+import { SERVER_CERTIFICATE, SERVER_KEY } from "../../test/support/test-certificates.ts";
+import { missingBlock, pemCertificates, pemText, plainAuthorities, plainPem } from "./pem-blocks.ts";
+
+/** How a PEM file looks once editors, mail programs and other tools had it; etcd takes each. */
+const FORMS: Record<string, (pem: string) => string> = {
+  "as it was": (pem) => pem,
+  "from Windows": (pem) => pem.replaceAll("\n", "\r\n"),
+  "with empty lines": (pem) => pem.replaceAll("\n", "\n\n"),
+  "with fields": (pem) => pem.replace("-----\n", "-----\nFriendly-Name: node-1\nlocalKeyID: 01 02\n\n"),
+  "with fields, from Windows": (pem) => pem.replace("-----\n", "-----\nkey: a-b\n\n").replaceAll("\n", "\r\n"),
+  "on one line": (pem) => pem.replace(/(?<!-)\n(?!-)/g, ""),
+  "below a text": (pem) => `Bag Attributes: <none>\nissuer=CN = ca\n${pem}`,
+  "behind another block": (pem) =>
+    `-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n${pem}`,
+};
+
+for (const [name, form] of Object.entries(FORMS)) {
+  test(`a certificate and a key ${name} are read`, () => {
+    const certificate = plainPem(form(SERVER_CERTIFICATE));
+    const key = plainPem(form(SERVER_KEY));
+    assert.deepEqual([missingBlock(certificate, "certificate"), missingBlock(key, "key")], [undefined, undefined]);
+    const [found = ""] = pemCertificates(certificate);
+    assert.ok(new X509Certificate(found).checkPrivateKey(createPrivateKey(key)));
+  });
+}
+
+test("a key that a passphrase encrypts keeps the fields that say how", () => {
+  const key =
+    "-----BEGIN EC PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\nAAAA\n-----END EC PRIVATE KEY-----\n";
+  assert.equal(plainPem(key), key);
+});
+
+test("a file without the wanted block is refused in the words of etcd 3.7.1", () => {
+  const file = (...labels: string[]): string => labels.map((label) => pemText(label, Uint8Array.of(1))).join("");
+  const skipped = "input after skipping PEM blocks of the following types:";
+  assert.equal(
+    missingBlock(file("PUBLIC KEY"), "certificate"),
+    `tls: failed to find "CERTIFICATE" PEM block in certificate ${skipped} [PUBLIC KEY]`,
+  );
+  assert.equal(
+    missingBlock(file("CERTIFICATE", "CERTIFICATE"), "key"),
+    `tls: failed to find PEM block with type ending in "PRIVATE KEY" in key ${skipped} [CERTIFICATE CERTIFICATE]`,
+  );
+});
+
+test("a trusted certificate with rules behind it is no authority: they may say what it is not trusted for", () => {
+  const authorities = (...der: number[]): number =>
+    pemCertificates(plainAuthorities(pemText("TRUSTED CERTIFICATE", Uint8Array.from(der)))).length;
+  assert.deepEqual([authorities(0x30, 0), authorities(0x30, 0, 0x30, 0)], [1, 0]);
+});

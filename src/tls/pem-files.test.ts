@@ -1,0 +1,98 @@
+/** PEM files that etcd takes and OpenSSL alone would not, as a member and as etcdctl read them. */
+import assert from "node:assert/strict";
+import { createPrivateKey, generateKeyPairSync } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { CertificateAuthority } from "../../test/support/certificate-authority.ts";
+import { SILENT_LOGGER } from "../io/logger.ts";
+import { NodeClock } from "../io/node/clock.ts";
+import { NodeRandom } from "../io/node/random.ts";
+import { DEFAULT_SERVER_CONFIG } from "../server/default-config.ts";
+import { clientTls } from "./client-tls.ts";
+import { plainPem } from "./pem-blocks.ts";
+import { systemAuthorities } from "./system-authorities.ts";
+import { serverMaterial } from "./tls-material.ts";
+import { tlsSettings } from "./tls-settings.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "pem-files-"));
+after(() => rmSync(folder, { recursive: true }));
+const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
+const [authority, retired] = [new CertificateAuthority("the CA"), new CertificateAuthority("the retired CA")];
+const { cert, key } = authority.issue();
+const old = retired.issue();
+
+function write(name: string, content: string): string {
+  writeFileSync(join(folder, name), content);
+  return join(folder, name);
+}
+
+/** Throws when one of the two programs cannot use the files. Returns the authorities that the member trusts. */
+function use(texts: { cert?: string; key?: string; ca?: string }): string[] {
+  const certFile = write("cert", texts.cert ?? cert);
+  const keyFile = write("key", texts.key ?? key);
+  const trustedCaFile = write("ca", texts.ca ?? authority.cert);
+  const flags = { cert: certFile, key: keyFile, cacert: trustedCaFile, serverName: "", insecureSkipVerify: false };
+  assert.notEqual(clientTls(flags, outside.clock).secureContext, undefined);
+  const peerTls = { ...DEFAULT_SERVER_CONFIG.peerTls, certFile, keyFile, trustedCaFile };
+  const settings = tlsSettings({ ...DEFAULT_SERVER_CONFIG, peerTls }, "peer", outside);
+  return (serverMaterial(settings, outside).current().ca as string[]).map((text) => `${text.trim()}\n`);
+}
+
+const labelled = (pem: string, label: string): string => pem.replace(/(BEGIN|END) [A-Z ]+/g, `$1 ${label}`);
+
+test("a block whose first line is commented out does not count", () => {
+  assert.deepEqual(use({ ca: `#${retired.cert}${authority.cert}` }), [authority.cert]);
+  use({ cert: `# ${old.cert}${cert}`, key: `# ${old.key}${key}` });
+});
+
+test("blocks behind a byte order mark, indented, or on the end line of another one count", () => {
+  for (const form of [(pem: string) => `\ufeff${pem}`, (pem: string) => pem.replace(/^(?=.)/gm, "  ")])
+    assert.deepEqual(use({ cert: form(cert), key: form(key), ca: form(authority.cert) }), [authority.cert]);
+  assert.deepEqual(use({ ca: retired.cert.trim() + authority.cert }), [retired.cert, authority.cert]);
+});
+
+test("what is cut off or no base64 hides nothing, before or behind a block", () => {
+  const forms = [
+    (pem: string) => `${pem.slice(0, 100)}\n${pem}`,
+    (pem: string) => `${pem}${pem.slice(0, 100)}`,
+    (pem: string) => `${pem.replace(/\n./, "\n")}${pem}${pem.replace(/\n./, "\n*")}`,
+    // A template wrote the first and last line around a secret that had its own.
+    (pem: string) => pem.replace(/^-----.*\n/gm, "$&$&"),
+  ];
+  for (const form of forms)
+    assert.deepEqual(use({ cert: form(cert), key: form(key), ca: form(authority.cert) }), [authority.cert]);
+});
+
+test("a key is what its bytes say, whatever its label", () => {
+  const sec1 = createPrivateKey(key).export({ type: "sec1", format: "pem" }).toString();
+  for (const label of ["PRIVATE KEY", "RSA PRIVATE KEY", "ECDSA PRIVATE KEY"])
+    for (const pem of [key, sec1]) use({ key: labelled(pem, label) });
+  const { privateKey, publicKey } = generateKeyPairSync("rsa", { modulusLength: 1024 });
+  const pkcs1 = privateKey.export({ type: "pkcs1", format: "pem" }).toString();
+  assert.equal(plainPem(labelled(pkcs1, "PRIVATE KEY")), pkcs1);
+  for (const type of ["spki", "pkcs1"] as const) {
+    const pem = publicKey.export({ type, format: "pem" }).toString();
+    for (const label of ["PUBLIC KEY", "RSA PUBLIC KEY"]) assert.equal(plainPem(labelled(pem, label)), pem);
+  }
+});
+
+test("an authority counts under OpenSSL's other labels too", () => {
+  for (const label of ["TRUSTED CERTIFICATE", "X509 CERTIFICATE"]) {
+    assert.deepEqual(use({ ca: labelled(authority.cert, label) }), [authority.cert]);
+    assert.deepEqual(use({ ca: retired.cert + labelled(authority.cert, label) }), [retired.cert, authority.cert]);
+  }
+});
+
+test("in a member's certificate file a block with such a label is passed over, as by Go", () => {
+  const certFile = write("cert", labelled(retired.cert, "TRUSTED CERTIFICATE") + cert);
+  const peerTls = { ...DEFAULT_SERVER_CONFIG.peerTls, certFile, keyFile: write("key", key) };
+  const settings = tlsSettings({ ...DEFAULT_SERVER_CONFIG, peerTls }, "peer", outside);
+  assert.equal(serverMaterial(settings, outside).current().cert, cert.trim());
+});
+
+test("in the machine's bundle a broken block does not hide the authorities behind it", () => {
+  const bundle = write("bundle", `${retired.cert.slice(0, 100)}\n${authority.cert}`);
+  assert.deepEqual(systemAuthorities({ SSL_CERT_FILE: bundle, SSL_CERT_DIR: join(folder, "none") }), [authority.cert]);
+});

@@ -1,0 +1,46 @@
+import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import fs from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
+import { test } from "node:test";
+import { OddCertificate } from "../../test/support/odd-certificates.ts";
+import { utf8 } from "../base/bytes.ts";
+import { DerTag, der, derSequence } from "../codec/der.ts";
+import { SILENT_LOGGER } from "../io/logger.ts";
+import { derTime } from "./certificate-builder.ts";
+import { pemText } from "./pem-blocks.ts";
+import { revokedSerials, serialKey } from "./revocation-list.ts";
+import { RevokedCertificates } from "./tls-material.ts";
+
+const integer = (hex: string): Uint8Array => der(DerTag.Integer, Buffer.from(hex, "hex"));
+
+function listOf(serial: Uint8Array): Uint8Array {
+  const unread = derSequence();
+  return derSequence(derSequence(unread, unread, derTime(0), derSequence(derSequence(serial))), unread, unread);
+}
+
+test("all lists of a PEM file count, and a broken one makes it unusable", () => {
+  const pem = ["01", "02"].map((hex) => pemText("X509 CRL", listOf(integer(hex)))).join("");
+  assert.deepEqual(revokedSerials(utf8(pem)), new Set(["1", "2"]));
+  assert.equal(revokedSerials(utf8(pem.slice(0, -35))), undefined);
+  assert.equal(revokedSerials(utf8(pem.slice(0, pem.indexOf("-----END")))), undefined);
+});
+
+test("a serial number is found whatever its sign", () => {
+  for (const hex of ["00", "0a", "00ff", "ff", "ff01", "8000"]) {
+    const { serialNumber } = new X509Certificate(new OddCertificate("a", { encoded: { serial: integer(hex) } }).raw);
+    assert.ok(revokedSerials(listOf(integer(hex)))?.has(serialKey(serialNumber)), hex);
+  }
+});
+
+test("a list that could not be read is tried again though its file has not changed", (t) => {
+  const chain = [new X509Certificate(new OddCertificate("a").raw)];
+  const revoked = new RevokedCertificates("absent.crl", SILENT_LOGGER);
+  assert.match(revoked.refuse(chain)!, /absent.crl/);
+  const { mock } = t.mock.method(fs, "readFileSync", () => listOf(integer("02")));
+  syncBuiltinESMExports();
+  const refusal = revoked.refuse(chain);
+  mock.restore();
+  syncBuiltinESMExports();
+  assert.equal(refusal, undefined);
+});

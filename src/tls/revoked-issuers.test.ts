@@ -1,0 +1,101 @@
+/** Node never frees the issuers that are read of a connection: a client that connects again and again must not have them read each time. */
+import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { CertificateAuthority } from "../../test/support/certificate-authority.ts";
+import { SILENT_LOGGER } from "../io/logger.ts";
+import { NodeClock } from "../io/node/clock.ts";
+import { NodeRandom } from "../io/node/random.ts";
+import { PeerChain } from "../net/transport/socket/peer-chain.ts";
+import { DEFAULT_SERVER_CONFIG } from "../server/default-config.ts";
+import { FollowedFiles } from "./followed-files.ts";
+import { RevokedIssuers } from "./revoked-issuers.ts";
+import { listenerTls } from "./server-tls.ts";
+import type { RevokedCertificates } from "./tls-material.ts";
+import { tlsSettings } from "./tls-settings.ts";
+
+const root = new CertificateAuthority("root");
+const middle = new CertificateAuthority("middle", root);
+const revoked = new CertificateAuthority("revoked", root);
+const client = middle.issue();
+
+function listener(t: TestContext) {
+  const folder = mkdtempSync(join(tmpdir(), "revoked-issuers-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const write = (name: string, content: string | Uint8Array): string => {
+    writeFileSync(join(folder, name), content);
+    return join(folder, name);
+  };
+  const own = root.issue();
+  const clientTls = {
+    ...DEFAULT_SERVER_CONFIG.clientTls,
+    certFile: write("cert", own.cert),
+    keyFile: write("key", own.key),
+    trustedCaFile: write("ca", root.cert),
+    crlFile: write("crl", root.revocationList([revoked])),
+  };
+  const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
+  const tls = listenerTls(tlsSettings({ ...DEFAULT_SERVER_CONFIG, clientTls }, "client", outside), outside, false)!;
+  /** What becomes of the client when it comes with this issuer. */
+  const verdict = (issuer: CertificateAuthority | undefined): string => {
+    const chain = new PeerChain(new X509Certificate(client.cert).raw, () => undefined);
+    const { mock } = t.mock.method(chain, "issuers", () =>
+      issuer === undefined ? [] : [new X509Certificate(issuer.cert)],
+    );
+    if (tls.verifyPeer!(chain, "127.0.0.1") !== undefined) return mock.callCount() === 0 ? "refused unread" : "refused";
+    return mock.callCount() === 0 ? "known" : "read";
+  };
+  return { verdict, write, clock: outside.clock };
+}
+
+test("the issuers of a certificate are read until none of them is revoked, and then no more", (t) => {
+  const { verdict } = listener(t);
+  assert.deepEqual([revoked, revoked, middle, middle].map(verdict), ["refused", "refused", "read", "known"]);
+});
+
+test("a certificate that came alone is not spared the look at issuers that it brings later", (t) => {
+  assert.deepEqual([undefined, revoked].map(listener(t).verdict), ["read", "refused"]);
+});
+
+test("they are read again when the list or the authorities change, or one of them expires", (t) => {
+  const { verdict, write, clock } = listener(t);
+  verdict(middle);
+  write("ca", root.cert + revoked.cert);
+  assert.deepEqual([middle, middle].map(verdict), ["read", "known"]);
+  t.mock.method(clock, "wallNow", () => Date.parse(new X509Certificate(middle.cert).validTo) + 1);
+  assert.deepEqual([middle, middle].map(verdict), ["read", "known"]);
+  write("crl", root.revocationList([revoked, middle]));
+  assert.equal(verdict(middle), "refused");
+});
+
+test("a client that keeps coming with a revoked issuer is heard again only after a pause, or when the list changes", (t) => {
+  const { verdict, write, clock } = listener(t);
+  const now = t.mock.method(clock, "now", () => 0);
+  const verdicts = [revoked, revoked, revoked, revoked, middle].map(verdict);
+  assert.deepEqual(verdicts, ["refused", "refused", "refused", "refused unread", "refused unread"]);
+  now.mock.mockImplementation(() => 300_000);
+  assert.deepEqual([revoked, revoked].map(verdict), ["refused", "refused unread"]);
+  write("crl", root.revocationList([]));
+  assert.deepEqual([revoked, revoked].map(verdict), ["read", "known"]);
+});
+
+test("no more than ten thousand certificates are remembered, of those that passed and of those that were refused", () => {
+  for (const reason of [undefined, "revoked"]) {
+    const list = { refuse: () => reason } as unknown as RevokedCertificates;
+    const known = new RevokedIssuers(list, new FollowedFiles([]), new NodeClock());
+    const isRead = (id: number): boolean => {
+      let wasRead = false;
+      const issuers = () => {
+        wasRead = true;
+        return [{ validTo: "9999" }];
+      };
+      known.refuse({ leaf: { fingerprint256: String(id) }, issuers } as unknown as PeerChain);
+      return wasRead;
+    };
+    for (let id = -2; id < 10_000; id++) isRead(Math.max(id, 0));
+    assert.deepEqual([0, 10_000, 0].map(isRead), [false, true, true], reason);
+  }
+});

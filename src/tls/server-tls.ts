@@ -1,0 +1,166 @@
+/**
+ * TLS of a server: its listeners for clients, peers and metrics, and the connections that it dials to peers
+ * (etcd server/embed/etcd.go, client/pkg/transport).
+ *
+ *   const tls = prepareTls(config, outside);      // throws when files or settings cannot be used
+ *   transport.listen(address, tls.client);        // undefined: no certificate configured
+ *   new NodeDialer({ tls: tls.dialPeers, ... });
+ */
+import { X509Certificate } from "node:crypto";
+import { checkServerIdentity } from "node:tls";
+import { goQuote } from "../base/go/go-quote.ts";
+import { isSecure } from "../base/go/go-url.ts";
+import { alternativeNames, hostMismatch, matchesHost } from "../net/transport/socket/certificate-names.ts";
+import type { DialTls } from "../net/transport/socket/second-opinion.ts";
+import type { ListenerTls } from "../net/transport/socket/tls-context.ts";
+import { FollowedFiles } from "./followed-files.ts";
+import { refuseAddress, refuseNames, SYSTEM_DNS } from "./peer-names.ts";
+import { RevokedIssuers } from "./revoked-issuers.ts";
+import type { ServerTlsConfig } from "./tls-config.ts";
+import { asksForCertificates, dialMaterial, RevokedCertificates, serverMaterial } from "./tls-material.ts";
+import {
+  describeTls,
+  hasNoCertificate,
+  type TlsOutside,
+  type TlsSettings,
+  TlsSettingsError,
+  tlsSettings,
+  warnOfPlainUrls,
+} from "./tls-settings.ts";
+
+export interface ServerTls {
+  /** Undefined without a certificate. */
+  readonly client: ListenerTls | undefined;
+  readonly peer: ListenerTls | undefined;
+  /** The client listeners' certificate; callers must connect from where their certificate says. */
+  readonly metrics: ListenerTls | undefined;
+  /** Asked before each connection: the same object until a file changed. */
+  readonly dialPeers: () => DialTls;
+}
+
+/** Reads and checks everything, and says aloud what goes unprotected. Throws TlsSettingsError or TlsFileError. */
+export function prepareTls(config: ServerTlsConfig, outside: TlsOutside): ServerTls {
+  const { logger } = outside;
+  const peer = tlsSettings(config, "peer", outside);
+  if (!hasNoCertificate(peer)) logger.info("starting with peer TLS", describeTls(peer, config.cipherSuites));
+  warnOfPlainUrls(peer, config.listenPeerUrls, logger);
+  const client = tlsSettings(config, "client", outside);
+  const clientUrls = [...config.listenClientUrls, ...config.listenClientHttpUrls];
+  warnOfPlainUrls(client, clientUrls, logger);
+  requireCertificates(config, client, peer);
+  if (!hasNoCertificate(client)) logger.info("starting with client TLS", describeTls(client, config.cipherSuites));
+  // The warning above said that the certificate is ignored: then it need not be there either.
+  const isUsed = [...clientUrls, ...config.listenMetricsUrls].some(isSecure);
+  return {
+    client: isUsed ? listenerTls(client, outside, false) : undefined,
+    peer: listenerTls(peer, outside, !peer.files.skipClientSanVerification),
+    metrics: isUsed ? listenerTls(client, outside, !client.files.skipClientSanVerification) : undefined,
+    dialPeers: dialTls(peer, outside),
+  };
+}
+
+function requireCertificates(config: ServerTlsConfig, client: TlsSettings, peer: TlsSettings): void {
+  for (const url of config.listenPeerUrls) {
+    if (isSecure(url) && hasNoCertificate(peer))
+      throw new TlsSettingsError(`cannot listen on TLS for ${url.host}: KeyFile and CertFile are not presented`);
+  }
+  for (const url of [...config.listenClientUrls, ...config.listenClientHttpUrls]) {
+    if (isSecure(url) && hasNoCertificate(client)) {
+      const flags = "TLS key/cert (--cert-file, --key-file)";
+      throw new TlsSettingsError(`${flags} must be provided for client url ${url.text} with HTTPS scheme`);
+    }
+  }
+  if (config.listenMetricsUrls.some(isSecure) && hasNoCertificate(client)) {
+    throw new TlsSettingsError("client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url");
+  }
+}
+
+function requireConsistent({ files }: TlsSettings): void {
+  if (files.certFile === "" || files.keyFile === "")
+    throw new TlsSettingsError(
+      `KeyFile and CertFile must both be present[key: ${files.keyFile}, cert: ${files.certFile}]`,
+    );
+  if ((files.clientKeyFile === "") !== (files.clientCertFile === ""))
+    throw new TlsSettingsError(
+      `ClientKeyFile and ClientCertFile must both be present or both absent: key: ${files.clientKeyFile}, cert: ${files.clientCertFile}]`,
+    );
+  const { allowedCNs, allowedHostnames } = files;
+  if (allowedCNs.length > 0 && allowedHostnames.length > 0)
+    throw new TlsSettingsError(
+      `AllowedCNs and AllowedHostnames are mutually exclusive (cns=${quoted(allowedCNs)}, hostnames=${quoted(allowedHostnames)})`,
+    );
+}
+
+function quoted(names: readonly string[]): string {
+  return `[${names.map(goQuote).join(" ")}]`;
+}
+
+/** `checksAddress`: clients must connect from a host that their certificate names. */
+export function listenerTls(
+  settings: TlsSettings,
+  outside: TlsOutside,
+  checksAddress: boolean,
+): ListenerTls | undefined {
+  if (hasNoCertificate(settings)) return undefined;
+  requireConsistent(settings);
+  const { files, kind } = settings;
+  const material = serverMaterial(settings, outside);
+  // What the member presents when it dials is checked now as well.
+  if (files.clientCertFile !== "") dialMaterial(settings, outside);
+  const asks = asksForCertificates(settings);
+  const revoked = new RevokedCertificates(files.crlFile, outside.logger);
+  const issuers = new RevokedIssuers(revoked, new FollowedFiles([files.crlFile, files.trustedCaFile]), outside.clock);
+  const checksNames = files.allowedCNs.length > 0 || files.allowedHostnames.length > 0;
+  const checksRevocation = files.crlFile !== "";
+  return {
+    endpoint: kind,
+    material: () => material.current(),
+    requestCert: asks,
+    rejectUnauthorized: asks,
+    verifyPeer(chain, remoteHost) {
+      if (chain === undefined) return undefined;
+      // No more of the chain is read than these checks need.
+      let refusal = checksNames ? refuseNames(chain.leaf, files) : undefined;
+      if (checksRevocation) refusal ??= revoked.refuse([chain.leaf]) ?? issuers.refuse(chain);
+      if (refusal !== undefined || !checksAddress) return refusal;
+      return refuseAddress(chain.leaf, remoteHost, SYSTEM_DNS);
+    },
+  };
+}
+
+/** How to dial with these settings, asked before each connection: the same object until a file changed. Throws TlsSettingsError or TlsFileError. */
+export function dialTls(settings: TlsSettings, outside: TlsOutside): () => DialTls {
+  if (!hasNoCertificate(settings)) requireConsistent(settings);
+  const { files, isSelfSigned, serverName } = settings;
+  // Without files there is nothing to check now, and the list of well-known authorities takes tens of milliseconds to read.
+  const hasFiles = files.certFile !== "" || files.clientCertFile !== "" || files.trustedCaFile !== "";
+  let material = hasFiles ? dialMaterial(settings, outside) : undefined;
+  const revoked = new RevokedCertificates(files.crlFile, outside.logger);
+  const checks: DialTls = {
+    rejectUnauthorized: !isSelfSigned,
+    ...(serverName === "" ? {} : { servername: serverName }),
+    // Of the CAs as they are then: the proxies keep these checks.
+    secondOpinion: (chain) => material?.current().secondOpinion?.(chain) === true,
+    checkServerIdentity(host, presented) {
+      if (presented.raw === undefined) return checkServerIdentity(host, presented);
+      const certificate = new X509Certificate(presented.raw);
+      const name = serverName === "" ? host : serverName;
+      const listed = alternativeNames(presented.subjectaltname);
+      if (!matchesHost(listed, name)) return new Error(hostMismatch(listed, name));
+      // DIVERGES from etcd, which asks the list only about those who connect: a revoked member is not dialed either (ADR 0020).
+      const refusal = refuseNames(certificate, files) ?? revoked.refuse([certificate]);
+      return refusal === undefined ? undefined : new Error(refusal);
+    },
+  };
+  let seen: object | undefined;
+  let options: DialTls = checks;
+  return () => {
+    material ??= dialMaterial(settings, outside);
+    const now = material.current();
+    if (now !== seen) {
+      seen = now;
+      options = { secureContext: now.secureContext, ...checks };
+    }
+    return options;
+  };
+}

@@ -1,0 +1,80 @@
+/** Which files and names count, and when files are read again. With handshakes: server-tls.test.ts. */
+import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import fs, { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { CertificateAuthority } from "../../test/support/certificate-authority.ts";
+import { SILENT_LOGGER } from "../io/logger.ts";
+import { NodeClock } from "../io/node/clock.ts";
+import { NodeRandom } from "../io/node/random.ts";
+import type { TlsConfig } from "../server/config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../server/default-config.ts";
+import { dialTls, listenerTls } from "./server-tls.ts";
+import { FollowedValue, RevokedCertificates } from "./tls-material.ts";
+import { type TlsSettings, tlsSettings } from "./tls-settings.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "tls-material-"));
+after(() => rmSync(folder, { recursive: true }));
+const authority = new CertificateAuthority("the CA");
+const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
+
+function write(name: string, content: string | Uint8Array): string {
+  writeFileSync(join(folder, name), content);
+  return join(folder, name);
+}
+
+function peerSettings(files: Partial<TlsConfig>, discoverySrv = ""): TlsSettings {
+  const peerTls = { ...DEFAULT_SERVER_CONFIG.peerTls, ...files };
+  return tlsSettings({ ...DEFAULT_SERVER_CONFIG, dataDir: folder, discoverySrv, peerTls }, "peer", outside);
+}
+
+test("peers that were found through DNS must prove its domain, or with a CA file of the cluster the dialed name", () => {
+  const proofs = (files: Partial<TlsConfig>): unknown[] => {
+    const { servername, checkServerIdentity } = dialTls(peerSettings(files, "our.domain"), outside)();
+    const passes = (host: string): boolean => {
+      const certificate = new X509Certificate(authority.issue({ hosts: [host] }).cert).toLegacyObject();
+      return checkServerIdentity!("dialed.host", certificate) === undefined;
+    };
+    return [servername, ["our.domain", "dialed.host"].filter(passes)];
+  };
+  assert.deepEqual(proofs({}), ["our.domain", ["our.domain"]]);
+  assert.deepEqual(proofs({ trustedCaFile: write("ca", authority.cert) }), [undefined, ["dialed.host"]]);
+});
+
+test("with auto-TLS a CA file is not read and nobody is asked for a certificate", () => {
+  const settings = peerSettings({ autoTls: true, clientCertAuth: true, trustedCaFile: join(folder, "absent") });
+  assert.equal(listenerTls(settings, outside, false)!.requestCert, false);
+  assert.equal(dialTls(settings, outside)().rejectUnauthorized, false);
+});
+
+test("a proxy that is told to verify nobody still refuses a CA file that it cannot read", () => {
+  const settings = { ...peerSettings({ trustedCaFile: join(folder, "absent") }), isSelfSigned: true };
+  assert.throws(() => dialTls(settings, outside), /absent: no such file/);
+});
+
+test("files that failed to load are tried again without another change, until it works, and told of once", (t) => {
+  const outcomes = ["old", undefined, undefined, "new"];
+  const load = (): string => outcomes.shift() ?? assert.fail("too many open files");
+  const warn = t.mock.fn();
+  const value = new FollowedValue([write("value", "old")], load, "it", { ...SILENT_LOGGER, warn });
+  write("value", "changed");
+  assert.deepEqual([value.current(), value.current(), value.current(), value.current()], ["old", "old", "new", "new"]);
+  outcomes.push("unasked");
+  assert.deepEqual([value.current(), warn.mock.callCount()], ["new", 1]);
+});
+
+test("a revocation list that could not be read keeps all out only until it can, though it has not changed", (t) => {
+  const path = write("crl", authority.revocationList([]));
+  const chain = [new X509Certificate(authority.cert)];
+  const { mock } = t.mock.method(fs, "readFileSync", () => assert.fail("too many open files"));
+  syncBuiltinESMExports();
+  const revoked = new RevokedCertificates(path, SILENT_LOGGER);
+  const refusal = revoked.refuse(chain);
+  mock.restore();
+  syncBuiltinESMExports();
+  assert.match(refusal!, /too many open files/);
+  assert.equal(revoked.refuse(chain), undefined);
+});

@@ -1,0 +1,218 @@
+/**
+ * Certificates, keys, CA bundles and revocation lists as they are in their files now. What cannot be used is told and the last good one stays
+ * in use; a revocation list that cannot be read lets nobody with a certificate in (etcd reads only certificates again, and the list).
+ */
+import { constants, createPrivateKey, X509Certificate } from "node:crypto";
+import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
+import { reasonOf } from "../base/errors/failure-reason.ts";
+import type { Logger } from "../io/logger.ts";
+import type { WithSecondOpinion } from "../net/transport/socket/second-opinion.ts";
+import type { TlsMaterial } from "../net/transport/socket/tls-context.ts";
+import { FollowedFiles, readTlsFile, TlsFileError } from "./followed-files.ts";
+import { goTrust, type Purpose } from "./go-trust.ts";
+import { missingBlock, pemCertificates, plainAuthorities, plainPem } from "./pem-blocks.ts";
+import { revokedSerials, serialKey } from "./revocation-list.ts";
+import { systemAuthorities } from "./system-authorities.ts";
+import type { TlsOutside, TlsSettings } from "./tls-settings.ts";
+
+/** A value made of files, made again when they change. The same object until then. */
+export class FollowedValue<T> {
+  readonly #files: FollowedFiles;
+  readonly #load: () => T;
+  readonly #logger: Logger;
+  readonly #what: string;
+  #value: T;
+  #isStale: boolean;
+
+  /** Throws what `load` throws. */
+  constructor(paths: readonly string[], load: () => T, what: string, logger: Logger) {
+    this.#files = new FollowedFiles(paths);
+    this.#load = load;
+    this.#logger = logger;
+    this.#what = what;
+    this.#isStale = false;
+    this.#files.changed();
+    this.#value = load();
+  }
+
+  current(): T {
+    const changed = this.#files.changed();
+    if (!changed && !this.#isStale) return this.#value;
+    try {
+      this.#value = this.#load();
+      this.#isStale = false;
+      this.#logger.info(`loaded ${this.#what} again`);
+    } catch (error) {
+      // Said once a change; tried again at each handshake, since two files are rarely replaced in one instant.
+      if (changed)
+        this.#logger.warn(`failed to load ${this.#what}; the last one stays in use`, { error: reasonOf(error) });
+      this.#isStale = true;
+    }
+    return this.#value;
+  }
+}
+
+/** Certificate, key and CAs of a listener. Throws TlsFileError when they cannot be used. */
+export function serverMaterial(settings: TlsSettings, outside: TlsOutside): FollowedValue<TlsMaterial> {
+  const { files } = settings;
+  const load = (): TlsMaterial =>
+    usable({
+      ...keyPair(files.certFile, files.keyFile, outside),
+      ...(asksForCertificates(settings) ? authorities(files.trustedCaFile, "client", outside) : {}),
+      ...versionsOf(settings),
+      // A resumed session would not be asked for its certificate again: not after its CA was removed or it was revoked.
+      ...(asksForCertificates(settings) ? { secureOptions: constants.SSL_OP_NO_TICKET } : {}),
+    });
+  const paths = [files.certFile, files.keyFile, files.trustedCaFile];
+  return new FollowedValue(paths, load, `the TLS certificate for ${settings.kind} connections`, outside.logger);
+}
+
+interface DialMaterial extends WithSecondOpinion {
+  readonly secureContext: SecureContext;
+}
+
+/**
+ * Certificate, key and CAs of the connections that this member dials, parsed once for all of them (parsing an RSA key takes about as long as a
+ * handshake); the CRL makes new connections when it changes.
+ */
+export function dialMaterial(settings: TlsSettings, outside: TlsOutside): FollowedValue<DialMaterial> {
+  const { files } = settings;
+  const hasOwn = files.clientCertFile !== "";
+  const certFile = hasOwn ? files.clientCertFile : files.certFile;
+  const keyFile = hasOwn ? files.clientKeyFile : files.keyFile;
+  const load = (): DialMaterial => {
+    const options: TlsMaterial = {
+      ...(certFile === "" ? {} : keyPair(certFile, keyFile, outside)),
+      ...(settings.isSelfSigned && files.trustedCaFile === ""
+        ? {}
+        : authorities(files.trustedCaFile, "server", outside)),
+      ...versionsOf(settings),
+    };
+    return { secureContext: contextOf(options), secondOpinion: options.secondOpinion };
+  };
+  const paths = [certFile, keyFile, files.trustedCaFile, files.crlFile];
+  return new FollowedValue(paths, load, `the TLS certificate for connecting to ${settings.kind}s`, outside.logger);
+}
+
+export function asksForCertificates(settings: TlsSettings): boolean {
+  return settings.files.trustedCaFile !== "" || settings.files.clientCertAuth;
+}
+
+function versionsOf(settings: TlsSettings): SecureContextOptions {
+  return {
+    minVersion: settings.minVersion,
+    ...(settings.maxVersion === undefined ? {} : { maxVersion: settings.maxVersion }),
+    ...(settings.ciphers === undefined ? {} : { ciphers: settings.ciphers }),
+  };
+}
+
+/** PKCS #8, and the older form of OpenSSL. */
+const ENCRYPTED_KEY = /^-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED/m;
+
+/** No client of etcd takes a certificate of another one, and etcd itself does not start with it. */
+const GO_CURVES: ReadonlySet<string> = new Set(["secp224r1", "prime256v1", "secp384r1", "secp521r1"]);
+
+function keyPair(certFile: string, keyFile: string, { clock, logger }: TlsOutside): SecureContextOptions {
+  const pem = readPem(certFile);
+  const key = readPem(keyFile);
+  requireBlock(certFile, pem, "certificate");
+  requireBlock(keyFile, key, "key");
+  const cert = pemCertificates(pem).join("\n");
+  const certificate = parsed(certFile, () => new X509Certificate(cert));
+  if (ENCRYPTED_KEY.test(key))
+    throw new TlsFileError(`the private key ${keyFile} is encrypted; only keys without a passphrase can be used`);
+  const privateKey = parsed(keyFile, () => createPrivateKey(key));
+  const curve = privateKey.asymmetricKeyDetails?.namedCurve;
+  if (curve !== undefined && !GO_CURVES.has(curve))
+    throw new TlsFileError(`x509: unsupported elliptic curve (${curve} in ${keyFile})`);
+  if (!certificate.checkPrivateKey(privateKey))
+    throw new TlsFileError(`tls: private key does not match public key (${keyFile}, ${certFile})`);
+  if (Date.parse(certificate.validTo) < clock.wallNow())
+    logger.warn("the certificate has expired", { "cert-file": certFile, "not-after": certificate.validTo });
+  return { cert, key };
+}
+
+function readPem(path: string): string {
+  return plainPem(readTlsFile(path).toString("latin1"));
+}
+
+function requireBlock(path: string, pem: string, wanted: "certificate" | "key"): void {
+  const missing = missingBlock(pem, wanted);
+  if (missing !== undefined) throw new TlsFileError(`${missing} (${path})`);
+}
+
+function parsed<T>(path: string, parse: () => T): T {
+  try {
+    return parse();
+  } catch (cause) {
+    throw new TlsFileError(`cannot use ${path}: ${reasonOf(cause)}`, { cause });
+  }
+}
+
+function authorities(path: string, purpose: Purpose, { clock }: TlsOutside): TlsMaterial {
+  if (path === "") return { ca: systemAuthorities(), allowPartialTrustChain: true };
+  const certificates = pemCertificates(plainAuthorities(readPem(path)));
+  // Node would take its own list of authorities in place of none.
+  if (certificates.length === 0) throw new TlsFileError(`${path} holds no PEM certificate`);
+  for (const certificate of certificates) parsed(path, () => new X509Certificate(certificate));
+  // Go trusts whatever is in the file, roots or not.
+  return { ca: certificates, allowPartialTrustChain: true, secondOpinion: goTrust(certificates, purpose, clock) };
+}
+
+function usable(options: TlsMaterial): TlsMaterial {
+  contextOf(options);
+  return options;
+}
+
+function contextOf(options: SecureContextOptions): SecureContext {
+  try {
+    return createSecureContext(options);
+  } catch (cause) {
+    throw new TlsFileError(`TLS material cannot be used: ${reasonOf(cause)}`, { cause });
+  }
+}
+
+/** The certificates that are refused although an authority vouches for them. */
+export class RevokedCertificates {
+  readonly #path: string;
+  readonly #files: FollowedFiles;
+  readonly #logger: Logger;
+  /** A text: why the list cannot be used. */
+  #serials: ReadonlySet<string> | string;
+
+  constructor(path: string, logger: Logger) {
+    this.#path = path;
+    this.#files = new FollowedFiles([path]);
+    this.#logger = logger;
+    this.#serials = new Set();
+    this.refuse([]);
+  }
+
+  /** The refusal of a certificate, or of one that vouches for it; undefined when none is revoked. */
+  refuse(chain: readonly X509Certificate[]): string | undefined {
+    if (this.#path === "") return undefined;
+    const changed = this.#files.changed();
+    // What kept it from being read may pass without a change of the file: a want of descriptors, say.
+    if (changed || typeof this.#serials === "string") {
+      this.#serials = this.#load();
+      if (changed && typeof this.#serials === "string")
+        this.#logger.warn("failed to load the certificate revocation list", { error: this.#serials });
+    }
+    const serials = this.#serials;
+    if (typeof serials === "string") return chain.length === 0 ? undefined : serials;
+    for (const certificate of chain) {
+      const serial = serialKey(certificate.serialNumber);
+      if (serials.has(serial)) return `transport: certificate serial ${serial} revoked`;
+    }
+    return undefined;
+  }
+
+  #load(): ReadonlySet<string> | string {
+    try {
+      return revokedSerials(readTlsFile(this.#path)) ?? `${this.#path} is no certificate revocation list`;
+    } catch (error) {
+      if (error instanceof TlsFileError) return error.message;
+      throw error;
+    }
+  }
+}
