@@ -1,6 +1,7 @@
 // Builds what the package ships, dist/, from src/. Type errors are printed and fail the build.
+// With --quick it only bundles: no type check, no declarations, no code compiled in advance.
 import { execFile } from "node:child_process";
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -9,11 +10,13 @@ import { root, runOrExit } from "./repository.mjs";
 const dist = join(root, "dist");
 const execute = promisify(execFile);
 const PROGRAMS = ["etcd", "etcdctl", "etcdutl"];
+const isQuick = process.argv.includes("--quick");
 
 rmSync(dist, { recursive: true, force: true });
-runOrExit(process.execPath, ["node_modules/typescript/bin/tsc", "-p", "tsconfig.build.json"]);
+mkdirSync(dist);
+if (!isQuick) runOrExit(process.execPath, ["node_modules/typescript/bin/tsc", "-p", "tsconfig.build.json"]);
 // Nobody imports a program.
-rmSync(join(dist, "cli"), { recursive: true });
+rmSync(join(dist, "cli"), { recursive: true, force: true });
 // Programs start some 10 ms sooner without Node's loader of ES modules, and older TypeScript lets CommonJS import types of CommonJS only.
 writeFileSync(join(dist, "package.json"), '{ "type": "commonjs" }\n');
 
@@ -58,7 +61,7 @@ bundle(
 );
 // For Jest, which takes no ES modules by itself. Node takes the ES modules for `require` too, so that a program has each class once.
 bundle(IMPORTED, AS_COMMONJS);
-await Promise.all(["server/index", "cli/etcd", "cli/etcdctl", "cli/etcdutl"].map(compileAhead));
+if (!isQuick) await Promise.all(["server/index", "cli/etcd", "cli/etcdctl", "cli/etcdutl"].map(compileAhead));
 
 /** Writes dist/OUTPUT.js for each `OUTPUT=SOURCE`. */
 function bundle(entries, options) {
