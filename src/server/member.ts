@@ -47,6 +47,8 @@ import type { SnapshotFiles } from "./snapshot/snapshot-files.ts";
 import { SnapshotInstaller } from "./snapshot/snapshot-installation.ts";
 import { SnapshotKeeper } from "./snapshot/snapshot-keeper.ts";
 import { CompactionRunner } from "./upkeep/compaction-runner.ts";
+import { Defragmentation } from "./upkeep/defragmentation.ts";
+import { memberJobs } from "./upkeep/member-jobs.ts";
 import { Upkeep } from "./upkeep/upkeep.ts";
 import { VersionKeeper } from "./upkeep/version-keeper.ts";
 
@@ -69,6 +71,8 @@ export class Member implements MemberHost {
   readonly reads: LinearizableReads;
   readonly proposer: Proposer;
   readonly compactions: CompactionRunner;
+  readonly defragmentation: Defragmentation;
+  readonly upkeep: Upkeep;
   readonly peers: PeerTransport;
   /** Called for every change of the leader, and every slice of applied entries. */
   readonly onLeaderChange: TransientSet<() => void>;
@@ -84,7 +88,6 @@ export class Member implements MemberHost {
   readonly #effects: MemberEffects;
   readonly #loop: ApplyLoop;
   readonly #installer: SnapshotInstaller;
-  readonly #upkeep: Upkeep;
   #state: MemberState;
   #published: boolean;
   #stopping: boolean;
@@ -168,7 +171,9 @@ export class Member implements MemberHost {
       reopen: (snapshot) => this.#reopen(snapshot),
     });
 
-    this.#upkeep = new Upkeep(this, versions, () => parts.dataDirWatch.look(raft.wal));
+    this.defragmentation = new Defragmentation(this);
+    this.upkeep = new Upkeep(logger);
+    this.upkeep.add(...memberJobs(this, versions, () => parts.dataDirWatch.look(raft.wal)));
     this.peers = network.connect(this);
     connectMembers(this);
   }
@@ -293,7 +298,7 @@ export class Member implements MemberHost {
     });
     const { resumedCompaction } = this.#state;
     if (resumedCompaction !== undefined) this.#effects.compactionAccepted(resumedCompaction);
-    this.#upkeep.start();
+    this.upkeep.start();
     this.raft.start();
     void publish(this).then((isPublished) => {
       this.#published = isPublished;
@@ -305,7 +310,7 @@ export class Member implements MemberHost {
   async stop(): Promise<void> {
     if (this.#stopping) return;
     this.#stopping = true;
-    this.#upkeep.stop();
+    const jobsStopped = this.upkeep.stop();
     this.raft.stop();
     this.#loop.stop();
     this.raft.refuseRequests();
@@ -318,6 +323,7 @@ export class Member implements MemberHost {
     this.peers.stop();
     await this.compactions.stop();
     await this.#snapshots.idle;
+    await jobsStopped;
     await allTried([() => this.raft.log.close(), () => this.#closeDatabase()]);
   }
 

@@ -16,8 +16,6 @@ import { parseDowngradeTarget, refuseDowngrade, refuseDowngradeCancel } from "..
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import { loadStorageVersion } from "../../core/version/storage-version.ts";
 import { sleep, yieldTurn } from "../../io/clock.ts";
-import { isOutOfSpace } from "../../io/file-system.ts";
-import { Semaphore } from "../../io/semaphore.ts";
 import type { HashKv } from "../../net/peer/peer-server.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { ServingStatus } from "../../proto/generated/health.ts";
@@ -31,8 +29,7 @@ import {
   type ResponseHeader,
   type StatusResponse,
 } from "../../proto/generated/rpc.ts";
-import { DefragmentationCancelledError } from "../../storage/bolt/defrag/defragment.ts";
-import { BackendClosedError, BackendOutOfSpaceError, BoltDamagedError } from "../../storage/bolt/errors.ts";
+import { BoltDamagedError } from "../../storage/bolt/errors.ts";
 import type { BoltSnapshot } from "../../storage/bolt/snapshot.ts";
 import { toldAlarms } from "../apply/no-space-alarm.ts";
 import { entryCheck } from "../entry-check.ts";
@@ -50,12 +47,10 @@ const UNHASHED_META: ReadonlySet<string> = new Set(["consistent_index", "term", 
 export class MemberMaintenanceServer implements MaintenanceServer {
   readonly #member: Member;
   readonly #health: HealthService;
-  readonly #defragmentations: Semaphore;
 
   constructor(member: Member, health: HealthService) {
     this.#member = member;
     this.#health = health;
-    this.#defragmentations = new Semaphore({ activeMax: 1 });
   }
 
   header(revision?: number): ResponseHeader {
@@ -96,16 +91,16 @@ export class MemberMaintenanceServer implements MaintenanceServer {
   }
 
   defragment(asker?: Asker): Promise<void> {
-    return this.#defragmentations.run(() => this.#defragment(), asker);
+    return this.#member.defragmentation.run({ caller: asker, around: (work) => this.#defragment(work) });
   }
 
-  async #defragment(): Promise<void> {
+  async #defragment(work: () => Promise<void>): Promise<void> {
     const { logger, config } = this.#member;
     logger.info("starting defragment");
     const announce = config.features.StopGRPCServiceOnDefrag;
     if (announce) this.#health.setStatus(ServingStatus.NOT_SERVING, "defrag is active");
     try {
-      await this.#defragmentNewest();
+      await work();
     } catch (error) {
       logger.warn("failed to defragment", { error: String(error) });
       throw error;
@@ -113,32 +108,6 @@ export class MemberMaintenanceServer implements MaintenanceServer {
       if (announce) this.#health.setStatus(ServingStatus.SERVING);
     }
     logger.info("finished defragment");
-  }
-
-  /** A database that a snapshot of the leader replaces is not defragmented any more. The one that takes its place is, then. */
-  async #defragmentNewest(): Promise<void> {
-    const member = this.#member;
-    for (;;) {
-      const { state } = member;
-      try {
-        return await this.#defragmentInRoom();
-      } catch (error) {
-        if (!(error instanceof BackendClosedError || error instanceof DefragmentationCancelledError)) throw error;
-      }
-      while (member.state === state && !member.isStopping) await sleep(member.clock, member.config.heartbeatIntervalMs);
-      if (member.isStopping) throw etcdError("Stopped");
-    }
-  }
-
-  async #defragmentInRoom(): Promise<void> {
-    const { state, snapshotFiles } = this.#member;
-    try {
-      await state.backend.defragment();
-    } catch (error) {
-      const isFull = error instanceof BackendOutOfSpaceError || isOutOfSpace(error);
-      if (!isFull || !(await snapshotFiles.makeRoom())) throw error;
-      await state.backend.defragment();
-    }
   }
 
   async hash(): Promise<{ hash: number; revision: number }> {

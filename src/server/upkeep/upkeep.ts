@@ -1,55 +1,36 @@
-/** What a member does on its own as time passes: expires leases, keeps versions in step, compacts, removes old files and looks for its own. */
-import { MONITOR_VERSION_INTERVAL_MS } from "../../core/version/version-monitor.ts";
-import type { Timer } from "../../io/clock.ts";
-import type { MemberHost } from "../member-host.ts";
-import { type AutoCompaction, autoCompactionOf } from "./auto-compaction.ts";
-import { DATA_DIR_LOOK_MS } from "./data-dir-watch.ts";
-import { LEASE_TICK_MS, LeaseExpiry } from "./lease-expiry.ts";
-import type { VersionKeeper } from "./version-keeper.ts";
+/** The list of a member's background jobs. They start and stop with the member. */
+import { assert } from "../../base/assert.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import type { Logger } from "../../io/logger.ts";
+import type { Job } from "./job.ts";
 
 export class Upkeep {
-  readonly #member: MemberHost;
-  readonly #versions: VersionKeeper;
-  readonly #leases: LeaseExpiry;
-  readonly #autoCompaction: AutoCompaction | undefined;
-  readonly #lookAtDataDir: () => Promise<void>;
-  readonly #timers: Timer[];
+  readonly #logger: Logger;
+  readonly #jobs: Job[];
+  #isStarted: boolean;
 
-  constructor(member: MemberHost, versions: VersionKeeper, lookAtDataDir: () => Promise<void>) {
-    this.#member = member;
-    this.#versions = versions;
-    this.#leases = new LeaseExpiry(member);
-    this.#autoCompaction = autoCompactionOf(member);
-    this.#lookAtDataDir = lookAtDataDir;
-    this.#timers = [];
+  constructor(logger: Logger) {
+    this.#logger = logger;
+    this.#jobs = [];
+    this.#isStarted = false;
+  }
+
+  /** Jobs start in the order in which they were added. `undefined` stands for a job that is switched off. */
+  add(...jobs: readonly (Job | undefined)[]): void {
+    assert(!this.#isStarted, "jobs are added before the member starts");
+    this.#jobs.push(...jobs.filter((job) => job !== undefined));
   }
 
   start(): void {
-    const { downgradeCheckTimeMs, purgeMs } = this.#member.config;
-    this.#repeat(LEASE_TICK_MS, () => this.#leases.tick());
-    void this.#lookAtDataDir();
-    this.#repeat(DATA_DIR_LOOK_MS, () => void this.#lookAtDataDir());
-    // At once, as in etcd: old files may be what fills the disk.
-    this.#purge();
-    this.#repeat(purgeMs, () => this.#purge());
-    this.#repeat(MONITOR_VERSION_INTERVAL_MS, () => this.#versions.monitor());
-    if (downgradeCheckTimeMs > 0) this.#repeat(downgradeCheckTimeMs, () => this.#versions.checkDowngrade());
-    this.#autoCompaction?.start();
+    this.#isStarted = true;
+    for (const job of this.#jobs) job.start();
   }
 
-  stop(): void {
-    for (const timer of this.#timers) timer.cancel();
-    this.#autoCompaction?.stop();
-  }
-
-  #repeat(periodMs: number, callback: () => void): void {
-    this.#timers.push(this.#member.clock.setRepeating(periodMs, callback));
-  }
-
-  #purge(): void {
-    const { appliedIndex, logger, snapshotFiles } = this.#member;
-    snapshotFiles.purge(appliedIndex).catch((error: unknown) => {
-      logger.warn("failed to purge old files", { error: String(error) });
-    });
+  /** Tells all jobs at once, and resolves when all have stopped. A job that fails to stop is logged. */
+  async stop(): Promise<void> {
+    for (const result of await Promise.allSettled(this.#jobs.map(async (job) => job.stop()))) {
+      if (result.status === "rejected")
+        this.#logger.warn("failed to stop a background job", { error: reasonOf(result.reason) });
+    }
   }
 }

@@ -1,0 +1,29 @@
+/** The jobs that every member runs. `running-member.ts` adds those that need the member's services. */
+import { MONITOR_VERSION_INTERVAL_MS } from "../../core/version/version-monitor.ts";
+import type { MemberHost } from "../member-host.ts";
+import { autoCompactionOf } from "./auto-compaction.ts";
+import { DATA_DIR_LOOK_MS } from "./data-dir-watch.ts";
+import { type Job, periodicJob, timerJob } from "./job.ts";
+import { LEASE_TICK_MS, LeaseExpiry } from "./lease-expiry.ts";
+import type { VersionKeeper } from "./version-keeper.ts";
+
+export function memberJobs(
+  member: MemberHost,
+  versions: VersionKeeper,
+  checkDataDir: () => Promise<void>,
+): (Job | undefined)[] {
+  const { clock, config } = member;
+  const leases = new LeaseExpiry(member);
+  // At once, as in etcd: old files may be what fills the disk.
+  const purging = { periodMs: config.purgeMs, runsAtStart: true, failureMessage: "failed to purge old files" };
+  return [
+    timerJob(clock, { periodMs: LEASE_TICK_MS }, () => leases.tick()),
+    timerJob(clock, { periodMs: DATA_DIR_LOOK_MS, runsAtStart: true }, () => void checkDataDir()),
+    periodicJob(member, purging, () => member.snapshotFiles.purge(member.appliedIndex)),
+    timerJob(clock, { periodMs: MONITOR_VERSION_INTERVAL_MS }, () => versions.monitor()),
+    config.downgradeCheckTimeMs > 0
+      ? timerJob(clock, { periodMs: config.downgradeCheckTimeMs }, () => versions.checkDowngrade())
+      : undefined,
+    autoCompactionOf(member),
+  ];
+}
