@@ -36,7 +36,7 @@ const AS_COMMONJS = [
   '--banner:js="use strict"; const fileUrl = require("node:url").pathToFileURL(__filename).href;',
 ];
 bundle(
-  [...PROGRAMS, "proxy"].map((name) => `cli/${name}=src/cli/${name}.ts`),
+  [...["etcd", "etcdutl", "proxy"].map((name) => `cli/${name}=src/cli/${name}.ts`), "cli/etcdctl=src/cli/etcdctl-core.ts", "cli/etcdctl-full=src/cli/etcdctl.ts"],
   [...AS_FUNCTION, "--minify-whitespace"],
 );
 bundle(
@@ -61,7 +61,7 @@ bundle(
 );
 // For Jest, which takes no ES modules by itself. Node takes the ES modules for `require` too, so that a program has each class once.
 bundle(IMPORTED, AS_COMMONJS);
-if (!isQuick) await Promise.all(["server/index", "cli/etcd", "cli/etcdctl", "cli/etcdutl"].map(compileAhead));
+if (!isQuick) await Promise.all(["server/index", "cli/etcd", "cli/etcdctl", "cli/etcdctl-full", "cli/etcdutl"].map(compileAhead));
 
 /** Writes dist/OUTPUT.js for each `OUTPUT=SOURCE`. */
 function bundle(entries, options) {

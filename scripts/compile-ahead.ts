@@ -1,7 +1,7 @@
 /**
  * Uses a built bundle in this process as people do, and keeps what V8 compiled for that beside it (ADR 0041).
  *
- *     node --import tsx scripts/compile-ahead.ts server/index|cli/etcd|cli/etcdctl|cli/etcdutl FOLDER
+ *     node --import tsx scripts/compile-ahead.ts server/index|cli/etcd|cli/etcdctl[-full]|cli/etcdutl FOLDER
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
@@ -15,6 +15,7 @@ const USES: Readonly<Record<string, (folder: string) => Promise<void>>> = {
   "server/index": useLibrary,
   "cli/etcd": useServerProgram,
   "cli/etcdctl": useClientTool,
+  "cli/etcdctl-full": useClientTool,
   "cli/etcdutl": useFileTool,
 };
 

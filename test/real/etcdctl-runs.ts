@@ -7,6 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
+import { etcdPart } from "../support/etcd-part.ts";
 import { freePort } from "../support/free-port.ts";
 import { SCENARIO, type Step } from "./etcdctl-scenario.ts";
 
@@ -115,8 +116,8 @@ function runStep(
   const stdin = step.stdin === undefined ? "" : ` <<< ${JSON.stringify(step.stdin)}`;
   return {
     command: `${environment.join("")}etcdctl ${step.args.map((arg) => (/^[\w/.=:{},<>&-]+$/.test(arg) ? arg : JSON.stringify(arg))).join(" ")}${stdin}`,
-    stdout: masked(done.stdout),
-    stderr: masked(withoutLogs(done.stderr)),
+    stdout: masked(etcdPart(done.stdout)),
+    stderr: masked(etcdPart(withoutLogs(done.stderr))),
     code: done.status,
   };
 }

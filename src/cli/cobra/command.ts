@@ -36,6 +36,8 @@ export interface CommandSpec {
   readonly validArgs?: readonly string[];
   readonly disableFlagsInUseLine?: boolean;
   readonly hidden?: boolean;
+  /** etcd lacks it. Set by `withExtensions()`. */
+  readonly isExtension?: boolean;
   /** Without it the command shows its help. Throw {@link CommandExit} to end with an exit code. */
   readonly run?: (invocation: Invocation) => void | Promise<void>;
 }
@@ -189,7 +191,7 @@ export class Command {
       this.commands.filter((child) => child.spec.use === use),
     );
     const near = inOrder
-      .filter((child) => child.available)
+      .filter((child) => child.available && child.spec.isExtension !== true)
       .filter((child) => editDistance(lower, child.name) <= 2 || child.name.startsWith(lower));
     if (near.length === 0) return "";
     return `\n\nDid you mean this?\n${near.map((child) => `\t${child.name}\n`).join("")}`;
@@ -207,7 +209,9 @@ export class Command {
     const exact = this.commands.find((child) => child.name === word);
     if (exact !== undefined || this.program.prefixMatching !== true) return exact;
     const matches = this.commands.filter((child) => child.name.startsWith(word));
-    return matches.length === 1 ? matches[0] : undefined;
+    const ofEtcd = matches.filter((child) => child.spec.isExtension !== true);
+    const preferred = ofEtcd.length > 0 ? ofEtcd : matches;
+    return preferred.length === 1 ? preferred[0] : undefined;
   }
 
   /** The first argument that is not a flag or the value of one, and all others. */

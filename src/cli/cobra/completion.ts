@@ -104,7 +104,13 @@ function wordsOf(command: Command, words: readonly string[], typed: string): Com
 }
 
 function commandsOf({ commands }: Command): Candidate[] {
-  return commands.filter((child) => child.available || child.isHelp).map((child) => [child.name, child.spec.short]);
+  return commands
+    .filter((child) => child.available || child.isHelp)
+    .map((child) => [child.name, child.spec.short + origin(child)]);
+}
+
+function origin({ spec }: Command | Flag): string {
+  return spec.isExtension === true ? " (etcd-ts)" : "";
 }
 
 function isMissing({ spec, changed }: Flag): boolean {
@@ -115,7 +121,8 @@ function isMissing({ spec, changed }: Flag): boolean {
 function flagNames(command: Command, typed: string, isWanted: (flag: Flag) => boolean): Candidate[] {
   const names: Candidate[] = [];
   for (const flag of [...command.inheritedFlags().sorted(), ...command.localFlags().sorted()]) {
-    const { hidden, name, shorthand, usage } = flag.spec;
+    const { hidden, name, shorthand } = flag.spec;
+    const usage = flag.spec.usage + origin(flag);
     if (hidden === true || !isWanted(flag)) continue;
     names.push([`--${name}`, usage]);
     if (shorthand !== undefined) names.push([`-${shorthand}`, usage]);

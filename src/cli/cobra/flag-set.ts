@@ -6,6 +6,7 @@
 import { unreachable } from "../../base/assert.ts";
 import { goDurationText, nsToMs, parseGoDuration } from "../../base/go/go-duration.ts";
 import { goQuote, goQuoteRune } from "../../base/go/go-quote.ts";
+import { parseLongDuration, parseSize } from "../../base/text/quantities.ts";
 import { parseGoBool, parseGoInteger } from "../flags/go-number.ts";
 
 export type FlagKind =
@@ -18,6 +19,10 @@ export type FlagKind =
   | "uint32"
   | "uint64"
   | "duration"
+  /** A duration that may have days: `7d`. */
+  | "longDuration"
+  /** Bytes, with or without a unit: `8GiB`. */
+  | "size"
   | "stringSlice";
 
 /** A flag as data; `default` is the text that pflag shows (`[a,b]` for a list). */
@@ -28,6 +33,8 @@ export interface FlagSpec {
   readonly default: string;
   readonly usage: string;
   readonly hidden?: boolean;
+  /** etcd lacks it. Set by `withExtensions()`. */
+  readonly isExtension?: boolean;
   readonly required?: boolean;
   /** For completion: values to offer. */
   readonly choices?: readonly string[];
@@ -77,8 +84,15 @@ export class Flag {
         return this.#assignInteger(text, false, 64);
       case "uint32":
         return this.#assignInteger(text, false, 32);
-      case "duration": {
-        const parsed = parseGoDuration(text);
+      case "size": {
+        const parsed = parseSize(text);
+        if (!parsed.ok) return parsed.reason;
+        this.value = BigInt(parsed.bytes);
+        return undefined;
+      }
+      case "duration":
+      case "longDuration": {
+        const parsed = kind === "duration" ? parseGoDuration(text) : parseLongDuration(text);
         if (!parsed.ok) return parsed.reason;
         this.value = parsed.ns;
         return undefined;

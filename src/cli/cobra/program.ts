@@ -16,11 +16,14 @@ export class CommandExit extends Error {
   override readonly name = "CommandExit";
   readonly code: number;
   readonly reason: string | undefined;
+  /** The cause and the next step, printed after the reason as `Hint: <hint>`. */
+  readonly hint: string | undefined;
 
-  constructor(code: number, reason: string | undefined) {
+  constructor(code: number, reason: string | undefined, hint?: string) {
     super(reason ?? `exit ${code}`);
     this.code = code;
     this.reason = reason;
+    this.hint = hint;
   }
 }
 
@@ -59,13 +62,29 @@ export async function runProgram(spec: ProgramSpec, args: readonly string[], out
   if (wrongArgs !== undefined) return refuse(wrongArgs);
   const missing = command.missingFlags();
   if (missing.length > 0) return refuse(`required flag(s) ${missing.map((name) => `"${name}"`).join(", ")} not set`);
-  const invocation: Invocation = { command, flags, args: parsed.args };
+  return runInvocation({ command, flags, args: parsed.args }, output);
+}
+
+/** The command that `args` would run; undefined where {@link runProgram} would show help or refuse them. */
+export function validInvocation(spec: ProgramSpec, args: readonly string[]): Invocation | undefined {
+  const { command, args: rest } = new Command(spec, spec, undefined).find(args);
+  const flags = command.flags();
+  const parsed = flags.parse(rest);
+  if (!command.runnable || !parsed.ok || flags.bool("help")) return undefined;
+  if (command.spec.checkArgs?.(command, parsed.args) !== undefined || command.missingFlags().length > 0)
+    return undefined;
+  return { command, flags, args: parsed.args };
+}
+
+/** Runs a command and resolves to its exit code. */
+export async function runInvocation(invocation: Invocation, output: ProgramOutput): Promise<number> {
   try {
-    await command.spec.run(invocation);
+    await invocation.command.spec.run?.(invocation);
     return ExitCode.Success;
   } catch (error) {
     if (!(error instanceof CommandExit)) throw error;
     if (error.reason !== undefined) output.stderr(`Error: ${error.reason}\n`);
+    if (error.hint !== undefined) output.stderr(`Hint: ${error.hint}\n`);
     return error.code;
   }
 }

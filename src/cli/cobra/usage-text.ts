@@ -1,12 +1,13 @@
 /** Usage and help texts of commands in cobra's layout. Source of behaviour: cobra 1.10.2 (default usage and help), pflag 1.0.10 (FlagUsages). */
 import { goQuote } from "../../base/go/go-quote.ts";
 import type { Command } from "./command.ts";
-import type { Flag, FlagSet } from "./flag-set.ts";
+import type { Flag } from "./flag-set.ts";
 
 const NAME_PADDING_MIN = 11;
 
 const TYPE_NAMES: Readonly<Record<string, string>> = {
   bool: "",
+  longDuration: "duration",
   int64: "int",
   uint64: "uint",
   stringSlice: "strings",
@@ -40,7 +41,7 @@ function defaultPart(kind: string, text: string): string {
   const zero =
     kind === "bool"
       ? text === "false" || text === ""
-      : kind === "duration"
+      : kind === "duration" || kind === "longDuration"
         ? text === "0" || text === "0s"
         : kind === "string"
           ? text === ""
@@ -55,13 +56,14 @@ function defaultPart(kind: string, text: string): string {
 export function usageText(command: Command): string {
   let out = "Usage:";
   if (command.runnable) out += `\n  ${command.useLine()}`;
-  const listed = command.commands.filter((child) => child.available || child.name === "help");
+  const ofEtcd = command.commands.filter((child) => !isExtension(child));
+  const listed = ofEtcd.filter((child) => child.available || child.name === "help");
   const hasAvailable = command.commands.some((child) => child.available);
   if (hasAvailable) out += `\n  ${command.path} [command]`;
   if (command.spec.example !== undefined && command.spec.example !== "")
     out += `\n\nExamples:\n${command.spec.example}`;
   if (hasAvailable) {
-    const width = Math.max(NAME_PADDING_MIN, ...command.commands.map((child) => child.name.length));
+    const width = Math.max(NAME_PADDING_MIN, ...ofEtcd.map((child) => child.name.length));
     const lines = (children: readonly Command[]): string =>
       children.map((child) => `\n  ${child.name.padEnd(width)} ${child.spec.short}`).join("");
     const groups = command.spec.groups ?? [];
@@ -70,15 +72,24 @@ export function usageText(command: Command): string {
       out += `\n\n${group.title}${lines(listed.filter((child) => child.spec.group === group.id))}`;
     const others = listed.filter((child) => child.spec.group === undefined);
     if (groups.length > 0 && others.length > 0) out += `\n\nAdditional Commands:${lines(others)}`;
+    const extensions = command.commands.filter((child) => child.available && isExtension(child));
+    if (extensions.length > 0) out += `\n\netcd-ts commands:${lines(extensions)}`;
   }
-  out += flagSection("Flags", command.localFlags());
-  out += flagSection("Global Flags", command.inheritedFlags());
+  const local = command.localFlags().sorted();
+  const etcdFlags = local.filter((flag) => !isExtension(flag));
+  out += flagSection("Flags", etcdFlags);
+  out += flagSection("etcd-ts flags", local.filter(isExtension));
+  out += flagSection("Global Flags", command.inheritedFlags().sorted());
   if (hasAvailable) out += `\n\nUse "${command.path} [command] --help" for more information about a command.`;
   return `${out}\n`;
 }
 
-function flagSection(title: string, flags: FlagSet): string {
-  const text = flagUsages(flags.sorted());
+function isExtension({ spec }: Command | Flag): boolean {
+  return spec.isExtension === true;
+}
+
+function flagSection(title: string, flags: readonly Flag[]): string {
+  const text = flagUsages(flags);
   return text === "" ? "" : `\n\n${title}:\n${text.trimEnd()}`;
 }
 

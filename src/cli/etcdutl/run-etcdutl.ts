@@ -2,14 +2,17 @@
 
 import { type CommandSurroundings, storageFailure, ToolError } from "../../backup/tool-environment.ts";
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
+import { withExtensions } from "../cobra/extension.ts";
 import { ExitCode, runProgram } from "../cobra/program.ts";
 import { etcdutlProgram } from "./commands.ts";
+import { ETCDUTL_EXTENSIONS } from "./extensions.ts";
 
 /** Exit statuses: 0, 1 failed, 2 the database is locked, 4 output form not supported, 128 wrong arguments. */
 export async function runEtcdutl(args: readonly string[], surroundings: CommandSurroundings): Promise<number> {
   const { stdout, stderr } = surroundings;
   try {
-    return await runProgram(etcdutlProgram(surroundings), args, { stdout, stderr });
+    const extensions = ETCDUTL_EXTENSIONS.flatMap((create) => create(surroundings));
+    return await runProgram(withExtensions(etcdutlProgram(surroundings), extensions), args, { stdout, stderr });
   } catch (error) {
     if (error instanceof ToolError) {
       if (error.cause instanceof BoltDamagedError && error.cause.page < 0)

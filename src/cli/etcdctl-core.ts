@@ -1,0 +1,14 @@
+/**
+ * The bundle `etcdctl.cjs`: etcd's commands alone, so that extensions add nothing to the start of `etcdctl get`. Any
+ * other command line (an extension, help, a mistake) goes to the whole program, `etcdctl-full.cjs`.
+ */
+import { loadBundle } from "../io/node/compiled-code.ts";
+import { runInvocation, validInvocation } from "./cobra/program.ts";
+import { runProcess } from "./etcdctl/etcdctl-process.ts";
+import { ETCDCTL } from "./etcdctl/etcdctl-program.ts";
+import { processArguments } from "./exact-process.ts";
+
+const args = processArguments();
+const invocation = validInvocation(ETCDCTL, args);
+if (invocation === undefined) loadBundle(new URL("etcdctl-full.cjs", import.meta.url)).run();
+else runProcess(args, (output) => runInvocation(invocation, output));

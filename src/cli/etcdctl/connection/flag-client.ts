@@ -1,0 +1,61 @@
+/** An {@link EtcdClient} from etcdctl's global flags and ETCDCTL_ variables, for commands that etcd lacks. */
+
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import { parseEndpoint } from "../../../client/connection/endpoint.ts";
+import { EtcdError } from "../../../client/errors.ts";
+import { EtcdClient, type EtcdClientOptions } from "../../../client/etcd-client.ts";
+import { clientIntervalMs } from "../../../net/transport/http2/keepalive.ts";
+import type { Invocation } from "../../cobra/command.ts";
+import { CommandExit, ExitCode } from "../../cobra/program.ts";
+import { badArgs, clientSettings } from "./session.ts";
+import { tlsWithoutFlags } from "./tls-files.ts";
+
+export interface FlagClientOptions extends EtcdClientOptions {
+  readonly endpoints: readonly string[];
+}
+
+/**
+ * `--command-timeout` limits each call. Call this once for a command: it may prompt for a password, and it copies the
+ * environment into the global flags. Throws {@link CommandExit}.
+ */
+export async function clientOptions(invocation: Invocation): Promise<FlagClientOptions> {
+  const config = (await clientSettings(invocation)).config();
+  const { endpoints, tls, username, password, proxyFor } = config;
+  if (endpoints.length === 0) throw badArgs("--endpoints is empty");
+  try {
+    for (const endpoint of endpoints) parseEndpoint(endpoint, tls !== undefined);
+  } catch (error) {
+    throw badArgs(reasonOf(error));
+  }
+  return {
+    endpoints,
+    tls,
+    auth: username === "" ? undefined : { username, password },
+    dialTimeoutMs: positive(config.dialTimeoutMs),
+    timeoutMs: Math.max(1, invocation.flags.durationMs("command-timeout")),
+    keepaliveIntervalMs: clientIntervalMs(config.keepaliveTimeMs),
+    keepaliveTimeoutMs: positive(config.keepaliveTimeoutMs),
+    messageBytesMax: positive(config.receiveBytesMax),
+    machine: { schemeTls: tlsWithoutFlags, proxyFor },
+  };
+}
+
+/** Runs `work` with a client and closes it. An {@link EtcdError} ends the command with its message and exit code 1. */
+export async function withClient<T>(
+  invocation: Invocation,
+  work: (client: EtcdClient, options: FlagClientOptions) => Promise<T>,
+): Promise<T> {
+  const options = await clientOptions(invocation);
+  const client = new EtcdClient(options);
+  try {
+    return await work(client, options);
+  } catch (error) {
+    throw error instanceof EtcdError ? new CommandExit(ExitCode.Error, error.message) : error;
+  } finally {
+    await client.close();
+  }
+}
+
+function positive(value: number): number | undefined {
+  return value >= 1 ? value : undefined;
+}

@@ -1,0 +1,6 @@
+/** The commands and flags that etcd's etcdctl lacks: one spec file and one line here for each feature. */
+import type { Extension } from "../cobra/extension.ts";
+
+export const ETCDCTL_EXTENSIONS: readonly Extension[] = [
+  // A spec file holds only data, and imports its code inside `run`.
+];
