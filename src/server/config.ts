@@ -3,9 +3,11 @@
  * tests and the simulation write them directly. Durations are milliseconds (fractions allowed), sizes bytes.
  * Names are those of etcd's flags; `--flag` in a comment gives the flag where the name differs.
  */
+
 import type { GoUrl } from "../base/go/go-url.ts";
 import type { LogRotationConfig } from "../io/logger.ts";
 import type { TlsConfig, TlsVersion } from "../tls/tls-config.ts";
+import type { OwnSettings } from "./options/own-options.ts";
 
 export { TLS_VERSIONS } from "../tls/tls-config.ts";
 export type { LogRotationConfig, TlsConfig, TlsVersion };
@@ -22,7 +24,7 @@ export type FeatureName =
   | "TxnModeWriteWithSharedBuffer";
 
 /** Everything that a member can be configured with: one field for each flag of `etcd`. */
-export interface ServerConfig {
+export interface ServerConfig extends Partial<OwnSettings> {
   // member
   readonly name: string;
   readonly dataDir: string;

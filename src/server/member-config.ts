@@ -1,4 +1,5 @@
 /** The settings of a server as its member reads them: the same names, but parsed, judged as a whole, and without zeros that stand for a default. */
+
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
 import { LOOKS_MAX } from "../core/watch/watch-hub.ts";
 import type { MemoryLimits } from "../io/node/memory-usage.ts";
@@ -7,10 +8,13 @@ import { serverIntervalMs } from "../net/transport/http2/keepalive.ts";
 import { BootstrapError } from "../storage/bootstrap-error.ts";
 import { electionTicks, type ServerConfig, timingRefusal } from "./config.ts";
 import { type HeapBudget, heapBudget, type MemoryBudget, memoryBudget } from "./memory-budget.ts";
+import { ownSettings } from "./options/option-table.ts";
+import type { OwnSettings } from "./options/own-options.ts";
 import { type AutoCompactionPolicy, compactionPolicy } from "./upkeep/compaction-policy.ts";
 
 export interface MemberConfig
-  extends Omit<ServerConfig, "initialCluster" | "electionTimeoutMs" | "autoCompaction">,
+  extends Omit<ServerConfig, "initialCluster" | "electionTimeoutMs" | "autoCompaction" | keyof OwnSettings>,
+    OwnSettings,
     MemoryBudget,
     HeapBudget {
   /** Name -> peer URLs of every initial member, this one included. */
@@ -49,6 +53,7 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
   const budget = { ...memoryBudget(limits.memoryBytes), ...heapBudget(limits) };
   return {
     ...config,
+    ...ownSettings(config),
     ...budget,
     initialCluster: initialCluster.members,
     electionTicks: electionTicks(config),

@@ -1,12 +1,14 @@
 /** The options of `startEtcd()`, and their check: programs without types pass them too, and a misspelt one must not go unnoticed. */
+
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../io/logger.ts";
 import { type ServerConfig, TLS_VERSIONS } from "./config.ts";
 import { DEFAULT_SERVER_CONFIG } from "./default-config.ts";
+import { ownRefusal, ownSettings } from "./options/option-table.ts";
 
 /** Some of a member's settings. Of a group, such as `clientTls`, also a part may be given. */
 export type PartialServerConfig = {
-  readonly [Name in keyof ServerConfig]?: ServerConfig[Name] extends readonly unknown[]
+  readonly [Name in keyof ServerConfig]?: NonNullable<ServerConfig[Name]> extends readonly unknown[]
     ? ServerConfig[Name]
     : Partial<ServerConfig[Name]>;
 };
@@ -31,7 +33,7 @@ const OPTION_NAMES: readonly string[] = [
   "config",
 ] satisfies (keyof StartEtcdOptions)[];
 /** Each setting with a value of its type. */
-const SETTINGS: Required<ServerConfig> = { ...DEFAULT_SERVER_CONFIG, walSegmentBytes: 0 };
+const SETTINGS: ServerConfig = { ...DEFAULT_SERVER_CONFIG, walSegmentBytes: 0 };
 /** Of the settings that take one of a few words. */
 const WORDS: Readonly<Record<string, readonly string[]>> = {
   "config.backendFreelistType": ["array", "map"],
@@ -52,6 +54,8 @@ export function givenSettings(options: StartEtcdOptions): Partial<ServerConfig> 
     throw new TypeError("port and config.listenClientUrls both say where to listen: give one of them");
   if (!isDeepStrictEqual(given.logging ?? SETTINGS.logging, SETTINGS.logging))
     throw new TypeError("config.logging is for the program etcd: here the option logger gets the log");
+  const refusal = ownRefusal({ ...SETTINGS, ...given, ...ownSettings(given) }, ({ field }) => `config.${field}`);
+  if (refusal !== undefined) throw new TypeError(refusal);
   return given;
 }
 

@@ -1,17 +1,17 @@
 /** What the server says to flags, environment and files is what a real etcd 3.7.1 says (recorded by test/real/record-flags.ts). */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { CONFIG_KEYS, URL_KEYS } from "../../src/cli/config/config-file-keys.ts";
 import { serverCommand } from "../../src/cli/config/server-command.ts";
 import { startFields } from "../../src/cli/config/start-fields.ts";
-import type { FlagKind } from "../../src/cli/flags/flag-definition.ts";
 import { flagsHelp } from "../../src/cli/flags/help.ts";
-import { SERVER_FLAGS } from "../../src/cli/flags/server-flags.ts";
 import { createLogger } from "../../src/cli/log/zap-logger.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import type { OptionKind } from "../../src/server/options/option.ts";
+import { embeddedDefault, OPTIONS, settingsFrom } from "../../src/server/options/option-table.ts";
 import { CollectedLog } from "../support/collected-log.ts";
 import { repository } from "../support/repository.ts";
 import type { FlagCase } from "./flag-cases.ts";
@@ -32,6 +32,8 @@ const golden = JSON.parse(readFileSync(join(repository, "test", "golden", "flags
   readonly accepted: readonly Accepted[];
   readonly help: readonly string[];
 };
+
+const ETCD_OPTIONS = OPTIONS.filter(({ isOwn }) => !isOwn);
 
 function run(flagCase: FlagCase) {
   const sink = new CollectedLog();
@@ -102,7 +104,7 @@ const NOT_SETTINGS = ["etcd-version", "git-sha", "go-version", "go-os", "go-arch
 const UNDEFINED_FLAGS = ["  --discovery ''", "  --discovery-proxy ''"];
 
 test("the help has etcd's groups, flags and defaults in etcd's order", () => {
-  const ours = flagsHelp(SERVER_FLAGS)
+  const ours = flagsHelp(ETCD_OPTIONS)
     .split("\n")
     .filter((line) => /^ {2}--|^[A-Z][\w ]*:$/.test(line));
   const theirs = golden.help.filter((line) => !UNDEFINED_FLAGS.includes(line));
@@ -115,7 +117,7 @@ test("the help has etcd's groups, flags and defaults in etcd's order", () => {
 });
 
 /** A value of each kind: on the command line, and in the file. */
-const SAMPLES: Partial<Record<FlagKind, readonly [flag: string, file: string]>> = {
+const SAMPLES: Partial<Record<OptionKind, readonly [flag: string, file: string]>> = {
   bool: ["true", "true"],
   int: ["7", "7"],
   int64: ["7", "7"],
@@ -130,9 +132,9 @@ const SAMPLES: Partial<Record<FlagKind, readonly [flag: string, file: string]>> 
 
 test("a setting is the same by its flag and by its key in the file", () => {
   let compared = 0;
-  for (const { name, kind } of SERVER_FLAGS) {
+  for (const { name, kind, key } of ETCD_OPTIONS) {
     const sample = SAMPLES[kind];
-    if (sample === undefined || !(Object.hasOwn(CONFIG_KEYS, name) || URL_KEYS.includes(name))) continue;
+    if (sample === undefined || key !== undefined || name === "host-whitelist") continue;
     const byFlag = run({ args: [`--${name}=${sample[0]}`] }).command;
     const byKey = run({ args: ["--config-file=FILE"], file: `${name}: ${sample[1]}` }).command;
     if (byFlag.kind !== "start") continue;
@@ -143,14 +145,12 @@ test("a setting is the same by its flag and by its key in the file", () => {
   assert.ok(compared > 40, `only ${compared} compared`);
 });
 
-test("a server inside a program has the settings of one without flags, but for its addresses", () => {
+test("a server inside a program has the settings of one without flags, except where the table says so", () => {
   const { command } = run({ args: [] });
   assert.equal(command.kind, "start");
   if (command.kind !== "start") return;
-  const { listenPeerUrls, listenClientUrls, advertisePeerUrls, advertiseClientUrls, initialCluster } =
-    DEFAULT_SERVER_CONFIG;
-  const addresses = { listenPeerUrls, listenClientUrls, advertisePeerUrls, advertiseClientUrls, initialCluster };
-  assert.deepEqual({ ...command.config, ...addresses }, DEFAULT_SERVER_CONFIG);
+  const differing = OPTIONS.filter((option) => option.embeddedDefault !== undefined);
+  assert.deepEqual({ ...command.config, ...settingsFrom(differing, embeddedDefault) }, DEFAULT_SERVER_CONFIG);
 });
 
 test("--help and --version go to the right streams and end with 0", () => {

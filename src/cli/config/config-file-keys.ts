@@ -1,9 +1,11 @@
 /** The keys of the configuration file, and which flag says the same. Source of behaviour: etcd embed.Config, configJSON and securityConfig. */
-import type { FlagKind } from "../flags/flag-definition.ts";
+
+import type { OptionKind } from "../../server/options/option.ts";
+import { OPTIONS } from "../../server/options/option-table.ts";
 import { SERVER_FLAGS } from "../flags/server-flags.ts";
 import { type Key, type Keys, nested, type ValueKind } from "./document-decoder.ts";
 
-const FLAG_KINDS: ReadonlyMap<string, FlagKind> = new Map(SERVER_FLAGS.map(({ name, kind }) => [name, kind]));
+const FLAG_KINDS: ReadonlyMap<string, OptionKind> = new Map(SERVER_FLAGS.map(({ name, kind }) => [name, kind]));
 
 /** Key of the file -> flag. */
 function keysOf(flags: Readonly<Record<string, string>>): Keys {
@@ -15,6 +17,9 @@ function valueKind(flag: string): ValueKind {
   switch (kind) {
     case "unique-strings":
       return "strings";
+    case "size":
+      return "uint64";
+    case "origins":
     case "enum":
     case "enums":
     case "urls":
@@ -44,6 +49,7 @@ function tlsInfo(side: "client" | "peer"): Key {
 /** Keys of etcd's struct Config. */
 export const CONFIG_KEYS: Keys = {
   ...sameAsFlags([
+    ...OPTIONS.filter(({ isOwn }) => isOwn).map(({ name }) => name),
     ...["name", "data-dir", "wal-dir", "snapshot-count", "snapshot-catchup-entries", "max-snapshots", "max-wals"],
     ...["heartbeat-interval", "election-timeout", "initial-election-tick-advance", "pre-vote", "max-learners"],
     ...["backend-batch-interval", "backend-batch-limit", "backend-bbolt-freelist-type", "quota-backend-bytes"],

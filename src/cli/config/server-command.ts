@@ -11,10 +11,11 @@ import { hostUrl } from "../../base/go/go-url.ts";
 import { codeOf, readErrorText } from "../../io/node/file-error.ts";
 import { CONNECTION_TIMEOUT_MS } from "../../net/peer/stall-watch.ts";
 import type { LoggingConfig, ServerConfig } from "../../server/config.ts";
+import { OPTIONS } from "../../server/options/option-table.ts";
 import { FlagSet } from "../flags/flag-set.ts";
 import { flagsHelp, type ProgramVersions, USAGE, versionLines } from "../flags/help.ts";
 import { renamedFlags } from "../flags/renamed-flags.ts";
-import { DEPRECATED_FLAGS, SERVER_FLAGS } from "../flags/server-flags.ts";
+import { SERVER_FLAGS } from "../flags/server-flags.ts";
 import type { LoggerResult, ServerLogger } from "../log/zap-logger.ts";
 import { type ConfigDraft, draftFromFlags } from "./config-draft.ts";
 import { draftFromFile, type FileResult } from "./config-file.ts";
@@ -58,7 +59,7 @@ export function serverCommand(outside: Outside): ServerCommand {
   const parsed = flags.parse(outside.args.slice(1));
   if (parsed.kind === "help") {
     outside.stderr(`${USAGE}\n`);
-    outside.stdout(`${flagsHelp(SERVER_FLAGS)}\n`);
+    outside.stdout(`${flagsHelp(OPTIONS)}\n`);
     return exit(0);
   }
   if (parsed.kind === "refused") {
@@ -121,7 +122,7 @@ function fromFlags(outside: Outside, flags: FlagSet): ServerCommand {
   if (outcome.kind === "refused") return refuse(outside, undefined, outcome.reason);
   const draft = draftFromFlags(flags);
   raiseRaftTimeouts(draft, early);
-  if (draft.discoveryFallback === "proxy")
+  if (draft.program.discoveryFallback === "proxy")
     return refuse(
       outside,
       undefined,
@@ -163,7 +164,7 @@ function fromFile(outside: Outside, path: string): ServerCommand {
 
 /** Opens the log, checks the rest and fills in what depends on the machine. */
 function finish(outside: Outside, draft: ConfigDraft, path: string | undefined): ServerCommand {
-  const logging = validateLogging(draft.log);
+  const logging = validateLogging(draft.program.log);
   if (logging.kind === "panic") {
     outside.stderr(logging.text);
     return exit(EXIT_REFUSED_FLAGS);
@@ -188,7 +189,7 @@ function finish(outside: Outside, draft: ConfigDraft, path: string | undefined):
       { path },
     );
   }
-  for (const [name, warning] of DEPRECATED_FLAGS) if (draft.given.has(name)) main.warn(warning);
+  for (const { name, deprecated } of OPTIONS) if (deprecated && draft.given.has(name)) main.warn(deprecated);
   for (const renamed of renamedFlags(draft.given)) main.warn(renamed);
   if (!result.ok) return refuse(outside, logger, result.reason, result.advertiseMissing);
   const log = logger.with({ caller: "etcdmain/etcd.ts" });

@@ -1,4 +1,5 @@
 /** Checks a draft and makes the server's configuration of it, in etcd's order and with its texts. Source of behaviour: etcd embed.Config Validate. */
+
 import { isIp, splitHostPort } from "../../base/go/go-address.ts";
 import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
@@ -12,6 +13,7 @@ import {
   type TlsVersion,
   timingRefusal,
 } from "../../server/config.ts";
+import { ownRefusal } from "../../server/options/option-table.ts";
 import type { ConfigDraft } from "./config-draft.ts";
 
 export interface Warning {
@@ -30,7 +32,7 @@ export interface Validation {
 /** Everything but the log, which must be valid already. */
 export function validateDraft(draft: ConfigDraft, logging: LoggingConfig): Validation {
   const warnings: Warning[] = [];
-  const reason = refusal(draft, warnings);
+  const reason = refusal(draft, warnings) ?? ownRefusal(draft, ({ name }) => `--${name}`);
   if (reason !== undefined)
     return { warnings, result: { ok: false, reason, advertiseMissing: reason === ADVERTISE_MISSING } };
   return { warnings, result: { ok: true, config: configOf(draft, logging) } };
@@ -155,7 +157,7 @@ function quotedList(urls: readonly GoUrl[]): string {
 
 /** What the draft has in common with the configuration is taken over as it is. */
 function configOf(draft: ConfigDraft, logging: LoggingConfig): ServerConfig {
-  const { given, discoveryFallback, log, ...same } = draft;
+  const { given, program, ...same } = draft;
   return {
     ...same,
     advertiseClientUrls: draft.advertiseClientUrls ?? [],

@@ -7,8 +7,9 @@ import { unreachable } from "../../base/assert.ts";
 import { nsToMs, parseGoDuration } from "../../base/go/go-duration.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { type GoUrl, parseUrlList } from "../../base/go/go-url.ts";
+import { parseLongDuration, parseSize } from "../../base/text/quantities.ts";
+import type { Option } from "../../server/options/option.ts";
 import { FeatureGates } from "./feature-gates.ts";
-import type { FlagDefinition } from "./flag-definition.ts";
 import { parseGoBool, parseGoInteger } from "./go-number.ts";
 
 /** A list of URLs keeps the texts it was given besides: --cors may be "*". */
@@ -25,18 +26,18 @@ export type ParseOutcome =
   | { readonly kind: "refused"; readonly reason: string };
 
 export class FlagSet {
-  readonly #definitions: ReadonlyMap<string, FlagDefinition>;
+  readonly #definitions: ReadonlyMap<string, Option>;
   readonly #values: Map<string, FlagValue>;
   readonly #given: Set<string>;
 
-  constructor(definitions: readonly FlagDefinition[]) {
+  constructor(definitions: readonly Option[]) {
     this.#definitions = new Map(definitions.map((definition) => [definition.name, definition]));
     this.#values = new Map();
     this.#given = new Set();
     for (const definition of definitions) this.#values.set(definition.name, zeroOf(definition));
     for (const definition of definitions) {
-      if (definition.defaultText === "") continue;
-      const reason = this.#assign(definition, definition.defaultText);
+      if (definition.default === "") continue;
+      const reason = this.#assign(definition, definition.default);
       if (reason !== undefined) throw new Error(`default of --${definition.name}: ${reason}`);
     }
   }
@@ -113,9 +114,10 @@ export class FlagSet {
     return this.#values.get(name) as boolean;
   }
 
-  /** An integer, or a duration in milliseconds. */
-  number(name: string): number {
-    return this.#values.get(name) as number;
+  /** The value as the option's field holds it. */
+  setting({ name, kind }: Option): unknown {
+    if (kind === "origins") return [...this.urls(name).texts];
+    return kind === "urls" ? this.urls(name).urls : this.#values.get(name);
   }
 
   list(name: string): readonly string[] {
@@ -130,7 +132,7 @@ export class FlagSet {
     return this.#values.get(name) as FeatureGates;
   }
 
-  #assign(definition: FlagDefinition, text: string): string | undefined {
+  #assign(definition: Option, text: string): string | undefined {
     const { name, kind } = definition;
     switch (kind) {
       case "string":
@@ -156,12 +158,20 @@ export class FlagSet {
         return `strconv.ParseUint: parsing ${goQuote(text)}: ${why}`;
       }
       case "duration": {
-        const parsed = parseGoDuration(text);
+        const inGo = parseGoDuration(text);
+        const parsed = inGo.ok ? inGo : parseLongDuration(text);
         if (!parsed.ok) return "parse error";
         this.#values.set(name, nsToMs(parsed.ns));
         return undefined;
       }
+      case "size": {
+        const parsed = parseSize(text);
+        if (!parsed.ok) return parsed.reason;
+        this.#values.set(name, parsed.bytes);
+        return undefined;
+      }
       case "urls":
+      case "origins":
         return this.#assignUrls(definition, text);
       case "strings":
         this.#values.set(name, text.split(","));
@@ -170,13 +180,13 @@ export class FlagSet {
         this.#values.set(name, [...new Set(text.split(","))].sort());
         return undefined;
       case "enum":
-        if (!definition.values.includes(text)) return "invalid value";
+        if (!definition.values?.includes(text)) return "invalid value";
         this.#values.set(name, text);
         return undefined;
       case "enums": {
         const list = [...this.list(name)];
         for (const part of text.split(",")) {
-          if (!definition.values.includes(part)) return `invalid value ${goQuote(part)}`;
+          if (!definition.values?.includes(part)) return `invalid value ${goQuote(part)}`;
           list.push(part);
         }
         this.#values.set(name, list.sort());
@@ -202,10 +212,10 @@ export class FlagSet {
     return undefined;
   }
 
-  #assignUrls(definition: FlagDefinition, text: string): string | undefined {
+  #assignUrls(definition: Option, text: string): string | undefined {
     const old = this.urls(definition.name);
     if (old.texts.has(text)) return undefined;
-    if (definition.exceptions.includes(text)) {
+    if (text === (definition.kind === "origins" ? "*" : "")) {
       // An exception ("" or "*") joins what was there; the URLs stay.
       this.#values.set(definition.name, { urls: old.urls, texts: new Set([...old.texts, text]) });
       return undefined;
@@ -218,7 +228,7 @@ export class FlagSet {
   }
 }
 
-function zeroOf(definition: FlagDefinition): FlagValue {
+function zeroOf(definition: Option): FlagValue {
   switch (definition.kind) {
     case "string":
     case "enum":
@@ -231,6 +241,7 @@ function zeroOf(definition: FlagDefinition): FlagValue {
     case "enums":
       return [];
     case "urls":
+    case "origins":
       return { urls: [], texts: new Set() };
     case "feature-gates":
       return new FeatureGates();
@@ -239,6 +250,7 @@ function zeroOf(definition: FlagDefinition): FlagValue {
     case "uint":
     case "uint32":
     case "uint64":
+    case "size":
     case "duration":
       return 0;
     default:

@@ -1,5 +1,6 @@
 /** Help of the server in etcd's shape: usage (stderr), then flags in groups (stdout). */
-import type { FlagDefinition } from "./flag-definition.ts";
+import type { TableOption } from "../../server/options/option-table.ts";
+import { KNOWN_FEATURES } from "./feature-gates.ts";
 
 /** What goes to stderr for --help and for every refused flag. */
 export const USAGE = `Usage:
@@ -26,19 +27,28 @@ export const USAGE = `Usage:
 `;
 
 /** What goes to stdout for --help. */
-export function flagsHelp(definitions: readonly FlagDefinition[]): string {
+export function flagsHelp(options: readonly TableOption[]): string {
+  const etcd = groupsHelp(options.filter(({ isOwn }) => !isOwn));
+  const own = groupsHelp(options.filter(({ isOwn }) => isOwn));
+  return `${etcd}\nUnsafe flags may break what the consensus protocol promises.\n${own}`;
+}
+
+function groupsHelp(options: readonly TableOption[]): string {
   let text = "";
   let group = "";
-  for (const definition of definitions) {
-    if (definition.help.length === 0) continue;
-    if (definition.group !== group) {
-      group = definition.group;
+  for (const option of options) {
+    if (option.group !== group) {
+      group = option.group;
       text += `\n${group}:\n`;
     }
-    text += `  --${definition.name}${definition.shown === undefined ? "" : ` '${definition.shown}'`}\n`;
-    for (const line of definition.help) text += `    ${line}\n`;
+    text += `  --${option.name}${option.shown === false ? "" : ` '${option.shown ?? option.default}'`}\n`;
+    for (const line of helpLines(option)) text += `    ${line}\n`;
   }
-  return `${text}\nUnsafe flags may break what the consensus protocol promises.\n`;
+  return text;
+}
+
+export function helpLines({ help, kind }: TableOption): readonly string[] {
+  return [...help.split("\n"), ...(kind === "feature-gates" ? KNOWN_FEATURES : [])];
 }
 
 export interface ProgramVersions {

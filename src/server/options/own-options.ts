@@ -1,0 +1,11 @@
+/** The options that etcd lacks. Each feature has one file of entries, which is named in both lists below. */
+import { AUDIT_OPTIONS } from "./audit.ts";
+import type { Options, SettingsOf } from "./option.ts";
+
+/** By the title of their group in `--help`. */
+export const OWN_GROUPS: Readonly<Record<string, Options>> = {
+  "Audit log": AUDIT_OPTIONS,
+};
+
+/** The settings that etcd-ts adds to etcd's. */
+export type OwnSettings = SettingsOf<typeof AUDIT_OPTIONS>;
