@@ -1,0 +1,219 @@
+/**
+ * Offline replay: applies committed Raft entries to a copy of a database, through the server's own applier.
+ *
+ * Only the log decides the result. Leases never expire, and there is no quota or request size limit. Alarm entries are
+ * applied, because they made the cluster refuse writes. Membership changes are skipped: a restore replaces the members.
+ */
+import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
+import { AlarmStore } from "../../core/alarm/alarm-store.ts";
+import { Applier } from "../../core/apply/applier.ts";
+import { loadConsistentIndex, saveConsistentIndex } from "../../core/apply/consistent-index.ts";
+import { BackendQuota } from "../../core/apply/quota-cost.ts";
+import { RaftRequestReader, RequestField } from "../../core/apply/raft-request.ts";
+import { AuthStore, type TokenKeeper } from "../../core/auth/auth-store.ts";
+import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
+import type { Lease } from "../../core/lease/lease.ts";
+import { Lessor } from "../../core/lease/lessor.ts";
+import { RaftCluster } from "../../core/membership/cluster.ts";
+import { Bucket } from "../../core/mvcc/backend.ts";
+import { type CompactionJob, CompactionStep } from "../../core/mvcc/compaction.ts";
+import { readCompactionMarks, writeScheduledCompact } from "../../core/mvcc/compaction-marks.ts";
+import { revisionKey } from "../../core/mvcc/revision-key.ts";
+import type { Store, StoreParts } from "../../core/mvcc/store.ts";
+import { StoreRestore } from "../../core/mvcc/store-restore.ts";
+import { type Entry, EntryType } from "../../core/raft/types.ts";
+import { inTurns } from "../../io/clock.ts";
+import { closeAfterFailure } from "../../io/closing.ts";
+import { AlarmType } from "../../proto/generated/rpc.ts";
+import { BoltBackend } from "../../storage/bolt/backend.ts";
+import { crc32c } from "../../storage/crc32c.ts";
+import { type ToolEnvironment, ToolError, withOpenErrors } from "../tool-environment.ts";
+
+const CACHE_BYTES = 64 << 20;
+const KEYS_PER_STEP = 10_000;
+
+export interface ReplayOptions {
+  /** Keeps the key history that the replayed compactions would delete. */
+  readonly skipCompactions?: boolean | undefined;
+}
+
+/** The minimum TTL depends on the election timeout, so it can change within one log. */
+class ReplayLessor extends Lessor {
+  grantedTtlSecondsMin = 2;
+
+  override grant(id: bigint, ttlSeconds: number, nowMs: number): Lease {
+    return super.grant(id, Math.max(ttlSeconds, this.grantedTtlSecondsMin), nowMs);
+  }
+}
+
+export class ReplayedDatabase {
+  readonly backend: BoltBackend;
+  readonly store: Store;
+  readonly #lessor: ReplayLessor;
+  readonly #alarms: AlarmStore;
+  readonly #applier: Applier;
+  readonly #request: RaftRequestReader;
+  readonly #skipCompactions: boolean;
+  #index: number;
+  #term: number;
+
+  private constructor(
+    { backend, store, lessor }: { backend: BoltBackend; store: Store; lessor: ReplayLessor },
+    tokens: TokenKeeper,
+    options: ReplayOptions,
+  ) {
+    const { index, term } = loadConsistentIndex(backend);
+    const cluster = new RaftCluster({ localId: 0n, clusterId: 0n, backend, learnersMax: 0 });
+    cluster.recover();
+    this.backend = backend;
+    this.store = store;
+    this.#lessor = lessor;
+    this.#alarms = new AlarmStore(backend);
+    this.#applier = new Applier({
+      store,
+      lessor,
+      cluster,
+      auth: new AuthStore(backend, tokens),
+      alarms: this.#alarms,
+      quota: new BackendQuota(-1),
+      keysPerStep: KEYS_PER_STEP,
+      header: new ResponseHeaderEncoder({ clusterId: 0n, memberId: 0n }, term),
+    });
+    this.#request = new RaftRequestReader();
+    this.#skipCompactions = options.skipCompactions === true;
+    this.#index = index;
+    this.#term = term;
+    backend.endBatch();
+  }
+
+  /** Opens the database at `path`, which replay modifies in place. Rejects with ToolError or FileError. */
+  static async open(
+    { fileSystem, clock, logger }: Pick<ToolEnvironment, "fileSystem" | "clock" | "logger">,
+    path: string,
+    options: ReplayOptions = {},
+  ): Promise<ReplayedDatabase> {
+    const tokens = await offlineTokens();
+    // The key index is built while the file opens, before the other parts exist.
+    const parts = { crc32c } as StoreParts;
+    const restore = new StoreRestore(parts);
+    const backend = await withOpenErrors(
+      BoltBackend.open({ fileSystem, clock, logger, path, cacheBytes: CACHE_BYTES }, (bucket, entry) => {
+        if (bucket === Bucket.Key && !restore.add(entry)) throw new ToolError(`${path}: a stored revision is damaged`);
+      }),
+    );
+    try {
+      const lessor = new ReplayLessor({ backend, minTtlSeconds: 0, checkpointIntervalMs: Number.POSITIVE_INFINITY });
+      await inTurns(clock, lessor.load(KEYS_PER_STEP));
+      Object.assign(parts, { backend, leases: lessor });
+      const { store, resumed } = await inTurns(clock, restore.finish(KEYS_PER_STEP));
+      const database = new ReplayedDatabase({ backend, store, lessor }, tokens, options);
+      if (resumed !== undefined) await database.#compact(resumed);
+      return database;
+    } catch (error) {
+      await closeAfterFailure(backend);
+      throw error;
+    }
+  }
+
+  /** The index of the last applied entry. */
+  get index(): number {
+    return this.#index;
+  }
+
+  get revision(): number {
+    return this.store.revision;
+  }
+
+  get isMarkedCorrupt(): boolean {
+    return this.#alarms.isRaised(AlarmType.CORRUPT);
+  }
+
+  /** Sets the minimum TTL of later lease grants. The default is that of etcd's default election timeout. */
+  setMinLeaseTtl(seconds: number): void {
+    this.#lessor.grantedTtlSecondsMin = seconds;
+  }
+
+  /** Applies the entries after {@link index}, stopping early at `untilRevision`. Rejects if one is missing. */
+  async apply(entries: Iterable<Entry>, untilRevision: number = Number.POSITIVE_INFINITY): Promise<void> {
+    for (const entry of entries) {
+      if (this.revision >= untilRevision) return;
+      if (entry.index <= this.#index) continue;
+      if (entry.index !== this.#index + 1)
+        throw new ToolError(`log entries ${this.#index + 1} to ${entry.index - 1} are missing`);
+      const compaction = this.#applyEntry(entry);
+      this.#index = entry.index;
+      this.#term = entry.term;
+      this.backend.endBatch();
+      // A skipped compaction is still scheduled, so transactions that read below it fail as they did in the cluster.
+      if (compaction !== undefined && !this.#skipCompactions) await this.#compact(compaction);
+      if (this.backend.isBehind) await this.backend.commit();
+    }
+  }
+
+  #applyEntry({ type, data, index }: Entry): CompactionJob | undefined {
+    if (type !== EntryType.EntryNormal || data.length === 0) return undefined;
+    const request = this.#request;
+    request.read(data);
+    if (request.isV2 || request.field === RequestField.ClusterMemberAttrSet) return undefined;
+    for (;;) {
+      const result = this.#applier.apply(request, data, false, { index, nowMs: 0 });
+      if (!result.goesOn) return result.compaction;
+    }
+  }
+
+  async #compact(job: CompactionJob): Promise<void> {
+    while (job.step() === CompactionStep.Again);
+    const reader = await this.backend.pin();
+    const deleteBatch = (): Promise<void> | undefined => {
+      if (job.batchEntries < KEYS_PER_STEP) return undefined;
+      job.deleteBatch(false);
+      return this.backend.commit();
+    };
+    try {
+      await reader.scanSlices(Bucket.Key, EMPTY_BYTES, job.end, (key, value) => job.add(key, value), deleteBatch);
+    } finally {
+      reader.release();
+    }
+    job.deleteBatch(true);
+  }
+
+  /** Disarms NOSPACE, which names members that a restored cluster does not have. Call it after the last entry. */
+  clearSpaceAlarms(): void {
+    for (const { memberID, alarm } of this.#alarms.get(AlarmType.NOSPACE)) this.#alarms.deactivate(memberID, alarm);
+    this.backend.endBatch();
+  }
+
+  /** Raises the stored revision and marks it compacted, as `snapshot restore` does. Only {@link close} may follow. */
+  bumpRevision(amount: number): void {
+    const revision = this.revision + amount;
+    if (!Number.isSafeInteger(revision)) throw new ToolError(`revision ${this.revision} cannot grow by ${amount}`);
+    this.backend.put(Bucket.Key, revisionKey(revision, 0), EMPTY_BYTES);
+    writeScheduledCompact(this.backend, revision);
+    this.backend.endBatch();
+  }
+
+  /** Records the consistent index, commits and closes the file. Until then the file is not usable. */
+  async close(): Promise<void> {
+    const { backend } = this;
+    try {
+      if (this.store.compaction !== undefined)
+        writeScheduledCompact(backend, readCompactionMarks(backend).finished ?? 0);
+      saveConsistentIndex(backend, this.#index, this.#term);
+      backend.endBatch();
+    } finally {
+      await backend.close();
+    }
+  }
+}
+
+/** Login tokens are not stored in the database, so replay drops them. */
+async function offlineTokens(): Promise<TokenKeeper> {
+  const { hashSync } = await import("bcryptjs");
+  return {
+    enable: () => undefined,
+    disable: () => undefined,
+    invalidateUser: () => undefined,
+    assign: () => "",
+    hashLegacyPassword: (password) => utf8(hashSync(password)),
+  };
+}
