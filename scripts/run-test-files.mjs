@@ -1,69 +1,82 @@
-// Runs test files with node:test; the runner behind `npm test` and the suites with real programs.
+// Runs test files with node:test and reports on each when it finishes.
 import { spawn } from "node:child_process";
-import { existsSync, readdirSync } from "node:fs";
-import { join } from "node:path";
+import { once } from "node:events";
+import { text as readText } from "node:stream/consumers";
+import { runConcurrently } from "./run-concurrently.mjs";
 
 /** A test that hangs is named in place of holding up everything. */
 const TEST_TIMEOUT_MS = 900_000;
+/** Skip reasons that mean a missing program, unlike those that name a limit of the machine, such as no IPv6. */
+const MISSING_PROGRAM = /\bnot (built|installed)\b/;
 
 /**
- * Compiled test files below `folder` of `root` whose path there contains one of the parts (all where none is given) and does not begin with `except`.
- * Ends this program when there are none.
- */
-export function testFiles(root, folder, parts, except) {
-  const names = existsSync(join(root, folder)) ? readdirSync(join(root, folder), { recursive: true }) : [];
-  const files = names
-    .filter((name) => name.endsWith(".test.js") && !(except && name.startsWith(except)))
-    .filter((name) => parts.length === 0 || parts.some((part) => name.includes(part)));
-  if (files.length > 0) return files.sort().map((name) => join(folder, name));
-  console.error(`no test file below ${folder} matches "${parts.join(" ")}"`);
-  process.exit(1);
-}
-
-/**
- * Prints what failed and what was skipped, then "N passed, N failed" on a line of its own, and sets the exit code.
- * `files` are paths relative to `root`. They run two at a time, and then one by one those whose path contains a part in `alone`.
+ * Prints a line for each file with its failures, then what was skipped and "N passed, N failed". Sets the exit code.
+ * `files` are relative to `root`. Those whose path contains a part in `alone` run last, one at a time.
  */
 export async function runTestFiles(root, files, alone = []) {
+  const results = [];
+  const runAndReport = async (file) => {
+    const result = await run(root, file);
+    results.push(result);
+    const position = String(results.length).padStart(String(files.length).length);
+    const seconds = result.seconds.toFixed(1).padStart(5);
+    const source = file.replace(/^build\/(.*)\.js$/, "$1.ts");
+    console.log(`[${position}/${files.length}] ${statusOf(result)} ${seconds} s  ${source}`);
+    if (result.failed > 0) process.stdout.write(failures(result.tap) || result.tap);
+  };
   const runsAlone = (file) => alone.some((part) => file.includes(part));
-  const [single, paired] = [files.filter(runsAlone), files.filter((file) => !runsAlone(file))];
-  const runs = [];
-  if (paired.length > 0) runs.push(await run(root, paired, 2));
-  if (single.length > 0) runs.push(await run(root, single, 1));
-  const tap = runs.map((each) => each.tap).join("");
-  const count = (name) => runs.reduce((sum, each) => sum + countOf(each.tap, name), 0);
-  const [passed, failed, skipped] = [count("pass"), count("fail") + count("cancelled"), count("skipped")];
-  const hasFailed = failed > 0 || runs.some(({ code }) => code !== 0);
-  if (hasFailed) process.stdout.write(failures(tap) || tap);
-  for (const [, name, why] of tap.matchAll(/^\s*ok \d+ - (.*) # SKIP(.*)$/gm)) console.log(`skipped: ${name}:${why}`);
-  for (const [, name] of tap.matchAll(/^\s*not ok \d+ - (.*)$/gm)) console.log(`failed: ${name}`);
-  console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`);
-  process.exitCode = hasFailed || passed === 0 ? 1 : 0;
+  await runConcurrently(
+    files.filter((file) => !runsAlone(file)),
+    runAndReport,
+  );
+  for (const file of files.filter(runsAlone)) await runAndReport(file);
+  summarize(results);
 }
 
-/** A number of the summary at the end of a run. */
-function countOf(tap, name) {
-  return Number([...tap.matchAll(new RegExp(`^# ${name} (\\d+)$`, "gm"))].at(-1)?.[1] ?? 0);
-}
-
-function run(root, files, concurrency) {
-  const args = ["--test", "--test-reporter=tap", `--test-timeout=${TEST_TIMEOUT_MS}`];
-  // Settings of etcd in the shell would reach the programs under test, and gRPC's clients ask a proxy for this machine too.
+/** Settings of etcd in the shell would reach the programs under test, and gRPC clients would proxy even loopback. */
+export function testEnvironment() {
   const own = Object.entries(process.env).filter(([name]) => !/^ETCD(CTL)?_(?!TS_)/.test(name));
-  const env = { ...Object.fromEntries(own), no_grpc_proxy: "127.0.0.1,localhost" };
-  const child = spawn(process.execPath, [...args, `--test-concurrency=${concurrency}`, ...files], {
+  return { ...Object.fromEntries(own), no_grpc_proxy: "127.0.0.1,localhost" };
+}
+
+function statusOf({ passed, failed }) {
+  if (failed > 0) return "FAIL";
+  return passed > 0 ? "ok  " : "skip";
+}
+
+function summarize(results) {
+  const skips = results.flatMap((result) => result.skips);
+  const [passed, failed] = ["passed", "failed"].map((name) => results.reduce((sum, result) => sum + result[name], 0));
+  for (const skip of skips) console.log(`skipped: ${skip}`);
+  for (const name of results.flatMap((result) => result.failedNames)) console.log(`failed: ${name}`);
+  console.log(`${passed} passed, ${failed} failed${skips.length > 0 ? `, ${skips.length} skipped` : ""}`);
+  process.exitCode = failed > 0 || passed === 0 ? 1 : 0;
+}
+
+async function run(root, file) {
+  const startMs = performance.now();
+  const args = ["--test", "--test-reporter=tap", `--test-timeout=${TEST_TIMEOUT_MS}`, file];
+  const child = spawn(process.execPath, args, {
     cwd: root,
-    env,
+    env: testEnvironment(),
     stdio: ["ignore", "pipe", "inherit"],
   });
-  let tap = "";
-  child.stdout.setEncoding("utf8");
-  child.stdout.on("data", (text) => {
-    tap += text;
-  });
-  return new Promise((resolve) => {
-    child.on("close", (code) => resolve({ code, tap }));
-  });
+  const [tap, [code]] = await Promise.all([readText(child.stdout), once(child, "close")]);
+  return { ...parseTap(tap, code), tap, seconds: (performance.now() - startMs) / 1000 };
+}
+
+/** In CI, a test that was skipped for a missing program has failed. */
+function parseTap(tap, code) {
+  const count = (name) => Number([...tap.matchAll(new RegExp(`^# ${name} (\\d+)$`, "gm"))].at(-1)?.[1] ?? 0);
+  const [skips, missing] = [[], []];
+  for (const [, name, reason] of tap.matchAll(/^\s*ok \d+ - (.*) # SKIP(.*)$/gm))
+    (process.env.CI && MISSING_PROGRAM.test(reason) ? missing : skips).push(`${name}:${reason}`);
+  return {
+    passed: count("pass"),
+    failed: Math.max(count("fail") + count("cancelled") + missing.length, code === 0 ? 0 : 1),
+    failedNames: [...Array.from(tap.matchAll(/^\s*not ok \d+ - (.*)$/gm), ([, name]) => name), ...missing],
+    skips,
+  };
 }
 
 /** The lines of what failed alone: the passing ones of thousands of tests hide the one that matters. */

@@ -1,23 +1,31 @@
-// Builds dist/ and build/, then runs every *.test.js that needs only Node, and closes with one line "N passed, N failed".
-// usage: test.mjs [PATH-PART...]     runs only test files whose path contains one of the parts
-import { cpSync, rmSync } from "node:fs";
-import { join, relative } from "node:path";
-import { root, runOrExit } from "./repository.mjs";
-import { runTestFiles, testFiles } from "./run-test-files.mjs";
+// Builds, then runs one tier of tests (test-tiers.mjs).
+// usage: test.mjs [--tier quick|long|real] [--no-build] [PATH-PART...]
+// Path parts select files. Without --tier they select from both the quick and the long tier.
+import { parseArgs } from "node:util";
+import { buildTests, installPrograms } from "./prepare.mjs";
+import { root } from "./repository.mjs";
+import { runTestFiles } from "./run-test-files.mjs";
+import { ALONE, testFiles, tierOf } from "./test-tiers.mjs";
 
-const parts = process.argv.slice(2);
-runOrExit(process.execPath, ["scripts/build.mjs"]);
-rmSync(join(root, "build"), { recursive: true, force: true });
-runOrExit(process.execPath, ["node_modules/typescript/bin/tsc", "-p", "tsconfig.json"]);
-
-// Data that tests read stands beside them: scripts of states, golden files, recorded bytes.
-for (const folder of ["src", "test"]) {
-  cpSync(join(root, folder), join(root, "build", folder), {
-    recursive: true,
-    filter: (source) => !source.endsWith(".ts") && !source.includes("node_modules"),
-  });
+const { values, positionals: parts } = parseArgs({
+  options: { tier: { type: "string" }, "no-build": { type: "boolean" } },
+  allowPositionals: true,
+});
+const defaultTiers = parts.length > 0 ? ["quick", "long"] : ["quick"];
+const tiers = values.tier === undefined ? defaultTiers : [values.tier];
+const files = testFiles()
+  .filter((file) => tiers.includes(tierOf(file)))
+  .filter((file) => parts.length === 0 || parts.some((part) => file.includes(part)));
+if (files.length === 0) {
+  console.error(`no test file of the ${tiers.join(" or ")} tier matches "${parts.join(" ")}"`);
+  process.exit(1);
 }
 
-const files = testFiles(root, "build", parts, join("test", "real"));
-console.log(`${files.length} test files under ${relative(process.cwd(), join(root, "build")) || "build"}`);
-await runTestFiles(root, files);
+const hasPrograms = values.tier !== "real" || (await installPrograms());
+if (!values["no-build"]) buildTests();
+await runTestFiles(
+  root,
+  files.map((file) => `build/${file.replace(/\.ts$/, ".js")}`),
+  ALONE,
+);
+if (!hasPrograms && process.env.CI) process.exitCode = 1;

@@ -63,7 +63,7 @@ test("what a failed test said of itself, such as its seed, is printed with it", 
 
 test("the names of what failed stand right above the closing line, where the end of a log still has them", () => {
   const { out } = run('test("bad", () => { throw new Error("not today"); });', 'test("worse", () => { throw 1; });');
-  assert.deepEqual(out.trimEnd().split("\n").slice(-3), ["failed: bad", "failed: worse", "0 passed, 2 failed"]);
+  assert.deepEqual(out.trimEnd().split("\n").slice(-3, -1).sort(), ["failed: bad", "failed: worse"]);
 });
 
 test("a file that runs alone comes after the others, and the results of all count", () => {
@@ -85,4 +85,26 @@ test("settings of etcd stay outside, and gRPC asks no proxy for this machine", (
   const body =
     'if (process.env.ETCD_NAME || !process.env.no_grpc_proxy.includes("127.0.0.1")) throw new Error("seen");';
   assert.equal(run(`test("a", () => { ${body} });`).code, 0);
+});
+
+test("each file gets a progress line, and a failure is printed before later files finish", () => {
+  const { out } = run('test("bad", () => { throw new Error("not today"); });', 'test("alone", () => {});');
+  assert.match(out, /^\[1\/2\] FAIL +[\d.]+ s {2}build\/0.*not today.*\n\[2\/2\] ok +[\d.]+ s {2}build\/1/s);
+});
+
+test("a missing program is a failure in CI and a skip elsewhere", (t) => {
+  const { env } = process;
+  t.after(() => void (process.env = env));
+  const body = `test("a", () => {});
+test("b", { skip: "needs IPv6" }, () => {});
+describe("c", { skip: "not installed here: age" }, () => {});`;
+  const outcomes = ["", "true"].map((CI) => {
+    process.env = { ...env, CI };
+    const { last, code } = run(body);
+    return [last, code];
+  });
+  assert.deepEqual(outcomes, [
+    ["1 passed, 0 failed, 2 skipped", 0],
+    ["1 passed, 1 failed, 1 skipped", 1],
+  ]);
 });

@@ -1,18 +1,20 @@
 /**
  * The real programs that tests in this folder compare with, and small tools to run members of theirs and ours.
- * Programs come from the folder in ETCD_TS_REFERENCE (default ~/.cache/etcd-ts-reference, where the reference build puts them).
+ * programs.ts lists them. Importing this file adds the installed ones to the PATH.
  */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { accessSync, closeSync, constants, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
-import { homedir, tmpdir } from "node:os";
+import { accessSync, closeSync, constants, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "../support/free-port.ts";
 import { repository } from "../support/repository.ts";
+import { exposePrograms, findProgram, REFERENCE_FOLDER } from "./programs.ts";
 
-const folder = process.env["ETCD_TS_REFERENCE"] ?? join(homedir(), ".cache/etcd-ts-reference");
+exposePrograms();
 
 export type ReferenceProgram =
   | "etcd"
+  | "etcd-3.6"
   | "etcdctl"
   | "etcdutl"
   | "benchmark"
@@ -23,7 +25,7 @@ export type ReferenceProgram =
 
 /** Path of a reference program, or undefined when it was not built here. */
 export function reference(program: ReferenceProgram): string | undefined {
-  const path = join(folder, program);
+  const path = join(REFERENCE_FOLDER, program);
   try {
     accessSync(path, constants.X_OK);
     return path;
@@ -40,8 +42,7 @@ export function missing(...programs: ReferenceProgram[]): false | string {
 
 /** Value for a test's `skip` option: false when the programs are in the PATH, else the reason. */
 export function absent(...programs: string[]): false | string {
-  const folders = (process.env["PATH"] ?? "").split(":");
-  const missed = programs.filter((program) => !folders.some((dir) => existsSync(join(dir, program))));
+  const missed = programs.filter((program) => findProgram(program) === undefined);
   return missed.length === 0 ? false : `not installed here: ${missed.join(", ")}`;
 }
 

@@ -1,0 +1,109 @@
+/**
+ * Installs the real programs of test/real/programs.ts, unless they are up to date. Exits with 1 if a group failed.
+ *
+ *     npm run setup:real -- [GROUP...]
+ */
+import { execFile } from "node:child_process";
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { promisify } from "node:util";
+import {
+  exposePrograms,
+  findProgram,
+  type GoPrograms,
+  goModuleDirectory,
+  type Packages,
+  PROGRAMS,
+  type ProgramGroup,
+  REFERENCE_FOLDER,
+  type SystemPrograms,
+} from "../test/real/programs.ts";
+import { repository } from "../test/support/repository.ts";
+
+async function run(program: string, ...args: string[]): Promise<void> {
+  if (!program.includes("/") && findProgram(program) === undefined) throw new Error(`${program} is not in the PATH`);
+  const env = { ...process.env, DEBIAN_FRONTEND: "noninteractive" };
+  await promisify(execFile)(program, args, { cwd: repository, env, maxBuffer: 2 ** 26 });
+}
+
+/** A stamp file holds the digest of the pins and sources from which something was last installed. */
+const digest = (inputs: readonly string[]): string => createHash("sha256").update(inputs.join("\n")).digest("hex");
+const isCurrent = (stamp: string, inputs: readonly string[]): boolean =>
+  existsSync(stamp) && readFileSync(stamp, "utf8") === digest(inputs);
+
+/** Named one by one, Go files outside a module are built with that module's dependencies. */
+function goFiles(folder: string): string[] {
+  return readdirSync(join(repository, folder))
+    .filter((name) => name.endsWith(".go"))
+    .map((name) => join(repository, folder, name));
+}
+
+async function buildGoPrograms({ module, programs }: GoPrograms): Promise<void> {
+  mkdirSync(REFERENCE_FOLDER, { recursive: true });
+  for (const [name, source] of Object.entries(programs)) {
+    const [path, stamp] = [resolve(REFERENCE_FOLDER, name), join(REFERENCE_FOLDER, `.${name}.stamp`)];
+    const files = source.startsWith("./") ? goFiles(source) : [];
+    const inputs = [join(repository, module, "go.mod"), ...files].map((file) => readFileSync(file, "utf8"));
+    const isUserSupplied = process.env["ETCD_TS_REFERENCE"] !== undefined && !existsSync(stamp);
+    if (existsSync(path) && (isUserSupplied || isCurrent(stamp, inputs))) continue;
+    console.error(`building ${name}`);
+    await run("go", "build", "-C", module, "-o", path, ...(files.length > 0 ? files : [source]));
+    writeFileSync(stamp, digest(inputs));
+  }
+}
+
+async function installSystemPrograms({ programs }: SystemPrograms): Promise<void> {
+  const missing = (): string[] => Object.keys(programs).filter((name) => findProgram(name) === undefined);
+  const packages = [...new Set(missing().map((name) => programs[name]!))];
+  if (packages.length === 0) return;
+  const args = ["install", "--yes", "--no-install-recommends", ...packages];
+  if (process.getuid?.() !== 0) throw new Error(`run as root: apt-get ${args.join(" ")}`);
+  console.error(`installing ${packages.join(" ")}`);
+  await run("apt-get", "update");
+  await run("apt-get", ...args);
+  if (missing().length > 0) throw new Error(`still not in the PATH: ${missing().join(", ")}`);
+}
+
+async function installPackages({ from, folder, packages }: Packages): Promise<void> {
+  const stamp = join(folder, ".stamp");
+  if (isCurrent(stamp, packages)) return;
+  console.error(`installing ${packages.join(" ")}`);
+  if (from === "npm") {
+    await run("npm", "install", "--no-audit", "--no-fund", "--loglevel=error", "--prefix", folder, ...packages);
+  } else if (from === "pypi") {
+    await run("python3", "-m", "venv", folder);
+    await run(join(folder, "bin/pip"), "install", ...packages);
+  } else {
+    const verb = existsSync(join(folder, "conda-meta")) ? "install" : "create";
+    await run("micromamba", verb, "--yes", "--prefix", folder, "--channel", from, ...packages);
+  }
+  writeFileSync(stamp, digest(packages));
+}
+
+async function install(group: ProgramGroup): Promise<void> {
+  if (group.from === "go") await buildGoPrograms(group);
+  else if (group.from === "go-source") for (const path of group.paths) goModuleDirectory(path);
+  else if (group.from === "debian") await installSystemPrograms(group);
+  else await installPackages(group);
+}
+
+async function installInTurn(names: readonly string[]): Promise<void> {
+  for (const name of names) {
+    await install(PROGRAMS[name]!).catch((error: Error) => {
+      console.error(`cannot install ${name}: ${error.message}`);
+      process.exitCode = 1;
+    });
+  }
+}
+
+const wanted = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(PROGRAMS);
+const unknown = wanted.find((name) => !Object.hasOwn(PROGRAMS, name));
+if (unknown !== undefined) {
+  console.error(`unknown group "${unknown}"; the groups are ${Object.keys(PROGRAMS).join(", ")}`);
+  process.exit(2);
+}
+exposePrograms();
+// Downloads overlap with the Go compiler.
+const isCompiled = (name: string): boolean => PROGRAMS[name]!.from === "go";
+await Promise.all([wanted.filter(isCompiled), wanted.filter((name) => !isCompiled(name))].map(installInTurn));

@@ -1,0 +1,78 @@
+// Assigns every test file to exactly one tier: real (test/real/), long (the list below), or quick (the rest).
+import { readdirSync } from "node:fs";
+import { root } from "./repository.mjs";
+
+/** Path prefixes of the long tier: files that take more than about five seconds. */
+export const LONG = [
+  "src/cli/etcdutl/bad-disk.test.ts",
+  "src/client/concurrency/queue-lease.test.ts",
+  "src/client/connection/connections.test.ts",
+  "src/client/lease/lease-keeper.test.ts",
+  "src/client/restarts.test.ts",
+  "src/core/kv/kv-model.test.ts",
+  "src/core/watch/watch-hub-twin.test.ts",
+  "src/net/transport/server/abuse.test.ts",
+  "src/storage/bolt/backend-crash.test.ts",
+  "src/storage/bolt/backend-damage.test.ts",
+  "src/storage/bolt/backend-full-disk.test.ts",
+  "src/storage/bolt/backend-lives.test.ts",
+  "test/api/client-pings.test.ts",
+  "test/api/large-list.test.ts",
+  "test/cli/check-datascale.test.ts",
+  "test/cli/etcdctl-snapshot-faults.test.ts",
+  "test/cli/etcdctl.test.ts",
+  "test/client/client-survival.test.ts",
+  "test/client/lagging-endpoint.test.ts",
+  "test/cluster/corruption-checks.test.ts",
+  "test/cluster/discovery",
+  "test/cluster/downgrade-end.test.ts",
+  "test/cluster/promotion.test.ts",
+  "test/cluster/silent-dns.test.ts",
+  "test/http/gateway-lists.test.ts",
+  "test/memory/",
+  "test/process/descriptor-limit.test.ts",
+  "test/process/signals.test.ts",
+  "test/proxy/grpc-proxy-",
+  "test/proxy/leasing-proxy.test.ts",
+  "test/proxy/leasing-silent-member.test.ts",
+  "test/proxy/proxy-memory.test.ts",
+  "test/raft/safety.test.ts",
+  "test/security/empty-authorities.test.ts",
+  "test/sim/auth.test.ts",
+  "test/sim/cluster",
+  "test/sim/corruption.test.ts",
+  "test/sim/damaged-copies.test.ts",
+  "test/sim/disaster.test.ts",
+  "test/sim/disk-",
+  "test/sim/dying-disk.test.ts",
+  "test/sim/lasting-harm.test.ts",
+  "test/sim/long-lists.test.ts",
+  "test/sim/planted-bugs.test.ts",
+  "test/sim/single-member.test.ts",
+  "test/sim/snapshot-",
+  "test/sim/write-overload.test.ts",
+  "test/storage/damaged-files.test.ts",
+  "test/storage/full-disk.test.ts",
+  "test/storage/restart-long-log.test.ts",
+];
+
+/** Files that run after the others, one at a time. */
+export const ALONE = [
+  // Times elections.
+  "test/real/cluster-chaos.test",
+  // Remounts a file system, which stays shut down while another test's mount namespace holds it.
+  "test/real/crash.test",
+];
+
+export function tierOf(file) {
+  if (file.startsWith("test/real/")) return "real";
+  return LONG.some((prefix) => file.startsWith(prefix)) ? "long" : "quick";
+}
+
+/** All test sources, relative to the repository. */
+export function testFiles() {
+  return ["bench", "scripts", "src", "test"]
+    .flatMap((folder) => readdirSync(`${root}/${folder}`, { recursive: true }).map((name) => `${folder}/${name}`))
+    .filter((file) => file.endsWith(".test.ts"))
+    .sort();
+}

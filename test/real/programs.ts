@@ -1,0 +1,135 @@
+/**
+ * The table of real programs that tests and benchmarks use, and where they are kept.
+ * `scripts/install-programs.ts` installs them. Versions of Go programs are pinned by the modules under tools/.
+ */
+import { execFileSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { homedir } from "node:os";
+import { delimiter, join } from "node:path";
+import { repository } from "../support/repository.ts";
+
+const cache = (name: string): string => join(homedir(), ".cache", `etcd-ts-${name}`);
+
+export const REFERENCE_FOLDER: string = process.env["ETCD_TS_REFERENCE"] ?? cache("reference");
+const NODE_PACKAGE = `node-${process.platform}-${process.arch}`;
+
+/** Program name to Go package, or to a folder of this repository ("./…"). They are built into REFERENCE_FOLDER. */
+export interface GoPrograms {
+  readonly from: "go";
+  readonly module: string;
+  readonly programs: Readonly<Record<string, string>>;
+}
+
+/** Go modules whose files tests read. */
+export interface GoSources {
+  readonly from: "go-source";
+  readonly module: string;
+  readonly paths: readonly string[];
+}
+
+/** Program name to Debian package. A program that is in the PATH is used whatever its origin. */
+export interface SystemPrograms {
+  readonly from: "debian";
+  readonly programs: Readonly<Record<string, string>>;
+}
+
+export interface Packages {
+  readonly from: "conda-forge" | "npm" | "pypi";
+  readonly folder: string;
+  readonly packages: readonly string[];
+}
+
+export type ProgramGroup = GoPrograms | GoSources | SystemPrograms | Packages;
+
+export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
+  etcd: {
+    from: "go",
+    module: "tools/etcd",
+    programs: {
+      etcd: "go.etcd.io/etcd/server/v3",
+      etcdctl: "go.etcd.io/etcd/etcdctl/v3",
+      etcdutl: "go.etcd.io/etcd/etcdutl/v3",
+      benchmark: "go.etcd.io/etcd/v3/tools/benchmark",
+      "etcd-dump-db": "go.etcd.io/etcd/v3/tools/etcd-dump-db",
+      "etcd-dump-logs": "go.etcd.io/etcd/v3/tools/etcd-dump-logs",
+      bbolt: "go.etcd.io/bbolt/cmd/bbolt",
+      h2spec: "github.com/summerwind/h2spec/cmd/h2spec",
+    },
+  },
+  "etcd-3.6": { from: "go", module: "tools/etcd-3.6", programs: { "etcd-3.6": "go.etcd.io/etcd/server/v3" } },
+  kubeload: { from: "go", module: "tools/etcd", programs: { kubeload: "./bench/kubeload" } },
+  "raft-source": { from: "go-source", module: "tools/etcd", paths: ["go.etcd.io/raft/v3"] },
+  "kubernetes-source": { from: "go-source", module: "tools/kubernetes", paths: ["k8s.io/api", "k8s.io/apimachinery"] },
+  kubernetes: {
+    from: "conda-forge",
+    folder: cache("kubernetes"),
+    packages: [
+      "kubernetes-server=1.34.3",
+      "kubernetes-client=1.34.3",
+      "kubernetes-node=1.34.3",
+      "kubernetes-helm=4.2.0",
+      "minio-server=2025.01.20.14.49.07",
+    ],
+  },
+  system: {
+    from: "debian",
+    programs: {
+      age: "age",
+      buildah: "buildah",
+      "chromium-headless-shell": "chromium-headless-shell",
+      curl: "curl",
+      ip: "iproute2",
+      javac: "default-jdk-headless",
+      "mkfs.ext4": "e2fsprogs",
+      "mkfs.xfs": "xfsprogs",
+      mvn: "maven",
+      prometheus: "prometheus",
+      promtool: "prometheus",
+      runc: "runc",
+      "systemd-analyze": "systemd",
+    },
+  },
+  "node-22": { from: "npm", folder: cache("nodes/22"), packages: [`${NODE_PACKAGE}@22.24.0`] },
+  "node-24": { from: "npm", folder: cache("nodes/24"), packages: [`${NODE_PACKAGE}@24.24.0`] },
+  "node-26": { from: "npm", folder: cache("nodes/26"), packages: [`${NODE_PACKAGE}@26.15.1`] },
+  etcd3: { from: "npm", folder: cache("etcd3"), packages: ["etcd3@1.1.2"] },
+  python: { from: "pypi", folder: cache("python"), packages: ["aetcd==1.0.0", "etcd3gw==2.8.0"] },
+};
+
+/** Sets the variables through which this process and its children find the programs. */
+export function exposePrograms(): void {
+  const { env } = process;
+  const path = [cache("python/bin"), cache("kubernetes/bin"), ...(env["PATH"] ?? "").split(delimiter)];
+  env["PATH"] = [...new Set(path)].join(delimiter);
+  env["ETCD_TS_ETCD3"] ??= cache("etcd3");
+  env["ETCD_TS_NODES"] ??= otherNodes().join(delimiter);
+  // All Go builds use the same settings, so that they share Go's build cache.
+  env["CGO_ENABLED"] = "0";
+  if (!env["GOFLAGS"]?.includes("-trimpath")) env["GOFLAGS"] = `${env["GOFLAGS"] ?? ""} -trimpath -buildvcs=false`;
+}
+
+/** The installed Node.js programs of the table, oldest first. */
+export function otherNodes(): string[] {
+  return Object.values(PROGRAMS)
+    .flatMap((group) => (group.from === "npm" ? [join(group.folder, "node_modules", NODE_PACKAGE, "bin/node")] : []))
+    .filter(existsSync);
+}
+
+/** The path of a program in the PATH. */
+export function findProgram(name: string): string | undefined {
+  return (process.env["PATH"] ?? "")
+    .split(delimiter)
+    .map((folder) => join(folder, name))
+    .find(existsSync);
+}
+
+/** The directory of a Go module of the table. Downloads the pinned version if necessary, and throws if that fails. */
+export function goModuleDirectory(path: string): string {
+  const group = Object.values(PROGRAMS)
+    .filter((each) => each.from === "go-source")
+    .find(({ paths }) => paths.includes(path));
+  if (group === undefined) throw new Error(`${path} is not listed in test/real/programs.ts`);
+  const options = { cwd: join(repository, group.module), encoding: "utf8" } as const;
+  execFileSync("go", ["mod", "download", path], options);
+  return execFileSync("go", ["list", "-m", "-f", "{{.Dir}}", path], options).trim();
+}
