@@ -17,7 +17,7 @@ import { signedWord, unsignedWord } from "./word.ts";
 
 /** How deeply messages may nest: bounds the stack against hostile input. */
 export const NESTING_MAX = 1000;
-/** Limits of Go's protowire within an unknown group. They must be the same here: such fields stay in a request when it goes into the log. */
+/** Limits of Go's protowire within an unknown group. They must be the same here: etcd keeps such fields in the requests that it proposes. */
 const GROUP_NESTING_MAX = 10_001;
 const GROUP_FIELD_NUMBER_MAX = 2 ** 31 - 1;
 

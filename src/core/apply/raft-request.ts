@@ -1,9 +1,9 @@
 /**
  * The payload of a normal raft entry, taken apart and put together by hand (etcd raft_internal.proto, InternalRaftRequest):
  *
- *   | tag(field) len | request, as the client sent it | tag(100) len | RequestHeader{ID=1, username=2, auth_revision=3} |
+ *   | tag(field) len | request, canonically encoded | tag(100) len | RequestHeader{ID=1, username=2, auth_revision=3} |
  *
- * The client's bytes are spliced in without decoding; when the entry is applied only the request itself is decoded.
+ * The request's bytes (`canonical-request.ts`) are spliced in without decoding; when the entry is applied only the request itself is decoded.
  */
 import { EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
 import { wrapInPlace } from "../../base/memory/headroom.ts";

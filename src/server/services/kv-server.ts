@@ -1,8 +1,10 @@
 /** The KV service's view of a member: proposals, reads, quotas, big ranges in slices. */
+
 import { DrainSignal } from "../../api/grpc/drain-signal.ts";
 import type { KvServer, TimedRead, WaitingCall } from "../../api/grpc/kv-server.ts";
 import { earlyIfCancelled } from "../../base/cancellation.ts";
 import { type EtcdError, etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
+import { canonicalRequest } from "../../core/apply/canonical-request.ts";
 import { KEY_VALUE_OVERHEAD_BYTES, putCostBytes, txnCostBytes } from "../../core/apply/quota-cost.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { type AuthInfo, NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
@@ -64,7 +66,7 @@ export class MemberKvServer implements KvServer {
   }
 
   propose(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined, waiting: WaitingCall): void {
-    this.#member.proposer.propose(field, request, identity, waiting);
+    this.#member.proposer.propose(field, canonicalRequest(field, request), identity, waiting);
   }
 
   waitRead(waiter: (error: EtcdError | undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void {

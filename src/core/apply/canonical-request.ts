@@ -1,0 +1,21 @@
+/**
+ * A log entry must mean the same to every release that can read it. etcd re-encodes each request before proposing it,
+ * and its apply code relies on that: to 3.5 and 3.6 an explicitly empty `range_end` means "all following keys", a
+ * repeated oneof member replaces the first instead of merging with it, and a wrong wire type is a panic.
+ */
+import { canonicalizer } from "../../proto/canonical.ts";
+import { DeleteRangeRequest, PutRequest, TxnRequest } from "../../proto/generated/rpc.ts";
+import { RequestField } from "./raft-request.ts";
+
+const canonicalPut = canonicalizer(PutRequest);
+const canonicalDeleteRange = canonicalizer(DeleteRangeRequest);
+const canonicalTxn = canonicalizer(TxnRequest);
+
+/** The bytes to propose for a well-formed request: `request` itself if it is canonical. */
+export function canonicalRequest(field: RequestField, request: Uint8Array): Uint8Array {
+  if (field === RequestField.Put) return canonicalPut(request);
+  if (field === RequestField.Txn) return canonicalTxn(request);
+  if (field === RequestField.DeleteRange) return canonicalDeleteRange(request);
+  // The member encodes every other request itself.
+  return request;
+}
