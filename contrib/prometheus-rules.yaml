@@ -1,4 +1,6 @@
 # Alert rules for clusters of etcd-ts or etcd, which have the same metrics. List this file under `rule_files` in prometheus.yml. The scrape job must be named etcd.
+# Rules that compare members ignore the labels instance, pod and node. If other labels differ between the members of a
+# cluster, add them to those lists.
 groups:
   - name: etcd
     rules:
@@ -9,7 +11,7 @@ groups:
         annotations:
           summary: "etcd member {{ $labels.instance }} does not answer."
       - alert: EtcdNoQuorum
-        expr: sum(up{job="etcd"} == bool 1) without (instance) < ((count(up{job="etcd"}) without (instance) + 1) / 2)
+        expr: avg without (instance, pod, node) (up{job="etcd"}) <= 0.5
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -29,7 +31,8 @@ groups:
       - alert: EtcdMemberBehind
         expr: >-
           rate(etcd_server_proposals_applied_total{job="etcd"}[5m])
-          / ignoring (instance) group_left max without (instance) (rate(etcd_server_proposals_applied_total{job="etcd"}[5m]) > 1) < 0.5
+          / ignoring (instance, pod, node) group_left
+          max without (instance, pod, node) (rate(etcd_server_proposals_applied_total{job="etcd"}[5m]) > 1) < 0.5
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -79,8 +82,8 @@ groups:
           summary: "{{ $labels.instance }} applies requests slowly; its log names them."
       - alert: EtcdRequestsFail
         expr: >-
-          100 * sum by (grpc_method) (rate(grpc_server_handled_total{job="etcd",grpc_code=~"Unknown|FailedPrecondition|ResourceExhausted|Internal|Unavailable|DataLoss|DeadlineExceeded"}[5m]))
-          / sum by (grpc_method) (rate(grpc_server_handled_total{job="etcd"}[5m])) > 5
+          100 * sum without (instance, pod, node, grpc_code, grpc_service, grpc_type) (rate(grpc_server_handled_total{job="etcd",grpc_code=~"Unknown|FailedPrecondition|ResourceExhausted|Internal|Unavailable|DataLoss|DeadlineExceeded"}[5m]))
+          / sum without (instance, pod, node, grpc_code, grpc_service, grpc_type) (rate(grpc_server_handled_total{job="etcd"}[5m])) > 5
         for: 10m
         labels: { severity: critical }
         annotations:
