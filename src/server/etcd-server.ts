@@ -1,5 +1,5 @@
 /**
- * The whole server: listeners tried first (a taken port is told before any file is touched), then the member, then serving
+ * The whole server: ports opened first (a taken port is told before any file is touched), then the member, then serving
  * (etcd server/embed/etcd.go, StartEtcd).
  */
 import { idHex } from "../base/bytes.ts";
@@ -18,17 +18,20 @@ import { planInitialCluster } from "./discovery/initial-cluster.ts";
 import { MACHINE_RESOLVER } from "./discovery/name-resolver.ts";
 import {
   clientConnectionsMax,
+  closePorts,
   type Listening,
   listenAll,
   logPeerTraffic,
   logServing,
-  probeListeners,
+  type ReservedPorts,
   requireSeparate,
+  reservePorts,
 } from "./listeners.ts";
 import { type MemberConfig, memberConfig } from "./member-config.ts";
 import type { Outside } from "./member-environment.ts";
 import { descriptorLimit } from "./monitoring/process-metrics.ts";
 import { startTracing, type Tracing } from "./monitoring/tracing.ts";
+import { warnOfStalePeerUrls } from "./peer-url-warning.ts";
 import { createPeers, peerDialer } from "./peers.ts";
 import { handOverLeadership } from "./raft/leadership-transfer.ts";
 import { type RunningMember, runMember } from "./running-member.ts";
@@ -36,6 +39,7 @@ import { logQuota, warnOfSizes } from "./size-warnings.ts";
 import { createTransports, type Transports } from "./transports.ts";
 
 const CLOSE_GRACE_MS = 5000;
+const PEER_URL_CHECK_MS = 3000;
 
 /** Resolves when clients are served. */
 export async function startEtcdServer(settings: ServerConfig, outside: Outside): Promise<EtcdServer> {
@@ -49,12 +53,21 @@ export async function startEtcdServer(settings: ServerConfig, outside: Outside):
   // As in etcd, the certificates of peers must name the domain only when the peers were found there.
   const tls = prepareTls(hasData ? { ...settings, discoverySrv: "" } : settings, outside);
   requireSeparate(settings.listenClientUrls, settings.listenClientHttpUrls);
-  await probeListeners(
-    [settings.listenPeerUrls, settings.listenClientUrls, settings.listenClientHttpUrls, settings.listenMetricsUrls],
-    { reusePort: settings.socketReusePort },
-  );
+  const ports = await reservePorts(settings, connectionsMax, logger);
+  try {
+    const config = await configAtStart(settings, hasData, outside);
+    return await startOnPorts(config, outside, { ports, tls, connectionsMax });
+  } catch (error) {
+    closePorts(ports);
+    throw error;
+  }
+}
 
-  const config = await configAtStart(settings, hasData, outside);
+async function startOnPorts(
+  config: MemberConfig,
+  outside: Outside,
+  { ports, tls, connectionsMax }: { ports: ReservedPorts; tls: ServerTls; connectionsMax: number },
+): Promise<EtcdServer> {
   const { promise: ended, resolve: onEnd } = settlement<Error>();
   const peers = createPeers({ ...outside, config, dialer: peerDialer(config, outside, tls.dialPeers) });
   const tracing = startTracing(config.tracing, outside, process.env);
@@ -70,7 +83,7 @@ export async function startEtcdServer(settings: ServerConfig, outside: Outside):
   });
   const server = new EtcdServer({ running, ended, transports, tls, tracing });
   try {
-    await server.open();
+    await server.open(ports);
   } catch (error) {
     await closeAfterFailure(server);
     throw error;
@@ -126,12 +139,12 @@ export class EtcdServer {
   }
 
   /** Peers first, with whom the member finds its leader; clients when it is ready for them. */
-  async open(): Promise<void> {
+  async open(ports: ReservedPorts): Promise<void> {
     const { member, corruption, health, isRestarted } = this.running;
     const { client, clientHttp, metricsHttp, peer } = this.#transports;
     const { config, logger } = member;
     const tls = this.#tls;
-    const options = { reusePort: config.socketReusePort };
+    const options = { reusePort: config.socketReusePort, ports };
     if (isRestarted && config.features.InitialCorruptCheck) await corruption.initialCheck();
     this.#peerListening = await listenAll(peer, config.listenPeerUrls, tls.peer, options);
     member.start();
@@ -147,9 +160,7 @@ export class EtcdServer {
       "listen-client-urls": urlTexts(config.listenClientUrls),
       "listen-metrics-urls": urlTexts(config.listenMetricsUrls),
     });
-    // DIVERGES: until then connections of clients are refused. etcd accepts them, and lets them wait.
-    const early = await Promise.race([member.ready, this.ended]);
-    if (early !== undefined) throw early;
+    await this.#untilReady();
     const listening = await listenAll(client, config.listenClientUrls, tls.client, options);
     const httpListening = await listenAll(clientHttp, config.listenClientHttpUrls, tls.client, options);
     this.clientPorts = listening.map(({ port }) => port);
@@ -157,6 +168,20 @@ export class EtcdServer {
     health.setStatus(ServingStatus.SERVING);
     logServing(logger, listening, httpListening.length > 0 ? "grpc" : "grpc+http");
     logServing(logger, httpListening, "http");
+  }
+
+  /** Peer URLs are compared once the member list is current, or after a delay: wrong ones may prevent a quorum. */
+  async #untilReady(): Promise<void> {
+    const { member } = this.running;
+    let isChecked = false;
+    const checkPeerUrls = (): void => {
+      isChecked = true;
+      warnOfStalePeerUrls(member.state.cluster.member(member.memberId), member.config, member.logger);
+    };
+    const timer = member.clock.setTimer(PEER_URL_CHECK_MS, checkPeerUrls);
+    const early = await Promise.race([member.ready, this.ended]).finally(() => timer.cancel());
+    if (early !== undefined) throw early;
+    if (!isChecked) checkPeerUrls();
   }
 
   close(): Promise<void> {

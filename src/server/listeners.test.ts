@@ -1,30 +1,60 @@
 /** Addresses that cannot be opened are told, by etcd's texts, before anything else happens. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect } from "node:net";
 import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { freePort } from "../../test/support/free-port.ts";
-import { hostUrl, parseGoUrl } from "../base/go/go-url.ts";
+import { type GoUrl, hostUrl, parseGoUrl } from "../base/go/go-url.ts";
 import type { Logger } from "../io/logger.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { Transport } from "../net/transport/server/transport.ts";
-import { ListenError, listenAll, probeListeners } from "./listeners.ts";
+import { DEFAULT_SERVER_CONFIG } from "./default-config.ts";
+import { closePorts, ListenError, listenAll, type ReservedPorts, reservePorts } from "./listeners.ts";
 
 const SILENT: Logger = { debug() {}, info() {}, warn() {}, error() {}, with: () => SILENT };
 
-test("probeListeners() refuses an address that two groups share, and lets URLs of one group share it", async () => {
+function reserve(listenPeerUrls: GoUrl[], listenClientUrls: GoUrl[] = [], limit = 100): Promise<ReservedPorts> {
+  return reservePorts({ ...DEFAULT_SERVER_CONFIG, listenPeerUrls, listenClientUrls }, limit, SILENT);
+}
+
+test("on a reserved peer port a Raft stream waits, and other requests fail at once", async (t) => {
   const url = hostUrl("http", `127.0.0.1:${await freePort()}`);
-  await probeListeners([[url, url], []]);
-  await assert.rejects(
-    probeListeners([[url], [url]]),
-    new ListenError(`listen tcp ${url.host}: bind: address already in use`),
-  );
-  await probeListeners([[url]]);
+  const ports = await reserve([url]);
+  const stream = fetch(`${url.text}/raft/stream/message/1`);
+  await assert.rejects(fetch(`${url.text}/members`));
+  const transport = new Transport({
+    clock: new NodeClock(),
+    logger: SILENT,
+    http: (call) => call.respond(200, {}, call.path),
+  });
+  t.after(() => transport.close(0));
+  await listenAll(transport, [url], undefined, { reusePort: false, ports });
+  assert.equal(await (await stream).text(), "/raft/stream/message/1");
 });
 
-test("probeListeners() names a port that cannot be", async () => {
+test("a reserved port closes connections beyond its limit, and the others when it is closed", async () => {
+  const port = await freePort();
+  const ports = await reserve([], [hostUrl("http", `127.0.0.1:${port}`)], 1);
+  const first = connect(port, "127.0.0.1");
+  await once(first, "connect");
+  await once(connect(port, "127.0.0.1"), "close");
+  assert.equal(first.destroyed, false);
+  closePorts(ports);
+  await once(first, "close");
+});
+
+test("reservePorts() refuses an address that two groups share, and lets URLs of one group share it", async () => {
+  const url = hostUrl("http", `127.0.0.1:${await freePort()}`);
+  closePorts(await reserve([url, url]));
+  await assert.rejects(reserve([url], [url]), new ListenError(`listen tcp ${url.host}: bind: address already in use`));
+  closePorts(await reserve([url]));
+});
+
+test("reservePorts() names a port that cannot be", async () => {
   const refusal = { message: "listen tcp: address 99999: invalid port" };
-  await assert.rejects(probeListeners([[hostUrl("http", "127.0.0.1:99999")]]), refusal);
+  await assert.rejects(reserve([hostUrl("http", "127.0.0.1:99999")]), refusal);
 });
 
 test("a socket whose path is too long, or in no folder, is refused by that name", async (t) => {

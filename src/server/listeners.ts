@@ -3,11 +3,11 @@
  * scheme, as in etcd (server/embed/serve.go, etcd.go).
  */
 import { once } from "node:events";
-import { createServer, type Server } from "node:net";
 import { joinHostPort } from "../base/go/go-address.ts";
 import { type GoUrl, isSecure } from "../base/go/go-url.ts";
 import type { Logger } from "../io/logger.ts";
 import type { ListenAddress } from "../net/transport/server/incoming-sockets.ts";
+import { ReservedPort } from "../net/transport/server/reserved-port.ts";
 import type { Transport } from "../net/transport/server/transport.ts";
 import {
   bindHost,
@@ -17,6 +17,7 @@ import {
   withoutMapping,
 } from "../net/transport/socket/bind-host.ts";
 import type { ListenerTls } from "../net/transport/socket/tls-context.ts";
+import type { ServerConfig } from "./config.ts";
 
 /** Descriptors that clients do not get: for the log, the database, snapshots and peers (etcd: reservedInternalFDNum). */
 const RESERVED_DESCRIPTORS = 150;
@@ -55,7 +56,7 @@ export async function listenAll(
   transport: Transport,
   urls: readonly GoUrl[],
   tls: ListenerTls | undefined,
-  options: { readonly reusePort: boolean },
+  options: { readonly reusePort: boolean; readonly ports?: ReservedPorts },
 ): Promise<Listening[]> {
   const opened = new Map<string, { readonly host: string; readonly port: number }>();
   const all: Listening[] = [];
@@ -69,7 +70,8 @@ export async function listenAll(
       const alsoPlain = sharing.some((other) => !isSecure(other));
       try {
         const secured = sharing.some(isSecure) ? tls : undefined;
-        bound = await transport.listen(addressOf(url), secured, { alsoPlain, reusePort: options.reusePort });
+        const reserved = options.ports?.get(key);
+        bound = await transport.listen(addressOf(url), secured, { alsoPlain, reusePort: options.reusePort, reserved });
       } catch (error) {
         throw new ListenError(urlErrorText(url, error), { cause: error });
       }
@@ -114,37 +116,68 @@ function addressText(url: GoUrl): string {
   return url.scheme.startsWith("unix") ? url.host + url.path : url.host;
 }
 
+/** By `host:port`. */
+export type ReservedPorts = ReadonlyMap<string, ReservedPort>;
+
+type ListenConfig = Pick<
+  ServerConfig,
+  "listenPeerUrls" | "listenClientUrls" | "listenClientHttpUrls" | "listenMetricsUrls" | "socketReusePort"
+>;
+
+const WAITING_CONNECTIONS_MAX = 1024;
+
 /**
- * Opens every address, and closes them when all are open: a port that is taken, also by another group of ours, is told before any file is touched.
- * URLs of one group may share an address. Rejects with ListenError.
+ * Opens the TCP ports before any file is touched; {@link listenAll} serves them later. URLs of one group may share an
+ * address. Unix sockets are left out, since binding one would unlink that of a running member. Rejects with ListenError.
  */
-export async function probeListeners(
-  groups: readonly (readonly GoUrl[])[],
-  options: { readonly reusePort?: boolean } = {},
-): Promise<void> {
-  const opened: Server[] = [];
-  try {
-    for (const urls of groups) {
-      const ofGroup = new Map(urls.map((url) => [addressText(url), url]));
-      for (const url of ofGroup.values()) {
-        const address = addressOf(url);
-        if ("socketPath" in address || address.port === 0) continue;
-        const server = createServer();
-        try {
-          server.listen({ port: address.port, host: bindHost(address.host), ...LISTENING, ...options });
-          await once(server, "listening");
-        } catch (error) {
-          throw new ListenError(urlErrorText(url, error), { cause: error });
-        }
-        opened.push(server);
+export async function reservePorts(
+  config: ListenConfig,
+  connectionsMax: number,
+  logger: Logger,
+): Promise<ReservedPorts> {
+  const groups = [
+    config.listenPeerUrls,
+    config.listenClientUrls,
+    config.listenClientHttpUrls,
+    config.listenMetricsUrls,
+  ];
+  const share = Math.ceil(Math.min(connectionsMax, WAITING_CONNECTIONS_MAX) / groups.flat().length);
+  const ports = new Map<string, ReservedPort>();
+  for (const urls of groups) {
+    const mayWait = urls === config.listenPeerUrls ? isRaftStream : undefined;
+    for (const [key, url] of new Map(urls.map((each) => [addressText(each), each]))) {
+      const address = addressOf(url);
+      if ("socketPath" in address || address.port === 0) continue;
+      const port = new ReservedPort({ connectionsMax: share, mayWait });
+      try {
+        port.server.listen({
+          port: address.port,
+          host: bindHost(address.host),
+          ...LISTENING,
+          reusePort: config.socketReusePort,
+        });
+        await once(port.server, "listening");
+      } catch (error) {
+        closePorts(ports);
+        throw new ListenError(urlErrorText(url, error), { cause: error });
       }
-    }
-  } finally {
-    for (const server of opened) {
-      server.close();
-      await once(server, "close");
+      port.server.on("error", (error) => logger.warn("listener failed", { error: error.message }));
+      ports.set(key, port);
     }
   }
+  return ports;
+}
+
+export function closePorts(ports: ReservedPorts): void {
+  for (const port of ports.values()) port.close();
+}
+
+/**
+ * DIVERGES: in etcd every peer request waits. Members that start together ask each other for member lists and hashes
+ * before they serve peers, and each of those requests would run into its timeout.
+ */
+function isRaftStream(first: Buffer): boolean {
+  return first.includes("GET /raft/stream/");
 }
 
 function addressOf(url: GoUrl): ListenAddress {

@@ -12,6 +12,7 @@ import { ConnectionLimit } from "./connection-limit.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
 import { mayBePreface } from "./preface.ts";
 import { ProtocolSniffer } from "./protocol-sniffer.ts";
+import type { ReservedPort } from "./reserved-port.ts";
 import { TlsListener, type TlsListenerOwner } from "./tls-listener.ts";
 import type { TransportMetrics } from "./transport-metrics.ts";
 
@@ -28,6 +29,8 @@ export interface ListenOptions {
   readonly alsoPlain?: boolean;
   /** SO_REUSEPORT, where Node can. */
   readonly reusePort?: boolean;
+  /** Already listens on the address, and is taken over. */
+  readonly reserved?: ReservedPort | undefined;
 }
 
 const PREFACE_BYTES = 24;
@@ -87,10 +90,13 @@ export class IncomingSockets {
 
   /** Opens a listener. Resolves to its address once it accepts; rejects with the system's error. */
   async listen(address: ListenAddress, tls?: ListenerTls, options: ListenOptions = {}): Promise<BoundAddress> {
-    const server = tls === undefined ? this.#plainServer() : this.#tlsServer(tls, options.alsoPlain ?? false);
+    const { reserved, alsoPlain = false } = options;
+    const accept = tls === undefined ? this.#plainAcceptor() : this.#tlsAcceptor(tls, alsoPlain);
+    const server = reserved?.server ?? createServer(SOCKET_OPTIONS, accept);
     this.#servers.push(server);
     this.#connectionLimit.add(server);
-    if ("socketPath" in address) {
+    if (reserved !== undefined) reserved.serve(accept);
+    else if ("socketPath" in address) {
       // A socket left by a process that was killed would refuse the bind; etcd removes it too.
       rmSync(address.socketPath, { force: true });
       server.listen({ path: address.socketPath, ...LISTENING });
@@ -103,24 +109,24 @@ export class IncomingSockets {
         ...(options.reusePort ? { reusePort: true } : {}),
       });
     }
-    await once(server, "listening");
+    if (reserved === undefined) await once(server, "listening");
     server.on("error", (error) => this.#logger.warn("listener failed", { error: error.message }));
     const bound = server.address();
     if (bound === null || typeof bound === "string") return { host: bound ?? "", port: 0 };
     return { host: bound.address, port: bound.port };
   }
 
-  #plainServer(): Server {
-    return createServer(SOCKET_OPTIONS, (socket) => {
+  #plainAcceptor(): (socket: Socket) => void {
+    return (socket) => {
       this.#track(socket);
       this.#accept(socket);
-    });
+    };
   }
 
   /** One address may be for both: a TLS handshake starts with byte 0x16, which no request does. */
-  #tlsServer(tls: ListenerTls, alsoPlain: boolean): Server {
+  #tlsAcceptor(tls: ListenerTls, alsoPlain: boolean): (socket: Socket) => void {
     const { server: secure } = this.#tlsListener(tls);
-    return createServer(SOCKET_OPTIONS, (socket) => {
+    return (socket) => {
       this.#track(socket);
       this.#sniffer.sniff(socket, (bytes) => () => {
         socket.pause();
@@ -135,7 +141,7 @@ export class IncomingSockets {
           socket.resume();
         }
       });
-    });
+    };
   }
 
   #tlsListener(tls: ListenerTls): TlsListener {

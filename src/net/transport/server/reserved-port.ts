@@ -1,0 +1,68 @@
+/**
+ * A listening socket that is opened before anything can serve it. Go leaves early connections in the kernel's backlog.
+ * Node always accepts them, so they wait here. They are read meanwhile, since only reading shows that a client has
+ * left: a probe must not keep a descriptor, and an abandoned request should not run later.
+ */
+import { createServer, type Server, type Socket } from "node:net";
+
+/** A waiting connection is no longer read once it has sent this much. */
+const BUFFERED_BYTES_MAX = 16 * 1024;
+
+interface WaitingRules {
+  /** Further connections are accepted and closed. */
+  readonly connectionsMax: number;
+  /** Decides by its first chunk whether a connection waits or is closed. Default: all wait. */
+  readonly mayWait?: ((first: Buffer) => boolean) | undefined;
+}
+
+export class ReservedPort {
+  /** The caller makes it listen. */
+  readonly server: Server;
+  /** Each waiting socket, with the function that puts its bytes back. */
+  readonly #waiting: Map<Socket, () => void>;
+
+  constructor({ connectionsMax, mayWait }: WaitingRules) {
+    this.#waiting = new Map();
+    this.server = createServer({ noDelay: true }, (socket) => this.#hold(socket, mayWait));
+    this.server.maxConnections = connectionsMax;
+  }
+
+  #hold(socket: Socket, mayWait: WaitingRules["mayWait"]): void {
+    let received: Buffer = Buffer.alloc(0);
+    const onData = (chunk: Buffer): void => {
+      if (received.length === 0 && mayWait?.(chunk) === false) socket.destroy();
+      received = Buffer.concat([received, chunk]);
+      if (received.length >= BUFFERED_BYTES_MAX) socket.pause();
+    };
+    const drop = (): void => {
+      this.#waiting.delete(socket);
+      socket.destroy();
+    };
+    socket.on("data", onData).on("end", drop).on("error", drop).on("close", drop);
+    this.#waiting.set(socket, () => {
+      socket.pause();
+      // read() emits "data". All bytes go back as one chunk: after the first, the transport bypasses the stream.
+      while (socket.readableLength > 0) socket.read();
+      socket.off("data", onData).off("end", drop).off("error", drop).off("close", drop);
+      if (received.length > 0) socket.unshift(received);
+    });
+  }
+
+  /** Passes the waiting connections, and all later ones, to `accept`. The caller takes over the server's errors. */
+  serve(accept: (socket: Socket) => void): void {
+    this.server.removeAllListeners("error").removeAllListeners("connection").on("connection", accept);
+    for (const [socket, release] of this.#waiting) {
+      if (socket.destroyed) continue;
+      release();
+      accept(socket);
+      socket.resume();
+    }
+    this.#waiting.clear();
+  }
+
+  /** Stops listening, and closes the connections that still wait. */
+  close(): void {
+    this.server.close();
+    for (const socket of this.#waiting.keys()) socket.destroy();
+  }
+}
