@@ -27,10 +27,18 @@ export interface CommandSurroundings {
 export class ToolError extends Error {
   override readonly name = "ToolError";
   readonly status: ExitCode;
+  /** The next step, printed after the message. */
+  hint: string | undefined;
 
   constructor(message: string, status: ExitCode = ExitCode.Error, cause?: unknown) {
     super(message, cause === undefined ? undefined : { cause });
     this.status = status;
+    this.hint = undefined;
+  }
+
+  withHint(hint: string): this {
+    this.hint = hint;
+    return this;
   }
 }
 
@@ -63,7 +71,9 @@ export async function withLockWait<T>(clock: Clock, timeoutMs: number, open: () 
       if (!(error instanceof BoltLockedError)) throw error;
       if (timeoutMs !== 0 && clock.now() - start >= timeoutMs) {
         const message = `failed to open database: timeout: ${error.path} is locked by another process`;
-        throw new ToolError(message, ExitCode.Crash, error);
+        throw new ToolError(message, ExitCode.Crash, error).withHint(
+          "stop the member first, or use etcdctl while it runs.",
+        );
       }
       await sleep(clock, LOCK_RETRY_MS);
     }

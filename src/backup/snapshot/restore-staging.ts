@@ -17,17 +17,35 @@ import { joinPath, ToolError } from "../tool-environment.ts";
 
 const DATABASE = "restore.db";
 
+/** The names in a directory, without the one that a freshly formatted volume has. */
+export async function listContents(fileSystem: FileSystem, directory: string): Promise<string[]> {
+  return (await fileSystem.list(directory)).filter((name) => name !== "lost+found");
+}
+
 /** Throws ToolError unless the directory is absent, empty, or holds nothing but what an unfinished restore has staged. */
 export async function requireVacant(fileSystem: FileSystem, dataDir: string): Promise<void> {
   const found = await fileSystem.stat(dataDir);
   if (found === undefined) return;
-  if (found.isDirectory) {
-    const names = await fileSystem.list(dataDir);
-    const isStaged = (name: string): boolean =>
-      name === RESTORE_MARK || name === DATABASE || name.startsWith(LOCK_FILE_PREFIX);
-    if (names.length === 0 || (names.includes(RESTORE_MARK) && names.every(isStaged))) return;
-  }
-  throw new ToolError(`data-dir ${goQuote(dataDir)} not empty or could not be read`);
+  const refusal = new ToolError(`data-dir ${goQuote(dataDir)} not empty or could not be read`);
+  if (!found.isDirectory) throw refusal.withHint("it is a file. --data-dir names the directory to create.");
+  const names = await listContents(fileSystem, dataDir);
+  const isStaged = (name: string): boolean =>
+    name === RESTORE_MARK || name === DATABASE || name.startsWith(LOCK_FILE_PREFIX);
+  if (names.length === 0 || (names.includes(RESTORE_MARK) && names.every(isStaged))) return;
+  throw refusal.withHint(
+    `it contains ${goQuote(names[0]!)}. Stop the member and move the contents elsewhere, or choose another --data-dir.`,
+  );
+}
+
+/** Throws ToolError unless the directory is absent, or empty and apart from the data directory. */
+export async function requireVacantLog(fileSystem: FileSystem, walDir: string, dataDir: string): Promise<void> {
+  const found = await fileSystem.stat(walDir);
+  if (found === undefined) return;
+  const isApart = !`${joinPath(dataDir)}/`.startsWith(`${joinPath(walDir)}/`);
+  if (found.isDirectory && isApart && (await listContents(fileSystem, walDir)).length === 0) return;
+  throw new ToolError(`wal-dir ${goQuote(walDir)} exists`).withHint(
+    "--wal-dir needs a new or empty directory of its own.",
+  );
 }
 
 export class RestoreStaging {

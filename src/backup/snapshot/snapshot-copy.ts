@@ -13,6 +13,7 @@ import { type File, FileError, type FileSystem } from "../../io/file-system.ts";
 import { IncrementalSync } from "../../io/incremental-sync.ts";
 import { wasNeverCreated } from "../../storage/bolt/database-path.ts";
 import { ToolError } from "../tool-environment.ts";
+import { declaredBytes, readHead } from "./snapshot-format.ts";
 
 const PIECE_BYTES = 1 << 20;
 const HASH_BYTES = 32;
@@ -37,11 +38,15 @@ export async function openSnapshot(
   });
   try {
     const size = await file.size();
-    if (size < HASH_BYTES) throw new ToolError(`seek ${path}: invalid argument`);
+    if (size < HASH_BYTES)
+      throw new ToolError(`seek ${path}: invalid argument`).withHint(
+        `the file has ${size} bytes: it is truncated, or not a snapshot.`,
+      );
     const hash = new Uint8Array(HASH_BYTES);
     await file.read(hash, size - HASH_BYTES);
     const hasHash = size % SECTOR_BYTES === HASH_BYTES;
-    if (!hasHash && !skipHashCheck) throw new ToolError("snapshot missing hash but --skip-hash-check=false");
+    if (!hasHash && !skipHashCheck)
+      throw new ToolError("snapshot missing hash but --skip-hash-check=false").withHint(await whyNoHash(file, size));
     return { file, bytes: hasHash ? size - HASH_BYTES : size, hash: skipHashCheck ? undefined : hash };
   } catch (error) {
     await closeAfterFailure(file);
@@ -60,11 +65,49 @@ export async function copySnapshot(
     const syncs = new IncrementalSync(() => target.datasync());
     const write: Write = (piece, at) => target.writev([piece], at).then(() => syncs.wrote(piece.length));
     const found = await withClosing(syncs, () => copyBytes(file, write, bytes, hash !== undefined));
-    if (hash !== undefined && !equalBytes(found, hash))
-      throw new ToolError(`expected sha256 [${hash.join(" ")}], got [${found.join(" ")}]`);
+    if (hash !== undefined) requireHash(hash, found);
     // A member would take it for a database that it has yet to make.
     if (await wasNeverCreated(target)) throw new ToolError("invalid database");
   });
+}
+
+/** Checks the SHA-256 of a file that has one. A file copied from a data directory has none. Throws ToolError. */
+export async function verifySnapshot(fileSystem: FileSystem, path: string): Promise<void> {
+  const size = (await fileSystem.stat(path))?.size;
+  if (size === undefined || size % SECTOR_BYTES !== 0) await verifiedBytes(fileSystem, path, false);
+}
+
+/** As {@link copySnapshot}, for a snapshot that is at its target already: checks the SHA-256 and cuts it off. */
+export async function stripHash(fileSystem: FileSystem, path: string, skipHashCheck: boolean): Promise<void> {
+  const bytes = await verifiedBytes(fileSystem, path, skipHashCheck);
+  const file = await fileSystem.open(path, "write");
+  await withClosing(file, () => file.truncate(bytes));
+}
+
+async function verifiedBytes(fileSystem: FileSystem, path: string, skipHashCheck: boolean): Promise<number> {
+  const { file, bytes, hash } = await openSnapshot(fileSystem, path, skipHashCheck);
+  await withClosing(file, async () => {
+    if (hash !== undefined) requireHash(hash, await copyBytes(file, () => Promise.resolve(), bytes, true));
+  });
+  return bytes;
+}
+
+function requireHash(expected: Uint8Array, found: Uint8Array): void {
+  if (equalBytes(expected, found)) return;
+  throw new ToolError(`expected sha256 [${expected.join(" ")}], got [${found.join(" ")}]`).withHint(
+    "the checksum is wrong: the file was damaged or changed after it was saved. Use another backup; " +
+      "--skip-hash-check accepts this one as it is.",
+  );
+}
+
+async function whyNoHash(file: File, size: number): Promise<string> {
+  if (declaredBytes(await readHead(file)) === undefined)
+    return "the file is not an etcd snapshot, or is damaged or truncated at its start.";
+  const extra = size % SECTOR_BYTES;
+  if (extra > HASH_BYTES)
+    return "bytes were added to the file, as by a terminal or a transfer in text mode. Copy it again.";
+  const cause = extra === 0 ? "was copied from a data directory, or truncated just before" : "is truncated within";
+  return `the file ${cause} its checksum. --skip-hash-check accepts it unverified.`;
 }
 
 type Write = (piece: Uint8Array, at: number) => Promise<void>;

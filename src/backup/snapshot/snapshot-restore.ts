@@ -9,7 +9,10 @@ import { assert } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { parseUrlList } from "../../base/go/go-url.ts";
+import { humanBytes } from "../../base/text/human-bytes.ts";
 import { parentOf } from "../../base/text/parent-path.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import { AlarmStore } from "../../core/alarm/alarm-store.ts";
 import { saveConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { addChange } from "../../core/membership/conf-change-context.ts";
@@ -26,13 +29,19 @@ import { withClosing } from "../../io/closing.ts";
 import { bootstrapRefusal } from "../../net/peer/verify-bootstrap.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import { ConfChange, Entry, EntryType } from "../../proto/generated/raft.ts";
+import { AlarmType } from "../../proto/generated/rpc.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
+import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
 import { makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
 import { Snapshotter } from "../../storage/snap/snapshotter.ts";
 import { Wal } from "../../storage/wal/wal.ts";
+import { handOver, ownerOf } from "../ownership.ts";
+import { startObstacles } from "../start-obstacles.ts";
 import { databasePath, joinPath, type ToolEnvironment, ToolError, withOpenErrors } from "../tool-environment.ts";
-import { RestoreStaging, requireVacant } from "./restore-staging.ts";
-import { copySnapshot, openSnapshot } from "./snapshot-copy.ts";
+import { listContents, RestoreStaging, requireVacant, requireVacantLog } from "./restore-staging.ts";
+import { copySnapshot, openSnapshot, stripHash } from "./snapshot-copy.ts";
+import { identifySnapshot } from "./snapshot-format.ts";
+import { unpackSnapshot } from "./unpack.ts";
 
 export interface RestoreOptions {
   readonly snapshotPath: string;
@@ -48,6 +57,8 @@ export interface RestoreOptions {
   readonly initialMemoryMapBytes: bigint;
   /** How much the latest revision grows; what is before is marked as compacted. 0: not at all. */
   readonly revisionBump: number;
+  /** Sees every entry, and throws for one on which a member would not start. */
+  readonly checkEntry?: EntryVisitor | undefined;
 }
 
 /** Memory for pages while the database is rewritten; the walk reads each page once. */
@@ -60,14 +71,43 @@ interface RestorePlan {
   readonly local: Member;
 }
 
-/** Throws ToolError with the original's text. */
-export async function restoreSnapshot(environment: ToolEnvironment, options: RestoreOptions): Promise<void> {
+/** Writes the database, without a checksum, to `stagedPath` in the data directory. */
+type Fill = (stagedPath: string) => Promise<void>;
+
+/** Throws ToolError with the original's text. A packed snapshot needs no space outside the data directory. */
+export function restoreSnapshot(environment: ToolEnvironment, options: RestoreOptions): Promise<void> {
+  const { fileSystem } = environment;
+  const { snapshotPath: path, skipHashCheck } = options;
+  return restore(environment, options, async (build) => {
+    const packing = await identifySnapshot(fileSystem, path);
+    if (packing === undefined) {
+      const source = await openSnapshot(fileSystem, path, skipHashCheck);
+      return await withClosing(source.file, () => build((target) => copySnapshot(fileSystem, source, target)));
+    }
+    await build(async (target) => {
+      await unpackSnapshot(fileSystem, { path, packing }, target);
+      await stripHash(fileSystem, target, skipHashCheck);
+    });
+  });
+}
+
+/** As {@link restoreSnapshot}, for a database that `fill` produces. `snapshotPath` is only logged. */
+export function restoreDatabase(environment: ToolEnvironment, options: RestoreOptions, fill: Fill): Promise<void> {
+  return restore(environment, options, (build) => build(fill));
+}
+
+/** `withSource` runs once the options are checked, and may refuse its input before `build` creates anything. */
+async function restore(
+  environment: ToolEnvironment,
+  options: RestoreOptions,
+  withSource: (build: (fill: Fill) => Promise<void>) => Promise<void>,
+): Promise<void> {
   const { fileSystem, logger } = environment;
   const plan = await planRestore(environment, options);
   const { dataDir } = options;
   await requireVacant(fileSystem, dataDir);
   const walDir = options.walDir === "" ? joinPath(dataDir, "member", "wal") : options.walDir;
-  if ((await fileSystem.stat(walDir)) !== undefined) throw new ToolError(`wal-dir ${goQuote(walDir)} exists`);
+  await requireVacantLog(fileSystem, walDir, dataDir);
   const snapDir = joinPath(dataDir, "member", "snap");
   const fields = {
     caller: "snapshot/v3_snapshot.go",
@@ -78,18 +118,34 @@ export async function restoreSnapshot(environment: ToolEnvironment, options: Res
     "initial-memory-map-size": options.initialMemoryMapBytes,
   };
   logger.info("restoring snapshot", fields);
-  const source = await openSnapshot(fileSystem, options.snapshotPath, options.skipHashCheck);
-  await withClosing(source.file, async () => {
+  const logRoots = options.walDir === "" ? [] : [await firstMissing(environment, walDir)];
+  const dataRoot = await firstMissing(environment, dataDir);
+  let obstacles: readonly string[] = [];
+  await withSource(async (fill) => {
     const staging = await RestoreStaging.claim(fileSystem, dataDir);
     await withClosing(staging, async () => {
-      await copySnapshot(fileSystem, source, staging.databasePath);
-      await rewriteDatabase(environment, staging.databasePath, plan, options.revisionBump);
+      await fill(staging.databasePath);
+      obstacles = await rewriteDatabase(environment, staging.databasePath, plan, options);
       await staging.install(databasePath(dataDir));
       await writeLog(environment, { walDir, snapDir }, plan);
       await staging.finish();
     });
   });
+  const owner = await ownerOf(environment, dataDir);
+  if (owner !== undefined) await handOver(environment, [joinPath(dataDir, "member"), ...logRoots], owner);
   logger.info("restored snapshot", fields);
+  for (const obstacle of obstacles) logger.warn(obstacle);
+  if (owner?.uid === 0 && process.geteuid?.() === 0)
+    logger.warn(
+      `the files belong to root. If etcd runs as another user, run: chown -R USER: ${shellCommand([dataRoot, ...logRoots])}`,
+    );
+}
+
+/** The highest directory that creating `path` creates; `path` itself if it exists. */
+async function firstMissing(environment: ToolEnvironment, path: string): Promise<string> {
+  const parent = parentOf(path);
+  const hasParent = parent === path || (await environment.fileSystem.stat(parent)) !== undefined;
+  return hasParent ? path : await firstMissing(environment, parent);
 }
 
 /** The members of the new cluster, or the reason why these flags make none. */
@@ -100,7 +156,12 @@ async function planRestore(environment: ToolEnvironment, options: RestoreOptions
   if (!cluster.ok) throw new ToolError(cluster.reason);
   const config = { name: options.name, advertisePeerUrls: peerUrls.urls, discovery: { endpoints: [] } };
   const refusal = await bootstrapRefusal(config, cluster.members, environment.resolve);
-  if (refusal !== undefined) throw new ToolError(refusal);
+  if (refusal !== undefined) {
+    const entry = shellCommand([options.peerURLs.map((url) => `${options.name}=${url}`).join(",")]);
+    throw new ToolError(refusal).withHint(
+      `--initial-cluster must list --name with its --initial-advertise-peer-urls, here ${entry}.`,
+    );
+  }
   const planned = staticMembers(cluster.members, options.initialClusterToken);
   if (!planned.ok) throw new ToolError(planned.reason);
   const local = planned.members.find((member) => member.name === options.name);
@@ -108,23 +169,28 @@ async function planRestore(environment: ToolEnvironment, options: RestoreOptions
   return { members: planned.members, clusterId: planned.clusterId, local };
 }
 
+/** Resolves to the {@link startObstacles} that remain. */
 async function rewriteDatabase(
   environment: ToolEnvironment,
   path: string,
   plan: RestorePlan,
-  revisionBump: number,
-): Promise<void> {
+  { revisionBump, checkEntry }: RestoreOptions,
+): Promise<string[]> {
   const { fileSystem, clock, logger } = environment;
   let latest = 0;
-  const noteLatest = (bucket: string, { key }: StoredEntry): void => {
+  const noteLatest = (bucket: string, entry: StoredEntry): void => {
+    checkEntry?.(bucket, entry);
+    const { key } = entry;
     if (bucket === Bucket.Key && isRevisionKey(key)) latest = mainOf(key);
   };
   const options = { fileSystem, clock, logger, path, cacheBytes: CACHE_BYTES };
-  const backend = await withOpenErrors(BoltBackend.open(options, revisionBump > 0 ? noteLatest : undefined));
-  await withClosing(backend, async () => {
+  const backend = await withOpenErrors(BoltBackend.open(options, revisionBump > 0 ? noteLatest : checkEntry));
+  return await withClosing(backend, async () => {
     const revision = latest + revisionBump;
     // Before the first write: a backend cannot be closed in the middle of a batch.
     if (!Number.isSafeInteger(revision)) throw new ToolError(`revision ${latest} cannot grow by ${revisionBump}`);
+    // Alarms decide how entries apply. Other members may be restored by etcd's tool, which keeps them, and would diverge.
+    if (plan.members.length === 1) clearSpaceAlarms(environment, backend);
     logger.info("Trimming membership information from the backend...", { caller: "schema/membership.go" });
     trimMembership(backend);
     if (revisionBump > 0) {
@@ -151,7 +217,18 @@ async function rewriteDatabase(
     }
     saveConsistentIndex(backend, plan.members.length, TERM);
     backend.endBatch();
+    return startObstacles(backend);
   });
+}
+
+function clearSpaceAlarms({ logger }: ToolEnvironment, backend: BoltBackend): void {
+  const alarms = new AlarmStore(backend);
+  if (!alarms.isRaised(AlarmType.NOSPACE)) return;
+  for (const { memberID, alarm } of alarms.get(AlarmType.NOSPACE)) alarms.deactivate(memberID, alarm);
+  logger.warn(
+    `cleared the snapshot's NOSPACE alarm. It returns unless --quota-backend-bytes is above ${humanBytes(backend.sizeBytes)}; ` +
+      "in that case run etcdctl compaction, etcdctl defrag and etcdctl alarm disarm",
+  );
 }
 
 async function writeLog(
@@ -161,8 +238,8 @@ async function writeLog(
 ): Promise<void> {
   const { fileSystem, clock, logger } = environment;
   const { members, local, clusterId } = plan;
-  // It did not exist before: this is our own database, when the flag named a folder above it.
-  const found = (await fileSystem.stat(walDir)) === undefined ? [] : await fileSystem.list(walDir);
+  // It was vacant before: this is our own database, when the flag named a folder above it.
+  const found = (await fileSystem.stat(walDir)) === undefined ? [] : await listContents(fileSystem, walDir);
   const names = found.filter((name) => name !== RESTORE_MARK);
   if (names.length > 0)
     throw new ToolError(`expected ${goQuote(walDir)} to be empty, got [${names.map(goQuote).join(" ")}]`);

@@ -14,6 +14,8 @@ import { withClosing } from "../../io/closing.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { crc32c } from "../../storage/crc32c.ts";
 import { requireFile, type ToolEnvironment, ToolError, withLockWait, withOpenErrors } from "../tool-environment.ts";
+import { verifySnapshot } from "./snapshot-copy.ts";
+import { withUnpacked } from "./unpack.ts";
 
 export interface SnapshotStatus {
   readonly hash: number;
@@ -27,10 +29,22 @@ export interface SnapshotStatus {
 }
 
 /** Throws ToolError for a file that is none or damaged. Waits for a lock as long as it takes, as the original does. */
-export async function snapshotStatus(environment: ToolEnvironment, path: string): Promise<SnapshotStatus> {
-  const { fileSystem, clock } = environment;
-  await requireFile(fileSystem, path);
+export async function snapshotStatus(
+  environment: ToolEnvironment,
+  path: string,
+  skipHashCheck = false,
+): Promise<SnapshotStatus> {
+  await requireFile(environment.fileSystem, path);
   environment.makeRoomForKeys?.(path);
+  return await withUnpacked(environment, path, async (plainPath) => {
+    const status = await databaseStatus(environment, plainPath);
+    // DIVERGES: etcdutl passes a backup here that its restore refuses.
+    if (!skipHashCheck) await verifySnapshot(environment.fileSystem, plainPath);
+    return status;
+  });
+}
+
+async function databaseStatus({ fileSystem, clock }: ToolEnvironment, path: string): Promise<SnapshotStatus> {
   const bolt = await withOpenErrors(withLockWait(clock, 0, () => OfflineBolt.open({ fileSystem, clock, path })));
   return await withClosing(bolt, async () => {
     const { problems } = await bolt.check();

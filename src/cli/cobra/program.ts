@@ -83,10 +83,15 @@ export async function runInvocation(invocation: Invocation, output: ProgramOutpu
     return ExitCode.Success;
   } catch (error) {
     if (!(error instanceof CommandExit)) throw error;
-    if (error.reason !== undefined) output.stderr(`Error: ${error.reason}\n`);
-    if (error.hint !== undefined) output.stderr(`Hint: ${error.hint}\n`);
-    return error.code;
+    return reportExit(error, output);
   }
+}
+
+/** Prints the reason and the hint, and returns the exit code. */
+export function reportExit({ code, reason, hint }: CommandExit, output: ProgramOutput): number {
+  if (reason !== undefined) output.stderr(`Error: ${reason}\n`);
+  if (hint !== undefined) output.stderr(`Hint: ${hint}\n`);
+  return code;
 }
 
 function writeHelp(command: Command, output: ProgramOutput): void {

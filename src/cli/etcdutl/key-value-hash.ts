@@ -4,6 +4,7 @@
  * DIVERGES: the file is only read. The original opens it for writing, so afterwards the SHA-256 behind a saved snapshot no longer fits.
  */
 
+import { withUnpacked } from "../../backup/snapshot/unpack.ts";
 import {
   requireFile,
   type ToolEnvironment,
@@ -42,10 +43,12 @@ export async function hashKeyValues(environment: ToolEnvironment, options: HashO
   const { path, revision } = options;
   await requireFile(fileSystem, path);
   environment.makeRoomForKeys?.(path);
-  const bolt = await withOpenErrors(
-    withLockWait(clock, options.lockTimeoutMs, () => OfflineBolt.open({ fileSystem, clock, path })),
-  );
-  return await withClosing(bolt, () => hashDatabase(environment, bolt.reader, revision));
+  return await withUnpacked(environment, path, async (plainPath) => {
+    const bolt = await withOpenErrors(
+      withLockWait(clock, options.lockTimeoutMs, () => OfflineBolt.open({ fileSystem, clock, path: plainPath })),
+    );
+    return await withClosing(bolt, () => hashDatabase(environment, bolt.reader, revision));
+  });
 }
 
 async function hashDatabase(

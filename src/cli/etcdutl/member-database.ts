@@ -1,5 +1,7 @@
 /** The database of a stopped member, opened for writing. */
 
+import { keepingOwner } from "../../backup/ownership.ts";
+import { startObstacles } from "../../backup/start-obstacles.ts";
 import { databasePath, type ToolEnvironment, withLockWait, withOpenErrors } from "../../backup/tool-environment.ts";
 import { withClosing } from "../../io/closing.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
@@ -15,6 +17,11 @@ export async function withDatabase(
 ): Promise<void> {
   const { fileSystem, clock, logger } = environment;
   const options = { fileSystem, clock, logger, path: databasePath(dataDir), cacheBytes: CACHE_BYTES };
-  const backend = await withOpenErrors(withLockWait(clock, lockTimeoutMs, () => BoltBackend.open(options)));
-  await withClosing(backend, () => use(backend));
+  await keepingOwner(environment, options.path, async () => {
+    const backend = await withOpenErrors(withLockWait(clock, lockTimeoutMs, () => BoltBackend.open(options)));
+    await withClosing(backend, async () => {
+      await use(backend);
+      for (const obstacle of startObstacles(backend)) logger.warn(obstacle);
+    });
+  });
 }

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
+import { etcdPart } from "../../../test/support/etcd-part.ts";
 import { etcdutl } from "../../../test/support/etcdutl.ts";
 import { LocalCluster } from "../../../test/support/local-cluster.ts";
 import { repository } from "../../../test/support/repository.ts";
@@ -51,7 +52,7 @@ test("a database that stays locked is refused after --timeout", async () => {
   await copyFile(at("snapshot.db"), path);
   const other = await open(path, "r+");
   await runOnDescriptor("flock", ["-xn", "3"], other.fd);
-  const stderr = `Error: failed to open database: timeout: ${path} is locked by another process\n`;
+  const stderr = `Error: failed to open database: timeout: ${path} is locked by another process\nHint: stop the member first, or use etcdctl while it runs.\n`;
   for (const command of [
     ["hashkv", path],
     ["defrag", `--data-dir=${folder}`],
@@ -88,7 +89,10 @@ for (const bump of [0, 1000]) {
     const restored = await etcdutl("snapshot", "restore", at("snapshot.db"), ...args);
     assert.equal(restored.code, 0, restored.stderr);
     const again = await etcdutl("snapshot", "restore", at("snapshot.db"), ...args);
-    assert.deepEqual([again.code, again.stderr], [1, `Error: data-dir "${dataDir}" not empty or could not be read\n`]);
+    assert.deepEqual(
+      [again.code, etcdPart(again.stderr)],
+      [1, `Error: data-dir "${dataDir}" not empty or could not be read\n`],
+    );
     await using etcd = await startEtcd({ dataDir });
     await using client = new EtcdClient({ endpoints: etcd.clientUrl });
     const { kvs, header } = await client.range({ prefix: "k/" });
@@ -179,7 +183,10 @@ test("a snapshot that was changed or cut is refused, unless the check is skipped
   assert.deepEqual(await readdir(at("out-changed.db")), ["member"]);
   await writeFile(at("bare.db"), whole.subarray(0, whole.length - 32));
   const bare = await restore("bare.db");
-  assert.deepEqual([bare.code, bare.stderr], [1, "Error: snapshot missing hash but --skip-hash-check=false\n"]);
+  assert.deepEqual(
+    [bare.code, etcdPart(bare.stderr)],
+    [1, "Error: snapshot missing hash but --skip-hash-check=false\n"],
+  );
   assert.equal((await restore("bare.db", "--skip-hash-check")).code, 0);
   await writeFile(at("other-hash.db"), Buffer.from(whole).fill(0, whole.length - 32));
   assert.equal((await restore("other-hash.db", "--skip-hash-check")).code, 0);

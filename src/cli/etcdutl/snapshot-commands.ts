@@ -1,5 +1,6 @@
 /** `etcdutl snapshot status|restore` as data for the command-line parser. Source of behaviour: etcd etcdutl/snapshot_command.go. */
 
+import { DEFAULT_PEER_URL, logRestoreAdvice } from "../../backup/snapshot/restore-advice.ts";
 import {
   type CommandSurroundings,
   requireFile,
@@ -7,13 +8,14 @@ import {
   ToolError,
 } from "../../backup/tool-environment.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
+import { cleanUrlList } from "../../base/text/url-list.ts";
 import type { CommandSpec, Invocation } from "../cobra/command.ts";
+import type { FlagSpec } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { outputForm, resultText } from "./result-output.ts";
 
 /** Size that bbolt's memory map would begin with: shown, without effect. */
 const INITIAL_MAP_BYTES = 10_737_418_240n;
-const PEER_URL = "http://localhost:2380";
 
 export function snapshotCommand(surroundings: CommandSurroundings): CommandSpec {
   return {
@@ -30,12 +32,21 @@ function statusCommand({ environment, stdout }: CommandSurroundings): CommandSpe
     long: `When --write-out is set to simple, this command prints out comma-separated status lists for each endpoint.
 The items in the lists are hash, revision, total keys, total size.
 `,
+    flags: [
+      {
+        name: "skip-hash-check",
+        kind: "bool",
+        default: "false",
+        usage: "Do not verify the snapshot's checksum",
+        isExtension: true,
+      },
+    ],
     async run({ args, flags }) {
       if (args.length !== 1) throw new ToolError("snapshot status requires exactly one argument", ExitCode.BadArgs);
       await requireFile(environment.fileSystem, args[0]!);
       const form = outputForm(flags.text("write-out"));
       const { snapshotStatus } = await import("../../backup/snapshot/snapshot-status.ts");
-      const status = await snapshotStatus(environment, args[0]!);
+      const status = await snapshotStatus(environment, args[0]!, flags.bool("skip-hash-check"));
       stdout(
         resultText(form, [
           { json: "hash", field: "Hash", heading: "hash", value: status.hash, short: status.hash.toString(16) },
@@ -55,65 +66,66 @@ The items in the lists are hash, revision, total keys, total size.
   };
 }
 
+export const RESTORE_FLAGS: readonly FlagSpec[] = [
+  { name: "data-dir", kind: "string", default: "", usage: "Path to the output data directory", isDirectory: true },
+  {
+    name: "wal-dir",
+    kind: "string",
+    default: "",
+    usage: "Path to the WAL directory (use --data-dir if none given)",
+    isDirectory: true,
+  },
+  {
+    name: "initial-cluster",
+    kind: "string",
+    default: `default=${DEFAULT_PEER_URL}`,
+    usage: "Initial cluster configuration for restore bootstrap",
+  },
+  {
+    name: "initial-cluster-token",
+    kind: "string",
+    default: "etcd-cluster",
+    usage: "Initial cluster token for the etcd cluster during restore bootstrap",
+  },
+  {
+    name: "initial-advertise-peer-urls",
+    kind: "string",
+    default: DEFAULT_PEER_URL,
+    usage: "List of this member's peer URLs to advertise to the rest of the cluster",
+  },
+  { name: "name", kind: "string", default: "default", usage: "Human-readable name for this member" },
+  {
+    name: "skip-hash-check",
+    kind: "bool",
+    default: "false",
+    usage: "Ignore snapshot integrity hash value (required if copied from data directory)",
+  },
+  {
+    name: "initial-memory-map-size",
+    kind: "uint64",
+    default: String(INITIAL_MAP_BYTES),
+    usage: "Initial memory map size of the database in bytes. It uses the default value if not defined or defined to 0",
+  },
+  {
+    name: "bump-revision",
+    kind: "uint64",
+    default: "0",
+    usage: "How much to increase the latest revision after restore",
+  },
+  {
+    name: "mark-compacted",
+    kind: "bool",
+    default: "false",
+    usage:
+      "Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed otherwise)",
+  },
+];
+
 function restoreCommand({ environment }: CommandSurroundings): CommandSpec {
   return {
     use: "restore <filename> --data-dir {output dir} [options]",
     short: "Restores an etcd member snapshot to an etcd directory",
-    flags: [
-      { name: "data-dir", kind: "string", default: "", usage: "Path to the output data directory", isDirectory: true },
-      {
-        name: "wal-dir",
-        kind: "string",
-        default: "",
-        usage: "Path to the WAL directory (use --data-dir if none given)",
-        isDirectory: true,
-      },
-      {
-        name: "initial-cluster",
-        kind: "string",
-        default: `default=${PEER_URL}`,
-        usage: "Initial cluster configuration for restore bootstrap",
-      },
-      {
-        name: "initial-cluster-token",
-        kind: "string",
-        default: "etcd-cluster",
-        usage: "Initial cluster token for the etcd cluster during restore bootstrap",
-      },
-      {
-        name: "initial-advertise-peer-urls",
-        kind: "string",
-        default: PEER_URL,
-        usage: "List of this member's peer URLs to advertise to the rest of the cluster",
-      },
-      { name: "name", kind: "string", default: "default", usage: "Human-readable name for this member" },
-      {
-        name: "skip-hash-check",
-        kind: "bool",
-        default: "false",
-        usage: "Ignore snapshot integrity hash value (required if copied from data directory)",
-      },
-      {
-        name: "initial-memory-map-size",
-        kind: "uint64",
-        default: String(INITIAL_MAP_BYTES),
-        usage:
-          "Initial memory map size of the database in bytes. It uses the default value if not defined or defined to 0",
-      },
-      {
-        name: "bump-revision",
-        kind: "uint64",
-        default: "0",
-        usage: "How much to increase the latest revision after restore",
-      },
-      {
-        name: "mark-compacted",
-        kind: "bool",
-        default: "false",
-        usage:
-          "Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed otherwise)",
-      },
-    ],
+    flags: RESTORE_FLAGS,
     run: (invocation) => restore(environment, invocation),
   };
 }
@@ -122,22 +134,28 @@ async function restore(environment: ToolEnvironment, { args, flags }: Invocation
   if (args.length !== 1) throw new ToolError("snapshot restore requires exactly one argument", ExitCode.BadArgs);
   const bump = flags.bigint("bump-revision");
   if (bump > 0n !== flags.bool("mark-compacted"))
-    throw new ToolError("--mark-compacted required if --revision-bump > 0", ExitCode.BadArgs);
+    throw new ToolError("--mark-compacted required if --revision-bump > 0", ExitCode.BadArgs).withHint(
+      "give both --bump-revision=N and --mark-compacted, or neither.",
+    );
   if (bump > BigInt(Number.MAX_SAFE_INTEGER))
     throw new ToolError(`revisions above ${Number.MAX_SAFE_INTEGER} are not supported`, ExitCode.BadArgs);
   const name = flags.text("name");
   const dataDir = flags.text("data-dir");
   const { restoreSnapshot } = await import("../../backup/snapshot/snapshot-restore.ts");
-  await restoreSnapshot(environment, {
+  const skipHashCheck = flags.bool("skip-hash-check");
+  const options = {
     snapshotPath: args[0]!,
     name,
     dataDir: dataDir === "" ? `${name}.etcd` : dataDir,
     walDir: flags.text("wal-dir"),
-    peerURLs: flags.text("initial-advertise-peer-urls").split(","),
-    initialCluster: flags.text("initial-cluster"),
+    peerURLs: cleanUrlList(flags.text("initial-advertise-peer-urls")),
+    initialCluster: cleanUrlList(flags.text("initial-cluster")).join(","),
     initialClusterToken: flags.text("initial-cluster-token"),
-    skipHashCheck: flags.bool("skip-hash-check"),
+    skipHashCheck,
+    checkEntry: skipHashCheck ? (await import("../../server/entry-check.ts")).entryCheck(args[0]!) : undefined,
     initialMemoryMapBytes: flags.bigint("initial-memory-map-size"),
     revisionBump: Number(bump),
-  });
+  };
+  await restoreSnapshot(environment, options);
+  logRestoreAdvice(environment.logger, options);
 }

@@ -1,0 +1,99 @@
+/**
+ * Offline tools often run under sudo, and the service cannot open the files that root creates with mode 0600.
+ * DIVERGES: etcdutl leaves them so. Here they go to the service's user, or the tool prints the command that is left.
+ *
+ * That user can rename entries meanwhile. So owners change through descriptors, links are not followed, and on Linux
+ * names are resolved in an open directory.
+ */
+import { constants, existsSync, type Stats } from "node:fs";
+import { type FileHandle, open, readdir, stat } from "node:fs/promises";
+import { basename, dirname } from "node:path";
+import { shellCommand } from "../base/text/shell-quote.ts";
+import { withClosing } from "../io/closing.ts";
+import { fileError, fileErrorText } from "../io/node/file-error.ts";
+import { NodeFileSystem } from "../io/node/file-system.ts";
+import { systemPath } from "../io/node/system-path.ts";
+import type { ToolEnvironment } from "./tool-environment.ts";
+
+type Environment = Pick<ToolEnvironment, "fileSystem" | "logger">;
+export type Owner = Pick<Stats, "uid" | "gid">;
+
+const ROOT = 0;
+const OPEN_ENTRY = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+
+/** Undefined if the path is absent or the file system has no owners (Windows, the simulator). */
+export async function ownerOf({ fileSystem }: Environment, path: string): Promise<Stats | undefined> {
+  if (!(fileSystem instanceof NodeFileSystem) || process.geteuid === undefined) return undefined;
+  return await stat(systemPath(path)).catch(() => undefined);
+}
+
+/** Gives the files that this process created in and below `paths` to `owner`. Logs a warning where that fails. */
+export async function handOver({ logger }: Environment, paths: readonly string[], owner: Owner): Promise<void> {
+  if (owner.uid === ROOT || owner.uid === process.geteuid?.()) return;
+  try {
+    for (const path of paths) await chownTree(path, owner);
+    logger.info("gave the new files to the owner of the data directory", { uid: owner.uid, gid: owner.gid });
+  } catch (error) {
+    logger.warn(chownAdvice(paths, owner), { error: fileErrorText(error) });
+  }
+}
+
+/** Runs `work`, which may replace the file at `path`, and gives the new file the owner and mode of the old one. */
+export async function keepingOwner(environment: Environment, path: string, work: () => Promise<void>): Promise<void> {
+  const parent = dirname(path);
+  const service = await ownerOf(environment, parent);
+  if (service === undefined) return await work();
+  const directory = await open(systemPath(parent)).catch((error: NodeJS.ErrnoException) => {
+    throw fileError("open", parent, error);
+  });
+  await withClosing(directory, async () => {
+    const entry = `${pinnedPath(directory, parent)}/${basename(path)}`;
+    const before = await ownerOf(environment, entry);
+    if (before === undefined) return await work();
+    await work().finally(() =>
+      copyAttributes(entry, before).catch((error: unknown) => {
+        environment.logger.warn(chownAdvice([path], before), { error: fileErrorText(error) });
+      }),
+    );
+    // Left by an earlier tool.
+    if (before.uid === ROOT && service.uid !== ROOT) environment.logger.warn(chownAdvice([path], service));
+  });
+}
+
+async function copyAttributes(path: string, before: Stats): Promise<void> {
+  if ((await stat(systemPath(path))).ino === before.ino) return;
+  const file = await open(systemPath(path), OPEN_ENTRY);
+  await withClosing(file, async () => {
+    if (!isOurs(await file.stat())) return;
+    await file.chown(before.uid, before.gid);
+    await file.chmod(before.mode & 0o777);
+    await file.sync();
+  });
+}
+
+async function chownTree(path: string, owner: Owner): Promise<void> {
+  const file = await open(systemPath(path), OPEN_ENTRY);
+  await withClosing(file, async () => {
+    const found = await file.stat();
+    const directory = pinnedPath(file, path);
+    const names = found.isDirectory() ? await readdir(systemPath(directory)) : [];
+    for (const name of names) if (name !== "lost+found") await chownTree(`${directory}/${name}`, owner);
+    if (!isOurs(found)) return;
+    await file.chown(owner.uid, owner.gid);
+    await file.sync();
+  });
+}
+
+/** A file with a second link could be any file of the machine. */
+function isOurs(found: Stats): boolean {
+  return found.uid === process.geteuid?.() && (found.isDirectory() || (found.isFile() && found.nlink === 1));
+}
+
+function pinnedPath(file: FileHandle, path: string): string {
+  const pinned = `/proc/self/fd/${file.fd}`;
+  return existsSync(pinned) ? pinned : path;
+}
+
+function chownAdvice(paths: readonly string[], { uid, gid }: Owner): string {
+  return `the service may be unable to open its files. As root, run: ${shellCommand(["chown", "-R", `${uid}:${gid}`, ...paths])}`;
+}

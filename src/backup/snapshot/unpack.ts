@@ -1,0 +1,137 @@
+/**
+ * Backups in gzip, zip or zstd. The database's meta pages say how large it is, which bounds the output before the
+ * first byte is written.
+ */
+import { createReadStream } from "node:fs";
+import { dirname, join } from "node:path";
+import { pipeline, type Transform } from "node:stream";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import { terminalText } from "../../base/text/terminal-text.ts";
+import { withClosing } from "../../io/closing.ts";
+import type { FileSystem } from "../../io/file-system.ts";
+import { IncrementalSync } from "../../io/incremental-sync.ts";
+import { codeOf, fileError } from "../../io/node/file-error.ts";
+import { mayFit } from "../../io/node/free-space.ts";
+import { systemPath } from "../../io/node/system-path.ts";
+import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
+import { requireFile, ToolError } from "../tool-environment.ts";
+import {
+  declaredBytes,
+  HEAD_BYTES,
+  identifySnapshot,
+  type Packing,
+  packingOf,
+  refuseOtherFormat,
+  truncated,
+} from "./snapshot-format.ts";
+
+const DATABASE_GIB_MAX = 128;
+/** A file copied from a data directory has preallocated space after its last page. */
+const PREALLOCATED_BYTES_MAX = 128 << 20;
+const CHUNK_BYTES = 1 << 20;
+
+export interface PackedSnapshot {
+  readonly path: string;
+  readonly packing: Packing;
+}
+
+/**
+ * Calls `use` with the path of a plain snapshot: `path` itself, or a private temporary copy that lasts until `use`
+ * settles. Throws ToolError or FileError.
+ */
+export async function withUnpacked<T>(
+  { fileSystem }: { readonly fileSystem: FileSystem },
+  path: string,
+  use: (plainPath: string) => Promise<T>,
+): Promise<T> {
+  await requireFile(fileSystem, path);
+  const packing = await identifySnapshot(fileSystem, path);
+  if (packing === undefined) return await use(path);
+  return await withTemporaryDirectory(async (directory) => {
+    const target = join(directory, "snapshot.db");
+    await unpackSnapshot(fileSystem, { path, packing }, target);
+    return await use(target);
+  });
+}
+
+/** Overwrites `target`, and leaves its last sync, or its removal after a failure, to the caller. */
+export async function unpackSnapshot(fileSystem: FileSystem, source: PackedSnapshot, target: string): Promise<void> {
+  const { path } = source;
+  const file = await fileSystem.open(target, "truncate");
+  const syncs = new IncrementalSync(() => file.datasync());
+  const copy = async (): Promise<void> => {
+    let expected = 0;
+    let written = 0;
+    for await (const chunk of unpackedChunks(source)) {
+      if (written === 0) expected = await checkedSize(path, chunk.subarray(0, HEAD_BYTES), dirname(target));
+      if (written + chunk.length > expected + PREALLOCATED_BYTES_MAX)
+        throw new ToolError(
+          `invalid database: ${path} unpacks to far more than its database of ${humanBytes(expected)}`,
+        );
+      await file.writev([chunk], written);
+      await syncs.wrote(chunk.length);
+      written += chunk.length;
+    }
+    if (written === 0) throw truncated(path, "it unpacks to nothing");
+    if (written < expected) throw truncated(path, `it unpacks to ${written} of ${expected} bytes`);
+  };
+  await withClosing(file, () => withClosing(syncs, copy));
+}
+
+async function checkedSize(path: string, head: Uint8Array, directory: string): Promise<number> {
+  const bytes = declaredBytes(head);
+  if (bytes === undefined) {
+    refuseOtherFormat(path, head);
+    const why =
+      packingOf(head) === undefined ? "contains no etcd snapshot" : "is compressed twice: unpack it once first";
+    throw new ToolError(`invalid database: ${path} ${why}`);
+  }
+  const size = `${path} would unpack to ${humanBytes(bytes)}`;
+  if (bytes > DATABASE_GIB_MAX * 2 ** 30) throw new ToolError(`${size}; the limit is ${DATABASE_GIB_MAX} GiB`);
+  if (await mayFit(directory, bytes)) return bytes;
+  throw new ToolError(`${size}, more than is free in ${directory}`).withHint(
+    "a restore unpacks into --data-dir, other commands into $TMPDIR. Choose a larger volume.",
+  );
+}
+
+/** Every chunk but the last has at least {@link CHUNK_BYTES}. */
+async function* unpackedChunks(source: PackedSnapshot): AsyncGenerator<Uint8Array> {
+  let parts: Uint8Array[] = [];
+  let bytes = 0;
+  try {
+    for await (const part of await decompress(source)) {
+      parts.push(part);
+      bytes += part.length;
+      if (bytes < CHUNK_BYTES) continue;
+      yield Buffer.concat(parts);
+      [parts, bytes] = [[], 0];
+    }
+  } catch (error) {
+    throw unpackError(source, error);
+  }
+  if (bytes > 0) yield Buffer.concat(parts);
+}
+
+async function decompress({ path, packing }: PackedSnapshot): Promise<AsyncIterable<Uint8Array>> {
+  if (packing === "zip") return (await import("./zipped-snapshot.ts")).zippedSnapshot(path);
+  type Create = (options: { chunkSize: number }) => Transform;
+  const zlib: { createGunzip: Create; createZstdDecompress?: Create } = process.getBuiltinModule("node:zlib");
+  const create = packing === "gzip" ? zlib.createGunzip : zlib.createZstdDecompress;
+  if (create === undefined)
+    throw new ToolError(`${path} is compressed with zstd, which Node.js ${process.version} cannot read`).withHint(
+      "unpack it with `zstd -d` first, or use Node.js 22.15 or newer.",
+    );
+  const input = createReadStream(systemPath(path), { highWaterMark: CHUNK_BYTES });
+  // Errors reach the reader of the returned stream.
+  return pipeline(input, create({ chunkSize: CHUNK_BYTES }), () => undefined);
+}
+
+function unpackError({ path, packing }: PackedSnapshot, error: unknown): Error {
+  if (error instanceof ToolError) return error;
+  if (error instanceof Error && "syscall" in error) return fileError("read", path, error as NodeJS.ErrnoException);
+  if (codeOf(error) === "Z_BUF_ERROR") return truncated(path, `its ${packing} data ends early`);
+  return new ToolError(
+    `invalid database: ${packing} file ${path} is damaged or truncated: ${terminalText(reasonOf(error))}`,
+  );
+}

@@ -1,0 +1,24 @@
+/** The real disk, clock and output for commands that work on files. */
+import type { CommandSurroundings } from "../../backup/tool-environment.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import { NodeFileSystem } from "../../io/node/file-system.ts";
+import { MACHINE_RESOLVER } from "../../server/discovery/name-resolver.ts";
+import { beginWithLargerHeap } from "../larger-heap.ts";
+import { writeError, writeOut } from "../print/output.ts";
+import { ConsoleLogger } from "./console-logger.ts";
+
+export function processSurroundings(): CommandSurroundings {
+  const clock = new NodeClock();
+  const logger = new ConsoleLogger(writeError, () => clock.wallNow());
+  const fileSystem = new NodeFileSystem({ log: logger });
+  const resolve = async (host: string): Promise<string | undefined> => {
+    try {
+      return await MACHINE_RESOLVER.address(host);
+    } catch (error) {
+      logger.warn("failed to resolve host", { host, error: String(error) });
+      return undefined;
+    }
+  };
+  const environment = { fileSystem, clock, logger, resolve, makeRoomForKeys: beginWithLargerHeap };
+  return { environment, stdout: writeOut, stderr: writeError };
+}

@@ -1,0 +1,17 @@
+/** The message and exit code for a failure of a command that works on files. */
+import { storageFailure, ToolError } from "../../backup/tool-environment.ts";
+import type { Logger } from "../../io/logger.ts";
+import { BoltDamagedError } from "../../storage/bolt/errors.ts";
+import { CommandExit, ExitCode } from "../cobra/program.ts";
+
+/** Rethrows an error that is neither a ToolError nor caused by the disk or a damaged file. */
+export function toolExit(error: unknown, logger: Logger): CommandExit {
+  if (error instanceof ToolError) {
+    if (error.cause instanceof BoltDamagedError && error.cause.page < 0)
+      logger.warn("not a database", { reason: error.cause.reason });
+    return new CommandExit(error.status, error.message, error.hint);
+  }
+  const failure = storageFailure(error);
+  if (failure === undefined) throw error;
+  return new CommandExit(ExitCode.Error, failure.message);
+}
