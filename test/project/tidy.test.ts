@@ -25,7 +25,8 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   backup: [...FOUNDATION, "storage", "net"],
   server: [...FOUNDATION, "storage", "net", "api", "tls", "backup"],
   proxy: [...FOUNDATION, "net", "api", "tls", "server", "client"],
-  cli: [...FOUNDATION, "storage", "net", "api", "tls", "backup", "server", "client", "proxy"],
+  doctor: ["base", "proto", "net", "client"],
+  cli: ["doctor", ...FOUNDATION, "storage", "net", "api", "tls", "backup", "server", "client", "proxy"],
 };
 /** Rooms of large folders, each of which may import those before it; files beside the rooms may import all. */
 const ROOMS: Readonly<Record<string, readonly string[]>> = {

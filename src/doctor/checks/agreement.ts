@@ -1,0 +1,73 @@
+/** Whether the members hold the same keys and run the same version. */
+import { nameOf, namesOf, replaceStep, responding, workingEndpoint } from "../cluster-facts.ts";
+import type { Etcdctl, Finding, Results } from "../finding.ts";
+import type { KeyHash, MemberSurvey, Survey } from "../survey.ts";
+
+type Hashed = KeyHash & { readonly member: MemberSurvey };
+
+export function* checkHashes(survey: Survey, etcdctl: Etcdctl): Results {
+  const members = responding(survey);
+  if (members.every(({ hash }) => hash === undefined)) {
+    const isAlone = members.filter(({ isLearner }) => !isLearner).length < 2;
+    yield { skipped: isAlone ? "there is no second voter to compare with" : "no hashes were requested" };
+    return;
+  }
+  const hashed: Hashed[] = [];
+  for (const member of members) {
+    if (member.hash?.ok === true) hashed.push({ ...member.hash.value, member });
+    else yield { skipped: `${nameOf(member)}: ${member.hash?.reason ?? (member.isLearner ? "learner" : "lagging")}` };
+  }
+  // A hash covers the revisions since the last compaction.
+  const comparable = grouped(hashed, ({ compactRevision }) => compactRevision);
+  if (comparable.length > 1) yield { skipped: "the members' hashes start at different compaction revisions" };
+  for (const hashes of comparable) {
+    const groups = grouped(hashes, ({ hash }) => hash);
+    if (groups.length > 1) yield mismatch(survey, groups, etcdctl);
+  }
+}
+
+function mismatch(survey: Survey, groups: readonly Hashed[][], etcdctl: Etcdctl): Finding {
+  const [largest = [], ...rest] = groups.map((group) => group.map(({ member }) => member));
+  const voters = survey.members.filter(({ isLearner }) => !isLearner);
+  const odd = survey.hasMemberList && largest.length > voters.length / 2 ? rest.flat() : [];
+  const save = (member: MemberSurvey) => ({
+    text: `Save the data of ${nameOf(member)}:`,
+    command: [...etcdctl(member.endpoint!.url), "snapshot", "save", `member-${member.id}.db`],
+  });
+  return {
+    code: "hash-mismatch",
+    severity: "critical",
+    summary: odd.length > 0 ? `the data of ${namesOf(odd)} differs from the majority's` : "the members' data differs",
+    evidence: groups
+      .flat()
+      .map(({ member, hash, revision }) => `${nameOf(member)}: hash ${hash} at revision ${revision}`),
+    remedy:
+      odd.length > 0
+        ? odd.flatMap((member) => [save(member), replaceStep(survey, member, "Stop it, and")])
+        : [...[...largest, ...rest.flat()].map(save), { text: "No majority agrees. Compare the files to choose one." }],
+  };
+}
+
+/** Patch releases may differ: etcd and etcd-ts share clusters. */
+export function* checkVersions(survey: Survey, etcdctl: Etcdctl): Results {
+  const members = responding(survey);
+  if (grouped(members, ({ state }) => state.version.split(".", 2).join(".")).length < 2) return;
+  yield {
+    code: "version-skew",
+    severity: "warning",
+    summary: "the members run different minor versions",
+    evidence: members.map((member) => `${nameOf(member)}: ${member.state.version}`),
+    remedy: [
+      {
+        text: "Finish the upgrade or downgrade, one member at a time. Save a snapshot first:",
+        command: [...etcdctl(workingEndpoint(survey)), "snapshot", "save", "before-upgrade.db"],
+      },
+    ],
+  };
+}
+
+/** The largest group comes first. */
+function grouped<T>(items: readonly T[], keyOf: (item: T) => unknown): T[][] {
+  const keys = [...new Set(items.map(keyOf))];
+  return keys.map((key) => items.filter((item) => keyOf(item) === key)).sort((a, b) => b.length - a.length);
+}

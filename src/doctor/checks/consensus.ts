@@ -1,0 +1,117 @@
+/** The quorum and its margin, lagging members, and members that never started. */
+import {
+  identityFlags,
+  isAvailable,
+  isServing,
+  isUnstarted,
+  nameOf,
+  namesOf,
+  quorumOf,
+  responding,
+  workingEndpoint,
+} from "../cluster-facts.ts";
+import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
+import { LAG_ENTRIES_MAX, type RespondingMember, type Survey } from "../survey.ts";
+
+export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
+  const members = responding(survey);
+  if (!members.some((member) => isServing(member) && (!member.isLearner || !survey.hasMemberList))) {
+    yield noQuorum(survey);
+    return;
+  }
+  for (const member of members.filter((each) => !isServing(each)))
+    yield {
+      code: "member-isolated",
+      severity: "warning",
+      memberId: member.id,
+      summary: `member ${nameOf(member)} cannot serve requests, although the cluster has a quorum`,
+      evidence: [outage(member)],
+      remedy: [statusStep(survey, etcdctl, "Check its network path to the peer URLs, and its peer certificates.")],
+    };
+  const quorum = quorumOf(survey);
+  if (quorum === undefined) yield { skipped: "the member list is unavailable" };
+  if (quorum === undefined || quorum.tolerance > 0 || quorum.voters === 1) return;
+  const missing = survey.members.filter((member) => !member.isLearner && !isAvailable(survey, member));
+  const advice =
+    missing.length > 0 ? `Bring back ${namesOf(missing)} before any restart.` : "Add a third member with etcd --join.";
+  yield {
+    code: "no-fault-tolerance",
+    severity: missing.length > 0 ? "critical" : "warning",
+    summary: "one more failure stops the cluster",
+    evidence: [`${quorum.available} of ${quorum.voters} voters are available, and a quorum needs ${quorum.needed}`],
+    remedy: [statusStep(survey, etcdctl, advice)],
+  };
+}
+
+function outage(member: RespondingMember): string {
+  const reason = member.endpoint.readFailure?.reason;
+  return `${nameOf(member)} ${reason === undefined ? "has no leader" : `failed a linearizable read: ${reason}`}`;
+}
+
+function noQuorum(survey: Survey): Finding {
+  const members = responding(survey);
+  const quorum = quorumOf(survey);
+  const count = members.filter(({ isLearner }) => !isLearner).length;
+  const evidence = members.filter((member) => !isServing(member)).map(outage);
+  if (quorum !== undefined)
+    evidence.unshift(`${count} of ${quorum.voters} voters responded, and a quorum needs ${quorum.needed}`);
+  const [newest] = members.toSorted((a, b) => b.state.committedIndex - a.state.committedIndex);
+  return {
+    code: "no-quorum",
+    severity: "critical",
+    summary: "the members that respond have no quorum",
+    evidence,
+    remedy: [
+      { text: "Start the missing members, or fix the network between the members. That loses no data." },
+      {
+        text: "Only if a majority is lost for good: stop the survivors, and print a plan for recovery from their data:",
+        command: ["etcdutl", "recover", "DATA_DIR", "--data-dir=NEW_DATA_DIR", ...identityFlags(newest!)],
+      },
+    ],
+  };
+}
+
+export function* checkLag(survey: Survey, etcdctl: Etcdctl): Results {
+  for (const member of responding(survey)) {
+    const { lagEntries = 0, state } = member;
+    if (lagEntries <= LAG_ENTRIES_MAX) continue;
+    const isApplySlow = state.committedIndex - state.appliedIndex > lagEntries / 2;
+    const advice = isApplySlow
+      ? "It applies entries too slowly: check its CPU and disk."
+      : "It lacks the entries: check its network and free disk space. A new member may still be catching up.";
+    yield {
+      code: "member-lagging",
+      severity: "warning",
+      memberId: member.id,
+      summary: `member ${nameOf(member)} is ${lagEntries} entries behind`,
+      evidence: [`its commit index is ${state.committedIndex}, and its applied index ${state.appliedIndex}`],
+      remedy: [statusStep(survey, etcdctl, advice)],
+    };
+  }
+}
+
+export function* checkUnstarted(survey: Survey, etcdctl: Etcdctl): Results {
+  if (!survey.hasMemberList) yield { skipped: "the member list is unavailable" };
+  for (const member of survey.members.filter(isUnstarted))
+    yield {
+      code: "member-unstarted",
+      severity: "warning",
+      memberId: member.id,
+      summary: `member ${nameOf(member)} was added but has never started`,
+      evidence: [
+        `its peer URL is ${member.peerUrls.join(",")}`,
+        member.isLearner ? "it occupies a learner slot" : "it counts as a failed voter",
+      ],
+      remedy: [
+        {
+          text: "Start it. If it was added by mistake, remove it (this needs a quorum):",
+          command: [...etcdctl(workingEndpoint(survey)), "member", "remove", member.id],
+        },
+      ],
+    };
+}
+
+function statusStep(survey: Survey, etcdctl: Etcdctl, advice: string): Step {
+  const command = [...etcdctl(workingEndpoint(survey)), "endpoint", "status", "--cluster", "-w", "table"];
+  return { text: `${advice} Follow the progress with:`, command };
+}

@@ -1,0 +1,104 @@
+/** Certificates that are about to expire, and backups that are out of date. */
+import { metricsOf, responding } from "../cluster-facts.ts";
+import type { Finding, Results } from "../finding.ts";
+import { metricValue } from "../metrics.ts";
+import type { Certificate, Survey } from "../survey.ts";
+import { missingMetrics } from "./latency.ts";
+
+const MINUTE_MS = 60_000;
+const DAY_MS = 86_400_000;
+const NOTICE_MS = 30 * DAY_MS;
+/** Short-lived certificates are usually renewed with a third of their lifetime left. */
+const NOTICE_SHARE = 0.2;
+/** An idle cluster extends its archive every minute. */
+const BACKUP_AGE_MS_MAX = 5 * MINUTE_MS;
+const RESTORABLE_TIME = "etcd_backup_restorable_timestamp_seconds";
+
+export function* checkCertificates(survey: Survey): Results {
+  const ports = new Set([
+    ...survey.endpoints.map(({ port }) => port),
+    ...survey.members.flatMap(({ endpoint, peerPorts }) => [...(endpoint ? [endpoint.port] : []), ...peerPorts]),
+  ]);
+  const secure = [...ports].filter(({ isTls }) => isTls);
+  if (secure.length === 0) yield { skipped: "no URL uses TLS" };
+  const seen = new Map<string, { certificate: Certificate; urls: string[] }>();
+  for (const { url, certificates } of secure) {
+    if (!certificates.ok) yield { skipped: `${url}: ${certificates.reason}` };
+    for (const certificate of certificates.ok ? certificates.value : []) {
+      const key = JSON.stringify(certificate);
+      seen.set(key, { certificate, urls: [...(seen.get(key)?.urls ?? []), url] });
+    }
+  }
+  for (const { certificate, urls } of seen.values()) {
+    const verdict = validity(certificate, survey.atMs);
+    if (verdict === undefined) continue;
+    const { role, commonName, serial, notBeforeMs, notAfterMs } = certificate;
+    yield {
+      ...verdict,
+      summary: `the ${role} certificate ${commonName === "" ? "" : `"${commonName}" `}${verdict.summary}`,
+      evidence: [
+        role === "client" ? "given with --cert" : `used at ${urls.join(", ")}`,
+        `serial ${serial}, valid from ${timeText(notBeforeMs)} to ${timeText(notAfterMs)}`,
+      ],
+      remedy: [
+        {
+          text: "Check this machine's clock, then renew the certificate and replace its file. To identify the file:",
+          command: ["openssl", "x509", "-noout", "-serial", "-dates", "-in", "CERT_FILE"],
+        },
+      ],
+    };
+  }
+}
+
+function validity(
+  { notBeforeMs, notAfterMs }: Certificate,
+  nowMs: number,
+): Pick<Finding, "code" | "severity" | "summary"> | undefined {
+  const leftMs = notAfterMs - nowMs;
+  if (leftMs < 0)
+    return { code: "certificate-invalid", severity: "critical", summary: `expired ${ageText(-leftMs)} ago` };
+  if (nowMs < notBeforeMs) return { code: "certificate-invalid", severity: "critical", summary: "is not valid yet" };
+  if (leftMs < Math.min(NOTICE_MS, (notAfterMs - notBeforeMs) * NOTICE_SHARE))
+    return { code: "certificate-expiring", severity: "warning", summary: `expires in ${ageText(leftMs)}` };
+  return undefined;
+}
+
+export function* checkBackup(survey: Survey): Results {
+  yield* missingMetrics(survey);
+  const shippers = responding(survey)
+    .flatMap((member) => metricsOf(member) ?? [])
+    .filter((metrics) => metrics.has(RESTORABLE_TIME));
+  if (shippers.length === 0) {
+    yield { skipped: "no member reports a continuous backup (etcd --backup-url)" };
+    return;
+  }
+  const timesMs = (name: string): number[] => shippers.map((metrics) => 1000 * (metricValue(metrics, name) ?? 0));
+  const newestMs = Math.max(...timesMs(RESTORABLE_TIME));
+  const ageMs = survey.atMs - (newestMs || Math.min(...timesMs("process_start_time_seconds")));
+  if (ageMs <= BACKUP_AGE_MS_MAX) {
+    if (newestMs === 0) yield { skipped: "the first backup is not complete yet" };
+    return;
+  }
+  yield {
+    code: "backup-stale",
+    severity: "warning",
+    summary: newestMs === 0 ? "no backup has succeeded" : `the backup is ${ageText(ageMs)} old`,
+    evidence: [newestMs === 0 ? `${RESTORABLE_TIME} is 0` : `the newest restorable time is ${timeText(newestMs)}`],
+    remedy: [
+      {
+        text: "The members' logs say why uploads fail. To see what can be restored:",
+        command: ["etcdutl", "backup", "list", "BACKUP_URL"],
+      },
+    ],
+  };
+}
+
+function timeText(ms: number): string {
+  return new Date(ms).toISOString().replace(/\.\d+/, "");
+}
+
+function ageText(ms: number): string {
+  if (ms >= 2 * DAY_MS) return `${Math.round(ms / DAY_MS)} days`;
+  const minutes = Math.ceil(ms / MINUTE_MS);
+  return minutes >= 120 ? `${Math.round(minutes / 60)} hours` : `${minutes} min`;
+}

@@ -1,0 +1,103 @@
+/** Disk and peer latency, from the histograms that each member has kept since it started. */
+import { isServing, metricsOf, nameOf, responding } from "../cluster-facts.ts";
+import type { Etcdctl, Results, Step } from "../finding.ts";
+import { type Buckets, histogram } from "../metrics.ts";
+import type { RespondingMember, Survey } from "../survey.ts";
+
+/** Exceeded when more than `share` of the samples, and at least `countMin`, took longer than `seconds`. */
+interface Limit {
+  readonly seconds: number;
+  readonly share: number;
+  /** Keeps a few stalls on a busy machine from counting. */
+  readonly countMin: number;
+}
+
+const WAL_LIMITS: readonly Limit[] = [
+  { seconds: 0.5, share: 0.01, countMin: 20 },
+  { seconds: 0.03, share: 0.5, countMin: 100 },
+];
+const COMMIT_LIMITS: readonly Limit[] = [{ seconds: 0.25, share: 0.01, countMin: 20 }];
+/** A member takes one sample every 30 s. */
+const PEER_LIMITS: readonly Limit[] = [{ seconds: 0.15, share: 0.1, countMin: 5 }];
+
+export function* checkDisks(survey: Survey, etcdctl: Etcdctl): Results {
+  yield* missingMetrics(survey);
+  const slow = responding(survey).filter((member) => diskEvidence(member).length > 0);
+  const successor = responding(survey).find((m) => !slow.includes(m) && !m.isLearner && isServing(m));
+  for (const member of slow) {
+    const remedy: Step[] = [
+      {
+        text: "Give it an SSD of its own. To see the load on its disks, run there:",
+        command: ["iostat", "-dx", "1", "5"],
+      },
+    ];
+    if (member.state.isLeader && successor !== undefined)
+      remedy.push({
+        text: `Meanwhile let ${nameOf(successor)} lead:`,
+        command: [...etcdctl(member.endpoint.url), "move-leader", successor.id],
+      });
+    const summary = `the disk of member ${nameOf(member)} is slow`;
+    yield {
+      code: "slow-disk",
+      severity: "warning",
+      memberId: member.id,
+      summary,
+      evidence: diskEvidence(member),
+      remedy,
+    };
+  }
+}
+
+function diskEvidence(member: RespondingMember): string[] {
+  const metrics = metricsOf(member) ?? new Map();
+  return [
+    ...exceeded(histogram(metrics, "etcd_disk_wal_fsync_duration_seconds"), WAL_LIMITS, "WAL syncs"),
+    ...exceeded(histogram(metrics, "etcd_disk_backend_commit_duration_seconds"), COMMIT_LIMITS, "database commits"),
+  ];
+}
+
+export function* checkPeerLatency(survey: Survey): Results {
+  yield* missingMetrics(survey);
+  for (const peer of responding(survey)) {
+    const evidence: string[] = [];
+    for (const member of responding(survey)) {
+      const metrics = metricsOf(member);
+      if (member === peer || metrics === undefined) continue;
+      const buckets = histogram(metrics, "etcd_network_peer_round_trip_time_seconds", { To: peer.id });
+      if (!buckets.at(-1)?.count) yield { skipped: "not all round trips have been measured yet" };
+      evidence.push(...exceeded(buckets, PEER_LIMITS, `round trips from ${nameOf(member)}`));
+    }
+    if (evidence.length === 0) continue;
+    const host = /\/\/\[?(.*?)\]?:\d+$/.exec(peer.peerUrls[0] ?? "")?.[1] ?? "HOST";
+    yield {
+      code: "slow-peer",
+      severity: "warning",
+      memberId: peer.id,
+      summary: `round trips to member ${nameOf(peer)} are slow`,
+      evidence,
+      remedy: [
+        {
+          text: "Measure the network from another member. If it is fast, one of the two lacks CPU time.",
+          command: ["ping", "-c", "10", "--", host],
+        },
+      ],
+    };
+  }
+}
+
+export function* missingMetrics(survey: Survey): Results {
+  for (const member of responding(survey)) {
+    const { metrics } = member.endpoint;
+    if (!metrics.ok) yield { skipped: `no metrics from ${nameOf(member)}: ${metrics.reason}` };
+  }
+}
+
+function exceeded(buckets: Buckets, limits: readonly Limit[], what: string): string[] {
+  const total = buckets.at(-1)?.count ?? 0;
+  return limits.flatMap(({ seconds, share, countMin }) => {
+    const bucket = buckets.find(({ bound }) => bound >= seconds);
+    const slow = total - (bucket?.count ?? total);
+    if (slow < countMin || slow <= total * share) return [];
+    return `${slow} of ${total} ${what} since its start took more than ${Math.floor(bucket!.bound * 1000)} ms`;
+  });
+}

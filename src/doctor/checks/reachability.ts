@@ -1,0 +1,110 @@
+/** Members and endpoints that do not respond, or respond for another cluster. */
+import { isAvailable, isHung, isServing, nameOf, replaceStep, responding } from "../cluster-facts.ts";
+import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
+import { type EndpointSurvey, isResponding, type MemberSurvey, type Survey } from "../survey.ts";
+
+export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
+  for (const member of survey.members) {
+    if (isResponding(member) || member.endpoint === undefined) continue;
+    yield { ...silentMember(survey, member, member.endpoint, etcdctl), memberId: member.id };
+  }
+  for (const endpoint of survey.endpoints) {
+    if (survey.members.some((member) => member.endpoint === endpoint)) continue;
+    const { state } = endpoint;
+    if (state === undefined) {
+      const severity = responding(survey).length === 0 ? "critical" : "warning";
+      yield { ...silentEndpoint(endpoint, endpoint.url, etcdctl), severity };
+    } else if (isForeign(survey, endpoint)) yield foreignEndpoint(survey, endpoint, etcdctl);
+  }
+  yield* failedCalls(survey, etcdctl);
+}
+
+function isForeign({ clusterId, members }: Survey, { state }: EndpointSurvey): boolean {
+  if (state === undefined) return false;
+  return (state.clusterId ?? clusterId) !== clusterId || !members.some(({ id }) => id === state.id);
+}
+
+function silentMember(survey: Survey, member: MemberSurvey, endpoint: EndpointSurvey, etcdctl: Etcdctl): Finding {
+  if (isForeign(survey, endpoint)) return foreignEndpoint(survey, endpoint, etcdctl);
+  const finding = silentEndpoint(endpoint, `member ${nameOf(member)}`, etcdctl);
+  if (finding.code !== "unreachable") return finding;
+  if (isAvailable(survey, member))
+    return {
+      ...finding,
+      code: "client-url-unreachable",
+      summary: `member ${nameOf(member)} is connected to its peers, but cannot be reached from here`,
+      remedy: [retry("Check its --advertise-client-urls and the firewall.", endpoint, etcdctl)],
+    };
+  // Replacing a member needs a quorum.
+  if (!responding(survey).some(isServing)) return finding;
+  return { ...finding, remedy: [...finding.remedy, replaceStep(survey, member, "If its data is lost,")] };
+}
+
+function silentEndpoint(endpoint: EndpointSurvey, subject: string, etcdctl: Etcdctl): Finding {
+  const { statusFailure, port, url, state } = endpoint;
+  const finding = (code: string, summary: string, advice: string): Finding => ({
+    code,
+    severity: "warning",
+    summary,
+    evidence: [statusFailure?.reason ?? `${url} leads to member ${state?.id}`],
+    remedy: [retry(advice, endpoint, etcdctl)],
+  });
+  if (statusFailure?.kind === "denied") return accessDenied(endpoint, etcdctl);
+  if (isHung(endpoint))
+    return finding(
+      "unresponsive",
+      `${subject} accepts connections but does not respond`,
+      "It is frozen or overloaded, or it has had no quorum since it started. Read its log, and start any stopped members.",
+    );
+  if (port.isOpen && statusFailure?.kind === "refused")
+    return finding(
+      "handshake-failed",
+      `the ${port.isTls ? "TLS" : "gRPC"} handshake with ${subject} failed`,
+      port.isTls
+        ? "Check --cacert, --cert and --key, that the port uses TLS, and that its certificate names this host."
+        : "Check that this is a client port. If it uses TLS, use https:// and --cacert.",
+    );
+  return finding("unreachable", `${subject} is unreachable`, "Start it, or fix the address or the network.");
+}
+
+function retry(advice: string, { url }: EndpointSurvey, etcdctl: Etcdctl): Step {
+  return { text: `${advice} Then confirm:`, command: [...etcdctl(url), "endpoint", "status"] };
+}
+
+function foreignEndpoint(survey: Survey, { url, state }: EndpointSurvey, etcdctl: Etcdctl): Finding {
+  return {
+    code: "foreign-member",
+    severity: "critical",
+    summary: `${url} is not a member of cluster ${survey.clusterId}`,
+    evidence: [`it responds as member ${state!.id} of cluster ${state!.clusterId ?? "unknown"}`],
+    remedy: [
+      {
+        text: "Clients that use it see other data. Stop it, or take it out of their endpoints. Its own view:",
+        command: [...etcdctl(url), "member", "list", "--consistency=s", "-w", "table"],
+      },
+    ],
+  };
+}
+
+/** Members whose metrics could be read, but whose gRPC calls fail. */
+function* failedCalls(survey: Survey, etcdctl: Etcdctl): Results {
+  // A login fails on a learner, and without a leader.
+  const voters = responding(survey).filter(({ state }) => state.hasLeader && !state.isLearner);
+  const denied = voters.find(({ endpoint }) => !endpoint.list.ok && endpoint.list.kind === "denied");
+  if (denied !== undefined) yield accessDenied(denied.endpoint, etcdctl);
+  for (const member of voters) {
+    const { statusFailure } = member.endpoint;
+    if (statusFailure === undefined || statusFailure.kind === "denied") continue;
+    yield { ...silentEndpoint(member.endpoint, `member ${nameOf(member)}`, etcdctl), memberId: member.id };
+  }
+}
+
+function accessDenied({ url, list }: EndpointSurvey, etcdctl: Etcdctl): Finding {
+  return {
+    code: "access-denied",
+    severity: "warning",
+    summary: `${url} denied access, so this report is incomplete`,
+    evidence: list.ok ? [] : [list.reason],
+    remedy: [{ text: "Log in as a user with the root role:", command: [...etcdctl(url), "--user=root", "doctor"] }],
+  };
+}

@@ -1,0 +1,137 @@
+/** Alarms, and the size of the databases. */
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import { nameOf, replaceStep, responding, workingEndpoint } from "../cluster-facts.ts";
+import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
+import type { MemberState, RespondingMember, Survey } from "../survey.ts";
+
+/** As the alert rules. Automatic maintenance acts before these are reached. */
+const QUOTA_SHARE_MAX = 0.85;
+const IN_USE_SHARE_MIN = 0.5;
+const FRAGMENTED_BYTES_MIN = 100 << 20;
+const LONG_TIMEOUT = "--command-timeout=10m";
+
+export function* checkAlarms(survey: Survey, etcdctl: Etcdctl): Results {
+  const members = responding(survey);
+  const alarms = members.flatMap(({ state }) => state.alarms);
+  const raised = (type: string): string[] => [
+    ...new Set(alarms.filter((alarm) => alarm.type === type).map(({ memberId }) => memberId)),
+  ];
+  if (raised("NOSPACE").length > 0) yield noSpace(survey, raised("NOSPACE"), etcdctl);
+  for (const id of raised("CORRUPT")) yield corrupt(survey, id, etcdctl);
+  for (const member of members.filter(({ state }) => state.errors.length > 0))
+    yield {
+      code: "member-error",
+      severity: "critical",
+      memberId: member.id,
+      summary: `member ${nameOf(member)} reports an error`,
+      evidence: member.state.errors,
+      remedy: [
+        {
+          text: "Read its log. Save its data before you stop it:",
+          command: [...etcdctl(member.endpoint.url), "snapshot", "save", "rescue.db"],
+        },
+      ],
+    };
+}
+
+function noSpace(survey: Survey, ids: readonly string[], etcdctl: Etcdctl): Finding {
+  const members = responding(survey);
+  const full = members.filter(({ state }) => exceedsShare(state, state.sizeBytes));
+  const names = ids.map((id) => survey.members.find((member) => member.id === id)?.name || id);
+  const steps =
+    full.length > 0 ? shrinkSteps(survey, full, etcdctl) : [{ text: "If a disk is full, free space on it." }];
+  return {
+    code: "alarm-nospace",
+    severity: "critical",
+    summary: "the NOSPACE alarm blocks writes",
+    evidence: [`raised for ${names.join(", ")}`, ...members.map(sizeText)],
+    remedy: [...steps, disarmStep(survey, etcdctl)],
+  };
+}
+
+function corrupt(survey: Survey, id: string, etcdctl: Etcdctl): Finding {
+  const member = survey.members.find((each) => each.id === id);
+  return {
+    code: "alarm-corrupt",
+    severity: "critical",
+    summary: "the CORRUPT alarm blocks reads and writes",
+    evidence: [`raised for ${member === undefined ? `member ID ${id}` : nameOf(member)}`],
+    remedy: [
+      {
+        text: "Find the member whose data differs:",
+        command: [...etcdctl(workingEndpoint(survey)), "endpoint", "hashkv", "--cluster"],
+      },
+      member === undefined
+        ? { text: "Replace that member." }
+        : replaceStep(survey, member, `If it is ${nameOf(member)}, stop it and`),
+      disarmStep(survey, etcdctl),
+    ],
+  };
+}
+
+function disarmStep(survey: Survey, etcdctl: Etcdctl): Step {
+  return { text: "Then clear the alarms:", command: [...etcdctl(workingEndpoint(survey)), "alarm", "disarm"] };
+}
+
+export function* checkSpace(survey: Survey, etcdctl: Etcdctl): Results {
+  const members = responding(survey);
+  for (const member of members)
+    if (member.state.quotaBytes === undefined) yield { skipped: `${nameOf(member)} does not report its quota` };
+  const full = members.filter(({ state }) => exceedsShare(state, state.sizeBytes));
+  if (full.length > 0)
+    yield {
+      code: "quota-near",
+      severity: "warning",
+      summary: `the database takes more than ${QUOTA_SHARE_MAX * 100}% of its quota`,
+      evidence: full.map(sizeText),
+      remedy: shrinkSteps(survey, full, etcdctl),
+    };
+  const fragmented = members.filter((member) => !full.includes(member) && isFragmented(member.state));
+  if (fragmented.length > 0)
+    yield {
+      code: "fragmented",
+      severity: "warning",
+      summary: "more than half of the database file is unused",
+      evidence: fragmented.map(sizeText),
+      remedy: defragmentSteps(fragmented, etcdctl),
+    };
+}
+
+function exceedsShare({ quotaBytes = 0 }: MemberState, bytes: number): boolean {
+  return quotaBytes > 0 && bytes > quotaBytes * QUOTA_SHARE_MAX;
+}
+
+function isFragmented({ sizeBytes, sizeInUseBytes }: MemberState): boolean {
+  return sizeBytes > FRAGMENTED_BYTES_MIN && sizeInUseBytes < sizeBytes * IN_USE_SHARE_MIN;
+}
+
+function sizeText(member: RespondingMember): string {
+  const { sizeBytes, sizeInUseBytes, quotaBytes = 0 } = member.state;
+  const quota = quotaBytes > 0 ? `, quota ${humanBytes(quotaBytes)}` : "";
+  return `${nameOf(member)}: file ${humanBytes(sizeBytes)}, in use ${humanBytes(sizeInUseBytes)}${quota}`;
+}
+
+function shrinkSteps(survey: Survey, members: readonly RespondingMember[], etcdctl: Etcdctl): Step[] {
+  // Nobody is told to drop history where defragmentation is enough.
+  if (members.every(({ state }) => state.sizeInUseBytes < state.sizeBytes * IN_USE_SHARE_MIN))
+    return defragmentSteps(members, etcdctl);
+  const revision = Math.max(...members.map(({ state }) => state.revision));
+  return [
+    {
+      text: "If no client needs past revisions, discard them:",
+      command: [...etcdctl(workingEndpoint(survey)), "compaction", "--physical", LONG_TIMEOUT, String(revision)],
+    },
+    ...defragmentSteps(members, etcdctl),
+    { text: "If the file stays large, delete keys or raise --quota-backend-bytes." },
+  ];
+}
+
+/** The leader goes last. */
+function defragmentSteps(members: readonly RespondingMember[], etcdctl: Etcdctl): Step[] {
+  return members
+    .toSorted((a, b) => Number(a.state.isLeader) - Number(b.state.isLeader))
+    .map((member) => ({
+      text: `Defragment ${nameOf(member)} (stock etcd serves no requests meanwhile):`,
+      command: [...etcdctl(member.endpoint.url), "defrag", LONG_TIMEOUT],
+    }));
+}

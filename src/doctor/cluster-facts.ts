@@ -1,0 +1,89 @@
+/** Conclusions from a survey that several checks share. */
+import type { Step } from "./finding.ts";
+import { type Metrics, metricValue } from "./metrics.ts";
+import { type EndpointSurvey, isResponding, type MemberSurvey, type RespondingMember, type Survey } from "./survey.ts";
+
+export interface Quorum {
+  readonly voters: number;
+  readonly needed: number;
+  readonly available: number;
+  /** How many more voters may fail. */
+  readonly tolerance: number;
+}
+
+export function nameOf(member: MemberSurvey): string {
+  return member.name || member.id;
+}
+
+export function namesOf(members: readonly MemberSurvey[]): string {
+  return members.map(nameOf).join(", ");
+}
+
+export function responding(survey: Survey): RespondingMember[] {
+  return survey.members.filter(isResponding);
+}
+
+/** A member publishes its client URLs at its first start. A founding member has a name before that. */
+export function isUnstarted(member: MemberSurvey): boolean {
+  return member.clientUrls.length === 0 && !isResponding(member);
+}
+
+export function metricsOf({ endpoint }: RespondingMember): Metrics | undefined {
+  return endpoint.metrics.ok ? endpoint.metrics.value : undefined;
+}
+
+/** Whether `from` reports a peer connection to `to`; undefined without its metrics. */
+export function isConnected(from: RespondingMember, to: MemberSurvey): boolean | undefined {
+  const metrics = metricsOf(from);
+  return metrics && (metricValue(metrics, "etcd_network_active_peers", { Remote: to.id }) ?? 0) > 0;
+}
+
+/** The port accepts connections, but nothing responds. */
+export function isHung({ port, statusFailure }: EndpointSurvey): boolean {
+  return port.isOpen && statusFailure?.kind === "timeout";
+}
+
+export function isServing({ state, endpoint }: RespondingMember): boolean {
+  // A CORRUPT alarm makes reads fail although Raft works.
+  const isFenced = state.alarms.some(({ type }) => type === "CORRUPT");
+  return state.hasLeader && (endpoint.readFailure === undefined || isFenced);
+}
+
+/** Whether the member takes part in Raft. One that this machine cannot reach does, if its peers say so. */
+export function isAvailable(survey: Survey, member: MemberSurvey): boolean {
+  if (isResponding(member)) return isServing(member);
+  if (member.endpoint === undefined || isHung(member.endpoint)) return false;
+  return responding(survey).some((peer) => isServing(peer) && isConnected(peer, member));
+}
+
+export function quorumOf(survey: Survey): Quorum | undefined {
+  if (!survey.hasMemberList) return undefined;
+  const voters = survey.members.filter(({ isLearner }) => !isLearner);
+  const needed = Math.floor(voters.length / 2) + 1;
+  const available = voters.filter((member) => isAvailable(survey, member)).length;
+  return { voters: voters.length, needed, available, tolerance: Math.max(0, available - needed) };
+}
+
+/** An endpoint for commands that concern the whole cluster. */
+export function workingEndpoint(survey: Survey, except?: MemberSurvey): string {
+  const voters = responding(survey).filter((member) => !member.isLearner && member !== except);
+  return ((voters.find(isServing) ?? voters[0])?.endpoint ?? survey.endpoints[0]!).url;
+}
+
+export function identityFlags(member: MemberSurvey): string[] {
+  return [
+    `--name=${member.name || "NAME"}`,
+    `--initial-advertise-peer-urls=${member.peerUrls.join(",") || "PEER_URL"}`,
+  ];
+}
+
+/** `lead` begins the sentence, such as "If its data is lost,". */
+export function replaceStep(survey: Survey, member: MemberSurvey, lead: string): Step {
+  const url = workingEndpoint(survey, member);
+  const isTls = survey.endpoints.some((endpoint) => endpoint.url === url && endpoint.port.isTls);
+  const join = /^(https?|unixs?):/.test(url) ? url : `${isTls ? "https" : "http"}://${url}`;
+  return {
+    text: `${lead} start etcd-ts in its place on an empty data directory, with its usual flags and:`,
+    command: ["etcd", ...identityFlags(member), `--join=${join}`, "--join-replace"],
+  };
+}

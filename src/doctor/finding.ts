@@ -1,0 +1,32 @@
+/** The results of checks. Their texts contain names from the cluster: escape them for display. */
+import type { Survey } from "./survey.ts";
+
+/** `critical`: requests fail, data is at risk, or the next failure stops the cluster. */
+export type Severity = "critical" | "warning";
+
+export interface Step {
+  readonly text: string;
+  /** Unquoted words, for `shellCommand()`. Words in capitals, such as DATA_DIR, are placeholders. */
+  readonly command?: readonly string[];
+}
+
+export interface Finding {
+  /** Stable, for scripts. docs/guide/doctor.md lists all. */
+  readonly code: string;
+  readonly severity: Severity;
+  readonly memberId?: string;
+  readonly summary: string;
+  readonly evidence: readonly string[];
+  readonly remedy: readonly Step[];
+}
+
+/** A check, or a part of it, that could not run. */
+export interface Skip {
+  readonly skipped: string;
+}
+
+/** The words that start an etcdctl command for an endpoint, with the user's connection flags. */
+export type Etcdctl = (endpoint: string) => readonly string[];
+
+export type Results = Iterable<Finding | Skip>;
+export type Check = (survey: Survey, etcdctl: Etcdctl) => Results;

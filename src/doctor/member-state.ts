@@ -1,0 +1,83 @@
+/** A member's state from its Status response or its metrics, and the member list from the endpoints' responses. */
+import { idHex } from "../base/bytes.ts";
+import { ETCD_ERRORS } from "../base/errors/etcd-error.ts";
+import type { StatusResponse } from "../proto/generated/rpc.ts";
+import { activeLabels, type Metrics, metricValue } from "./metrics.ts";
+import type { EndpointSurvey, ListedMember, MemberState } from "./survey.ts";
+
+/** Status lists alarms as text. The Alarm call would write a Raft entry, and so needs a quorum. */
+const ALARM = /^(?:memberID:(\d{1,20}) +)?alarm:(\w+) *$/;
+const QUOTA = "etcd_server_quota_backend_bytes";
+
+export function stateFromStatus(status: StatusResponse, metrics: Metrics = new Map()): MemberState {
+  const { memberId = 0n, clusterId = 0n, revision = 0 } = status.header ?? {};
+  const alarms = status.errors.map((text) => ALARM.exec(text)).filter((match) => match !== null);
+  return {
+    id: idHex(memberId),
+    clusterId: idHex(clusterId),
+    version: status.version,
+    hasLeader: status.leader !== 0n,
+    isLeader: status.leader === memberId,
+    isLearner: status.isLearner,
+    committedIndex: status.raftIndex,
+    appliedIndex: status.raftAppliedIndex,
+    revision,
+    sizeBytes: status.dbSize,
+    sizeInUseBytes: status.dbSizeInUse,
+    // Status has no quota before etcd 3.6.
+    quotaBytes: status.dbSizeQuota || metricValue(metrics, QUOTA),
+    alarms: alarms.map(([, id, type]) => ({ memberId: idHex(BigInt(id ?? 0)), type: type! })),
+    errors: status.errors.filter((text) => !ALARM.test(text) && text !== ETCD_ERRORS.NoLeader.message),
+  };
+}
+
+/** Undefined if these are not the metrics of a member. */
+export function stateFromMetrics(metrics: Metrics): MemberState | undefined {
+  const id = activeLabels(metrics, "etcd_server_id")[0]?.server_id;
+  if (id === undefined) return undefined;
+  const value = (name: string): number => metricValue(metrics, name) ?? 0;
+  return {
+    id,
+    clusterId: undefined,
+    version: activeLabels(metrics, "etcd_server_version")[0]?.server_version ?? "",
+    hasLeader: value("etcd_server_has_leader") > 0,
+    isLeader: value("etcd_server_is_leader") > 0,
+    isLearner: value("etcd_server_is_learner") > 0,
+    committedIndex: value("etcd_server_proposals_committed_total"),
+    appliedIndex: value("etcd_server_proposals_applied_total"),
+    revision: value("etcd_debugging_mvcc_current_revision"),
+    sizeBytes: value("etcd_mvcc_db_total_size_in_bytes"),
+    sizeInUseBytes: value("etcd_mvcc_db_total_size_in_use_in_bytes"),
+    quotaBytes: metricValue(metrics, QUOTA),
+    alarms: activeLabels(metrics, "etcd_debugging_server_alarms").map((labels) => ({
+      memberId: labels.server_id ?? "0",
+      type: labels.alarm_type ?? "",
+    })),
+    errors: [],
+  };
+}
+
+export interface Membership {
+  readonly clusterId: string | undefined;
+  readonly hasMemberList: boolean;
+  /** Each with the endpoint at which it responded. */
+  readonly members: readonly (ListedMember & { readonly endpoint: EndpointSurvey | undefined })[];
+}
+
+/** The cluster is the one that most endpoints belong to, and its member list is that of its most advanced member. */
+export function membershipOf(endpoints: readonly EndpointSurvey[]): Membership {
+  const ids = endpoints.flatMap(({ state }) => state?.clusterId ?? []);
+  const votes = (id: string): number => ids.filter((each) => each === id).length;
+  const [clusterId] = ids.toSorted((a, b) => votes(b) - votes(a));
+  const own = endpoints.filter(({ state }) => state !== undefined && (state.clusterId ?? clusterId) === clusterId);
+  const newestFirst = own.toSorted((a, b) => b.state!.appliedIndex - a.state!.appliedIndex);
+  const list = newestFirst.map((endpoint) => endpoint.list).find((probe) => probe.ok)?.value;
+  const listed = list ?? [...new Map(own.map((endpoint) => [endpoint.state!.id, unlisted(endpoint)])).values()];
+  const members = listed.map((member) => ({ ...member, endpoint: own.find(({ state }) => state!.id === member.id) }));
+  members.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
+  return { clusterId, hasMemberList: list !== undefined, members };
+}
+
+function unlisted({ state, url }: EndpointSurvey): ListedMember {
+  return { id: state!.id, name: "", isLearner: state!.isLearner, peerUrls: [], clientUrls: [url] };
+}

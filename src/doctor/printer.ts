@@ -1,0 +1,87 @@
+/** A report as text of 100 columns, or as JSON. */
+import { humanBytes } from "../base/text/human-bytes.ts";
+import { shellCommand } from "../base/text/shell-quote.ts";
+import { terminalText } from "../base/text/terminal-text.ts";
+import { wrappedCommand, wrappedText } from "../base/text/wrapped-text.ts";
+import type { Finding } from "./finding.ts";
+import type { CheckReport, MemberReport, Report } from "./report.ts";
+
+/** Headings, and the greatest widths. With the gaps they add up to 100. */
+const COLUMNS = { MEMBER: 22, ID: 16, ROLE: 11, VERSION: 10, LAG: 9, SIZE: 6, "IN USE": 6, QUOTA: 6 };
+
+/** Each command becomes one quoted string. */
+export function reportJson(report: Report): string {
+  const quoted = (key: string, value: unknown): unknown =>
+    key === "command" ? shellCommand(value as string[]) : value;
+  return `${JSON.stringify(report, quoted)}\n`;
+}
+
+export function reportText(report: Report): string {
+  const sections = [
+    heading(report),
+    memberTable(report.members),
+    ...report.findings.map(findingLines),
+    checkLines(report.checks),
+    [verdict(report)],
+  ];
+  return sections.flatMap((lines) => (lines.length === 0 ? [] : `${lines.join("\n")}\n`)).join("\n");
+}
+
+function heading({ clusterId, quorum }: Report): string[] {
+  if (quorum === undefined) return [];
+  const { available, voters, needed, tolerance } = quorum;
+  const margin = available < needed ? `needs ${needed}` : `tolerates ${counted(tolerance, "failure")}`;
+  return [`Cluster ${clusterId}: ${available} of ${counted(voters, "voter")} available, ${margin}`];
+}
+
+function memberTable(members: readonly MemberReport[]): string[] {
+  if (members.length === 0) return [];
+  const rows = [Object.keys(COLUMNS), ...members.map(memberRow)];
+  const widths = Object.values(COLUMNS).map((max, at) =>
+    Math.min(max, Math.max(...rows.map((row) => row[at]!.length))),
+  );
+  const fit = (cell: string, at: number): string =>
+    cell.length > widths[at]! ? `${cell.slice(0, widths[at]! - 1)}…` : cell.padEnd(widths[at]!);
+  return rows.map((row) => row.map(fit).join("  ").trimEnd());
+}
+
+function memberRow({ name, id, role, state, lagEntries }: MemberReport): string[] {
+  const sizes = [state?.sizeBytes, state?.sizeInUseBytes, state?.quotaBytes];
+  const cells = [name, id, role, state?.version, lagEntries?.toString()];
+  return [...cells, ...sizes.map((bytes = 0) => bytes > 0 && humanBytes(bytes))].map((cell) =>
+    terminalText(cell || "-"),
+  );
+}
+
+function findingLines({ severity, summary, code, evidence, remedy }: Finding): string[] {
+  return [
+    wrappedText(`${summary} [${code}]`, `${severity.toUpperCase()}: `),
+    ...evidence.map((line) => wrappedText(line, "  - ")),
+    ...remedy.flatMap(({ text, command }) => [
+      wrappedText(text, "  "),
+      ...(command === undefined ? [] : [wrappedCommand(command, "    ")]),
+    ]),
+  ];
+}
+
+function checkLines(checks: readonly CheckReport[]): string[] {
+  const names = (matches: (check: CheckReport) => boolean): string =>
+    checks.flatMap((check) => (matches(check) ? check.name : [])).join(", ");
+  const passed = names(({ status }) => status === "passed");
+  const reasons = [...new Set(checks.flatMap(({ skipped }) => skipped))];
+  return [
+    ...(passed === "" ? [] : [wrappedText(passed, "Passed: ")]),
+    ...(reasons.length === 0 ? [] : ["Not checked, or only in part:"]),
+    ...reasons.map((reason) => wrappedText(`${names(({ skipped }) => skipped.includes(reason))}: ${reason}`, "  - ")),
+  ];
+}
+
+function verdict({ findings }: Report): string {
+  if (findings.length === 0) return "No problems found.";
+  const critical = findings.filter(({ severity }) => severity === "critical").length;
+  return `${counted(critical, "critical problem")}, ${counted(findings.length - critical, "warning")}.`;
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
+}

@@ -1,0 +1,152 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { test } from "node:test";
+import { wrappedCommand } from "../base/text/wrapped-text.ts";
+import { StatusResponse } from "../proto/generated/rpc.ts";
+import { stateFromStatus } from "./member-state.ts";
+import { parseMetrics } from "./metrics.ts";
+import { reportText } from "./printer.ts";
+import { diagnose, type Report } from "./report.ts";
+import { type Certificate, failure, type MemberState, type MemberSurvey, type PortSurvey } from "./survey.ts";
+
+const NOW_MS = Date.UTC(2027, 0, 1);
+const HOUR_MS = 3_600_000;
+const CONNECTED = ["1", "2", "3"].map((id) => `etcd_network_active_peers{Remote="${id}"} 1\n`).join("");
+
+function port(url: string, certificates: Certificate[] = []): PortSurvey {
+  return { url, isTls: certificates.length > 0, isOpen: true, certificates: { ok: true, value: certificates } };
+}
+
+function closed(url: string): PortSurvey {
+  return { ...port(url), isOpen: false, certificates: failure("refused", "connection refused") };
+}
+
+function member(id: string, metrics = "", changes: Partial<MemberState> = {}): MemberSurvey {
+  const status = StatusResponse.create({ version: "3.7.0", leader: 1n, dbSizeQuota: 2e9 });
+  const state = { ...stateFromStatus(status), id, isLeader: id === "1", ...changes };
+  const [url, peerUrl] = [`http://m${id}:2379`, `http://m${id}:2380`];
+  return {
+    id,
+    name: `m${id}`,
+    isLearner: false,
+    peerUrls: [peerUrl],
+    clientUrls: [url],
+    state,
+    peerPorts: [port(peerUrl)],
+    endpoint: {
+      url,
+      state,
+      statusFailure: undefined,
+      readFailure: undefined,
+      list: { ok: true, value: [] },
+      metrics: { ok: true, value: parseMetrics(CONNECTED + metrics) },
+      port: port(url),
+    },
+  };
+}
+
+function report(first: MemberSurvey, second = member("2"), third = member("3")): Report {
+  const members = [first, second, third];
+  return diagnose({ atMs: NOW_MS, clusterId: "0", endpoints: [third.endpoint!], hasMemberList: true, members });
+}
+
+function codes(...members: Parameters<typeof report>): string[] {
+  return report(...members).findings.map(({ code }) => code);
+}
+
+function buckets(name: string, counts: Record<string, number>, labels = ""): string {
+  return Object.entries(counts)
+    .map(([le, count]) => `${name}_bucket{${labels}le="${le}"} ${count}\n`)
+    .join("");
+}
+
+test("parseMetrics() reads escapes, exponents and infinity, and ignores other lines", () => {
+  const metrics = parseMetrics('# HELP a b\na{x="q\\"} ,\\\\\\n",y="2"} 1.5e+03\nb +Inf\n<html>\n');
+  assert.deepEqual(Object.fromEntries(metrics), {
+    a: [{ labels: { x: 'q"} ,\\\n', y: "2" }, value: 1500 }],
+    b: [{ labels: {}, value: Number.POSITIVE_INFINITY }],
+  });
+});
+
+test("a slow disk is a finding, and a few stalls are not", () => {
+  const syncs = (fast: number, medium: number, all: number): MemberSurvey =>
+    member("1", buckets("etcd_disk_wal_fsync_duration_seconds", { 0.032: fast, 0.512: medium, "+Inf": all }));
+  assert.deepEqual(codes(syncs(5, 30, 40)), []);
+  assert.deepEqual(codes(syncs(99_000, 99_900, 100_000)), []);
+  assert.deepEqual(codes(syncs(100, 1000, 1000)), ["slow-disk"]);
+  const [finding] = report(syncs(900, 950, 1000)).findings;
+  assert.deepEqual(finding!.evidence, ["50 of 1000 WAL syncs since its start took more than 512 ms"]);
+  assert.deepEqual(finding!.remedy[1]!.command, ["etcdctl", "--endpoints=http://m1:2379", "move-leader", "2"]);
+});
+
+test("slow round trips name the peer", () => {
+  const trips = (fast: number): MemberSurvey =>
+    member("1", buckets("etcd_network_peer_round_trip_time_seconds", { 0.2048: fast, "+Inf": 10 }, 'To="2",'));
+  assert.deepEqual(codes(trips(8)), []);
+  const [finding] = report(trips(2)).findings;
+  assert.deepEqual([finding!.code, finding!.remedy[0]!.command!.at(-1)], ["slow-peer", "m2"]);
+});
+
+test("the age of the backup is that of the member that shipped last", () => {
+  const shipped = (id: string, ms: number): MemberSurvey =>
+    member(id, `etcd_backup_restorable_timestamp_seconds ${ms / 1000}\n`);
+  assert.deepEqual(codes(shipped("1", 0), shipped("2", NOW_MS - 70_000)), []);
+  assert.equal(report(shipped("1", NOW_MS - 3 * HOUR_MS)).findings[0]!.summary, "the backup is 3 hours old");
+  assert.equal(report(shipped("1", 0)).findings[0]!.summary, "no backup has succeeded");
+  assert.equal(report(member("1")).checks.at(-1)!.status, "incomplete");
+});
+
+test("a mostly empty file is defragmented without discarding history", () => {
+  assert.deepEqual(codes(member("1", "", { sizeBytes: 5e7, sizeInUseBytes: 1e6 })), []);
+  assert.deepEqual(codes(member("1", "", { sizeBytes: 5e8, sizeInUseBytes: 1e6 })), ["fragmented"]);
+  const [finding] = report(member("1", "", { sizeBytes: 1.9e9, sizeInUseBytes: 1e6 })).findings;
+  assert.deepEqual([finding!.code, ...finding!.remedy.map(({ command }) => command![2])], ["quota-near", "defrag"]);
+});
+
+test("a short-lived peer certificate is reported only near its end", () => {
+  const withLeft = (hours: number): MemberSurvey => {
+    const notAfterMs = NOW_MS + hours * HOUR_MS;
+    const times = { notBeforeMs: notAfterMs - 24 * HOUR_MS, notAfterMs };
+    return {
+      ...member("1"),
+      peerPorts: [port("https://m1:2380", [{ role: "server", commonName: "", serial: "1", ...times }])],
+    };
+  };
+  assert.deepEqual(codes(withLeft(9)), []);
+  assert.deepEqual(codes(withLeft(2)), ["certificate-expiring"]);
+  assert.deepEqual(codes(withLeft(25)), ["certificate-invalid"]);
+});
+
+test("a firewall in front of the client is no failure of the cluster", () => {
+  const shielded = (id: string): MemberSurvey => ({ ...member(id), peerPorts: [closed(`http://m${id}:2380`)] });
+  assert.deepEqual(codes(shielded("1"), shielded("2")), []);
+  const endpoint = { ...member("1").endpoint!, state: undefined, port: closed("http://m1:2379") };
+  const { findings, quorum } = report({ ...member("1"), state: undefined, endpoint });
+  assert.deepEqual([findings.map(({ code }) => code), quorum!.tolerance], [["client-url-unreachable"], 1]);
+});
+
+test("hashes are compared only from the same compaction, and only a majority names the odd member", () => {
+  const hashed = (id: string, hash: number, compactRevision = 1): MemberSurvey => ({
+    ...member(id),
+    hash: { ok: true, value: { hash, compactRevision, revision: 9 } },
+  });
+  assert.deepEqual(codes(hashed("1", 7, 5), hashed("2", 8), hashed("3", 8)), []);
+  assert.equal(report(hashed("1", 7), hashed("2", 8)).findings[0]!.summary, "the members' data differs");
+});
+
+test("the text fits 100 columns and has no control characters, whatever the names are", () => {
+  const name = `it's $(x) \x1b[2J\n${"n".repeat(200)}`;
+  const state = { alarms: [{ memberId: "1", type: "CORRUPT" }], errors: [name], version: name };
+  const diagnosed = report({ ...member("1", "", state), name });
+  assert.deepEqual(
+    diagnosed.findings.map(({ code }) => code),
+    ["alarm-corrupt", "member-error", "version-skew"],
+  );
+  for (const line of reportText(diagnosed).split("\n")) assert.match(line, /^\P{Cc}{0,100}$/u);
+});
+
+test("a shell reads a wrapped command as the original words", { skip: process.platform === "win32" && "no sh" }, () => {
+  const words = ["", "a b", `--name=${"it's $HOME; ".repeat(30)}`, "x".repeat(300), "last"];
+  const printed = execFileSync("sh", ["-c", wrappedCommand(["printf", "%s|", ...words], "    ")], { encoding: "utf8" });
+  assert.equal(printed, `${words.join("|")}|`);
+});

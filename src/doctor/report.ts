@@ -1,0 +1,107 @@
+/** Runs all checks on a survey. The report is plain data that `JSON.stringify` accepts. */
+import { checkHashes, checkVersions } from "./checks/agreement.ts";
+import { checkLag, checkQuorum, checkUnstarted } from "./checks/consensus.ts";
+import { checkBackup, checkCertificates } from "./checks/expiry.ts";
+import { checkDisks, checkPeerLatency } from "./checks/latency.ts";
+import { checkPeers } from "./checks/peers.ts";
+import { checkReachability } from "./checks/reachability.ts";
+import { checkAlarms, checkSpace } from "./checks/storage.ts";
+import { isUnstarted, nameOf, type Quorum, quorumOf, responding } from "./cluster-facts.ts";
+import type { Check, Etcdctl, Finding, Results, Severity } from "./finding.ts";
+import { isResponding, type ListedMember, type MemberState, type MemberSurvey, type Survey } from "./survey.ts";
+
+export interface MemberReport extends ListedMember {
+  readonly role: "leader" | "follower" | "learner" | "leaderless" | "unreachable" | "unstarted";
+  readonly endpoint: string | undefined;
+  readonly lagEntries: number | undefined;
+  readonly state: MemberState | undefined;
+}
+
+export interface CheckReport {
+  readonly name: string;
+  /** `incomplete`: no finding, but all or a part of the check could not run. */
+  readonly status: "passed" | "failed" | "incomplete";
+  readonly skipped: readonly string[];
+}
+
+export interface Report {
+  readonly status: Severity | "healthy";
+  readonly clusterId: string | undefined;
+  readonly quorum: Quorum | undefined;
+  readonly members: readonly MemberReport[];
+  /** Critical ones first. */
+  readonly findings: readonly (Finding & { readonly check: string })[];
+  readonly checks: readonly CheckReport[];
+}
+
+const CHECKS: Readonly<Record<string, Check>> = {
+  reachability: checkReachability,
+  quorum: needsOneMember(checkQuorum),
+  membership: needsOneMember(checkUnstarted),
+  "peer-urls": needsEachMember(checkPeers),
+  lag: needsEachMember(checkLag),
+  alarms: needsOneMember(checkAlarms),
+  space: needsEachMember(checkSpace),
+  hashes: needsEachMember(checkHashes),
+  "disk-latency": needsEachMember(checkDisks),
+  "peer-latency": needsEachMember(checkPeerLatency),
+  certificates: checkCertificates,
+  versions: needsEachMember(checkVersions),
+  backup: needsOneMember(checkBackup),
+};
+
+export function diagnose(survey: Survey, etcdctl: Etcdctl = (url) => ["etcdctl", `--endpoints=${url}`]): Report {
+  const findings: (Finding & { check: string })[] = [];
+  const checks = Object.entries(CHECKS).map(([name, check]): CheckReport => {
+    const results = [...check(survey, etcdctl)];
+    const found = results.filter((result) => "code" in result);
+    const skipped = [...new Set(results.flatMap((result) => ("skipped" in result ? result.skipped : [])))];
+    findings.push(...found.map((finding) => ({ check: name, ...finding })));
+    return { name, status: found.length > 0 ? "failed" : skipped.length > 0 ? "incomplete" : "passed", skipped };
+  });
+  findings.sort((a, b) => Number(b.severity === "critical") - Number(a.severity === "critical"));
+  return {
+    status: findings[0]?.severity ?? "healthy",
+    clusterId: survey.clusterId,
+    quorum: quorumOf(survey),
+    members: survey.members.map(memberReport),
+    findings,
+    checks,
+  };
+}
+
+function needsOneMember(check: Check): Check {
+  return (survey, etcdctl) =>
+    responding(survey).length === 0 ? [{ skipped: "no member responded" }] : check(survey, etcdctl);
+}
+
+function needsEachMember(check: Check): Check {
+  return needsOneMember(function* (survey, etcdctl): Results {
+    if (!survey.hasMemberList) yield { skipped: "the member list is unavailable" };
+    for (const member of survey.members)
+      if (!isResponding(member) && !isUnstarted(member)) yield { skipped: `${nameOf(member)} did not respond` };
+    yield* check(survey, etcdctl);
+  });
+}
+
+function memberReport(member: MemberSurvey): MemberReport {
+  const { id, name, isLearner, peerUrls, clientUrls, endpoint, lagEntries, state } = member;
+  return {
+    id,
+    name,
+    role: roleOf(member),
+    isLearner,
+    peerUrls,
+    clientUrls,
+    endpoint: endpoint?.url,
+    lagEntries,
+    state,
+  };
+}
+
+function roleOf(member: MemberSurvey): MemberReport["role"] {
+  if (!isResponding(member)) return isUnstarted(member) ? "unstarted" : "unreachable";
+  if (member.isLearner) return "learner";
+  if (!member.state.hasLeader) return "leaderless";
+  return member.state.isLeader ? "leader" : "follower";
+}

@@ -1,0 +1,102 @@
+/** The probes that do not use gRPC: a port with its certificates, and /metrics. None of them rejects. */
+import { once } from "node:events";
+import { get as getHttp, type IncomingMessage } from "node:http";
+import { get as getHttps } from "node:https";
+import { connect, type Socket } from "node:net";
+import { connect as connectTls, type PeerCertificate, type TLSSocket } from "node:tls";
+import { utf8Text } from "../base/bytes.ts";
+import { tlsServerName } from "../base/go/go-address.ts";
+import { type Endpoint, parseEndpoint } from "../client/connection/endpoint.ts";
+import type { EtcdClientOptions } from "../client/etcd-client.ts";
+import { serverNameOf } from "../net/transport/client/dialling.ts";
+import { wholeBody } from "../net/transport/http/http-exchange.ts";
+import { withHostLookup } from "../net/transport/socket/host-lookup.ts";
+import { askIfRequestRefused, type DialTls } from "../net/transport/socket/second-opinion.ts";
+import { tlsErrorText } from "../net/transport/socket/tls-error-text.ts";
+import { type Metrics, parseMetrics } from "./metrics.ts";
+import { type Certificate, type Failure, failure, type PortSurvey, type Probe } from "./survey.ts";
+
+export interface ProbeOptions extends Pick<EtcdClientOptions, "tls" | "machine"> {
+  /** Limits the whole probe. */
+  readonly dialTimeoutMs: number;
+}
+
+const METRICS_BYTES_MAX = 16 << 20;
+const CHAIN_LENGTH_MAX = 8;
+
+export async function scrapeMetrics(url: string, options: ProbeOptions): Promise<Probe<Metrics>> {
+  const signal = AbortSignal.timeout(Math.ceil(options.dialTimeoutMs));
+  try {
+    const endpoint = parseEndpoint(url, options.tls !== undefined);
+    const tls = tlsFor(endpoint, options);
+    const request = withHostLookup((byName) => {
+      const target = { ...tls, ...endpoint.address, ...byName, path: "/metrics", agent: false, signal };
+      return tls === undefined ? getHttp(target) : askIfRequestRefused(getHttps(target), tls.secondOpinion);
+    });
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request.once("response", resolve).on("error", reject);
+    });
+    const body = await wholeBody(response, METRICS_BYTES_MAX);
+    if (response.statusCode !== 200) return failure("other", `/metrics returned status ${response.statusCode}`);
+    return { ok: true, value: parseMetrics(utf8Text(body)) };
+  } catch (error) {
+    return socketFailure(error, signal);
+  }
+}
+
+/** Connects, reads the certificates, and disconnects. Nothing is sent, so invalid certificates are read too. */
+export async function probePort(url: string, options: ProbeOptions): Promise<PortSurvey> {
+  const signal = AbortSignal.timeout(Math.ceil(options.dialTimeoutMs));
+  const port = { url, isTls: false, isOpen: false };
+  let socket: Socket | undefined;
+  try {
+    const endpoint = parseEndpoint(url, options.tls !== undefined);
+    const { address } = endpoint;
+    port.isTls = endpoint.tls;
+    const target = "host" in address ? address : { path: address.socketPath };
+    socket = withHostLookup((byName) => connect({ ...target, ...byName }));
+    await once(socket, "connect", { signal });
+    port.isOpen = true;
+    if (!endpoint.tls) return { ...port, certificates: { ok: true, value: [] } };
+    const secure = connectTls({ ...tlsFor(endpoint, options), socket, rejectUnauthorized: false });
+    socket = secure;
+    await once(secure, "secureConnect", { signal });
+    return { ...port, certificates: { ok: true, value: certificatesOf(secure) } };
+  } catch (error) {
+    return { ...port, certificates: socketFailure(error, signal) };
+  } finally {
+    // The server may still reject our certificate, which is of no interest here.
+    socket?.on("error", () => undefined).destroy();
+  }
+}
+
+function tlsFor(endpoint: Endpoint, options: ProbeOptions): DialTls | undefined {
+  if (!endpoint.tls) return undefined;
+  const tls = options.tls ?? options.machine?.schemeTls?.();
+  return { ...tls, servername: tlsServerName(tls?.servername ?? serverNameOf(endpoint.address)) };
+}
+
+function certificatesOf(socket: TLSSocket): Certificate[] {
+  let current = socket.getPeerCertificate(true);
+  const chain = [summarize("server", current)];
+  while (current.issuerCertificate && current.issuerCertificate !== current && chain.length < CHAIN_LENGTH_MAX) {
+    current = current.issuerCertificate;
+    chain.push(summarize("CA", current));
+  }
+  const own = socket.getCertificate();
+  return own !== null && "valid_to" in own ? [...chain, summarize("client", own)] : chain;
+}
+
+function summarize(role: Certificate["role"], certificate: PeerCertificate): Certificate {
+  return {
+    role,
+    commonName: String(certificate.subject?.CN ?? ""),
+    serial: certificate.serialNumber,
+    notBeforeMs: Date.parse(certificate.valid_from),
+    notAfterMs: Date.parse(certificate.valid_to),
+  };
+}
+
+function socketFailure(error: unknown, signal: AbortSignal): Failure {
+  return signal.aborted ? failure("timeout", "timed out") : failure("refused", tlsErrorText(error as Error));
+}

@@ -1,0 +1,115 @@
+/** A survey: everything that was observed of a cluster, as data. `surveyor.ts` takes it; `checks/` judge it. */
+import type { Metrics } from "./metrics.ts";
+
+export interface Failure {
+  readonly ok: false;
+  /** `refused`: the connection was rejected or closed, or the host is unknown. `denied`: by authentication. */
+  readonly kind: "refused" | "timeout" | "denied" | "other";
+  readonly reason: string;
+}
+
+export type Probe<T> = { readonly ok: true; readonly value: T } | Failure;
+
+export interface Certificate {
+  /** `client` is the certificate that the survey itself presented. */
+  readonly role: "server" | "CA" | "client";
+  readonly commonName: string;
+  readonly serial: string;
+  readonly notBeforeMs: number;
+  readonly notAfterMs: number;
+}
+
+export interface PortSurvey {
+  readonly url: string;
+  readonly isTls: boolean;
+  /** Whether the port accepted a TCP connection, even if the TLS handshake then failed. */
+  readonly isOpen: boolean;
+  /** Empty without TLS. */
+  readonly certificates: Probe<readonly Certificate[]>;
+}
+
+/** A member's report on itself. IDs are hexadecimal throughout a survey. */
+export interface MemberState {
+  readonly id: string;
+  /** Undefined if the state comes from metrics. */
+  readonly clusterId: string | undefined;
+  readonly version: string;
+  readonly hasLeader: boolean;
+  readonly isLeader: boolean;
+  readonly isLearner: boolean;
+  readonly committedIndex: number;
+  readonly appliedIndex: number;
+  readonly revision: number;
+  readonly sizeBytes: number;
+  readonly sizeInUseBytes: number;
+  /** Negative without a quota; undefined if unknown. */
+  readonly quotaBytes: number | undefined;
+  readonly alarms: readonly { readonly memberId: string; readonly type: string }[];
+  /** Errors in the status other than alarms and a missing leader. */
+  readonly errors: readonly string[];
+}
+
+export interface ListedMember {
+  readonly id: string;
+  /** Empty until the member has started. */
+  readonly name: string;
+  readonly isLearner: boolean;
+  readonly peerUrls: readonly string[];
+  readonly clientUrls: readonly string[];
+}
+
+export interface EndpointSurvey {
+  readonly url: string;
+  /** From the Status call, or else from metrics, which need neither a login nor a quorum. */
+  readonly state: MemberState | undefined;
+  readonly statusFailure: Failure | undefined;
+  /** Why a linearizable read failed. Only tried on a voter that reports a leader. */
+  readonly readFailure: Failure | undefined;
+  readonly list: Probe<readonly ListedMember[]>;
+  readonly metrics: Probe<Metrics>;
+  readonly port: PortSurvey;
+}
+
+export interface KeyHash {
+  readonly hash: number;
+  readonly revision: number;
+  readonly compactRevision: number;
+}
+
+export interface MemberSurvey extends ListedMember {
+  /** The endpoint at which the member responded, or else its first client URL. */
+  readonly endpoint: EndpointSurvey | undefined;
+  /** Undefined if it did not respond. */
+  readonly state: MemberState | undefined;
+  readonly peerPorts: readonly PortSurvey[];
+  /** Entries that were committed when the survey began, and that the member has not applied. */
+  readonly lagEntries?: number | undefined;
+  readonly hash?: Probe<KeyHash> | undefined;
+}
+
+export interface Survey {
+  /** Wall-clock time. */
+  readonly atMs: number;
+  readonly clusterId: string | undefined;
+  /** The endpoints that the user named. */
+  readonly endpoints: readonly EndpointSurvey[];
+  /** If false, `members` holds only those that responded, without names and peer URLs. */
+  readonly hasMemberList: boolean;
+  readonly members: readonly MemberSurvey[];
+}
+
+export interface RespondingMember extends MemberSurvey {
+  readonly endpoint: EndpointSurvey;
+  readonly state: MemberState;
+}
+
+/** A member that is further behind is lagging. */
+export const LAG_ENTRIES_MAX = 1000;
+
+export function isResponding(member: MemberSurvey): member is RespondingMember {
+  return member.state !== undefined;
+}
+
+export function failure(kind: Failure["kind"], reason: string): Failure {
+  return { ok: false, kind, reason };
+}

@@ -1,0 +1,188 @@
+/**
+ * Takes surveys of a cluster. All members are probed concurrently, so unreachable ones cost one dial timeout
+ * together. No probe writes to the cluster.
+ */
+import { setTimeout as delay } from "node:timers/promises";
+import { idHex } from "../base/bytes.ts";
+import { asEtcdError, type ErrorKind } from "../client/errors.ts";
+import { EtcdClient, type EtcdClientOptions } from "../client/etcd-client.ts";
+import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
+import { membershipOf, stateFromMetrics, stateFromStatus } from "./member-state.ts";
+import type { Metrics } from "./metrics.ts";
+import { type ProbeOptions, probePort, scrapeMetrics } from "./socket-probes.ts";
+import {
+  type EndpointSurvey,
+  failure,
+  isResponding,
+  type KeyHash,
+  LAG_ENTRIES_MAX,
+  type ListedMember,
+  type MemberSurvey,
+  type PortSurvey,
+  type Probe,
+  type Survey,
+} from "./survey.ts";
+
+export interface SurveyorOptions extends EtcdClientOptions {
+  readonly endpoints: readonly string[];
+}
+
+export interface SurveyOptions {
+  /** A hash makes each member read its whole database. */
+  readonly skipHashes?: boolean;
+  /** A member logs a warning if its peer port does not accept the client certificate. */
+  readonly skipPeerPorts?: boolean;
+}
+
+/** The probes of one survey. Each URL is probed once. */
+interface Round extends SurveyOptions {
+  readonly endpoints: Map<string, Promise<EndpointSurvey>>;
+  readonly peerPorts: Map<string, Promise<PortSurvey>>;
+}
+
+const CATCH_UP_MS = 500;
+const DENIALS: readonly ErrorKind[] = ["PermissionDenied", "UserEmpty", "AuthFailed", "InvalidAuthToken"];
+
+/** Keeps its connections and logins between surveys, until {@link close}. */
+export class Surveyor {
+  readonly #options: SurveyorOptions & ProbeOptions;
+  readonly #clients: Map<string, EtcdClient>;
+
+  constructor(options: SurveyorOptions) {
+    const { dialTimeoutMs = 2000, timeoutMs = 5000 } = options;
+    this.#options = { ...options, dialTimeoutMs, timeoutMs, attemptsMax: 1 };
+    this.#clients = new Map();
+  }
+
+  /** Never rejects: failures are part of the survey. */
+  async survey(options: SurveyOptions = {}): Promise<Survey> {
+    const round: Round = { ...options, endpoints: new Map(), peerPorts: new Map() };
+    const endpoints = [...new Set(await Promise.all(this.#options.endpoints.map((url) => this.#visit(url, round))))];
+    const visited: EndpointSurvey[] = [];
+    // The map grows meanwhile, as member lists name further URLs.
+    for (const pending of round.endpoints.values()) visited.push(await pending);
+    const membership = membershipOf(visited);
+    const committedIndex = Math.max(...membership.members.map(({ endpoint }) => endpoint?.state?.committedIndex ?? 0));
+    const members = await Promise.all(
+      membership.members.map(async ({ endpoint, ...listed }) => ({
+        ...listed,
+        state: endpoint?.state,
+        endpoint: endpoint ?? (await round.endpoints.get(this.#addressKey(listed.clientUrls[0] ?? ""))),
+        peerPorts: await Promise.all(listed.peerUrls.flatMap((url) => round.peerPorts.get(url) ?? [])),
+        lagEntries: endpoint && (await this.#lag(endpoint, committedIndex)),
+      })),
+    );
+    const survey = { ...membership, atMs: Date.now(), endpoints, members };
+    return options.skipHashes === true ? survey : { ...survey, members: await this.#withHashes(members) };
+  }
+
+  /** The metrics of one endpoint, for callers that sample them between surveys. */
+  metrics(url: string): Promise<Probe<Metrics>> {
+    return scrapeMetrics(url, this.#options);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#clients.values()].map((client) => client.close()));
+  }
+
+  /** The same for `host:2379` and `http://host:2379`. */
+  #addressKey(url: string): string {
+    const { target, tls } = endpointAddress(url);
+    const isTls = tls === "when configured" ? this.#options.tls !== undefined : tls === "always";
+    return JSON.stringify([target ?? url, isTls]);
+  }
+
+  #visit(url: string, round: Round): Promise<EndpointSurvey> {
+    const key = this.#addressKey(url);
+    if (!round.endpoints.has(key)) round.endpoints.set(key, this.#probeEndpoint(url, round));
+    return round.endpoints.get(key)!;
+  }
+
+  #visitMember({ clientUrls, peerUrls }: ListedMember, round: Round): void {
+    for (const url of clientUrls) void this.#visit(url, round);
+    for (const url of round.skipPeerPorts === true ? [] : peerUrls)
+      if (!round.peerPorts.has(url)) round.peerPorts.set(url, probePort(url, this.#options));
+  }
+
+  async #probeEndpoint(url: string, round: Round): Promise<EndpointSurvey> {
+    const sockets = Promise.all([this.metrics(url), probePort(url, this.#options)]);
+    const status = await this.#call(url, (client) => client.maintenance.status());
+    const list = status.ok ? await this.#call(url, listMembers) : status;
+    for (const member of list.ok ? list.value : []) this.#visitMember(member, round);
+    const canRead = status.ok && status.value.leader !== 0n && !status.value.isLearner;
+    const read = canRead ? await this.#call(url, (client) => client.count("health")) : undefined;
+    const [metrics, port] = await sockets;
+    const samples = metrics.ok ? metrics.value : undefined;
+    return {
+      url,
+      state: status.ok ? stateFromStatus(status.value, samples) : samples && stateFromMetrics(samples),
+      statusFailure: status.ok ? undefined : status,
+      // Permissions are checked after the read has been confirmed by a quorum.
+      readFailure: read?.ok === false && read.kind !== "denied" ? read : undefined,
+      list,
+      metrics,
+      port,
+    };
+  }
+
+  /** Members respond at different moments, which looks like lag under load. One that seems behind is asked again. */
+  async #lag({ url, state }: EndpointSurvey, committedIndex: number): Promise<number> {
+    let { appliedIndex } = state!;
+    if (committedIndex - appliedIndex > LAG_ENTRIES_MAX) {
+      await delay(CATCH_UP_MS);
+      appliedIndex = (await this.#appliedIndex(url)) ?? appliedIndex;
+    }
+    return Math.max(0, committedIndex - appliedIndex);
+  }
+
+  async #appliedIndex(url: string): Promise<number | undefined> {
+    const metrics = await this.metrics(url);
+    if (metrics.ok) return stateFromMetrics(metrics.value)?.appliedIndex;
+    const status = await this.#call(url, (client) => client.maintenance.status());
+    return status.ok ? status.value.raftAppliedIndex : undefined;
+  }
+
+  /** Hashes the newest revision that all up-to-date voters have. Learners do not serve the call. */
+  async #withHashes(members: readonly MemberSurvey[]): Promise<readonly MemberSurvey[]> {
+    const voters = members.filter(isResponding).filter((m) => !m.isLearner && m.lagEntries! <= LAG_ENTRIES_MAX);
+    if (voters.length < 2) return members;
+    const revision = Math.min(...voters.map(({ state }) => state.revision));
+    const hashKv = async (client: EtcdClient): Promise<KeyHash> => {
+      const { hash, compactRevision } = await client.maintenance.hashKv({ revision });
+      return { hash, revision, compactRevision };
+    };
+    const hashes = new Map(
+      voters.map(({ id, endpoint }) => [id, endpoint.statusFailure ?? this.#call(endpoint.url, hashKv)]),
+    );
+    return await Promise.all(members.map(async (member) => ({ ...member, hash: await hashes.get(member.id) })));
+  }
+
+  async #call<T>(url: string, call: (client: EtcdClient) => Promise<T>): Promise<Probe<T>> {
+    const startMs = performance.now();
+    try {
+      if (!this.#clients.has(url)) this.#clients.set(url, new EtcdClient({ ...this.#options, endpoints: [url] }));
+      return { ok: true, value: await call(this.#clients.get(url)!) };
+    } catch (error) {
+      const { kind, message } = asEtcdError(error);
+      if (DENIALS.includes(kind)) return failure("denied", message);
+      if (kind !== "NotConnected" && kind !== "ConnectionLost" && kind !== "CallTimeout")
+        return failure("other", message);
+      // The next survey dials at once, without this client's backoff.
+      void this.#clients.get(url)?.close();
+      this.#clients.delete(url);
+      const isTimeout = kind === "CallTimeout" || performance.now() - startMs > 0.9 * this.#options.dialTimeoutMs;
+      return failure(isTimeout ? "timeout" : "refused", message);
+    }
+  }
+}
+
+async function listMembers(client: EtcdClient): Promise<ListedMember[]> {
+  const members = await client.cluster.members({ linearizable: false });
+  return members.map(({ id, name, isLearner, peerURLs, clientURLs }) => ({
+    id: idHex(id),
+    name,
+    isLearner,
+    peerUrls: peerURLs,
+    clientUrls: clientURLs,
+  }));
+}
