@@ -1,134 +1,62 @@
-/** The keys of the configuration file, and which flag says the same. Source of behaviour: etcd embed.Config, configJSON and securityConfig. */
-
+/** The keys of the configuration file, derived from the option table. Keys match in any case, as in etcd. */
+import { closestNames } from "../../base/text/closest-names.ts";
 import type { OptionKind } from "../../server/options/option.ts";
-import { OPTIONS } from "../../server/options/option-table.ts";
-import { SERVER_FLAGS } from "../flags/server-flags.ts";
-import { type Key, type Keys, nested, type ValueKind } from "./document-decoder.ts";
+import { OPTIONS, type TableOption } from "../../server/options/option-table.ts";
+import { renamedFlags } from "../flags/renamed-flags.ts";
 
-const FLAG_KINDS: ReadonlyMap<string, OptionKind> = new Map(SERVER_FLAGS.map(({ name, kind }) => [name, kind]));
-
-/** Key of the file -> flag. */
-function keysOf(flags: Readonly<Record<string, string>>): Keys {
-  return Object.fromEntries(Object.entries(flags).map(([key, flag]) => [key, { kind: valueKind(flag), flag }]));
+function fileOnly(name: string, kind: OptionKind, field: string): TableOption {
+  return { name, kind, field, default: "", help: "", group: "", isOwn: false };
 }
 
-function valueKind(flag: string): ValueKind {
-  const kind = FLAG_KINDS.get(flag)!;
-  switch (kind) {
-    case "unique-strings":
-      return "strings";
-    case "size":
-      return "uint64";
-    case "origins":
-    case "enum":
-    case "enums":
-    case "urls":
-    case "feature-gates":
-    case "ignored":
-      return "string";
-    default:
-      return kind;
-  }
-}
-
-const sameAsFlags = (names: readonly string[]): Keys => keysOf(Object.fromEntries(names.map((name) => [name, name])));
-const text = (flag: string): Key => ({ kind: "string", flag });
-
-/**
- * What counts of a struct that has no names for JSON: the fields that `*-transport-security` does not overwrite and that keep somebody
- * out. A file has no other way to name a revocation list.
- */
-function tlsInfo(side: "client" | "peer"): Key {
-  return nested("transport.TLSInfo", "TLSInfo", {
-    crlfile: text(`${side}-crl-file`),
-    allowedcn: text(`${side}-AllowedCN`),
-    allowedhostname: text(`${side}-AllowedHostname`),
-  });
-}
-
-/** Keys of etcd's struct Config. */
-export const CONFIG_KEYS: Keys = {
-  ...sameAsFlags([
-    ...OPTIONS.filter(({ isOwn }) => isOwn).map(({ name }) => name),
-    ...["name", "data-dir", "wal-dir", "snapshot-count", "snapshot-catchup-entries", "max-snapshots", "max-wals"],
-    ...["heartbeat-interval", "election-timeout", "initial-election-tick-advance", "pre-vote", "max-learners"],
-    ...["backend-batch-interval", "backend-batch-limit", "backend-bbolt-freelist-type", "quota-backend-bytes"],
-    ...["max-txn-ops", "max-request-bytes", "max-concurrent-streams", "memory-mlock", "enable-grpc-gateway"],
-    ...["grpc-keepalive-min-time", "grpc-keepalive-interval", "grpc-keepalive-timeout", "listen-metrics-urls"],
-    ...["initial-cluster", "initial-cluster-state", "initial-cluster-token", "discovery-srv", "discovery-srv-name"],
-    ...["strict-reconfig-check", "auto-compaction-mode", "auto-compaction-retention", "force-new-cluster"],
-    ...["self-signed-cert-validity", "cipher-suites", "tls-min-version", "tls-max-version"],
-    ...["auth-token", "bcrypt-cost", "auth-token-ttl", "unsafe-no-fsync"],
-    ...["corrupt-check-time", "compact-hash-check-time", "compaction-batch-limit", "compaction-sleep-interval"],
-    ...["watch-progress-notify-interval", "bootstrap-defrag-threshold-megabytes", "downgrade-check-time"],
-    ...["warning-apply-duration", "warning-unary-request-duration", "enable-pprof", "metrics"],
-    ...["enable-distributed-tracing", "distributed-tracing-address", "distributed-tracing-service-name"],
-    ...["distributed-tracing-instance-id", "distributed-tracing-sampling-rate"],
-    ...["logger", "log-level", "log-format", "log-outputs", "enable-log-rotation", "log-rotation-config-json"],
-  ]),
-  "v2-deprecation": { ...text("v2-deprecation"), goType: "config.V2DeprecationEnum" },
-  clienttlsinfo: tlsInfo("client"),
-  peertlsinfo: tlsInfo("peer"),
-  "socket-options": nested(
-    "transport.SocketOpts",
-    "SocketOpts",
-    keysOf({ "reuse-port": "socket-reuse-port", "reuse-address": "socket-reuse-address" }),
-  ),
-  "discovery-config": nested("v3discovery.DiscoveryConfig", "DiscoveryConfig", {
-    token: text("discovery-token"),
-    client: nested("clientv3.ConfigSpec", "ConfigSpec", {
-      ...keysOf({
-        endpoints: "discovery-endpoints",
-        "request-timeout": "discovery-request-timeout",
-        "dial-timeout": "discovery-dial-timeout",
-        "keepalive-time": "discovery-keepalive-time",
-        "keepalive-timeout": "discovery-keepalive-timeout",
-      }),
-      secure: nested(
-        "clientv3.SecureConfig",
-        "SecureConfig",
-        keysOf({
-          cert: "discovery-cert",
-          key: "discovery-key",
-          cacert: "discovery-cacert",
-          "insecure-transport": "discovery-insecure-transport",
-          "insecure-skip-tls-verify": "discovery-insecure-skip-tls-verify",
-        }),
-      ),
-      auth: nested(
-        "clientv3.AuthConfig",
-        "AuthConfig",
-        keysOf({ username: "discovery-user", password: "discovery-password" }),
-      ),
-    }),
-  }),
-};
-
-/** `prefix` is that of the flags. */
-function securityKeys(prefix: "" | "peer-"): Keys {
-  const files = ["cert-file", "key-file", "client-cert-file", "client-key-file", "trusted-ca-file"];
-  return {
-    ...keysOf(Object.fromEntries([...files, "client-cert-auth", "auto-tls"].map((key) => [key, prefix + key]))),
-    "allowed-cn": { kind: "strings", flag: `${prefix}cert-allowed-cn` },
-    "allowed-hostname": { kind: "strings", flag: `${prefix || "client-"}cert-allowed-hostname` },
-    "skip-client-san-verification": { kind: "bool", flag: `${prefix}skip-client-san-verification` },
-  };
-}
-
-/** Texts of URLs, in the order in which etcd reads them. */
-export const URL_KEYS: readonly string[] = [
-  "listen-peer-urls",
-  "listen-client-urls",
-  "listen-client-http-urls",
-  "initial-advertise-peer-urls",
-  "advertise-client-urls",
-  "listen-metrics-urls",
+/** Settings that have no flag. Their name is their key. */
+export const FILE_ONLY_OPTIONS: readonly TableOption[] = [
+  fileOnly("client-transport-security.allowed-cn", "strings", "clientTls.allowedCNs"),
+  fileOnly("client-transport-security.skip-client-san-verification", "bool", "clientTls.skipClientSanVerification"),
 ];
 
-/** Keys of its struct configJSON, which its errors name. */
-export const JSON_KEYS: Keys = {
-  ...sameAsFlags(URL_KEYS.filter((key) => key !== "listen-metrics-urls")),
-  ...Object.fromEntries(["cors", "host-whitelist", "feature-gates"].map((key) => [key, text(key)])),
-  "client-transport-security": nested("embed.securityConfig", "securityConfig", securityKeys("")),
-  "peer-transport-security": nested("embed.securityConfig", "securityConfig", securityKeys("peer-")),
-};
+/** Older keys that allow a single name. */
+const SINGLE_NAME_OPTIONS = ["ClientTLSInfo", "PeerTLSInfo"].flatMap((section) =>
+  ["AllowedCN", "AllowedHostname"].map((name) => fileOnly(`${section}.${name}`, "string", "")),
+);
+
+export const FILE_OPTIONS: readonly TableOption[] = [
+  ...OPTIONS.filter(({ key }) => key !== false),
+  ...FILE_ONLY_OPTIONS,
+  ...SINGLE_NAME_OPTIONS,
+];
+
+export function keyOf({ key, name }: TableOption): string {
+  return key || name;
+}
+
+export function optionAt(path: string): TableOption | undefined {
+  return FILE_OPTIONS.find((option) => keyOf(option).toLowerCase() === path.toLowerCase());
+}
+
+export function isSection(path: string): boolean {
+  return FILE_OPTIONS.some((option) => keyOf(option).toLowerCase().startsWith(`${path.toLowerCase()}.`));
+}
+
+/** Says why a key is not read, and what to write instead. `section` is empty or ends with a dot. */
+export function unknownKeyReason(section: string, key: string): string {
+  const name = key
+    .toLowerCase()
+    .replaceAll("_", "-")
+    .replace(/^(-+|etcd-)/, "");
+  const [renamed] = renamedFlags([name]);
+  if (renamed !== undefined) return renamed;
+  const meant =
+    OPTIONS.find((option) => option.name === name) ??
+    FILE_OPTIONS.find((option) => `.${keyOf(option)}`.endsWith(`.${name}`));
+  if (meant?.key === false) return `a file cannot set --${meant.name}`;
+  if (meant !== undefined) return `write ${placeOf(keyOf(meant))}`;
+  const siblings = FILE_OPTIONS.map(keyOf)
+    .filter((path) => path.toLowerCase().startsWith(section.toLowerCase()))
+    .map((path) => path.slice(section.length).split(".")[0]!);
+  const [closest] = closestNames(name, siblings);
+  return closest === undefined ? "unknown key" : `unknown key; did you mean ${closest}?`;
+}
+
+function placeOf(path: string): string {
+  return path.includes(".") ? path.split(".").reverse().join(" under ") : `${path} at the top level`;
+}

@@ -1,157 +1,87 @@
 /**
- * Takes the values out of a parsed document as Go's encoding/json takes them into structs: by keys whatever their case, with checks of types and ranges, and
- * with its error texts.
+ * Reads the settings out of a parsed configuration file. A value that etcd accepts means what it means there.
+ * DIVERGES: any other value is parsed as the flag of the same name would parse it, and unknown keys are reported.
  */
-import { assert, unreachable } from "../../base/assert.ts";
 import { nsToMs } from "../../base/go/go-duration.ts";
-
-export type ValueKind =
-  | "string"
-  | "bool"
-  | "int"
-  | "int64"
-  | "uint"
-  | "uint32"
-  | "uint64"
-  | "duration"
-  | "strings"
-  | "map";
-
-export interface Key {
-  readonly kind: ValueKind;
-  /** As Go names the type in errors, when it is not the kind's own. */
-  readonly goType?: string;
-  /** The flag that says the same; empty for a struct. */
-  readonly flag: string;
-}
+import { goQuote } from "../../base/go/go-quote.ts";
+import type { OptionKind } from "../../server/options/option.ts";
+import type { TableOption } from "../../server/options/option-table.ts";
+import { expectedValue } from "../flags/flag-hints.ts";
+import { FlagSet } from "../flags/flag-set.ts";
+import { isSection, optionAt, unknownKeyReason } from "./config-file-keys.ts";
+import { noEffect, type SettingWarning } from "./setting-warnings.ts";
 
 export type DocumentValue = string | boolean | number | readonly string[];
+type DocumentMap = Readonly<Record<string, unknown>>;
 
-export type Keys = Readonly<Record<string, Key>>;
+const LIST_KINDS: readonly OptionKind[] = ["strings", "unique-strings"];
+/** Kept as one comma-separated string, which is parsed later. */
+const JOINED_KINDS: readonly OptionKind[] = ["urls", "origins", "feature-gates"];
+const STRING_KINDS: readonly OptionKind[] = ["string", "enum", "enums", ...JOINED_KINDS];
 
-const DECODING = "error unmarshaling JSON: while decoding JSON: json: ";
-
-interface Nested extends Key {
-  readonly struct: string;
-  readonly keys: Keys;
-}
-
-/** A key that holds a struct of Go. */
-export function nested(goType: string, struct: string, keys: Keys): Nested {
-  return { kind: "map", goType, struct, keys, flag: "" };
-}
-
-/** Why a document as a whole is no struct of this type. */
-export function noStructReason(root: unknown, goType: string): string {
-  return `${DECODING}cannot unmarshal ${jsonKind(root)} into Go value of type ${goType}`;
-}
-
-/** Goes through a document; keeps the first refusal and goes on. */
 export class DocumentDecoder {
-  /** By flag. */
-  readonly values: Map<string, DocumentValue>;
-  /** The first refusal. */
-  reason: string | undefined;
+  /** By option name. */
+  readonly values: Map<string, DocumentValue> = new Map();
+  readonly warnings: SettingWarning[] = [];
+  readonly errors: string[] = [];
 
-  constructor() {
-    this.values = new Map();
-    this.reason = undefined;
-  }
-
-  /** Keys of the outermost struct come from two embedded ones, which Go's errors name. */
-  decode(root: Readonly<Record<string, unknown>>, struct: string, prefix: string, keys: Keys, jsonKeys: Keys): void {
-    const all = { ...keys, ...jsonKeys };
-    this.#walk(root, struct, all, (name) => (Object.hasOwn(jsonKeys, name) ? "configJSON." : prefix) + name);
-  }
-
-  #walk(map: Readonly<Record<string, unknown>>, struct: string, keys: Keys, pathOf: (name: string) => string): void {
-    // The document reaches Go's decoder as JSON with sorted keys.
-    for (const given of Object.keys(map).sort()) {
-      const name = Object.hasOwn(keys, given) ? given : given.toLowerCase();
-      const key = Object.hasOwn(keys, name) ? keys[name] : undefined;
-      const value = map[given];
-      if (key === undefined || value === null || value === undefined) continue;
-      const path = pathOf(name);
-      if (key.kind !== "map") {
-        this.#assign(key, value, `${struct}.${path}`);
-      } else if (isMap(value)) {
-        const { struct: inside, keys: known } = key as Nested;
-        this.#walk(value, inside, known, (inner) => `${path}.${inner}`);
-      } else this.#refuse(value, `${struct}.${path}`, key.goType!);
+  /** `written` is `map` with each scalar as it was typed, so that `name: 007` keeps its zeros. */
+  decode(map: DocumentMap, written: DocumentMap, section: string = ""): void {
+    // etcd reads the keys in sorted order, which decides between `Name` and `name`.
+    for (const key of Object.keys(map).sort()) {
+      const path = section + key;
+      const option = optionAt(path);
+      const value = map[key];
+      if (key.includes(".") || (option === undefined && !isSection(path)))
+        this.warnings.push(noEffect(path, unknownKeyReason(section, key)));
+      else if (value === null || value === undefined) continue;
+      else if (option !== undefined) this.#assign(option, path, { value, written: written[key] });
+      else if (isMap(value)) this.decode(value, written[key] as DocumentMap, `${path}.`);
+      else this.errors.push(`${path}: expected a section with indented keys`);
     }
   }
 
-  #assign(key: Key, given: unknown, path: string): void {
-    const { kind } = key;
-    // On its way through JSON 8e9 becomes 8000000000.
-    const value = typeof given === "number" && Number.isInteger(given) ? BigInt(given) : given;
-    switch (kind) {
-      case "string":
-        if (typeof value === "string") this.values.set(key.flag, value);
-        else this.#refuse(value, path, key.goType ?? "string");
-        return;
-      case "bool":
-        if (typeof value === "boolean") this.values.set(key.flag, value);
-        else this.#refuse(value, path, "bool");
-        return;
-      case "strings":
-        if (!Array.isArray(value)) this.#refuse(value, path, "[]string");
-        else {
-          const wrong: unknown = value.find((element) => typeof element !== "string" && element !== null);
-          if (wrong !== undefined) this.#refuse(wrong, path, "string");
-          else
-            this.values.set(
-              key.flag,
-              value.map((element) => (element as string | null) ?? ""),
-            );
-        }
-        return;
-      case "duration":
-        if (typeof value === "bigint" && inRange(value, "int64")) this.values.set(key.flag, nsToMs(value));
-        else this.#refuse(value, path, "time.Duration", true);
-        return;
-      case "int":
-      case "int64":
-      case "uint":
-      case "uint32":
-      case "uint64":
-        if (typeof value === "bigint" && inRange(value, kind)) this.values.set(key.flag, Number(value));
-        else this.#refuse(value, path, kind, true);
-        return;
-      case "map":
-        return;
-      default:
-        unreachable(kind);
+  #assign(option: TableOption, path: string, given: { value: unknown; written: unknown }): void {
+    const { written } = given;
+    const value = Array.isArray(written) ? listValue(option, written) : scalarValue(option, given);
+    if (value === undefined) {
+      this.errors.push(`${path}: expected ${expectedValue(option)}, not ${described(option, written)}`);
+      return;
+    }
+    this.values.set(option.name, value);
+    if (option.kind === "duration" && /^[1-9]\d{0,5}$/.test(String(written))) {
+      const message = `${path}: ${String(written)} is read as nanoseconds; add a unit such as ms or s`;
+      this.warnings.push({ setting: path, message });
     }
   }
-
-  #refuse(value: unknown, path: string, goType: string, showNumber = false): void {
-    const number = showNumber && (typeof value === "bigint" || typeof value === "number") ? ` ${String(value)}` : "";
-    this.reason ??= `${DECODING}cannot unmarshal ${jsonKind(value)}${number} into Go struct field ${path} of type ${goType}`;
-  }
 }
 
-function inRange(value: bigint, kind: "int" | "int64" | "uint" | "uint32" | "uint64"): boolean {
-  const bits = kind === "uint32" ? 32 : 64;
-  return kind.startsWith("u") ? value === BigInt.asUintN(bits, value) : value === BigInt.asIntN(bits, value);
+function listValue({ kind, name }: TableOption, written: readonly unknown[]): DocumentValue | undefined {
+  const items = written.map((item) => item ?? "");
+  if (!items.every((item) => typeof item === "string")) return undefined;
+  if (LIST_KINDS.includes(kind)) return items;
+  return JOINED_KINDS.includes(kind) || name === "initial-cluster" ? items.join(",") : undefined;
 }
 
-export function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
+function scalarValue(option: TableOption, given: { value: unknown; written: unknown }): DocumentValue | undefined {
+  const { kind } = option;
+  const { value, written } = given;
+  if (typeof written !== "string") return undefined;
+  if (STRING_KINDS.includes(kind)) return written;
+  if (LIST_KINDS.includes(kind)) return written === "" ? [] : written.split(",");
+  const text = String(value).trim();
+  if (kind === "bool" && /^(yes|on|no|off)$/i.test(text)) return /^(yes|on)$/i.test(text);
+  if (kind === "duration" && !option.isOwn && /^-?\d+$/.test(text))
+    return BigInt.asIntN(64, BigInt(text)) === BigInt(text) ? nsToMs(BigInt(text)) : undefined;
+  const flag = new FlagSet([option]);
+  return flag.set(option.name, text) === undefined ? (flag.setting(option) as DocumentValue) : undefined;
+}
+
+function described({ secret }: TableOption, written: unknown): string {
+  if (typeof written === "string") return secret ? "this value" : goQuote(written);
+  return Array.isArray(written) ? "this list" : "a section";
+}
+
+export function isMap(value: unknown): value is DocumentMap {
   return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
-function jsonKind(value: unknown): string {
-  if (Array.isArray(value)) return "array";
-  switch (typeof value) {
-    case "string":
-      return "string";
-    case "boolean":
-      return "bool";
-    case "bigint":
-    case "number":
-      return "number";
-    default:
-      assert(typeof value === "object", "YAML gives plain values");
-      return "object";
-  }
 }

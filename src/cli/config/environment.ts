@@ -3,7 +3,7 @@ import { goQuote } from "../../base/go/go-quote.ts";
 import type { Logger } from "../../io/logger.ts";
 import { environmentName } from "../flags/flag-definition.ts";
 import type { FlagSet } from "../flags/flag-set.ts";
-import { renamedFlags } from "../flags/renamed-flags.ts";
+import { redactValue } from "./secrets.ts";
 
 export type EnvironmentOutcome =
   | { readonly kind: "ok" }
@@ -29,19 +29,18 @@ export function setFromEnvironment(
     used.add(variable);
     const reason = flags.set(name, value);
     if (reason === undefined)
-      log.info("recognized and used environment variable", { "variable-name": variable, "variable-value": value });
+      log.info("recognized and used environment variable", { "variable-name": variable, "variable-value": redactValue(name, value) });
     else refusal = `invalid value ${goQuote(value)} for ${variable}: ${reason}`;
   }
   for (const [variable, value] of Object.entries(environment)) {
     if (used.has(variable)) continue;
     if (given.has(variable)) return { kind: "conflict", variable };
     if (!variable.startsWith(`${PREFIX}_`)) continue;
-    log.warn("unrecognized environment variable", { "environment-variable": `${variable}=${value ?? ""}` });
     const name = variable
       .slice(PREFIX.length + 1)
       .toLowerCase()
       .replaceAll("_", "-");
-    for (const renamed of renamedFlags([name])) log.warn(renamed);
+log.warn("unrecognized environment variable", { "environment-variable": `${variable}=${redactValue(name, value ?? "")}` });
   }
   return refusal === undefined ? { kind: "ok" } : { kind: "refused", reason: refusal };
 }

@@ -62,7 +62,7 @@ export function startFields(config: ServerConfig, facts: { readonly memberInitia
     "discovery-cert": discovery.cert,
     "discovery-key": discovery.key,
     "discovery-cacert": discovery.cacert,
-    "discovery-user": discovery.user,
+    "discovery-user": discovery.user.split(":")[0]!,
     "downgrade-check-interval": goDurationTextMs(config.downgradeCheckTimeMs),
     "max-learners": config.maxLearners,
     "v2-deprecation": "write-only",

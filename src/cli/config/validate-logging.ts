@@ -75,7 +75,7 @@ function parseRotation(
   if (json === null) json = {};
   if (typeof json !== "object" || Array.isArray(json))
     return refuse(
-      `invalid log rotation config: json: cannot unmarshal ${kindOf(json)} into Go value of type embed.logRotationConfig`,
+      `invalid log rotation config: expected a JSON object such as {"maxsize": 100}`
     );
   const values: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(json as object)) {
@@ -89,10 +89,8 @@ function parseRotation(
           ? typeof value === "boolean"
           : typeof value === "string";
     if (!fits) {
-      const number = kind === "int" && typeof value === "number" ? ` ${value}` : "";
-      return refuse(
-        `invalid log rotation config: json: cannot unmarshal ${kindOf(value)}${number} into Go struct field logRotationConfig.Logger.${name} of type ${kind}`,
-      );
+const expected = { int: "a whole number", bool: "true or false", string: "a string" }[kind];
+return refuse(`invalid log rotation config: ${name}: expected ${expected}, not ${JSON.stringify(value)}`);
     }
     values[name] = value;
   }
@@ -106,11 +104,6 @@ function parseRotation(
       compress: (values.compress as boolean | undefined) ?? false,
     },
   };
-}
-
-function kindOf(value: unknown): string {
-  if (Array.isArray(value)) return "array";
-  return typeof value === "boolean" ? "bool" : typeof value;
 }
 
 /** Go's wording for the two faults that are easily told apart without a parser of its own. */

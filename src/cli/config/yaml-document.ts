@@ -1,13 +1,23 @@
 /** YAML as Go's sigs.k8s.io/yaml reads it, with the words of its errors. */
 import { createRequire } from "node:module";
-import type { ScalarTag, YAMLParseError } from "yaml";
+import type { Document, ScalarTag, YAMLParseError } from "yaml";
 
 interface RefusedYaml {
   readonly ok: false;
   readonly reason: string;
 }
 
-export type YamlResult = { readonly ok: true; readonly root: unknown } | RefusedYaml;
+/** A part of the file that the parser drops. */
+interface UnreadPart {
+readonly what: string;
+readonly reason: string;
+}
+
+export type YamlResult = {
+readonly ok: true; readonly root: unknown;
+/** As `root`, with numbers and booleans as the strings that were typed. */
+readonly written: unknown;
+readonly unread: readonly UnreadPart[] } | RefusedYaml;
 
 function refused(reason: string): RefusedYaml {
   return { ok: false, reason: `error converting YAML to JSON: yaml: ${reason}` };
@@ -52,7 +62,8 @@ export function readYaml(text: string): YamlResult {
     return refused(`line ${line}: control characters are not allowed`);
   }
   // Loaded here, because it costs every other start 50 ms of CPU.
-  const { parseDocument, visit } = createRequire(import.meta.url)("yaml") as typeof import("yaml");
+  const yaml = createRequire(import.meta.url)("yaml") as typeof import("yaml");
+const { parseDocument, visit } = yaml;
   const document = parseDocument(source, {
     // As Go's library: `yes` and `no` are booleans. But dates and `12:30` are texts there.
     version: "1.1",
@@ -77,7 +88,13 @@ export function readYaml(text: string): YamlResult {
       },
     });
   try {
-    return { ok: true, root: document.toJS({ mapAsMap: false }) };
+const root: unknown = document.toJS();
+visit(document, {
+Scalar(key, node) {
+if (key !== "key" && ["number", "bigint", "boolean"].includes(typeof node.value)) node.value = node.source;
+},
+});
+return { ok: true, root, written: document.toJS(), unread: unreadParts(yaml, document, source) };
   } catch (error) {
     if (error instanceof Error && error.message.startsWith("Merge sources"))
       return refused("map merge requires map or sequence of maps as the value");
@@ -87,6 +104,24 @@ export function readYaml(text: string): YamlResult {
     const reason = anchor === undefined ? error.message : `unknown anchor '${anchor}' referenced`;
     return refused(reason);
   }
+}
+
+function unreadParts(yaml: typeof import("yaml"), document: Document.Parsed, source: string): UnreadPart[] {
+const parts: UnreadPart[] = [];
+yaml.visit(document, {
+Map(_key, { items }) {
+const seen = new Set<string>();
+for (const { key } of items) {
+if (!yaml.isScalar(key) || typeof key.value !== "string") continue;
+const name = key.value.toLowerCase();
+if (seen.has(name)) parts.push({ what: `one value of ${key.value}`, reason: "the key is repeated" });
+seen.add(name);
+}
+},
+});
+if (/^[ \t]*["{\w]/m.test(source.slice(document.range[2])))
+parts.push({ what: "the text after ---", reason: "only the first YAML document is read" });
+return parts;
 }
 
 /**

@@ -3,6 +3,7 @@
  * several counts, `--` or the first word without a dash ends the flags.
  */
 
+import { inUnit, splitUrls } from "./natural-values.ts";
 import { unreachable } from "../../base/assert.ts";
 import { nsToMs, parseGoDuration } from "../../base/go/go-duration.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
@@ -23,9 +24,11 @@ type FlagValue = string | boolean | number | readonly string[] | UrlsValue | Fea
 export type ParseOutcome =
   | { readonly kind: "ok"; readonly rest: readonly string[] }
   | { readonly kind: "help" }
-  | { readonly kind: "refused"; readonly reason: string };
+  | { readonly kind: "refused"; readonly name: string; readonly reason: string };
 
 export class FlagSet {
+/** Flags whose value was replaced by a different one later on the command line. */
+readonly overridden: Set<string> = new Set();
   readonly #definitions: ReadonlyMap<string, Option>;
   readonly #values: Map<string, FlagValue>;
   readonly #given: Set<string>;
@@ -44,7 +47,8 @@ export class FlagSet {
 
   /** Parses arguments (without the program's name). Flags before a refused one stay set. */
   parse(args: readonly string[]): ParseOutcome {
-    let i = 0;
+const earlier = new Map<string, string>();
+let i = 0;
     while (i < args.length) {
       const arg = args[i]!;
       if (arg.length < 2 || !arg.startsWith("-")) break;
@@ -52,31 +56,34 @@ export class FlagSet {
       if (arg === "--") break;
       const body = arg.slice(arg[1] === "-" ? 2 : 1);
       if (body === "" || body.startsWith("-") || body.startsWith("="))
-        return { kind: "refused", reason: `bad flag syntax: ${arg}` };
+        return { kind: "refused", name: "", reason: `bad flag syntax: ${arg}` };
       const equals = body.indexOf("=");
       const name = equals < 0 ? body : body.slice(0, equals);
       let value = equals < 0 ? undefined : body.slice(equals + 1);
       const definition = this.#definitions.get(name);
       if (definition === undefined) {
         if (name === "help" || name === "h") return { kind: "help" };
-        return { kind: "refused", reason: `flag provided but not defined: -${name}` };
+        return { kind: "refused", name, reason: `flag provided but not defined: -${name}` };
       }
       if (definition.kind === "bool" || definition.kind === "ignored") {
         const reason = this.#assign(definition, value ?? "true");
         if (reason !== undefined)
           return {
-            kind: "refused",
+            kind: "refused", name,
             reason: `invalid boolean value ${goQuote(value ?? "true")} for -${name}: ${reason}`,
           };
       } else {
         if (value === undefined && i < args.length) value = args[i++]!;
-        if (value === undefined) return { kind: "refused", reason: `flag needs an argument: -${name}` };
+        if (value === undefined) return { kind: "refused", name, reason: `flag needs an argument: -${name}` };
         const reason = this.#assign(definition, value);
         if (reason !== undefined)
-          return { kind: "refused", reason: `invalid value ${goQuote(value)} for flag -${name}: ${reason}` };
+          return { kind: "refused", name, reason: `invalid value ${goQuote(value)} for flag -${name}: ${reason}` };
       }
-      this.#given.add(name);
-    }
+value ??= "true";
+if (definition.kind !== "feature-gates" && (earlier.get(name) ?? value) !== value) this.overridden.add(name);
+earlier.set(name, value);
+this.#given.add(name);
+}
     return { kind: "ok", rest: args.slice(i) };
   }
 
@@ -146,12 +153,12 @@ export class FlagSet {
       }
       case "int":
       case "int64":
-        return this.#assignInteger(name, text, { signed: true, bits: 64 });
+        return this.#assignInteger(name, inUnit(definition, text), { signed: true, bits: 64 });
       case "uint":
       case "uint64":
-        return this.#assignInteger(name, text, { signed: false, bits: 64 });
+        return this.#assignInteger(name, inUnit(definition, text), { signed: false, bits: 64 });
       case "uint32": {
-        const reason = this.#assignInteger(name, text, { signed: false, bits: 32 });
+        const reason = this.#assignInteger(name, inUnit(definition, text), { signed: false, bits: 32 });
         if (reason === undefined) return undefined;
         // This kind is etcd's own, so it passes strconv's error on as it is.
         const why = reason === "parse error" ? "invalid syntax" : reason;
@@ -220,7 +227,7 @@ export class FlagSet {
       this.#values.set(definition.name, { urls: old.urls, texts: new Set([...old.texts, text]) });
       return undefined;
     }
-    const parsed = parseUrlList(text.split(","));
+    const parsed = parseUrlList(splitUrls(text));
     if (!parsed.ok) return parsed.reason;
     const byText = new Map(parsed.urls.map((url) => [url.text, url]));
     this.#values.set(definition.name, { urls: [...byText.values()], texts: new Set(byText.keys()) });

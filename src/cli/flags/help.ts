@@ -16,8 +16,10 @@ export const USAGE = `Usage:
 
   etcd --config-file
     Path of a configuration file (YAML or JSON). With it, all other flags and the environment are ignored.
-    Durations in the file are whole nanoseconds (600000000000 for 10m); texts such as "10m" are for the
-    command line only.
+    Values are written as on the command line. A duration without a unit is in nanoseconds.
+
+  etcd --check-config [flags]
+    Print the effective settings and exit, with status 1 if one is invalid or has no effect (etcd-ts only).
 
   etcd gateway
     Forward TCP connections to the members of a cluster.

@@ -9,6 +9,7 @@ function unlisted(name: string, kind: Option["kind"]): Option {
 export const SERVER_FLAGS: readonly Option[] = [
   ...OPTIONS,
   unlisted("config-file", "string"),
+  unlisted("check-config", "bool"),
   unlisted("version", "bool"),
   ...[
     "cluster-active-size",

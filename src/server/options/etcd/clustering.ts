@@ -40,7 +40,6 @@ export const CLUSTERING_OPTIONS: EtcdOptions = {
     name: "discovery-token",
     kind: "string",
     default: "",
-    secret: true,
     key: "discovery-config.token",
     help: "Discovery: token of the cluster to begin.",
   },
@@ -145,7 +144,7 @@ export const CLUSTERING_OPTIONS: EtcdOptions = {
     help: "DNS domain whose SRV records list the members.",
   },
   discoverySrvName: {
-    name: "discovery-srv-name",
+    name: "discovery-srv-name", needs: "discovery-srv",
     kind: "string",
     default: "",
     help: "Suffix of the SRV service name.",
@@ -169,7 +168,7 @@ export const CLUSTERING_OPTIONS: EtcdOptions = {
     help: "History that automatic compaction keeps (0 is off).",
   },
   "autoCompaction.mode": {
-    name: "auto-compaction-mode",
+    name: "auto-compaction-mode", needs: "auto-compaction-retention",
     kind: "string",
     default: "periodic",
     help: "Unit of the retention: 'periodic' for a time (hours without a unit), 'revision' for a number of revisions.",

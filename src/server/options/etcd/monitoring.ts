@@ -49,7 +49,7 @@ export const LOGGING_OPTIONS: EtcdOptions = {
     help: "Rotate the log file; --log-outputs must have one file.",
   },
   "program.log.rotationJson": {
-    name: "log-rotation-config-json",
+    name: "log-rotation-config-json", needs: "enable-log-rotation",
     kind: "string",
     default: '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}',
     help: "Rotation: maxsize in MB, maxage in days (0: no limit), maxbackups (0: no limit), localtime, compress (gzip).",
@@ -70,25 +70,25 @@ export const TRACING_OPTIONS: EtcdOptions = {
     help: "Send traces to a collector.",
   },
   "tracing.address": {
-    name: "distributed-tracing-address",
+    name: "distributed-tracing-address", needs: "enable-distributed-tracing",
     kind: "string",
     default: "localhost:4317",
     help: "Address of the collector.",
   },
   "tracing.serviceName": {
-    name: "distributed-tracing-service-name",
+    name: "distributed-tracing-service-name", needs: "enable-distributed-tracing",
     kind: "string",
     default: "etcd",
     help: "Service name, the same for all members.",
   },
   "tracing.instanceId": {
-    name: "distributed-tracing-instance-id",
+    name: "distributed-tracing-instance-id", needs: "enable-distributed-tracing",
     kind: "string",
     default: "",
     help: "Instance ID, different for each member.",
   },
   "tracing.samplingRatePerMillion": {
-    name: "distributed-tracing-sampling-rate",
+    name: "distributed-tracing-sampling-rate", needs: "enable-distributed-tracing",
     kind: "int",
     default: "0",
     help: "Spans to sample of a million.",

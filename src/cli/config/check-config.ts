@@ -1,0 +1,72 @@
+/** `etcd --check-config`: the effective settings, and the errors that a start would only meet later. It only reads. */
+import { goDurationTextMs } from "../../base/go/go-duration.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { type GoUrl, isSecure, urlTexts } from "../../base/go/go-url.ts";
+import { shellQuote } from "../../base/text/shell-quote.ts";
+import { readErrorText } from "../../io/node/file-error.ts";
+import { memoryLimits } from "../../io/node/memory-usage.ts";
+import type { ServerConfig } from "../../server/config.ts";
+import { type MemberConfig, memberConfig } from "../../server/member-config.ts";
+import { OPTIONS, settingOf, type TableOption } from "../../server/options/option-table.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import type { ConfigDraft } from "./config-draft.ts";
+import { FILE_ONLY_OPTIONS } from "./config-file-keys.ts";
+import { redactValue } from "./secrets.ts";
+
+export interface ConfigReport {
+  /** One line for each setting. */
+  readonly settings: string;
+  readonly errors: readonly string[];
+}
+
+type ReadFile = (path: string) => unknown;
+
+export function checkConfig(config: ServerConfig, { program }: ConfigDraft, readFile: ReadFile): ConfigReport {
+  let member: MemberConfig;
+  try {
+    member = memberConfig(config, memoryLimits());
+  } catch (error) {
+    if (!(error instanceof BootstrapError)) throw error;
+    return { settings: "", errors: [error.message] };
+  }
+  const { initialCluster, autoCompaction, featuresText } = config;
+  const effective = { ...member, initialCluster, autoCompaction, features: featuresText, program };
+  const lines = [
+    ...OPTIONS.map((option) => `--${option.name}=${valueText(option, effective)}\n`),
+    ...FILE_ONLY_OPTIONS.map((option) => `# ${option.name}: ${valueText(option, effective)}\n`),
+  ];
+  const errors = [...unreadableFiles(config, readFile), ...missingCertificates(config)];
+  if (initialCluster !== "" && !member.initialCluster.has(config.name))
+    errors.push(`initial-cluster has no member with the name ${goQuote(config.name)}`);
+  return { settings: lines.join(""), errors };
+}
+
+function valueText(option: TableOption, settings: object): string {
+  const value = settingOf(settings, option);
+  if (option.kind === "duration") return goDurationTextMs(value as number);
+  return shellQuote(redactValue(option.name, String(option.kind === "urls" ? urlTexts(value as GoUrl[]) : value)));
+}
+
+function unreadableFiles(config: ServerConfig, readFile: ReadFile): string[] {
+  return OPTIONS.filter(({ field }) => /Tls\.\w+File$/.test(field)).flatMap((option) => {
+    const path = settingOf(config, option) as string;
+    try {
+      if (path !== "") readFile(path);
+      return [];
+    } catch (error) {
+      return `${option.name}: ${readErrorText(path, error)}`;
+    }
+  });
+}
+
+function missingCertificates(config: ServerConfig): string[] {
+  const sides = [
+    { name: "listen-client-urls", urls: config.listenClientUrls, tls: config.clientTls },
+    { name: "listen-client-http-urls", urls: config.listenClientHttpUrls, tls: config.clientTls },
+    { name: "listen-metrics-urls", urls: config.listenMetricsUrls, tls: config.clientTls },
+    { name: "listen-peer-urls", urls: config.listenPeerUrls, tls: config.peerTls },
+  ];
+  return sides
+    .filter(({ urls, tls }) => urls.some(isSecure) && !tls.autoTls && (tls.certFile === "" || tls.keyFile === ""))
+    .map(({ name }) => `${name} uses https, but its certificate or key file is not set`);
+}

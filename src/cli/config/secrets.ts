@@ -1,0 +1,28 @@
+/** Keeps secret settings out of the log and out of `--check-config`. */
+import { OPTIONS } from "../../server/options/option-table.ts";
+
+const REDACTED = "REDACTED";
+
+function isSecret(name: string): boolean {
+  const option = OPTIONS.find((each) => each.name === name);
+  // A misspelled name has no entry, but its value is just as secret.
+  return option === undefined ? /passw|secret/.test(name) : option.secret === true;
+}
+
+export function redactUrls(text: string): string {
+  return text.replace(/(:\/\/[^\s:/@,]*):[^\s,]*@/g, `$1:${REDACTED}@`);
+}
+
+/** The value of the flag `name`, safe to print. */
+export function redactValue(name: string, value: string): string {
+  return value !== "" && isSecret(name) ? REDACTED : redactUrls(value);
+}
+
+export function redactArguments(args: readonly string[]): string[] {
+  return args.map((arg, i) => {
+    const before = /^--?([^=]+)$/.exec(args[i - 1] ?? "")?.[1];
+    if (before !== undefined && isSecret(before)) return REDACTED;
+    const flag = /^--?([^=]+)=/.exec(arg);
+    return flag === null ? redactUrls(arg) : flag[0] + redactValue(flag[1]!, arg.slice(flag[0].length));
+  });
+}

@@ -1,0 +1,106 @@
+/** Finds settings that have no effect or look mistyped. They never stop a start, but they fail `--check-config`. */
+import { isSecure } from "../../base/go/go-url.ts";
+import { closestNames } from "../../base/text/closest-names.ts";
+import { embeddedDefault, OPTIONS, settingOf, type TableOption } from "../../server/options/option-table.ts";
+import { environmentName } from "../flags/flag-definition.ts";
+import type { FlagSet } from "../flags/flag-set.ts";
+import { renamedFlags } from "../flags/renamed-flags.ts";
+import { SERVER_FLAGS } from "../flags/server-flags.ts";
+import type { ConfigDraft } from "./config-draft.ts";
+
+export interface SettingWarning {
+  /** The flag, variable or key. */
+  readonly setting: string;
+  /** Names the setting, and holds no secret. */
+  readonly message: string;
+}
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+const BESIDE_FILE = "with a configuration file, flags and ETCD_* variables are ignored; set it in the file";
+/** Not meant as options: Kubernetes sets most of these for a Service whose name starts with `etcd`. */
+const FOREIGN_VARIABLE = /^ETCD_(TS_|VERSION$|UNSUPPORTED_ARCH$)|_SERVICE_(HOST|PORT)|_PORT($|_\d)/;
+
+export function noEffect(setting: string, reason: string): SettingWarning {
+  return { setting, message: `${setting} has no effect: ${reason}` };
+}
+
+/** Call this before the environment is read into `flags`. */
+export function flagWarnings(flags: FlagSet, hasFile: boolean): SettingWarning[] {
+  return SERVER_FLAGS.filter(({ name }) => flags.given(name)).flatMap(({ name, kind }) => {
+    const flag = `--${name}`;
+    if (kind === "ignored") return noEffect(flag, name === "config" ? "did you mean --config-file?" : "it is obsolete");
+    if (hasFile && OPTIONS.some((option) => option.name === name)) return noEffect(flag, BESIDE_FILE);
+    if (!flags.overridden.has(name)) return [];
+    return { setting: flag, message: `${flag} is given more than once, and only its last value has an effect` };
+  });
+}
+
+/** `file` is the path of the configuration file, or empty. */
+export function variableWarnings(environment: Environment, file: string): SettingWarning[] {
+  const set = Object.keys(environment).filter((variable) => variable.startsWith("ETCD_") && environment[variable]);
+  if (set.length === 0) return [];
+  const known = OPTIONS.map(({ name }) => environmentName("ETCD", name));
+  return set.flatMap((variable) => {
+    if (variable === "ETCD_CONFIG_FILE")
+      return environment[variable] === file ? [] : noEffect(variable, "--config-file overrides it");
+    if (known.includes(variable)) return file === "" ? [] : noEffect(variable, BESIDE_FILE);
+    if (FOREIGN_VARIABLE.test(variable)) return [];
+    const name = variable.slice("ETCD_".length).toLowerCase().replaceAll("_", "-");
+    const [closest] = closestNames(variable, known);
+    const unknown = closest === undefined ? "unknown variable" : `unknown variable; did you mean ${closest}?`;
+    return noEffect(variable, renamedFlags([name])[0] ?? unknown);
+  });
+}
+
+/** Warnings about values, wherever they came from. `nameOf` gives the flag or the key. */
+export function valueWarnings(draft: ConfigDraft, nameOf: (option: TableOption) => string): SettingWarning[] {
+  return OPTIONS.filter(({ name }) => draft.given.has(name)).flatMap((option) => {
+    const setting = nameOf(option);
+    const value = settingOf(draft, option);
+    const stray = [value].flat().map(strayCharacters).find(Boolean);
+    if (stray !== undefined) return { setting, message: `${setting} has ${stray}, taken as part of the value` };
+    if (isOff(value) || value === embeddedDefault(option)) return [];
+    const needed = OPTIONS.find(({ name }) => name === option.needs);
+    if (needed !== undefined && isOff(settingOf(draft, needed))) return noEffect(setting, `it needs ${nameOf(needed)}`);
+    const reason = unusedReason(option.name, draft);
+    return reason === undefined ? [] : noEffect(setting, reason);
+  });
+}
+
+/** Typical leftovers of an environment file: Docker keeps its quotes, and a shell keeps Windows line endings. */
+function strayCharacters(value: unknown): string | undefined {
+  if (typeof value !== "string") return undefined;
+  if (value.includes("\r")) return "a carriage return (CR) from a Windows line ending";
+  if (/^["'“”‘’]|["'“”‘’]$/.test(value)) return "stray quotes";
+  // White space around a JSON value is harmless.
+  return value === value.trim() || value.startsWith("{") ? undefined : "leading or trailing white space";
+}
+
+function isOff(value: unknown): boolean {
+  return Array.isArray(value) ? value.length === 0 : !value || value === "0";
+}
+
+function unusedReason(name: string, draft: ConfigDraft): string | undefined {
+  switch (name) {
+    case "memory-mlock":
+      return "Node.js cannot lock memory";
+    case "backend-bbolt-freelist-type":
+      return "there is only one kind of free list";
+    case "metrics":
+      return draft.metrics === "extensive" ? undefined : "the choices are basic and extensive";
+    case "compact-hash-check-time":
+      return draft.features.enabled("CompactHashCheck") ? undefined : "it needs the feature gate CompactHashCheck";
+    case "cert-file":
+    case "client-cert-auth":
+    case "trusted-ca-file":
+    case "auto-tls": {
+      const urls = [...draft.listenClientUrls, ...draft.listenClientHttpUrls, ...draft.listenMetricsUrls];
+      return urls.some(isSecure) ? undefined : "no URL in listen-client-urls uses https";
+    }
+    case "peer-client-cert-auth":
+      return draft.listenPeerUrls.some(isSecure) ? undefined : "no URL in listen-peer-urls uses https";
+    default:
+      return undefined;
+  }
+}

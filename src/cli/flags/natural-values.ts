@@ -1,0 +1,24 @@
+/** Values that etcd refuses although their meaning is clear, rewritten into the form that it accepts. */
+import { nsToMs } from "../../base/go/go-duration.ts";
+import { parseLongDuration, parseSize } from "../../base/text/quantities.ts";
+import type { Option } from "../../server/options/option.ts";
+
+/** Splits a list of URLs or of `name=URL`, and drops spaces, empty items and the slash after a port. */
+export function splitUrls(text: string): string[] {
+  const items = text
+    .split(/,|(?<=:\d+\/?)\s+(?=\S+:\/\/)/)
+    .map((item) => item.trim().replace(/(https?:\/\/[^/]+)\/$/, "$1"))
+    .filter((item) => item !== "");
+  return items.length === 0 ? [text] : items;
+}
+
+/** `8GiB` or `5s` as a number of the option's unit. Any other text is returned unchanged. */
+export function inUnit({ unit }: Option, text: string): string {
+  if (unit === undefined || !/[a-z]$/i.test(text)) return text;
+  if (unit === "bytes" || unit === "megabytes") {
+    const size = parseSize(text);
+    return size.ok ? String(unit === "bytes" ? size.bytes : Math.ceil(size.bytes / 2 ** 20)) : text;
+  }
+  const duration = parseLongDuration(text);
+  return duration.ok ? String(nsToMs(duration.ns) / (unit === "seconds" ? 1000 : 1)) : text;
+}
