@@ -3,6 +3,7 @@
  * which `etcd.js` starts (`launch.ts`); the sub-commands `gateway` and `grpc-proxy` are `proxy.ts`.
  * Exit statuses: 0 help and version, 1 refused configuration or failed start, 2 refused flags; a signal ends the process as that signal does.
  */
+
 import { readFileSync } from "node:fs";
 import { reasonOf } from "../base/errors/failure-reason.ts";
 import { NodeClock } from "../io/node/clock.ts";
@@ -26,6 +27,7 @@ import { machineFields, programVersions } from "./program-versions.ts";
 import { prepareProcess } from "./server-process.ts";
 import { endBySignal, endsWithTerminal, signalText } from "./signals.ts";
 import { notifySystemd } from "./systemd.ts";
+import { isNpmStart, welcomeText } from "./welcome.ts";
 
 prepareProcess();
 void startServer();
@@ -87,6 +89,10 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
     endAfterFailedStart(error, config, logger);
   }
   notifySystemd(process.env, logger);
+  if (isNpmStart(process.env) && config.listenClientUrls.length > 0) {
+    logger.flushSync();
+    writeOut(welcomeText(config, server.clientPorts[0] ?? 0));
+  }
   const reason = await server.ended;
   if (isStopping) return;
   if (reason instanceof MemberRemovedError) {

@@ -1,6 +1,5 @@
 /** What the server says to flags, environment and files is what a real etcd 3.7.1 says (recorded by test/real/record-flags.ts). */
 
-import { runServerCommand as run } from "../support/server-command.ts";
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,6 +10,7 @@ import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
 import type { OptionKind } from "../../src/server/options/option.ts";
 import { embeddedDefault, OPTIONS, settingsFrom } from "../../src/server/options/option-table.ts";
 import { repository } from "../support/repository.ts";
+import { runServerCommand as run } from "../support/server-command.ts";
 import type { FlagCase } from "./flag-cases.ts";
 
 interface Refused {
@@ -34,9 +34,17 @@ const ETCD_OPTIONS = OPTIONS.filter(({ isOwn }) => !isOwn);
 
 /** etcd refuses these arguments and files although their meaning is clear. */
 const ACCEPTED_HERE: readonly string[] = [
-"--listen-peer-urls=http://127.0.0.1:2380/", "--listen-peer-urls=http://127.0.0.1:1,",
-"name: 5\n", "grpc-keepalive-timeout: 10m\n", "pre-vote: 'no'\n", "log-outputs: stdout\n", "log-outputs: [1]\n", "v2-deprecation: 5\n",
-"peer-transport-security: {client-cert-auth: 'true'}\n", "client-transport-security: {allowed-cn: x}\n",
+  "--listen-peer-urls=http://127.0.0.1:2380/",
+  "--listen-peer-urls=http://127.0.0.1:1,",
+  "--discovery-token=t --discovery-endpoints=,a",
+  "name: 5\n",
+  "grpc-keepalive-timeout: 10m\n",
+  "pre-vote: 'no'\n",
+  "log-outputs: stdout\n",
+  "log-outputs: [1]\n",
+  "v2-deprecation: 5\n",
+  "peer-transport-security: {client-cert-auth: 'true'}\n",
+  "client-transport-security: {allowed-cn: x}\n",
 ];
 /** Errors of etcd that name its own code or the wrong key. Ours keep only the exit status. */
 const REWORDED = /cannot unmarshal|UniqueURLs|setting up advertise-peer-urls/;
@@ -47,22 +55,25 @@ for (const { case: flagCase, status, text, lines } of golden.refused) {
     ...flagCase.args,
     JSON.stringify(flagCase.file ?? ""),
   ].join(" ");
-if (ACCEPTED_HERE.includes(flagCase.file ?? flagCase.args.join(" "))) {
-test(`accepted, unlike by etcd: ${shown}`, () => assert.equal(run(flagCase).command.kind, "start"));
-continue;
-}
+  if (ACCEPTED_HERE.includes(flagCase.file ?? flagCase.args.join(" "))) {
+    test(`accepted, unlike by etcd: ${shown}`, () => assert.equal(run(flagCase).command.kind, "start"));
+    continue;
+  }
   test(`refused as by etcd: ${shown}`, () => {
     const ours = run(flagCase);
     assert.deepEqual(ours.command, { kind: "exit", status });
-if (REWORDED.test(text + JSON.stringify(lines))) {
-const output = ours.stderr + JSON.stringify(ours.lines);
-assert.match(output, /expected|must be/);
-assert.doesNotMatch(output, REWORDED);
-return;
-}
-// Hints and warnings about settings are our additions.
-assert.equal(ours.stderr.replace(/^Did you mean.*\n/, "").split("\n", 1)[0], text);
-assert.deepEqual(ours.lines.filter((line) => !("setting" in line)), lines);
+    if (REWORDED.test(text + JSON.stringify(lines))) {
+      const output = ours.stderr + JSON.stringify(ours.lines);
+      assert.match(output, /expected|must be/);
+      assert.doesNotMatch(output, REWORDED);
+      return;
+    }
+    // Hints and warnings about settings are our additions.
+    assert.equal(ours.stderr.replace(/^Did you mean.*\n/, "").split("\n", 1)[0], text);
+    assert.deepEqual(
+      ours.lines.filter((line) => !("setting" in line)),
+      lines,
+    );
   });
 }
 

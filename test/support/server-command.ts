@@ -5,7 +5,12 @@ import { createLogger } from "../../src/cli/log/zap-logger.ts";
 import type { FlagCase } from "../cli/flag-cases.ts";
 import { CollectedLog } from "./collected-log.ts";
 
-export function runServerCommand(flagCase: FlagCase): { command: ServerCommand; lines: CollectedLog["lines"]; stderr: string; stdout: string } {
+export function runServerCommand(flagCase: FlagCase): {
+  command: ServerCommand;
+  lines: CollectedLog["lines"];
+  stderr: string;
+  stdout: string;
+} {
   const sink = new CollectedLog();
   let stderr = "";
   let stdout = "";
@@ -37,4 +42,3 @@ export function runServerCommand(flagCase: FlagCase): { command: ServerCommand; 
   });
   return { command, lines: sink.lines, stderr, stdout };
 }
-

@@ -1,14 +1,14 @@
 /** Settings as they were given, before they are checked: what flags and files both lead to. Mutable, and only seen inside of this folder. */
 
-import { splitUrls } from "../flags/natural-values.ts";
-import { parseLongDuration } from "../../base/text/quantities.ts";
 import { goDurationText } from "../../base/go/go-duration.ts";
 import type { GoUrl } from "../../base/go/go-url.ts";
+import { parseLongDuration } from "../../base/text/quantities.ts";
 import type { DiscoveryConfig, ServerConfig, TlsConfig, TracingConfig } from "../../server/config.ts";
 import { NO_TLS } from "../../server/default-config.ts";
 import { OPTIONS, settingsFrom } from "../../server/options/option-table.ts";
 import type { FeatureGates } from "../flags/feature-gates.ts";
 import type { FlagSet } from "../flags/flag-set.ts";
+import { splitUrls } from "../flags/natural-values.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -62,22 +62,22 @@ export interface LogDraft {
 export function draftFromFlags(flags: FlagSet): ConfigDraft {
   const draft = settingsFrom(OPTIONS, (option) => flags.setting(option)) as ConfigDraft;
   draft.clientTls = { ...NO_TLS, ...draft.clientTls };
-draft.initialCluster = initialClusterOf(flags);
-const { discovery, autoCompaction } = draft;
-if (discovery.endpoints.length > 0) discovery.endpoints = splitUrls(discovery.endpoints.join(","));
-if (autoCompaction.mode === "periodic" && autoCompaction.retention.includes("d")) {
-const retention = parseLongDuration(autoCompaction.retention);
-if (retention.ok) autoCompaction.retention = goDurationText(retention.ns);
-}
+  draft.initialCluster = initialClusterOf(flags);
+  const { discovery, autoCompaction } = draft;
+  if (discovery.endpoints.length > 0) discovery.endpoints = splitUrls(discovery.endpoints.join(","));
+  if (autoCompaction.mode === "periodic" && autoCompaction.retention.includes("d")) {
+    const retention = parseLongDuration(autoCompaction.retention);
+    if (retention.ok) autoCompaction.retention = goDurationText(retention.ns);
+  }
   draft.given = flags.givenNames();
   if (flags.given("listen-client-urls") && !flags.given("advertise-client-urls")) draft.advertiseClientUrls = undefined;
-const discovers = draft.discoverySrv !== "" || draft.discoverySrvName !== "" || discovery.endpoints.length > 0;
-if (discovers && !flags.given("initial-cluster")) draft.initialCluster = "";
-return draft;
+  const discovers = draft.discoverySrv !== "" || draft.discoverySrvName !== "" || discovery.endpoints.length > 0;
+  if (discovers && !flags.given("initial-cluster")) draft.initialCluster = "";
+  return draft;
 }
 
 export function initialClusterOf(flags: FlagSet): string {
-const [name, members] = [flags.text("name"), flags.text("initial-cluster")];
-// A name with a stray space must still match its entry.
-return name === name.trimStart() ? splitUrls(members).join(",") : members;
+  const [name, members] = [flags.text("name"), flags.text("initial-cluster")];
+  // A name with a stray space must still match its entry.
+  return name === name.trimStart() ? splitUrls(members).join(",") : members;
 }

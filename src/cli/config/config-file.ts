@@ -1,11 +1,12 @@
 /** The configuration file: YAML or JSON. It replaces all flags. Source of behaviour: etcd embed.ConfigFromFile. */
-import { splitUrls } from "../flags/natural-values.ts";
-import { noEffect, type SettingWarning } from "./setting-warnings.ts";
+
 import { parseUrlList, urlTexts } from "../../base/go/go-url.ts";
 import { FlagSet } from "../flags/flag-set.ts";
+import { splitUrls } from "../flags/natural-values.ts";
 import { SERVER_FLAGS } from "../flags/server-flags.ts";
 import { type ConfigDraft, draftFromFlags, initialClusterOf } from "./config-draft.ts";
 import { DocumentDecoder, type DocumentValue, isMap } from "./document-decoder.ts";
+import { noEffect, type SettingWarning } from "./setting-warnings.ts";
 import { readYaml } from "./yaml-document.ts";
 
 export type FileResult =
@@ -23,18 +24,21 @@ export function draftFromFile(source: string, warnings: SettingWarning[] = []): 
   const document = readYaml(source);
   if (!document.ok) return refused(document.reason);
   const { root, written, unread } = document;
-warnings.push(...unread.map(({ what, reason }) => noEffect(what, reason)));
+  warnings.push(...unread.map(({ what, reason }) => noEffect(what, reason)));
   const flags = new FlagSet(SERVER_FLAGS);
   if (root === null || root === undefined) return { kind: "ok", draft: draftFromFlags(flags) };
-if (!isMap(root) || !isMap(written)) return refused('the configuration file must be YAML or JSON with settings such as "name: a"; flags and ETCD_NAME=a lines are not read');
-const decoder = new DocumentDecoder();
-decoder.decode(root, written);
-warnings.push(...decoder.warnings);
-return decoder.errors.length === 0 ? draftFromValues(decoder.values, flags) : refused(decoder.errors.join("; "));
+  if (!isMap(root) || !isMap(written))
+    return refused(
+      'the configuration file must be YAML or JSON with settings such as "name: a"; flags and ETCD_NAME=a lines are not read',
+    );
+  const decoder = new DocumentDecoder();
+  decoder.decode(root, written);
+  warnings.push(...decoder.warnings);
+  return decoder.errors.length === 0 ? draftFromValues(decoder.values, flags) : refused(decoder.errors.join("; "));
 }
 
 function draftFromValues(values: ReadonlyMap<string, DocumentValue>, flags: FlagSet): FileResult {
-const text = (name: string): string => String(values.get(name) ?? "");
+  const text = (name: string): string => String(values.get(name) ?? "");
   const gates = flags.gates("feature-gates");
   const gatesReason = gates.set(text("feature-gates"));
   if (gatesReason !== undefined) return refused(gatesReason);
@@ -43,8 +47,7 @@ const text = (name: string): string => String(values.get(name) ?? "");
   for (const name of URL_KEYS) {
     if (text(name) === "") continue;
     const parsed = parseUrlList(splitUrls(text(name)));
-    if (!parsed.ok)
-      return { kind: "exit", text: `unexpected error setting up ${name}: ${parsed.reason}\n`, status: 1 };
+    if (!parsed.ok) return { kind: "exit", text: `unexpected error setting up ${name}: ${parsed.reason}\n`, status: 1 };
     flags.put(name, { urls: parsed.urls, texts: new Set() });
   }
   const draft = draftFromFlags(flags);
@@ -52,8 +55,7 @@ const text = (name: string): string => String(values.get(name) ?? "");
   const cors = text("cors");
   if (cors !== "" && cors !== "*") {
     const parsed = parseUrlList(splitUrls(cors));
-    if (!parsed.ok)
-      return { kind: "exit", text: `unexpected error setting up cors: ${parsed.reason}\n`, status: 2 };
+    if (!parsed.ok) return { kind: "exit", text: `unexpected error setting up cors: ${parsed.reason}\n`, status: 2 };
     draft.cors = urlTexts(parsed.urls);
   }
   const hosts = text("host-whitelist");
@@ -65,7 +67,8 @@ const text = (name: string): string => String(values.get(name) ?? "");
   if (draft.selfSignedCertValidity === 0) draft.selfSignedCertValidity = 1;
   // No flags say these.
   draft.clientTls.allowedCNs = (values.get("client-transport-security.allowed-cn") ?? []) as readonly string[];
-  draft.clientTls.skipClientSanVerification = values.get("client-transport-security.skip-client-san-verification") === true;
+  draft.clientTls.skipClientSanVerification =
+    values.get("client-transport-security.skip-client-san-verification") === true;
   const reason = takeSingleNames(draft.clientTls, "Client", text) ?? takeSingleNames(draft.peerTls, "Peer", text);
   return reason === undefined ? { kind: "ok", draft } : refused(reason);
 }

@@ -29,7 +29,10 @@ export function setFromEnvironment(
     used.add(variable);
     const reason = flags.set(name, value);
     if (reason === undefined)
-      log.info("recognized and used environment variable", { "variable-name": variable, "variable-value": redactValue(name, value) });
+      log.info("recognized and used environment variable", {
+        "variable-name": variable,
+        "variable-value": redactValue(name, value),
+      });
     else refusal = `invalid value ${goQuote(value)} for ${variable}: ${reason}`;
   }
   for (const [variable, value] of Object.entries(environment)) {
@@ -40,7 +43,9 @@ export function setFromEnvironment(
       .slice(PREFIX.length + 1)
       .toLowerCase()
       .replaceAll("_", "-");
-log.warn("unrecognized environment variable", { "environment-variable": `${variable}=${redactValue(name, value ?? "")}` });
+    log.warn("unrecognized environment variable", {
+      "environment-variable": `${variable}=${redactValue(name, value ?? "")}`,
+    });
   }
   return refusal === undefined ? { kind: "ok" } : { kind: "refused", reason: refusal };
 }

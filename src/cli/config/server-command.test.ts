@@ -20,7 +20,11 @@ function configOf(given: FlagCase): ServerConfig {
 }
 
 test("one entry gives flag, variable, key, help and validation", () => {
-  for (const given of [flags("--audit-log-max-size=1MiB"), variables({ ETCD_AUDIT_LOG_MAX_SIZE: "1Mi" }), file("audit-log-max-size: 1 MiB")])
+  for (const given of [
+    flags("--audit-log-max-size=1MiB"),
+    variables({ ETCD_AUDIT_LOG_MAX_SIZE: "1Mi" }),
+    file("audit-log-max-size: 1 MiB"),
+  ])
     assert.equal(configOf(given).auditLogMaxBytes, 1 << 20);
   assert.match(run(flags("-h")).stdout, /\nAudit log \(etcd-ts only\):\n {2}--audit-log-path ''/);
   assert.match(check(flags("--audit-log-max-size=100")).stderr, /error: --audit-log-max-size must be 0 or/);

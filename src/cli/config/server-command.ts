@@ -6,27 +6,27 @@
  *   if (command.kind === "exit") process.exit(command.status);
  */
 
-import { terminalText } from "../../base/text/terminal-text.ts";
-import { flagHints, wordHint } from "../flags/flag-hints.ts";
-import { checkConfig } from "./check-config.ts";
-import { keyOf } from "./config-file-keys.ts";
-import { redactArguments, redactUrls } from "./secrets.ts";
-import { flagWarnings, type SettingWarning, valueWarnings, variableWarnings } from "./setting-warnings.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { hostUrl } from "../../base/go/go-url.ts";
+import { terminalText } from "../../base/text/terminal-text.ts";
 import { codeOf, readErrorText } from "../../io/node/file-error.ts";
 import { CONNECTION_TIMEOUT_MS } from "../../net/peer/stall-watch.ts";
 import type { LoggingConfig, ServerConfig } from "../../server/config.ts";
 import { OPTIONS } from "../../server/options/option-table.ts";
+import { flagHints, wordHint } from "../flags/flag-hints.ts";
 import { FlagSet } from "../flags/flag-set.ts";
 import { flagsHelp, type ProgramVersions, USAGE, versionLines } from "../flags/help.ts";
 import { renamedFlags } from "../flags/renamed-flags.ts";
 import { SERVER_FLAGS } from "../flags/server-flags.ts";
 import { createLogger, type LoggerResult, type ServerLogger } from "../log/zap-logger.ts";
+import { checkConfig } from "./check-config.ts";
 import { type ConfigDraft, draftFromFlags } from "./config-draft.ts";
 import { draftFromFile, type FileResult } from "./config-file.ts";
+import { keyOf } from "./config-file-keys.ts";
 import type { DefaultHost } from "./default-host.ts";
 import { setFromEnvironment } from "./environment.ts";
+import { redactArguments, redactUrls } from "./secrets.ts";
+import { flagWarnings, type SettingWarning, valueWarnings, variableWarnings } from "./setting-warnings.ts";
 import { validateDraft } from "./validate.ts";
 import { validateLogging } from "./validate-logging.ts";
 import { yamlText } from "./yaml-document.ts";
@@ -55,10 +55,10 @@ export type ServerCommand =
     };
 
 interface Context extends Outside {
-/** `--check-config`: plain lines replace the log, whose files are not opened. */
-readonly isCheck: boolean;
-/** Not yet reported. */
-readonly warnings: SettingWarning[];
+  /** `--check-config`: plain lines replace the log, whose files are not opened. */
+  readonly isCheck: boolean;
+  /** Not yet reported. */
+  readonly warnings: SettingWarning[];
 }
 
 const EXIT_REFUSED_CONFIG = 1;
@@ -77,43 +77,45 @@ export function serverCommand(outside: Outside): ServerCommand {
   }
   if (parsed.kind === "refused") {
     const names = outside.args.map((arg) => arg.replace(/^--?/, "").replace(/=.*/s, ""));
-    outside.stderr([redactUrls(parsed.reason), ...renamedFlags(names), ...flagHints(parsed.name), USAGE, ""].join("\n"));
+    outside.stderr(
+      [redactUrls(parsed.reason), ...renamedFlags(names), ...flagHints(parsed.name), USAGE, ""].join("\n"),
+    );
     return exit(EXIT_REFUSED_FLAGS);
   }
-const isCheck = flags.bool("check-config");
-const context: Context = { ...outside, isCheck, warnings: [], ...(isCheck && { openLogger: silentLogger }) };
-if (parsed.rest.length > 0) return refuseWord(context, outside.args.length - parsed.rest.length);
+  const isCheck = flags.bool("check-config");
+  const context: Context = { ...outside, isCheck, warnings: [], ...(isCheck && { openLogger: silentLogger }) };
+  if (parsed.rest.length > 0) return refuseWord(context, outside.args.length - parsed.rest.length);
   if (flags.bool("version")) {
     outside.stdout(versionLines(outside.versions));
     return exit(0);
   }
   const path = flags.text("config-file") || outside.environment.ETCD_CONFIG_FILE || "";
-context.warnings.push(...flagWarnings(flags, path !== ""), ...variableWarnings(outside.environment, path));
-return path === "" ? fromFlags(context, flags) : fromFile(context, path);
+  context.warnings.push(...flagWarnings(flags, path !== ""), ...variableWarnings(outside.environment, path));
+  return path === "" ? fromFlags(context, flags) : fromFile(context, path);
 }
 
 function silentLogger(): LoggerResult {
-return { ok: true, logger: createLogger({ level: "fatal", format: "json", sinks: [], wallNow: () => 0 }) };
+  return { ok: true, logger: createLogger({ level: "fatal", format: "json", sinks: [], wallNow: () => 0 }) };
 }
 
 function refuseWord(outside: Context, index: number): ServerCommand {
-const refused = refuse(outside, undefined, `${goQuote(redactArguments(outside.args)[index]!)} is not a valid flag`);
-const hint = wordHint(outside.args, index);
-if (hint !== undefined) outside.stderr(`${hint}\n`);
-return refused;
+  const refused = refuse(outside, undefined, `${goQuote(redactArguments(outside.args)[index]!)} is not a valid flag`);
+  const hint = wordHint(outside.args, index);
+  if (hint !== undefined) outside.stderr(`${hint}\n`);
+  return refused;
 }
 
 /** Ends `--check-config`. */
 function verdict({ warnings, stderr }: Context, errors: readonly string[]): ServerCommand {
-const lines = [...warnings.map(({ message }) => `warning: ${message}`), ...errors.map((error) => `error: ${error}`)];
-for (const line of lines) stderr(`${terminalText(redactUrls(line))}\n`);
-if (lines.length > 0) return exit(EXIT_REFUSED_CONFIG);
-stderr("The configuration is valid.\n");
-return exit(0);
+  const lines = [...warnings.map(({ message }) => `warning: ${message}`), ...errors.map((error) => `error: ${error}`)];
+  for (const line of lines) stderr(`${terminalText(redactUrls(line))}\n`);
+  if (lines.length > 0) return exit(EXIT_REFUSED_CONFIG);
+  stderr("The configuration is valid.\n");
+  return exit(0);
 }
 
 function logWarnings({ warnings }: Context, log: ServerLogger): void {
-for (const { message, setting } of warnings) log.warn(terminalText(message), { setting });
+  for (const { message, setting } of warnings) log.warn(terminalText(message), { setting });
 }
 
 function exit(status: number): ServerCommand {
@@ -127,10 +129,10 @@ function refuse(
   reason: string,
   advertiseMissing = false,
 ): ServerCommand {
-if (outside.isCheck) return verdict(outside, [reason]);
+  if (outside.isCheck) return verdict(outside, [reason]);
   const log = (logger ?? earlyLog(outside)).with({ caller: "etcdmain/etcd.ts" });
   log.info("Running: ", { args: redactArguments(outside.args) });
-logWarnings(outside, log);
+  logWarnings(outside, log);
   log.warn("failed to verify flags", { error: redactUrls(reason) });
   if (advertiseMissing) log.warn("advertise client URLs are not set", { error: reason });
   log.flushSync();
@@ -153,7 +155,7 @@ function fromFlags(outside: Context, flags: FlagSet): ServerCommand {
       .warn("cannot set special environment variable", { key: "ETCD_VERSION", value: version });
   const outcome = setFromEnvironment(flags, environment, log);
   if (outcome.kind === "conflict") {
-if (outside.isCheck) return verdict(outside, [`${outcome.variable} and its flag are both set; remove one`]);
+    if (outside.isCheck) return verdict(outside, [`${outcome.variable} and its flag are both set; remove one`]);
     log.fatal(
       "conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag))",
       { "environment-variable": outcome.variable },
@@ -195,7 +197,9 @@ function fromFile(outside: Context, path: string): ServerCommand {
     return refuse(outside, undefined, readErrorText(path, error));
   }
   const source = yamlText(bytes);
-  const read: FileResult = source.ok ? draftFromFile(source.text, outside.warnings) : { kind: "refused", reason: source.reason };
+  const read: FileResult = source.ok
+    ? draftFromFile(source.text, outside.warnings)
+    : { kind: "refused", reason: source.reason };
   if (read.kind === "exit") {
     outside.stderr(redactUrls(read.text));
     return exit(read.status);
@@ -206,7 +210,7 @@ function fromFile(outside: Context, path: string): ServerCommand {
 
 /** Opens the log, checks the rest and fills in what depends on the machine. */
 function finish(outside: Context, draft: ConfigDraft, path: string | undefined): ServerCommand {
-outside.warnings.push(...valueWarnings(draft, path === undefined ? ({ name }) => `--${name}` : keyOf));
+  outside.warnings.push(...valueWarnings(draft, path === undefined ? ({ name }) => `--${name}` : keyOf));
   const logging = validateLogging(draft.program.log);
   if (logging.kind === "panic") {
     outside.stderr(logging.text);
@@ -237,16 +241,16 @@ outside.warnings.push(...valueWarnings(draft, path === undefined ? ({ name }) =>
   const log = logger.with({ caller: "etcdmain/etcd.ts" });
   log.info("Running: ", { args: redactArguments(outside.args) });
   const config = withDefaultHost(result.config, outside.defaultHost(), log);
-const dataDir = config.dataDir || `${config.name}.etcd`;
-if (outside.isCheck) {
-const { settings, errors } = checkConfig({ ...config, dataDir }, draft, outside.readFile);
-outside.stdout(settings);
-return verdict(outside, errors);
-}
-logWarnings(outside, log);
-const defaultDataDir = config.dataDir === "";
-if (defaultDataDir) log.warn("'data-dir' was empty; using default", { "data-dir": dataDir });
-return { kind: "start", config: { ...config, dataDir }, logger, defaultDataDir };
+  const dataDir = config.dataDir || `${config.name}.etcd`;
+  if (outside.isCheck) {
+    const { settings, errors } = checkConfig({ ...config, dataDir }, draft, outside.readFile);
+    outside.stdout(settings);
+    return verdict(outside, errors);
+  }
+  logWarnings(outside, log);
+  const defaultDataDir = config.dataDir === "";
+  if (defaultDataDir) log.warn("'data-dir' was empty; using default", { "data-dir": dataDir });
+  return { kind: "start", config: { ...config, dataDir }, logger, defaultDataDir };
 }
 
 /**

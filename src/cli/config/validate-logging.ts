@@ -74,9 +74,7 @@ function parseRotation(
   }
   if (json === null) json = {};
   if (typeof json !== "object" || Array.isArray(json))
-    return refuse(
-      `invalid log rotation config: expected a JSON object such as {"maxsize": 100}`
-    );
+    return refuse(`invalid log rotation config: expected a JSON object such as {"maxsize": 100}`);
   const values: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(json as object)) {
     const name = key.toLowerCase();
@@ -89,8 +87,8 @@ function parseRotation(
           ? typeof value === "boolean"
           : typeof value === "string";
     if (!fits) {
-const expected = { int: "a whole number", bool: "true or false", string: "a string" }[kind];
-return refuse(`invalid log rotation config: ${name}: expected ${expected}, not ${JSON.stringify(value)}`);
+      const expected = { int: "a whole number", bool: "true or false", string: "a string" }[kind];
+      return refuse(`invalid log rotation config: ${name}: expected ${expected}, not ${JSON.stringify(value)}`);
     }
     values[name] = value;
   }

@@ -9,15 +9,19 @@ interface RefusedYaml {
 
 /** A part of the file that the parser drops. */
 interface UnreadPart {
-readonly what: string;
-readonly reason: string;
+  readonly what: string;
+  readonly reason: string;
 }
 
-export type YamlResult = {
-readonly ok: true; readonly root: unknown;
-/** As `root`, with numbers and booleans as the strings that were typed. */
-readonly written: unknown;
-readonly unread: readonly UnreadPart[] } | RefusedYaml;
+export type YamlResult =
+  | {
+      readonly ok: true;
+      readonly root: unknown;
+      /** As `root`, with numbers and booleans as the strings that were typed. */
+      readonly written: unknown;
+      readonly unread: readonly UnreadPart[];
+    }
+  | RefusedYaml;
 
 function refused(reason: string): RefusedYaml {
   return { ok: false, reason: `error converting YAML to JSON: yaml: ${reason}` };
@@ -63,7 +67,7 @@ export function readYaml(text: string): YamlResult {
   }
   // Loaded here, because it costs every other start 50 ms of CPU.
   const yaml = createRequire(import.meta.url)("yaml") as typeof import("yaml");
-const { parseDocument, visit } = yaml;
+  const { parseDocument, visit } = yaml;
   const document = parseDocument(source, {
     // As Go's library: `yes` and `no` are booleans. But dates and `12:30` are texts there.
     version: "1.1",
@@ -88,13 +92,13 @@ const { parseDocument, visit } = yaml;
       },
     });
   try {
-const root: unknown = document.toJS();
-visit(document, {
-Scalar(key, node) {
-if (key !== "key" && ["number", "bigint", "boolean"].includes(typeof node.value)) node.value = node.source;
-},
-});
-return { ok: true, root, written: document.toJS(), unread: unreadParts(yaml, document, source) };
+    const root: unknown = document.toJS();
+    visit(document, {
+      Scalar(key, node) {
+        if (key !== "key" && ["number", "bigint", "boolean"].includes(typeof node.value)) node.value = node.source;
+      },
+    });
+    return { ok: true, root, written: document.toJS(), unread: unreadParts(yaml, document, source) };
   } catch (error) {
     if (error instanceof Error && error.message.startsWith("Merge sources"))
       return refused("map merge requires map or sequence of maps as the value");
@@ -107,21 +111,21 @@ return { ok: true, root, written: document.toJS(), unread: unreadParts(yaml, doc
 }
 
 function unreadParts(yaml: typeof import("yaml"), document: Document.Parsed, source: string): UnreadPart[] {
-const parts: UnreadPart[] = [];
-yaml.visit(document, {
-Map(_key, { items }) {
-const seen = new Set<string>();
-for (const { key } of items) {
-if (!yaml.isScalar(key) || typeof key.value !== "string") continue;
-const name = key.value.toLowerCase();
-if (seen.has(name)) parts.push({ what: `one value of ${key.value}`, reason: "the key is repeated" });
-seen.add(name);
-}
-},
-});
-if (/^[ \t]*["{\w]/m.test(source.slice(document.range[2])))
-parts.push({ what: "the text after ---", reason: "only the first YAML document is read" });
-return parts;
+  const parts: UnreadPart[] = [];
+  yaml.visit(document, {
+    Map(_key, { items }) {
+      const seen = new Set<string>();
+      for (const { key } of items) {
+        if (!yaml.isScalar(key) || typeof key.value !== "string") continue;
+        const name = key.value.toLowerCase();
+        if (seen.has(name)) parts.push({ what: `one value of ${key.value}`, reason: "the key is repeated" });
+        seen.add(name);
+      }
+    },
+  });
+  if (/^[ \t]*["{\w]/m.test(source.slice(document.range[2])))
+    parts.push({ what: "the text after ---", reason: "only the first YAML document is read" });
+  return parts;
 }
 
 /**

@@ -38,12 +38,15 @@ export function wordHint(args: readonly string[], index: number): string | undef
   const [before = "", word = ""] = args.slice(index - 1);
   const flag = SERVER_FLAGS.find(({ name }) => name === before.replace(/^--?/, ""));
   if (flag?.kind === "bool" && parseGoBool(word) !== undefined) return `Did you mean --${flag.name}=${word}?`;
-  if (flag?.name === "config" || /\.(ya?ml|json|conf)$/.test(word)) return "Name a configuration file with --config-file.";
+  if (flag?.name === "config" || /\.(ya?ml|json|conf)$/.test(word))
+    return "Name a configuration file with --config-file.";
   if (before.endsWith(",")) return "Put quotes around a list that has spaces.";
   if (["start", "run", "serve", "server"].includes(word)) return "etcd starts a server without a subcommand.";
   const commands = new Map([
     ...["gateway", "grpc-proxy"].map((name) => [name, `etcd ${name}`] as const),
-    ...["help", ...SERVER_FLAGS.filter(({ kind }) => kind !== "ignored").map(({ name }) => name)].map((name) => [name, `etcd --${name}`] as const),
+    ...["help", ...SERVER_FLAGS.filter(({ kind }) => kind !== "ignored").map(({ name }) => name)].map(
+      (name) => [name, `etcd --${name}`] as const,
+    ),
     ...ETCDCTL_COMMANDS.split(" ").map((name) => [name, `etcdctl ${name}`] as const),
     ...["hashkv", "migrate"].map((name) => [name, `etcdutl ${name}`] as const),
     ["restore", "etcdutl snapshot restore"],

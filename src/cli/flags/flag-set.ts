@@ -3,7 +3,6 @@
  * several counts, `--` or the first word without a dash ends the flags.
  */
 
-import { inUnit, splitUrls } from "./natural-values.ts";
 import { unreachable } from "../../base/assert.ts";
 import { nsToMs, parseGoDuration } from "../../base/go/go-duration.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
@@ -12,6 +11,7 @@ import { parseLongDuration, parseSize } from "../../base/text/quantities.ts";
 import type { Option } from "../../server/options/option.ts";
 import { FeatureGates } from "./feature-gates.ts";
 import { parseGoBool, parseGoInteger } from "./go-number.ts";
+import { inUnit, splitUrls } from "./natural-values.ts";
 
 /** A list of URLs keeps the texts it was given besides: --cors may be "*". */
 export interface UrlsValue {
@@ -27,8 +27,8 @@ export type ParseOutcome =
   | { readonly kind: "refused"; readonly name: string; readonly reason: string };
 
 export class FlagSet {
-/** Flags whose value was replaced by a different one later on the command line. */
-readonly overridden: Set<string> = new Set();
+  /** Flags whose value was replaced by a different one later on the command line. */
+  readonly overridden: Set<string> = new Set();
   readonly #definitions: ReadonlyMap<string, Option>;
   readonly #values: Map<string, FlagValue>;
   readonly #given: Set<string>;
@@ -47,8 +47,8 @@ readonly overridden: Set<string> = new Set();
 
   /** Parses arguments (without the program's name). Flags before a refused one stay set. */
   parse(args: readonly string[]): ParseOutcome {
-const earlier = new Map<string, string>();
-let i = 0;
+    const earlier = new Map<string, string>();
+    let i = 0;
     while (i < args.length) {
       const arg = args[i]!;
       if (arg.length < 2 || !arg.startsWith("-")) break;
@@ -69,7 +69,8 @@ let i = 0;
         const reason = this.#assign(definition, value ?? "true");
         if (reason !== undefined)
           return {
-            kind: "refused", name,
+            kind: "refused",
+            name,
             reason: `invalid boolean value ${goQuote(value ?? "true")} for -${name}: ${reason}`,
           };
       } else {
@@ -79,11 +80,11 @@ let i = 0;
         if (reason !== undefined)
           return { kind: "refused", name, reason: `invalid value ${goQuote(value)} for flag -${name}: ${reason}` };
       }
-value ??= "true";
-if (definition.kind !== "feature-gates" && (earlier.get(name) ?? value) !== value) this.overridden.add(name);
-earlier.set(name, value);
-this.#given.add(name);
-}
+      value ??= "true";
+      if (definition.kind !== "feature-gates" && (earlier.get(name) ?? value) !== value) this.overridden.add(name);
+      earlier.set(name, value);
+      this.#given.add(name);
+    }
     return { kind: "ok", rest: args.slice(i) };
   }
 

@@ -144,7 +144,8 @@ export const CLUSTERING_OPTIONS: EtcdOptions = {
     help: "DNS domain whose SRV records list the members.",
   },
   discoverySrvName: {
-    name: "discovery-srv-name", needs: "discovery-srv",
+    name: "discovery-srv-name",
+    needs: "discovery-srv",
     kind: "string",
     default: "",
     help: "Suffix of the SRV service name.",
@@ -168,7 +169,8 @@ export const CLUSTERING_OPTIONS: EtcdOptions = {
     help: "History that automatic compaction keeps (0 is off).",
   },
   "autoCompaction.mode": {
-    name: "auto-compaction-mode", needs: "auto-compaction-retention",
+    name: "auto-compaction-mode",
+    needs: "auto-compaction-retention",
     kind: "string",
     default: "periodic",
     help: "Unit of the retention: 'periodic' for a time (hours without a unit), 'revision' for a number of revisions.",
