@@ -27,7 +27,7 @@ import { machineFields, programVersions } from "./program-versions.ts";
 import { prepareProcess } from "./server-process.ts";
 import { endBySignal, endsWithTerminal, signalText } from "./signals.ts";
 import { notifySystemd } from "./systemd.ts";
-import { isNpmStart, welcomeText } from "./welcome.ts";
+import { isNpmStart, printWelcome } from "./welcome.ts";
 
 prepareProcess();
 void startServer();
@@ -89,10 +89,7 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
     endAfterFailedStart(error, config, logger);
   }
   notifySystemd(process.env, logger);
-  if (isNpmStart(process.env) && config.listenClientUrls.length > 0) {
-    logger.flushSync();
-    writeOut(welcomeText(config, server.clientPorts[0] ?? 0));
-  }
+  if (isNpmStart(process.env)) void printWelcome(server, config, logger);
   const reason = await server.ended;
   if (isStopping) return;
   if (reason instanceof MemberRemovedError) {

@@ -1,13 +1,34 @@
 /** The plain lines that end the output of `npm start`. Other starts print only the log, which programs parse. */
+
 import { resolve } from "node:path";
 import { joinHostPort } from "../base/go/go-address.ts";
 import { isSecure } from "../base/go/go-url.ts";
 import { shellCommand } from "../base/text/shell-quote.ts";
 import { terminalText } from "../base/text/terminal-text.ts";
+import { sleep } from "../io/clock.ts";
 import type { ServerConfig } from "../server/config.ts";
+import type { EtcdServer } from "../server/etcd-server.ts";
+import type { ServerLogger } from "./log/zap-logger.ts";
+import { writeOut } from "./print/output.ts";
+
+const POLL_MS = 50;
+const WAIT_MS_MAX = 2000;
 
 export function isNpmStart(environment: NodeJS.ProcessEnv): boolean {
   return environment.npm_lifecycle_event === "start" && environment.npm_package_name === "etcd-ts";
+}
+
+/** Waits for the storage version, which is the last thing that a new member logs. */
+export async function printWelcome(server: EtcdServer, config: ServerConfig, logger: ServerLogger): Promise<void> {
+  if (config.listenClientUrls.length === 0) return;
+  const { member } = server.running;
+  for (let waitedMs = 0; waitedMs < WAIT_MS_MAX; waitedMs += POLL_MS) {
+    await sleep(member.clock, POLL_MS);
+    if (member.isStopping) return;
+    if (member.state.versions().storage !== undefined) break;
+  }
+  logger.flushSync();
+  writeOut(welcomeText(config, server.clientPorts[0] ?? 0));
 }
 
 /** `port` is the one that the first client URL is bound to. */

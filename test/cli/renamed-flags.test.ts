@@ -48,6 +48,6 @@ test("in a file and in the environment, where they are passed over", () => {
   for (const outside of [file, { environment: { ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: "true" } }]) {
     const { status, text } = told(outside);
     assert.equal(status, undefined);
-    assert.ok(text.includes(`"level":"warn"`) && text.includes(`"msg":"${GATE}"`), text);
+    assert.ok(text.includes(`"level":"warn"`) && text.includes(`has no effect: ${GATE}"`), text);
   }
 });

@@ -26,7 +26,10 @@ export function draftFromFile(source: string, warnings: SettingWarning[] = []): 
   const { root, written, unread } = document;
   warnings.push(...unread.map(({ what, reason }) => noEffect(what, reason)));
   const flags = new FlagSet(SERVER_FLAGS);
-  if (root === null || root === undefined) return { kind: "ok", draft: draftFromFlags(flags) };
+  if (root === null || root === undefined) {
+    warnings.push(noEffect("the configuration file", "it is empty, so all settings have their defaults"));
+    return { kind: "ok", draft: draftFromFlags(flags) };
+  }
   if (!isMap(root) || !isMap(written))
     return refused(
       'the configuration file must be YAML or JSON with settings such as "name: a"; flags and ETCD_NAME=a lines are not read',

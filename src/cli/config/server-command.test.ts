@@ -113,6 +113,9 @@ test("errors name the cause in the user's terms, and suggest the right word", ()
   const cases: [FlagCase, RegExp][] = [
     [file("quota-backend-bytes: lots"), /quota-backend-bytes: expected a number of bytes or a size.*not "lots"/],
     [file("peer-transport-security: x"), /peer-transport-security: expected a section/],
+    [file("name:\u00a0a\nmax-wals: 1"), /line 1 has a no-break space/],
+    [file('// note\n{"name": "a"}'), /line 1 has a comment/],
+    [file(""), /it is empty/],
     [file("ETCD_NAME=a"), /must be YAML or JSON/],
     [flags("--auto-compaction-retention=soon"), /error: .*soon/],
     [flags("--cert-file=gone.pem"), /cert-file: open gone.pem/],

@@ -21,7 +21,7 @@ import { SERVER_FLAGS } from "../flags/server-flags.ts";
 import { createLogger, type LoggerResult, type ServerLogger } from "../log/zap-logger.ts";
 import { checkConfig } from "./check-config.ts";
 import { type ConfigDraft, draftFromFlags } from "./config-draft.ts";
-import { draftFromFile, type FileResult } from "./config-file.ts";
+import { draftFromFile } from "./config-file.ts";
 import { keyOf } from "./config-file-keys.ts";
 import type { DefaultHost } from "./default-host.ts";
 import { setFromEnvironment } from "./environment.ts";
@@ -29,7 +29,7 @@ import { redactArguments, redactUrls } from "./secrets.ts";
 import { flagWarnings, type SettingWarning, valueWarnings, variableWarnings } from "./setting-warnings.ts";
 import { validateDraft } from "./validate.ts";
 import { validateLogging } from "./validate-logging.ts";
-import { yamlText } from "./yaml-document.ts";
+import { typingHint, yamlText } from "./yaml-document.ts";
 
 export interface Outside {
   /** The program and its arguments. */
@@ -197,14 +197,13 @@ function fromFile(outside: Context, path: string): ServerCommand {
     return refuse(outside, undefined, readErrorText(path, error));
   }
   const source = yamlText(bytes);
-  const read: FileResult = source.ok
-    ? draftFromFile(source.text, outside.warnings)
-    : { kind: "refused", reason: source.reason };
+  if (!source.ok) return refuse(outside, undefined, source.reason);
+  const read = draftFromFile(source.text, outside.warnings);
   if (read.kind === "exit") {
     outside.stderr(redactUrls(read.text));
     return exit(read.status);
   }
-  if (read.kind === "refused") return refuse(outside, undefined, read.reason);
+  if (read.kind === "refused") return refuse(outside, undefined, read.reason + typingHint(source.text));
   return finish(outside, read.draft, path);
 }
 

@@ -60,6 +60,8 @@ export function valueWarnings(draft: ConfigDraft, nameOf: (option: TableOption) 
     const value = settingOf(draft, option);
     const stray = [value].flat().map(strayCharacters).find(Boolean);
     if (stray !== undefined) return { setting, message: `${setting} has ${stray}, taken as part of the value` };
+    if (option.name === "name" && /[,=]/.test(draft.name))
+      return { setting, message: `${setting} has a comma or an equals sign, which initial-cluster cannot express` };
     if (isOff(value) || value === embeddedDefault(option)) return [];
     const needed = OPTIONS.find(({ name }) => name === option.needs);
     if (needed !== undefined && isOff(settingOf(draft, needed))) return noEffect(setting, `it needs ${nameOf(needed)}`);
@@ -73,8 +75,10 @@ function strayCharacters(value: unknown): string | undefined {
   if (typeof value !== "string") return undefined;
   if (value.includes("\r")) return "a carriage return (CR) from a Windows line ending";
   if (/^["'“”‘’]|["'“”‘’]$/.test(value)) return "stray quotes";
-  // White space around a JSON value is harmless.
-  return value === value.trim() || value.startsWith("{") ? undefined : "leading or trailing white space";
+  // White space in a JSON value is harmless.
+  if (value.startsWith("{")) return undefined;
+  if (value !== value.trim()) return "leading or trailing white space";
+  return /[\p{Cc}\p{Cf}]/u.test(value) ? "an invisible character" : undefined;
 }
 
 function isOff(value: unknown): boolean {

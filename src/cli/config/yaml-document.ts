@@ -147,3 +147,20 @@ function reasonWithoutLine(error: YAMLParseError, lineBefore: string): string {
   const [first = error.code] = error.message.split("\n", 1);
   return first.replace(/ at line \d+, column \d+:$/, "");
 }
+
+const TYPING_SLIPS: readonly (readonly [RegExp, string])[] = [
+  [/^ *\t+[^\s"{}[\]]/, "is indented with a tab; use spaces"],
+  [/^[^#]*\u00a0/, "has a no-break space; use a plain one"],
+  [/^\s*\/[/*]/, "has a comment that must start with #"],
+  [/^```/, "is a Markdown fence; remove it"],
+];
+
+/** A likely cause to append to the error for a refused file, or the empty string. */
+export function typingHint(text: string): string {
+  const lines = text.split("\n");
+  for (const [pattern, hint] of TYPING_SLIPS) {
+    const index = lines.findIndex((line) => pattern.test(line));
+    if (index >= 0) return ` (line ${index + 1} ${hint})`;
+  }
+  return "";
+}
