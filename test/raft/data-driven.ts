@@ -1,5 +1,5 @@
 /**
- * Reads and runs data-driven test files:
+ * Parses data-driven test files:
  *
  *   # comment
  *   command arg key=value key=(v1,v2)
@@ -8,10 +8,6 @@
  *   expected output, up to a blank line; between two doubled ---- it may contain blank lines
  */
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 
 export interface CommandArg {
   readonly key: string;
@@ -45,15 +41,6 @@ export function wholeNumber(text: string): number {
 export function booleanValue(text: string): boolean {
   assert.match(text, /^(true|false)$/);
   return text === "true";
-}
-
-/** Directory of the test data, from the sources as well as from the compiled tests. */
-function testdataDirectory(): string {
-  for (let dir = dirname(fileURLToPath(import.meta.url)); ; dir = dirname(dir)) {
-    const data = join(dir, "test/raft/testdata");
-    if (existsSync(data)) return data;
-    assert.notEqual(dir, dirname(dir), "test/raft/testdata not found");
-  }
 }
 
 /** Parses "a b=1 c=(2,3)". */
@@ -104,29 +91,4 @@ export function parseDirectives(text: string, name: string): Directive[] {
     });
   }
   return directives;
-}
-
-/** The .txt files of a directory of the test data (not of its subdirectories). */
-export function dataFiles(subdirectory: string): string[] {
-  const dir = join(testdataDirectory(), subdirectory);
-  return readdirSync(dir)
-    .filter((name) => name.endsWith(".txt"))
-    .sort()
-    .map((name) => join(subdirectory, name));
-}
-
-/** Defines one test per file; `start` makes a handler with fresh state for each. */
-export function runDataFiles(subdirectory: string, start: () => (directive: Directive) => string): void {
-  for (const file of dataFiles(subdirectory)) {
-    test(`the data-driven file ${file} passes unchanged`, () => {
-      const directives = parseDirectives(readFileSync(join(testdataDirectory(), file), "utf8"), file);
-      assert.ok(directives.length > 0, "no commands in the file");
-      const handle = start();
-      for (const directive of directives) {
-        const output = handle(directive);
-        const actual = output === "" || output.endsWith("\n") ? output : `${output}\n`;
-        assert.equal(actual, directive.expected, directive.position);
-      }
-    });
-  }
 }

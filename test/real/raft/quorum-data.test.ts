@@ -3,10 +3,11 @@
  * ways that must agree; a disagreement shows up in the output.
  */
 import assert from "node:assert/strict";
-import { JointConfig } from "../../src/core/raft/quorum/joint.ts";
-import { type AckedIndexer, MajorityConfig } from "../../src/core/raft/quorum/majority.ts";
-import { VoteResult } from "../../src/core/raft/quorum/vote-result.ts";
-import { type Directive, runDataFiles, valuesOf, wholeNumber } from "./data-driven.ts";
+import { JointConfig } from "../../../src/core/raft/quorum/joint.ts";
+import { type AckedIndexer, MajorityConfig } from "../../../src/core/raft/quorum/majority.ts";
+import { VoteResult } from "../../../src/core/raft/quorum/vote-result.ts";
+import { type Directive, valuesOf, wholeNumber } from "../../raft/data-driven.ts";
+import { runDataFiles } from "./data-files.ts";
 
 /** Gives the values to the voters in order of first mention; "_" is silence. */
 function assign<T>(ids: readonly bigint[], values: readonly string[], parse: (text: string) => T): Map<bigint, T> {
