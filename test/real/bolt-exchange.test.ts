@@ -28,7 +28,7 @@ const NO_KEY = new Uint8Array(0);
 const goProgram = ((): { path: string } | { missing: string } => {
   const path = join(folder.path, "gobolt");
   const built = run(["go", "build", "-C", join(repository, "test/real/go/bolt"), "-o", path, "."]);
-  return built.code === 0 ? { path } : { missing: `Go or bbolt 1.5.0 is missing: ${built.stderr.slice(0, 200)}` };
+  return built.code === 0 ? { path } : { missing: `the Go program was not built: ${built.stderr.slice(0, 200)}` };
 })();
 const skipGo = "missing" in goProgram ? goProgram.missing : missing("bbolt");
 

@@ -11,7 +11,7 @@ import { transformSync } from "esbuild";
 import { OUR_ETCD, repository, startMember, temporaryFolder } from "./reference.ts";
 
 const packages = join(process.env.ETCD_TS_ETCD3 ?? "", "node_modules");
-const skip = existsSync(join(packages, "etcd3")) ? false : "npm etcd3 is not there (ETCD_TS_ETCD3)";
+const skip = existsSync(join(packages, "etcd3")) ? false : "npm etcd3 is not installed (ETCD_TS_ETCD3)";
 
 test("the same program on etcd3 and on this client prints the same", { skip, timeout: 60_000 }, async () => {
   const folder = temporaryFolder("migration");

@@ -8,7 +8,7 @@ import { type Member, missing, reference, startMember, temporaryFolder } from ".
 import { both, type Ended, type Running, type RunOptions, Tool } from "./side-by-side.ts";
 
 const skip = missing("etcd", "etcdctl");
-const skipTerminal = skip || (existsSync("/usr/bin/script") ? false : "the program `script` is not there");
+const skipTerminal = skip || (existsSync("/usr/bin/script") ? false : "the program `script` is not installed");
 const folder = temporaryFolder("etcdctl-long");
 let member: Member;
 let at: string;

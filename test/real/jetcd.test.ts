@@ -38,7 +38,7 @@ test("jetcd is told the same by real etcd and by ours", {
     { encoding: "utf8", timeout: DOWNLOAD_MS },
   );
   if (got.status !== 0) {
-    t.skip(`the jars of jetcd could not be had: ${got.error?.message ?? got.stdout.split("\n", 1)[0]}`);
+    t.skip(`the jars of jetcd are not installed: ${got.error?.message ?? got.stdout.split("\n", 1)[0]}`);
     return;
   }
   const [theirs, ours] = await Promise.all([

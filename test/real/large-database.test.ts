@@ -12,7 +12,7 @@ import { run } from "./reference.ts";
 const nodes = (process.env["ETCD_TS_NODES"] ?? "").split(":").filter((path) => path !== "");
 const skip =
   nodes.length === 0
-    ? "no other Node is named by ETCD_TS_NODES"
+    ? "other versions of Node are not installed (ETCD_TS_NODES)"
     : totalmem() < 6e9 && "Node takes all it may by itself";
 
 test("a member with a large database has half of the machine's memory for its heap, unless somebody chose a size", {

@@ -75,9 +75,11 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
     from: "debian",
     programs: {
       age: "age",
+      "age-keygen": "age",
       buildah: "buildah",
       "chromium-headless-shell": "chromium-headless-shell",
       curl: "curl",
+      gzip: "gzip",
       ip: "iproute2",
       javac: "default-jdk-headless",
       "mkfs.ext4": "e2fsprogs",

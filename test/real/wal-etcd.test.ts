@@ -30,8 +30,7 @@ const built = spawnSync("go", ["build", "-mod=mod", "-o", program, "."], {
   env: { ...process.env, CGO_ENABLED: "0" },
   encoding: "utf8",
 });
-const noGo =
-  built.status === 0 ? false : `etcd's WAL package could not be built: ${built.error?.message ?? built.stderr}`;
+const noGo = built.status === 0 ? false : `etcd's WAL package was not built: ${built.error?.message ?? built.stderr}`;
 after(folder.remove);
 
 function optionsOf(directory: string, segmentBytes: number): WalOptions {

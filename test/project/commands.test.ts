@@ -1,0 +1,49 @@
+/** The test tiers, and the commands that set up tests and benchmarks. */
+import assert from "node:assert/strict";
+import { type SpawnSyncReturns, spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { test } from "node:test";
+import { repository } from "../support/repository.ts";
+
+/** With an empty PATH, nothing can be installed. */
+function node(...args: string[]): SpawnSyncReturns<string> {
+  return spawnSync(process.execPath, args, { cwd: repository, encoding: "utf8", env: { PATH: "" } });
+}
+
+test("every path in the tier lists matches a test file", async () => {
+  const tiers = (await import(join(repository, "scripts/test-tiers.mjs"))) as {
+    LONG: string[];
+    ALONE: string[];
+    testFiles: () => string[];
+  };
+  const files = tiers.testFiles();
+  assert.deepEqual(
+    tiers.LONG.filter((prefix) => !files.some((file) => file.startsWith(prefix))),
+    [],
+  );
+  assert.deepEqual(
+    tiers.ALONE.filter((part) => !files.some((file) => file.includes(part))),
+    [],
+  );
+});
+
+test("the list of benchmarks leaves out their libraries and child processes", () => {
+  const { stdout } = node("scripts/bench.mjs");
+  assert.match(stdout, /^compare +Side-by-side/m);
+  assert.doesNotMatch(stdout, /^(figures|steady-writer|measured-server) /m);
+});
+
+test("a mistyped name or a failed installation is an error", () => {
+  const install = ["--import", "tsx", "scripts/install-programs.ts"];
+  for (const [args, message] of [
+    [["scripts/bench.mjs", "nonesuch"], /unknown benchmark "nonesuch"/],
+    [["scripts/test.mjs", "nonesuch"], /no test file .* matches "nonesuch"/],
+    [["scripts/test-file.mjs", "nonesuch.test.ts"], /expected one existing file/],
+    [[...install, "nonesuch"], /unknown group "nonesuch"/],
+    [[...install, "raft-source"], /cannot install raft-source: .*\bgo\b/],
+  ] as const) {
+    const { status, stderr } = node(...args);
+    assert.match(stderr, message);
+    assert.notEqual(status, 0);
+  }
+});
