@@ -1,26 +1,25 @@
 /** How a member ends that its cluster has removed, while it serves and when it hears of it only at its next start, and one that failed. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient, EtcdError } from "../../src/client/index.ts";
 import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
-
-/** Far below the five seconds that a stopped member gives to calls that can still be answered. */
-const CLOSED_MS_MAX = 2500;
+import { withoutLongTimers } from "../support/long-timers.ts";
 
 test("a leader that is removed does not wait for what nobody confirms any more", { timeout: 60_000 }, async () => {
   const cluster = await LocalCluster.start(3, { strictReconfigCheck: false });
   const leader = cluster.members.find(({ server }) => server!.running.member.isLeader)!;
   const client = new EtcdClient({ endpoints: [leader.clientUrl] });
   try {
-    await client.cluster.remove(leader.server!.running.member.memberId);
-    const read = client.get("a").catch((error: unknown) => error);
-    assert.ok((await leader.server!.ended) instanceof MemberRemovedError);
-    const startMs = performance.now();
-    await leader.server!.close();
-    assert.ok(performance.now() - startMs < CLOSED_MS_MAX);
-    await client.close();
-    assert.ok((await read) instanceof EtcdError);
+    await withoutLongTimers(async () => {
+      await client.cluster.remove(leader.server!.running.member.memberId);
+      const read = client.get("a").catch((error: unknown) => error);
+      assert.ok((await leader.server!.ended) instanceof MemberRemovedError);
+      await leader.server!.close();
+      await client.close();
+      assert.ok((await read) instanceof EtcdError);
+    });
   } finally {
     await client.close();
     await cluster.close();
@@ -34,13 +33,13 @@ for (const isStopping of [false, true])
     const client = new EtcdClient({ endpoints: [clientUrl], attemptsMax: 1 });
     try {
       await client.get("a");
-      const startMs = performance.now();
-      if (isStopping) void server!.close();
-      server!.running.member.fail(new Error("the disk failed"));
-      const write = client.put("a", "b").catch((error: unknown) => error);
-      await server!.close();
-      assert.ok(performance.now() - startMs < CLOSED_MS_MAX);
-      assert.ok((await write) instanceof EtcdError);
+      await withoutLongTimers(async () => {
+        if (isStopping) void server!.close();
+        server!.running.member.fail(new Error("the disk failed"));
+        const write = client.put("a", "b").catch((error: unknown) => error);
+        await server!.close();
+        assert.ok((await write) instanceof EtcdError);
+      });
     } finally {
       await client.close();
       await cluster.close();

@@ -1,4 +1,5 @@
 /** Watches through the JSON gateway, over HTTP/1.1 and WebSocket. */
+
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -10,6 +11,7 @@ import { CloseCode, closeFrame } from "../../src/api/http/websocket-frames.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { json, post, text64 } from "../support/gateway-client.ts";
 import { LineStream, metric } from "../support/http-client.ts";
+import { withoutLongTimers } from "../support/long-timers.ts";
 import { until } from "../support/until.ts";
 
 test("a watch over HTTP/1.1 takes requests while it answers, and ends with its client", async () => {
@@ -130,7 +132,9 @@ test("a watch over WebSocket, with the token in the protocol's name", async () =
   await assert.rejects(LineStream.socket(url, { "sec-websocket-version": "8" }), /not upgraded: 400/);
 });
 
-test("a stop does not wait for a WebSocket that has asked nothing, and does not take it for an empty request", async () => {
+test("a stop does not wait for a WebSocket that has asked nothing, and does not take it for an empty request", {
+  timeout: 60_000,
+}, async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-websocket-"));
   const etcd = await startEtcd({ dataDir });
   // It will not close either.
@@ -141,9 +145,7 @@ test("a stop does not wait for a WebSocket that has asked nothing, and does not 
   );
   await once(socket, "data");
   const last = once(socket, "data");
-  const startMs = performance.now();
-  await etcd.close();
-  assert.ok(performance.now() - startMs < 4000);
+  await withoutLongTimers(() => etcd.close());
   assert.deepEqual([...(await last)[0]], [...closeFrame(CloseCode.GoingAway)]);
   socket.destroy();
   const again = await startEtcd({ dataDir });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { cpuMs } from "../../../test/support/cpu-time.ts";
 import fc from "../../../test/support/fast-check.ts";
 import { CloseCode, closeFrame, FrameReader, frame, Opcode } from "./websocket-frames.ts";
 
@@ -73,9 +74,9 @@ test("a large message in small pieces, of frames or of bytes, costs no more than
   const whole = masked(frame(Opcode.Text, payload));
   const pieces: Uint8Array[] = [];
   for (let at = 0; at < whole.length; at += 200) pieces.push(whole.subarray(at, at + 200));
-  const startMs = performance.now();
+  const startMs = cpuMs();
   assert.equal(read(pieces, 8 << 20).messages[0]?.length, payload.length);
-  const tookMs = performance.now() - startMs;
+  const tookMs = cpuMs() - startMs;
   assert.ok(tookMs < 10_000, `${tookMs} ms`);
 
   const [first, next, empty, last] = [Opcode.Text, Opcode.Continuation, Opcode.Continuation, Opcode.Continuation].map(

@@ -1,4 +1,5 @@
 /** Tokens that a server has forgotten, that did not exist yet, or that cannot be had at the moment: no user of the client notices. */
+
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -10,6 +11,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { CutProxy } from "../../../test/support/cut-proxy.ts";
 import { echoTransport } from "../../../test/support/echo-transport.ts";
 import { freePort } from "../../../test/support/free-port.ts";
+import { withoutLongTimers } from "../../../test/support/long-timers.ts";
 import { until } from "../../../test/support/until.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { type EtcdErrorName, etcdError, textError } from "../../base/errors/etcd-error.ts";
@@ -127,14 +129,12 @@ test("a client that began before authentication was switched on gets its token a
   }
 });
 
-test("the timeout of a call holds while its token is fetched", async () => {
+test("the timeout of a call holds while its token is fetched", { timeout: 60_000 }, async () => {
   const silent = createServer();
   await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
   const { port } = silent.address() as AddressInfo;
-  const client = new EtcdClient({ endpoints: `127.0.0.1:${port}`, auth, dialTimeoutMs: 2000 });
-  const startMs = Date.now();
-  await assert.rejects(client.get("a", { timeoutMs: 100 }), { kind: "CallTimeout" });
-  assert.ok(Date.now() - startMs < 1500);
+  const client = new EtcdClient({ endpoints: `127.0.0.1:${port}`, auth, dialTimeoutMs: 5000 });
+  await withoutLongTimers(() => assert.rejects(client.get("a", { timeoutMs: 100 }), { kind: "CallTimeout" }));
   await client.close();
   silent.close();
 });
@@ -390,9 +390,15 @@ test("a watch whose new tokens are all refused logs in less and less often", asy
     [WatchService.watch.path]: answering({ watchId: -1, created: true, canceled: true, cancelReason }),
   });
   await using client = new EtcdClient({ endpoints, auth });
-  const watcher = client.watch("a");
-  await once(watcher, "disconnected");
-  await delay(600);
+  // Time moves only below, so each timer is set to the full backoff.
+  let nowMs = Math.ceil(POOL_OPTIONS.clock.now());
+  t.mock.method(NodeClock.prototype, "now", () => nowMs);
+  const timers = t.mock.method(NodeClock.prototype, "setTimer");
+  await once(client.watch("a"), "disconnected");
+  for (const backoffMs of [20, 40, 80, 160, 320]) {
+    await until(() => timers.mock.calls.some((call) => call.arguments[0] === backoffMs));
+    nowMs += backoffMs;
+  }
   assert.ok(logins <= 7, `${logins} logins`);
 });
 

@@ -218,10 +218,13 @@ test("closing sends what waits, and gives up after three seconds", async (t) => 
   to.answer = () => undefined;
   const stuck = setup(t, to.address, { delayMs: 60_000 });
   stuck.tracer.root("stuck", [])!.end();
-  const startMs = clock.now();
-  await stuck.exporter.close();
-  const tookMs = clock.now() - startMs;
-  assert.ok(tookMs >= 2900 && tookMs < 6000, `${tookMs} ms`);
+  const timers = t.mock.method(clock, "setTimer");
+  const closed = stuck.exporter.close();
+  const limit = timers.mock.calls.find((call) => call.arguments[0] === 3000);
+  assert.ok(limit !== undefined);
+  limit.result!.cancel();
+  limit.arguments[1]();
+  await closed;
 });
 
 test("a collector that answers when the exporter is closed already is not kept connected", async () => {

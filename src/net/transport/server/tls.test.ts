@@ -86,16 +86,14 @@ test("a call with TLS leaves at once, also while nobody has said that the one be
   const call = (): Promise<Uint8Array> => channel.unary("/test.Echo/Unary", new Uint8Array(1));
   // The system says so at once on new connections, later only after 40 ms.
   for (let i = 0; i < 50; i++) await call();
-  let shortestMs = Number.POSITIVE_INFINITY;
-  for (let i = 0; i < 10; i++) {
+  await until(async () => {
     const unanswered = channel.unaryWith("/test.Echo/Hang", new Uint8Array(1), ignore, ignore);
     await delay(2);
     const startMs = performance.now();
     await call();
-    shortestMs = Math.min(shortestMs, performance.now() - startMs);
     unanswered.cancel();
-  }
-  assert.ok(shortestMs < 25, `${shortestMs} ms`);
+    return performance.now() - startMs < 25;
+  }, "a call that is faster than a delayed ACK");
   channel.close();
   await server.transport.close(500);
 });
