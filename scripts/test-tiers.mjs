@@ -7,10 +7,12 @@ export const LONG = [
   "src/cli/etcdutl/bad-disk.test.ts",
   "src/client/concurrency/queue-lease.test.ts",
   "src/client/connection/connections.test.ts",
+  "src/client/connection/token-keeper.test.ts",
   "src/client/lease/lease-keeper.test.ts",
   "src/client/restarts.test.ts",
   "src/core/kv/kv-model.test.ts",
   "src/core/watch/watch-hub-twin.test.ts",
+  "src/net/tracing/tracing.test.ts",
   "src/net/transport/server/abuse.test.ts",
   "src/storage/bolt/backend-crash.test.ts",
   "src/storage/bolt/backend-damage.test.ts",
@@ -74,5 +76,5 @@ export function testFiles() {
   return ["bench", "scripts", "src", "test"]
     .flatMap((folder) => readdirSync(`${root}/${folder}`, { recursive: true }).map((name) => `${folder}/${name}`))
     .filter((file) => file.endsWith(".test.ts"))
-    .sort();
+    .sort((a, b) => (a < b ? -1 : 1));
 }
