@@ -8,6 +8,7 @@
  */
 import { goQuote } from "../../base/go/go-quote.ts";
 import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
+import { loadAlarms } from "../../core/alarm/alarm-store.ts";
 import { type ConsistentIndex, loadConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { parseConfChangeContext } from "../../core/membership/conf-change-context.ts";
 import type { Member } from "../../core/membership/member.ts";
@@ -16,6 +17,7 @@ import { closeAfterFailure, withClosing } from "../../io/closing.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import { ConfChange, type Entry, EntryType } from "../../proto/generated/raft.ts";
+import { AlarmType } from "../../proto/generated/rpc.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { type DataDir, dataDir } from "../../storage/data-dir.ts";
 import { newestSnapshotEntry } from "../../storage/wal/newest-snapshot.ts";
@@ -38,6 +40,8 @@ export interface MemberFiles {
   readonly identity: { readonly memberId: bigint; readonly clusterId: bigint } | undefined;
   /** The members in the database, and those that `entries` add. */
   readonly members: readonly Member[];
+  /** The members for which the database records a CORRUPT alarm. */
+  readonly corruptIds: readonly bigint[];
   readonly applied: ConsistentIndex;
   readonly commitIndex: number;
   /** The last of `entries`, or `applied` if there are none. */
@@ -54,7 +58,7 @@ export interface StoppedMember extends MemberFiles {
 }
 
 type Environment = Pick<ToolEnvironment, "fileSystem" | "clock">;
-type Database = Pick<MemberFiles, "databasePath" | "applied" | "members">;
+type Database = Pick<MemberFiles, "databasePath" | "applied" | "members" | "corruptIds">;
 type Log = WalContents & { readonly start: WalStart };
 
 const LOG_START: WalStart = { index: 0, term: 0 };
@@ -99,8 +103,8 @@ async function readFiles(environment: Environment, dirs: DataDir, committedOnly:
   const entries = committedOnly ? tail.filter(({ index }) => index <= commitIndex) : tail;
   const { index, term } = entries.at(-1) ?? applied;
   return {
+    ...database,
     dataDir: dirs.root,
-    databasePath: database.databasePath,
     identity,
     members: withAddedMembers(database.members, entries),
     applied,
@@ -133,12 +137,15 @@ function splitLog(log: Log, stored: ConsistentIndex): { applied: ConsistentIndex
   return { applied, tail: loggedTerm < stored.term ? [] : log.entries.slice(count) };
 }
 
-async function readDatabase({ fileSystem, clock }: Environment, path: string): Promise<Database> {
+export async function readDatabase({ fileSystem, clock }: Environment, path: string): Promise<Database> {
   const database = await OfflineBolt.open({ fileSystem, clock, path, lock: false });
   return await withClosing(database, async () => ({
     databasePath: path,
     applied: loadConsistentIndex(database.reader),
     members: [...loadMembers(database.reader).values()],
+    corruptIds: loadAlarms(database.reader).flatMap(({ alarm, memberID }) =>
+      alarm === AlarmType.CORRUPT ? memberID : [],
+    ),
   }));
 }
 
