@@ -5,7 +5,7 @@ import { GRPC_CODE_NAMES } from "../../base/errors/grpc-code.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { WatchResponse } from "../../core/watch/watch-response.ts";
 import type { WatchStream } from "../../core/watch/watch-stream.ts";
-import type { Watcher } from "../../core/watch/watcher.ts";
+import { type Watcher, WatcherState } from "../../core/watch/watcher.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { CallGate } from "./call-gate.ts";
 import type { WatchServer } from "./watch-server.ts";
@@ -89,7 +89,9 @@ export class WatchCaller {
     const rangeEnd = end === undefined ? "" : end === END_OF_KEYS ? "\0" : end;
     const refusal = error ?? server.checkWatch(identity, latin1Bytes(key), latin1Bytes(rangeEnd));
     if (refusal === undefined) this.remember(identity);
-    else if (this.#stream.watchers.get(id) === watcher) server.hub.cancel(this.#stream, id, refusalText(refusal));
+    // A compacted watcher keeps its ID, but its client was told that it has ended.
+    else if (this.#stream.watchers.get(id) === watcher && watcher.state !== WatcherState.Compacted)
+      server.hub.cancel(this.#stream, id, refusalText(refusal));
     return refusal === undefined;
   }
 
