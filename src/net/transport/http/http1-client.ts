@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { ClientMemory, MemoryAccount } from "../socket/client-memory.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
+import { readControlOf } from "../socket/node-internals.ts";
 import { socketInfo } from "../socket/socket-info.ts";
 import { CountedRequest } from "./counted-request.ts";
 import { Http1Exchange } from "./http1-exchange.ts";
@@ -12,10 +13,6 @@ import { LongHeads } from "./long-heads.ts";
 const UNANSWERED_MAX = 100;
 /** What node:http makes of a request. One read may bring thousands. */
 const PIPELINED_BYTES = 4096;
-
-interface ReadSocket extends Socket {
-  readonly _handle?: { readonly reading: boolean; readStart(): void; readStop(): void } | null;
-}
 
 export class Http1Client {
   readonly connection: ConnectionInfo;
@@ -27,7 +24,7 @@ export class Http1Client {
   isUpgraded: boolean;
   /** Tells that protocol of a drain. */
   onDraining: (() => void) | undefined;
-  readonly #socket: ReadSocket;
+  readonly #socket: Socket;
   /** The last one that was begun. */
   #exchange: Http1Exchange | undefined;
   #unanswered: number;
@@ -62,7 +59,7 @@ export class Http1Client {
     // Those behind the one that is being served.
     if (this.#unanswered++ > 0) this.account.add(PIPELINED_BYTES);
     // Past node:http, which knows nothing of it: its own pause ends with the next answer.
-    if (this.#unanswered >= UNANSWERED_MAX) this.#socket._handle?.readStop();
+    if (this.#unanswered >= UNANSWERED_MAX) readControlOf(this.#socket)?.readStop();
     response.on("finish", () => this.#answered());
   }
 
@@ -80,7 +77,7 @@ export class Http1Client {
 
   #answered(): void {
     if (--this.#unanswered > 0) this.account.add(-PIPELINED_BYTES);
-    const handle = this.#socket._handle;
+    const handle = readControlOf(this.#socket);
     // The last one may wait for the rest of its body.
     if (this.#unanswered === 1 && handle?.reading === true) handle.readStart();
   }

@@ -11,6 +11,7 @@ import type { Logger } from "../../../io/logger.ts";
 import { Charge } from "../socket/charge.ts";
 import type { ClientMemory } from "../socket/client-memory.ts";
 import type { TransportLimits } from "../socket/limits.ts";
+import { currentResponseOf, httpParserOf } from "../socket/node-internals.ts";
 import { CountedRequest } from "./counted-request.ts";
 import { headRefusal } from "./head-refusal.ts";
 import { type HttpHandler, headerOf, serveExchange, splitTarget } from "./http-exchange.ts";
@@ -157,7 +158,7 @@ export class Http1Server {
     const before = this.#clients.get(socket)?.lastResponse;
     if (before !== undefined && !before.writableFinished) {
       // node:http has let go of the socket, and no longer tells the answers before that there is room again.
-      const onDrain = (): void => void (socket as ParsedSocket)._httpMessage?.emit("drain");
+      const onDrain = (): void => void currentResponseOf(socket)?.emit("drain");
       socket.on("drain", onDrain);
       before.on("finish", () => {
         socket.off("drain", onDrain);
@@ -224,12 +225,6 @@ function refuse(socket: Duplex, status: number): void {
   socket.destroy();
 }
 
-interface ParsedSocket extends Socket {
-  readonly parser?: { onIncoming(request: { readonly upgrade: boolean }, keepAlive: boolean): number } | null;
-  /** The response whose turn it is. */
-  readonly _httpMessage?: ServerResponse | null;
-}
-
 /** Tells llhttp that a message ends with its head, and that what follows is another protocol's. */
 const ENDS_WITH_HEAD = 2;
 
@@ -237,7 +232,8 @@ const ENDS_WITH_HEAD = 2;
  * Leaves the body of an upgrade in the socket, from where it is read again if the upgrade is declined. Node 26 takes it out. Its
  * `shouldUpgradeCallback` is no way around that: it loses the requests behind one that it declines.
  */
-function leaveUpgradeBodies({ parser }: ParsedSocket): void {
+function leaveUpgradeBodies(socket: Socket): void {
+  const parser = httpParserOf(socket);
   if (!parser) return;
   const onIncoming = parser.onIncoming.bind(parser);
   parser.onIncoming = (request, keepAlive) => {

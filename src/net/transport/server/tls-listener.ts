@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import { createServer, type SecureContextOptions, type TLSSocket, type Server as TlsServer } from "node:tls";
 import type { Logger } from "../../../io/logger.ts";
 import { withoutMapping } from "../socket/bind-host.ts";
+import { serverContextOf, socketBelow } from "../socket/node-internals.ts";
 import { peerChain } from "../socket/peer-chain.ts";
 import { askIfServerRefuses } from "../socket/second-opinion.ts";
 import { remoteAddressOf } from "../socket/socket-info.ts";
@@ -122,17 +123,7 @@ export class TlsListener {
   }
 }
 
-interface SharedContext {
-  readonly _sharedCreds?: { readonly context?: { setAllowPartialTrustChain?: () => void } };
-}
-
 /** `allowPartialTrustChain` for a server: Node (20 to 24) leaves it out when it makes a server's context of its options. */
 function trustGivenAuthorities(server: TlsServer, material: SecureContextOptions): void {
-  if (material.allowPartialTrustChain === true)
-    (server as SharedContext)._sharedCreds?.context?.setAllowPartialTrustChain?.();
-}
-
-/** The TCP or Unix socket that a TLS socket was made of: it still knows its address once both are closed. */
-function socketBelow(socket: TLSSocket): Socket | undefined {
-  return (socket as unknown as { _parent?: Socket })._parent;
+  if (material.allowPartialTrustChain === true) serverContextOf(server)?.setAllowPartialTrustChain();
 }

@@ -5,6 +5,7 @@
  */
 import { writeSync } from "node:fs";
 import type { Socket } from "node:net";
+import { descriptorOf, handleOf } from "./node-internals.ts";
 
 export class DirectWriter {
   readonly #socket: Socket;
@@ -38,13 +39,4 @@ export class DirectWriter {
       return 0;
     }
   }
-}
-
-function handleOf(socket: Socket): unknown {
-  return (socket as unknown as { _handle?: unknown })._handle;
-}
-
-function descriptorOf(handle: unknown): number {
-  if (typeof handle !== "object" || handle === null || !("fd" in handle)) return -1;
-  return typeof handle.fd === "number" ? handle.fd : -1;
 }

@@ -13,12 +13,12 @@
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { readDer } from "../../../codec/der.ts";
+import { rawSessionOf } from "./node-internals.ts";
 
 const PEER_TAG = 0xa3;
 const CHAIN = Symbol("peer chain");
 
 interface SocketWithChain extends TLSSocket {
-  readonly _handle?: { getSession?(): Uint8Array | undefined } | null;
   [CHAIN]?: PeerChain | undefined;
 }
 
@@ -65,8 +65,7 @@ export function newPeerChain(socket: TLSSocket): PeerChain | undefined {
 }
 
 function readChain(socket: TLSSocket): PeerChain | undefined {
-  // What the socket itself gives has a wrapping of Node's in later versions.
-  const encoded = (socket as SocketWithChain)._handle?.getSession?.();
+  const encoded = rawSessionOf(socket);
   const session = encoded ? readDer(encoded)?.[0] : undefined;
   const peer = session && readDer(session.contents)?.find(({ tag }) => tag === PEER_TAG);
   // A copy, which does not keep the session's secret alive.

@@ -11,6 +11,7 @@ import type { ConnectionOptions, Server, TLSSocket } from "node:tls";
 import { latin1 } from "../../../base/bytes.ts";
 import { commonName } from "../../../codec/subject-name.ts";
 import { printedNames } from "./certificate-names.ts";
+import { verifierOf } from "./node-internals.ts";
 import { newPeerChain, type PeerChain } from "./peer-chain.ts";
 
 /** A certificate and those that are offered as its issuers, in DER. See `PeerChain`. */
@@ -28,11 +29,6 @@ export interface WithSecondOpinion {
 }
 
 export type DialTls = ConnectionOptions & WithSecondOpinion;
-
-/** What Node asks for OpenSSL's verdict when a handshake is over. */
-interface VerifiedHandle {
-  verifyError?: () => Error | null | undefined;
-}
 
 /** More are not looked at. */
 const ISSUERS_MAX = 7;
@@ -64,7 +60,7 @@ export function secondOpinionOf(isTrusted: (chain: readonly Uint8Array[]) => boo
 export function askIfRefused(socket: Socket, opinion: SecondOpinion | undefined): void {
   if (opinion === undefined) return;
   socket.prependListener("secure", () => {
-    const handle = (socket as { _handle?: VerifiedHandle | null })._handle;
+    const handle = verifierOf(socket);
     if (!handle) return;
     // A renegotiation may bring other certificates.
     if (Object.hasOwn(handle, "verifyError")) delete handle.verifyError;

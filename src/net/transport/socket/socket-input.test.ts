@@ -3,7 +3,8 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
 import { Prng } from "../../../../test/support/prng.ts";
-import { findReadFields, InputBuffer } from "./socket-input.ts";
+import { findReadFields } from "./node-internals.ts";
+import { InputBuffer } from "./socket-input.ts";
 
 /** An accepted socket that was read from before, as the transport's are, and its client. */
 async function pair(): Promise<{ accepted: Socket; client: Socket; close: () => void }> {

@@ -9,17 +9,13 @@
  *
  * Measured (etcd's benchmark, linearizable get, 100 clients): see ADR 0007.
  */
-import { Socket } from "node:net";
+import type { Socket } from "node:net";
 import { unfilledBuffer } from "../../../base/platform.ts";
+import { findReadFields, type ReadFields, setOnRead } from "./node-internals.ts";
 
 /** One read takes at most this much. */
 const READ_BYTES = 65536;
 const SLAB_BYTES = 65536;
-
-interface ReadFields {
-  readonly buffer: symbol;
-  readonly callback: symbol;
-}
 
 /** Node calls it itself, for every read, and would read no more if it returned false. */
 type OnBytes = (length: number, buffer: Uint8Array) => void;
@@ -55,12 +51,7 @@ export class InputBuffer {
   #readThrough(socket: Socket, onRead: OnBytes): boolean {
     if (this.#fields === "unknown") this.#fields = findReadFields();
     const fields = this.#fields;
-    const handle = handleOf(socket);
-    if (fields === undefined || handle === undefined || "encrypted" in socket) return false;
-    const reading = socket as unknown as Record<symbol, unknown>;
-    reading[fields.buffer] = this.#shared;
-    reading[fields.callback] = onRead;
-    handle.useUserBuffer(this.#shared);
+    if (fields === undefined || "encrypted" in socket || !setOnRead(socket, fields, this.#shared, onRead)) return false;
     // "end" needs a stream that flows.
     socket.resume();
     return true;
@@ -83,29 +74,4 @@ export class InputBuffer {
 /** The same memory and no Buffer: its `slice` would not copy, and code that reads bytes is quicker when it meets one kind of array. */
 function plain(chunk: Buffer): Uint8Array {
   return new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
-}
-
-interface ReadHandle {
-  useUserBuffer(buffer: Uint8Array): void;
-}
-
-function handleOf(socket: Socket): ReadHandle | undefined {
-  const handle: unknown = (socket as unknown as { _handle?: unknown })._handle;
-  if (typeof handle !== "object" || handle === null || !("useUserBuffer" in handle)) return undefined;
-  return typeof handle.useUserBuffer === "function" ? (handle as ReadHandle) : undefined;
-}
-
-/** The fields in which net.Socket keeps `onread`. */
-export function findReadFields(): ReadFields | undefined {
-  const buffer = new Uint8Array(1);
-  const callback = (): boolean => true;
-  const probe = new Socket({ onread: { buffer, callback } } as ConstructorParameters<typeof Socket>[0]);
-  const values = probe as unknown as Record<symbol, unknown>;
-  const symbols = Object.getOwnPropertySymbols(probe);
-  const bufferField = symbols.find((symbol) => values[symbol] === buffer);
-  const callbackField = symbols.find((symbol) => values[symbol] === callback);
-  probe.destroy();
-  return bufferField === undefined || callbackField === undefined
-    ? undefined
-    : { buffer: bufferField, callback: callbackField };
 }

@@ -1,0 +1,128 @@
+/**
+ * Every use of a private field of Node. Each accessor checks the field's shape, and returns undefined if this Node
+ * lacks it or the socket is closed. `node-internals.test.ts` fails on a Node that lacks one.
+ *
+ * | field                              | without it                                                    |
+ * | ---------------------------------- | ------------------------------------------------------------- |
+ * | `_handle.fd`                       | writes go through the stream                                  |
+ * | `_handle.useUserBuffer`, `onread`  | reads go through the stream                                   |
+ * | `_handle.readStart`, `readStop`    | only the client memory budget bounds pipelined HTTP requests  |
+ * | `_handle.getSession`               | certificates are read with `getPeerX509Certificate()`         |
+ * | `_handle.verifyError`              | OpenSSL's rejection of a chain stands                         |
+ * | `_sharedCreds`                     | OpenSSL requires a client's chain to end in a root            |
+ * | `_parent`                          | TLS connections are cut at shutdown instead of drained        |
+ * | `_httpMessage`, `parser`           | an HTTP upgrade that is pipelined or has a body may stall     |
+ */
+import type { EventEmitter } from "node:events";
+import { Socket } from "node:net";
+import type { Server as TlsServer } from "node:tls";
+
+interface PrivateFields {
+  readonly _handle?: unknown;
+  readonly _parent?: unknown;
+  readonly _httpMessage?: unknown;
+  readonly _sharedCreds?: { readonly context?: unknown };
+  readonly parser?: unknown;
+}
+
+function withMethods<T>(value: unknown, ...names: (keyof T)[]): T | undefined {
+  if (typeof value !== "object" || value === null) return undefined;
+  return names.every((name) => typeof (value as T)[name] === "function") ? (value as T) : undefined;
+}
+
+/** Opaque. It changes when the socket closes, before its descriptor can be reused. */
+export function handleOf(socket: Socket): unknown {
+  return (socket as PrivateFields)._handle;
+}
+
+/** -1 if there is none, as on Windows. */
+export function descriptorOf(handle: unknown): number {
+  if (typeof handle !== "object" || handle === null || !("fd" in handle)) return -1;
+  return typeof handle.fd === "number" ? handle.fd : -1;
+}
+
+interface ReadControl {
+  readonly reading?: boolean;
+  readStart(): void;
+  readStop(): void;
+}
+
+export function readControlOf(socket: Socket): ReadControl | undefined {
+  return withMethods<ReadControl>(handleOf(socket), "readStart", "readStop");
+}
+
+/** The TLS session as OpenSSL encodes it. The public `getSession()` wraps it in later releases. */
+export function rawSessionOf(socket: Socket): Uint8Array | undefined {
+  return withMethods<{ getSession(): Uint8Array | undefined }>(handleOf(socket), "getSession")?.getSession();
+}
+
+/** Node calls this for OpenSSL's verdict when a handshake is over. */
+interface Verifier {
+  verifyError?: () => Error | null | undefined;
+}
+
+export function verifierOf(socket: Socket): Verifier | undefined {
+  return withMethods<Verifier>(handleOf(socket), "verifyError");
+}
+
+interface ServerContext {
+  setAllowPartialTrustChain(): void;
+}
+
+export function serverContextOf(server: TlsServer): ServerContext | undefined {
+  return withMethods<ServerContext>((server as PrivateFields)._sharedCreds?.context, "setAllowPartialTrustChain");
+}
+
+/** The TCP or Unix socket under a TLS socket. It still knows its address once both are closed. */
+export function socketBelow(socket: Socket): Socket | undefined {
+  return withMethods<Socket>((socket as PrivateFields)._parent, "destroy");
+}
+
+/** The HTTP response that is being written to the socket. */
+export function currentResponseOf(socket: Socket): EventEmitter | undefined {
+  return withMethods<EventEmitter>((socket as PrivateFields)._httpMessage, "emit");
+}
+
+interface HttpParser {
+  onIncoming(request: { readonly upgrade: boolean }, keepAlive: boolean): number;
+}
+
+export function httpParserOf(socket: Socket): HttpParser | undefined {
+  return withMethods<HttpParser>((socket as PrivateFields).parser, "onIncoming");
+}
+
+export interface ReadFields {
+  readonly buffer: symbol;
+  readonly callback: symbol;
+}
+
+/** Gives an accepted socket the `onread` option of `net.connect()`. Returns false if that is not possible. */
+export function setOnRead(
+  socket: Socket,
+  fields: ReadFields,
+  buffer: Uint8Array,
+  callback: (length: number, buffer: Uint8Array) => void,
+): boolean {
+  const handle = withMethods<{ useUserBuffer(buffer: Uint8Array): void }>(handleOf(socket), "useUserBuffer");
+  if (handle === undefined) return false;
+  const values = socket as unknown as Record<symbol, unknown>;
+  values[fields.buffer] = buffer;
+  values[fields.callback] = callback;
+  handle.useUserBuffer(buffer);
+  return true;
+}
+
+/** The fields in which net.Socket keeps `onread`. */
+export function findReadFields(): ReadFields | undefined {
+  const buffer = new Uint8Array(1);
+  const callback = (): boolean => true;
+  const probe = new Socket({ onread: { buffer, callback } } as ConstructorParameters<typeof Socket>[0]);
+  const values = probe as unknown as Record<symbol, unknown>;
+  const symbols = Object.getOwnPropertySymbols(probe);
+  const bufferField = symbols.find((symbol) => values[symbol] === buffer);
+  const callbackField = symbols.find((symbol) => values[symbol] === callback);
+  probe.destroy();
+  return bufferField === undefined || callbackField === undefined
+    ? undefined
+    : { buffer: bufferField, callback: callbackField };
+}
