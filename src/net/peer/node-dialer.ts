@@ -208,7 +208,9 @@ function failure(cause: unknown, request: ClientRequest | undefined): DialError 
   const isTlsRefusal =
     request !== undefined && !request.reusedSocket && request.socket !== null && "encrypted" in request.socket;
   const isClosed = isTlsRefusal && (code === "ECONNRESET" || code === "EPIPE");
-  const text = isClosed ? `${CLOSED_AFTER_HANDSHAKE} (${cause.message})` : tlsErrorText(cause);
+  const text = isClosed
+    ? `${CLOSED_AFTER_HANDSHAKE} (${cause.message}); or the peer is still starting`
+    : tlsErrorText(cause);
   return new DialError(text, { cause, isTlsRefusal });
 }
 
