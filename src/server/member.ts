@@ -173,7 +173,7 @@ export class Member implements MemberHost {
 
     this.defragmentation = new Defragmentation(this);
     this.upkeep = new Upkeep(logger);
-    this.upkeep.add(...memberJobs(this, versions, () => parts.dataDirWatch.look(raft.wal)));
+    this.upkeep.add(...memberJobs(this, versions, () => parts.dataDirWatch.look(raft.wal, this.state.backend)));
     this.peers = network.connect(this);
     connectMembers(this);
   }

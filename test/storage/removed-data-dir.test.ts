@@ -1,6 +1,6 @@
 /** The files of a running member are removed, moved or replaced (ADR 0047). In a cluster: `test/sim/moved-data-dir.test.ts`. */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { copyFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -56,6 +56,22 @@ test("a member takes writes again when its directory is moved back", async (t) =
   await untilHealth(200);
   await client.put("after", "written");
   await client.maintenance.defragment();
+});
+
+// As etcd's `etcdutl defrag` does, which does not see our lock where `flock` is missing.
+test("a member refuses writes once a copy has replaced its database, and restarts with all it acknowledged", async (t) => {
+  const { dataDir, client, stop, untilHealth } = await memberIn(t);
+  const database = join(dataDir, "member/snap/db");
+  await client.maintenance.defragment();
+  copyFileSync(database, `${database}.copy`);
+  const { header } = await client.put("later", "not in the copy");
+  renameSync(`${database}.copy`, database);
+  await untilHealth(503);
+  await assert.rejects(client.put("after", "lost"), REFUSAL);
+  await stop();
+  await using restarted = await startEtcd({ dataDir });
+  await using again = new EtcdClient({ endpoints: [restarted.clientUrl] });
+  assert.equal((await again.put("after", "written")).header.revision, header.revision + 1);
 });
 
 function checksums(folder: string): Record<string, number> {

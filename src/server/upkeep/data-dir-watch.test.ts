@@ -9,14 +9,15 @@ import { DataDirWatch } from "./data-dir-watch.ts";
 function watched() {
   const wal = { tailFile: { path: "0.wal", isAtPath: async () => true }, hold(): void {} };
   const fileSystem = { stat: async (): Promise<object | undefined> => ({}) };
+  const database = { isAtPath: async (): Promise<boolean | undefined> => undefined };
   const watch = new DataDirWatch({ fileSystem: fileSystem as unknown as FileSystem, logger: SILENT_LOGGER }, "db");
   /** The path that writes are refused for. */
   const missing = async (isLogInPlace: () => Promise<boolean>): Promise<string | undefined> => {
     wal.tailFile.isAtPath = isLogInPlace;
-    await watch.look(wal as unknown as Wal);
+    await watch.look(wal as unknown as Wal, database);
     return watch.refusal?.message.split(" ")[1];
   };
-  return { wal, fileSystem, missing };
+  return { wal, database, fileSystem, missing };
 }
 
 const yes = async (): Promise<boolean> => true;
@@ -46,4 +47,14 @@ test("a disk that fails changes nothing, and one that stands still is not asked 
   assert.equal(await missing(() => Promise.reject(new FileError("stat", "0.wal", "EIO"))), undefined);
   void missing(() => new Promise(() => undefined));
   assert.equal(await missing(no), undefined);
+});
+
+test("a database that was recognized once is missed when another file has its name, until it is back", async () => {
+  const { database, missing } = watched();
+  const verdicts: string[] = [];
+  for (const isAtPath of [false, true, undefined, false, undefined, true]) {
+    database.isAtPath = async () => isAtPath;
+    verdicts.push((await missing(yes)) ?? "-");
+  }
+  assert.equal(verdicts.join(" "), "- - - db db -");
 });

@@ -10,10 +10,13 @@ import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { FencedFileSystem } from "../../io/fenced-file-system.ts";
 import { FileError, type FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
+import type { BoltBackend } from "../../storage/bolt/backend.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
 
 /** Writes are acknowledged for up to so long after their files have gone. */
 export const DATA_DIR_LOOK_MS = 1000;
+
+type Database = Pick<BoltBackend, "isAtPath">;
 
 export class DataDirWatch {
   /** The answer to writes while a file is not in its place. */
@@ -25,6 +28,8 @@ export class DataDirWatch {
   readonly #databasePath: string;
   /** A file system that does not know an open file again by its name never says so, and is not believed. */
   #wasLogInPlace: boolean;
+  /** The last verdict; undefined until the file system has recognized the database once. */
+  #isDatabaseInPlace: boolean | undefined;
   #isLooking: boolean;
 
   constructor({ fileSystem, logger }: { fileSystem: FileSystem; logger: Logger }, databasePath: string) {
@@ -34,15 +39,16 @@ export class DataDirWatch {
     this.#logger = logger;
     this.#databasePath = databasePath;
     this.#wasLogInPlace = false;
+    this.#isDatabaseInPlace = undefined;
     this.#isLooking = false;
   }
 
   /** To be called at the start, and every {@link DATA_DIR_LOOK_MS}. A disk that fails or stands still changes nothing. */
-  async look(wal: Wal): Promise<void> {
+  async look(wal: Wal, database: Database): Promise<void> {
     if (this.#isLooking) return;
     this.#isLooking = true;
     try {
-      this.#found(await this.#missingPath(wal), wal);
+      this.#found(await this.#missingPath(wal, database), wal);
     } catch (error) {
       if (!(error instanceof FileError)) throw error;
     } finally {
@@ -50,13 +56,22 @@ export class DataDirWatch {
     }
   }
 
-  async #missingPath(wal: Wal): Promise<string | undefined> {
+  async #missingPath(wal: Wal, database: Database): Promise<string | undefined> {
     const { tailFile } = wal;
     if (await tailFile.isAtPath()) this.#wasLogInPlace = true;
     // A segment that is no longer the last one may have been purged.
     else if (this.#wasLogInPlace && tailFile === wal.tailFile) return tailFile.path;
-    // By its name only: the member itself puts other files in its place.
-    return (await this.#unfenced.stat(this.#databasePath)) === undefined ? this.#databasePath : undefined;
+    return (await this.#hasDatabase(database)) ? undefined : this.#databasePath;
+  }
+
+  async #hasDatabase(database: Database): Promise<boolean> {
+    const isAtPath = await database.isAtPath();
+    if (isAtPath === true || (isAtPath === false && this.#isDatabaseInPlace !== undefined)) {
+      this.#isDatabaseInPlace = isAtPath;
+      return isAtPath;
+    }
+    // Without a verdict on its identity, only the name can be checked.
+    return this.#isDatabaseInPlace !== false && (await this.#unfenced.stat(this.#databasePath)) !== undefined;
   }
 
   #found(missingPath: string | undefined, wal: Wal): void {
@@ -67,7 +82,7 @@ export class DataDirWatch {
     if (isMissing) {
       this.refusal = textError(GrpcCode.Unavailable, `etcdserver: ${missingPath} was removed, moved or replaced`);
       this.#logger.error(
-        "a file of this member was removed, moved or replaced; writes are refused until it is back. If it was removed, save a snapshot before the member stops",
+        "a file of this member was removed, moved or replaced; writes are refused until it is back. If it was removed or replaced, save a snapshot before the member stops",
         { path: missingPath },
       );
     } else {

@@ -218,6 +218,15 @@ export class BoltBackend implements Backend {
     return new BoltPinnedReader(file, this.#clock, { onRelease: () => this.#closeIfUnused(file), buffered });
   }
 
+  /** Whether the path still names the open file. Undefined while the member itself may be replacing or closing it. */
+  async isAtPath(): Promise<boolean | undefined> {
+    const { file } = this.#writes;
+    const isStable = (): boolean =>
+      file === this.#writes.file && !this.#retired && !this.#defragmenter.isCopying && this.#closing === undefined;
+    const isAtPath = isStable() ? await file.file.isAtPath() : undefined;
+    return isStable() ? isAtPath : undefined;
+  }
+
   /** A file that was replaced lives until its last reader is gone. */
   #closeIfUnused(file: BoltFile): void {
     if ((file === this.#writes.file && !this.#isLeftToReaders) || file.readerCount > 0) return;
