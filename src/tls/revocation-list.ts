@@ -12,6 +12,8 @@
 import { DerTag, readDer } from "../codec/der.ts";
 import { pemBlocks } from "./pem-blocks.ts";
 
+const EXTENSIONS_TAG = 0xa0;
+
 /** Serial numbers in lowercase hex without leading zeros; undefined when the bytes are no revocation list. */
 export function revokedSerials(bytes: Uint8Array): ReadonlySet<string> | undefined {
   if (bytes[0] === DerTag.Sequence) return serialsIn(bytes);
@@ -32,8 +34,11 @@ function serialsIn(body: Uint8Array): Set<string> | undefined {
   if (!isTime(fields[at++]?.tag)) return undefined;
   if (isTime(fields[at]?.tag)) at++;
   const serials = new Set<string>();
-  const entries = fields[at];
-  if (entries?.tag !== DerTag.Sequence) return serials;
+  const entries = fields[at]?.tag === DerTag.Sequence ? fields[at++] : undefined;
+  if (fields[at]?.tag === EXTENSIONS_TAG) at++;
+  // A field that is left over may be the damaged entries: skipping it would let every revoked certificate in.
+  if (at !== fields.length) return undefined;
+  if (entries === undefined) return serials;
   const revoked = readDer(entries.contents);
   if (revoked === undefined) return undefined;
   for (const entry of revoked) {
