@@ -4,16 +4,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { type LogFields, SILENT_LOGGER } from "../io/logger.ts";
-import { notifySystemd } from "./systemd.ts";
+import { notifySystemd, passesOnSysAdmin } from "./systemd.ts";
 
 /** Resolves with the last line that is logged. */
-function notify(environment: Record<string, string>, isRoot = true): Promise<[string, LogFields | undefined]> {
+function notify(environment: Record<string, string>, hasSysAdmin = true): Promise<[string, LogFields | undefined]> {
   return new Promise((resolve) => {
     const info = (text: string): void => {
       if (text !== "notifying init daemon") resolve([text, undefined]);
     };
     const other = (text: string, fields?: LogFields): void => resolve([text, fields]);
-    notifySystemd(environment, { ...SILENT_LOGGER, info, warn: other, error: other }, isRoot);
+    notifySystemd(environment, { ...SILENT_LOGGER, info, warn: other, error: other }, () => hasSysAdmin);
   });
 }
 
@@ -31,4 +31,14 @@ test("notifySystemd() says that the member is ready where systemd waits for it, 
   const [unstarted] = await notify({ ...environment, TOO_LONG: "x".repeat(1 << 20) });
   assert.equal(unstarted, "failed to notify systemd for readiness");
   rmSync(folder, { recursive: true });
+});
+
+test("passesOnSysAdmin() goes by capabilities, which root may lack and other users may have", () => {
+  const passes = (uid: number, effective: string, ambient: string): boolean =>
+    passesOnSysAdmin(`Uid:\t${uid}\t${uid}\t${uid}\t${uid}\nCapEff:\t${effective}\nCapAmb:\t${ambient}\n`);
+  assert.equal(passes(0, "000001ffffffffff", "0"), true);
+  assert.equal(passes(0, "000001ffffdfffff", "0"), false);
+  assert.equal(passes(1000, "200000", "0"), false);
+  assert.equal(passes(1000, "200000", "200000"), true);
+  assert.equal(passesOnSysAdmin(""), false);
 });

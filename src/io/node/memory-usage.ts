@@ -2,6 +2,8 @@
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import { resourceLimits } from "node:worker_threads";
+import { cgroupMemoryLimit } from "./cgroup-memory.ts";
+import { systemText } from "./system-text.ts";
 
 const UNKNOWN: NodeJS.MemoryUsage = { rss: 0, heapTotal: 0, heapUsed: 0, external: 0, arrayBuffers: 0 };
 
@@ -14,9 +16,13 @@ export function memoryUsage(): NodeJS.MemoryUsage {
   }
 }
 
+/** Read once: budgets are fixed at the start. */
+let groupLimitBytes: number | undefined;
+
 /** Memory that this process may use, in bytes: the machine's, or less in a container with a limit. */
 export function memoryLimit(): number {
-  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+  groupLimitBytes ??= cgroupMemoryLimit(systemText) ?? process.constrainedMemory();
+  return Math.min(totalmem(), groupLimitBytes || Number.POSITIVE_INFINITY);
 }
 
 export interface MemoryLimits {

@@ -1,0 +1,48 @@
+/**
+ * The memory limit of this process's control group and its ancestors. `process.constrainedMemory()` reads only the
+ * process's own group, and takes the soft limit of cgroup v1, which the kernel does not enforce, for a limit.
+ * Formats: cgroups(7), proc_pid_mountinfo(5).
+ */
+import { posix } from "node:path";
+
+/** Undefined if the file cannot be read. */
+type ReadText = (path: string) => string | undefined;
+
+/** Above `memory.high` a process is throttled, which is as bad for a member as being killed. */
+const V2_LIMITS = ["memory.max", "memory.high"];
+const V1_LIMITS = ["memory.limit_in_bytes"];
+
+/** In bytes: Infinity or a huge number without a limit, undefined if no limit file can be read. */
+export function cgroupMemoryLimit(read: ReadText): number | undefined {
+  const groups = read("/proc/self/cgroup") ?? "";
+  const v1Group = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m.exec(groups)?.[1];
+  const group = v1Group ?? /^0::(.*)$/m.exec(groups)?.[1];
+  if (group === undefined) return undefined;
+  const isV1 = v1Group !== undefined;
+  const directories = groupDirectories(group, isV1, read("/proc/self/mountinfo") ?? "");
+  if (directories.length === 0) return undefined;
+  // This figure includes the ancestors that a container cannot see.
+  const inherited = isV1 && /^hierarchical_memory_limit (\d+)$/m.exec(read(`${directories[0]}/memory.stat`) ?? "");
+  if (inherited) return Number(inherited[1]);
+  const texts = directories.flatMap((path) =>
+    (isV1 ? V1_LIMITS : V2_LIMITS).flatMap((name) => read(`${path}/${name}`) ?? []),
+  );
+  return texts.length === 0 ? undefined : Math.min(...texts.map((text) => Number(text) || Number.POSITIVE_INFINITY));
+}
+
+/** The group's directory, then those of its ancestors up to the mount point. */
+function groupDirectories(group: string, isV1: boolean, mountInfo: string): string[] {
+  const mountType = isV1 ? / - cgroup \S+ \S*\bmemory\b/ : / - cgroup2 /;
+  for (const line of mountInfo.split("\n")) {
+    if (!mountType.test(line)) continue;
+    const [root = "/", mountPoint = "/"] = line.split(" ").slice(3, 5).map(unescapeOctal);
+    const names = posix.relative(root, group).split("/").filter(Boolean);
+    if (names[0] === "..") continue;
+    return [...names.map((_, up) => posix.join(mountPoint, ...names.slice(0, names.length - up))), mountPoint];
+  }
+  return [];
+}
+
+function unescapeOctal(field: string): string {
+  return field.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
+}
