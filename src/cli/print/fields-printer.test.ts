@@ -6,7 +6,7 @@ function moduleAt(path: string): string {
   return JSON.stringify(new URL(import.meta.url.replace(/fields-printer\.test(?=\.\w+$)/, path)).href);
 }
 
-test("-w fields prints a huge quota with all its digits, and as an int64", () => {
+test("-w fields prints RaftTerm once, and a huge quota with all its digits, and as an int64", () => {
   const quotas = [2n ** 62n, 2n ** 63n - 1n];
   // In a process of its own: printers write to descriptor 1.
   const source = `
@@ -17,6 +17,7 @@ test("-w fields prints a huge quota with all its digits, and as an int64", () =>
   `;
   const args = [...process.execArgv, "--input-type=module", "--eval", source];
   const printed = execFileSync(process.execPath, args, { encoding: "utf8" });
+  assert.equal(printed.match(/^"RaftTerm"/gm)?.length, quotas.length);
   assert.deepEqual(
     printed.match(/^"DBSizeQuota".*/gm),
     quotas.map((quota) => `"DBSizeQuota" : ${quota}`),

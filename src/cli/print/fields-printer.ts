@@ -107,7 +107,6 @@ export class FieldsPrinter extends MessagePrinter {
           `"Leader" : ${status.leader}`,
           `"IsLearner" : ${status.isLearner}`,
           `"RaftIndex" : ${status.raftIndex}`,
-          `"RaftTerm" : ${status.raftTerm}`,
           `"RaftAppliedIndex" : ${status.raftAppliedIndex}`,
           `"Errors" : [${status.errors.join(" ")}]`,
           `"Endpoint" : ${goQuote(endpoint)}`,
