@@ -39,6 +39,8 @@ export interface ProcessClusterOptions {
   readonly flagsOf?: (at: number) => readonly string[];
   /** Command of our members; default: the built program. */
   readonly ours?: readonly string[];
+  /** Command of the real members; default: the reference etcd. */
+  readonly real?: readonly string[];
   /** Folder of a member's data; default: in a folder of the cluster. */
   readonly dataDirOf?: (at: number) => string;
 }
@@ -99,7 +101,8 @@ export class ProcessCluster {
   }
 
   spawn(member: ProcessMember, state: "new" | "existing", among: readonly ProcessMember[] = this.members): void {
-    const program = member.kind === "ours" ? (this.#options.ours ?? OUR_ETCD) : [reference("etcd")!];
+    const program =
+      member.kind === "ours" ? (this.#options.ours ?? OUR_ETCD) : (this.#options.real ?? [reference("etcd")!]);
     const [command, ...before] = [...member.address.command, ...program];
     const log = openSync(this.logFile(member), "a");
     writeSync(log, `--- starts as ${member.kind}\n`);
