@@ -1,7 +1,9 @@
 /** What the commands of etcdutl are given of the outside, how they find and open a database, and the error by which they end with a text and an exit status. */
 
+import { win32 } from "node:path";
 import { ERRNO_TEXTS } from "../base/errors/errno-text.ts";
 import { ExitCode } from "../base/errors/exit-code.ts";
+import { isWindows } from "../base/platform.ts";
 import { type Clock, sleep } from "../io/clock.ts";
 import { FileError, type FileSystem } from "../io/file-system.ts";
 import type { Logger } from "../io/logger.ts";
@@ -92,6 +94,7 @@ export function databasePath(dataDir: string): string {
 
 /** Joins and cleans: no doubled, trailing or `.` parts. */
 export function joinPath(...parts: readonly string[]): string {
+  if (isWindows()) return win32.join(...parts, ".");
   const text = parts.filter((part) => part !== "").join("/");
   const names: string[] = [];
   for (const name of text.split("/")) {

@@ -1,6 +1,7 @@
 /** Native functions of Node, typed here because the pure layers are checked without platform types. Undefined elsewhere: callers then have a slower way. */
 const platform = globalThis as unknown as {
   readonly btoa: (text: string) => string;
+  readonly process?: { readonly platform: string };
   Buffer?: {
     allocUnsafeSlow(size: number): { readonly buffer: ArrayBuffer };
     from(text: string, encoding: "base64"): Uint8Array;
@@ -38,4 +39,8 @@ export const btoa: (text: string) => string = platform.btoa;
 export function lenientBase64Bytes(text: string): Uint8Array | undefined {
   const bytes = platform.Buffer?.from(text, "base64");
   return bytes && new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+export function isWindows(): boolean {
+  return platform.process?.platform === "win32";
 }

@@ -13,6 +13,9 @@ import { ERRNO_TEXTS } from "../base/errors/errno-text.ts";
 /** What disks and file systems write as a unit, or a multiple of it. */
 export const BLOCK_BYTES = 4096;
 
+/** On Windows, an open file that a rename replaces has this suffix for a moment, and keeps it after a crash. */
+export const DISPLACED_SUFFIX = ".displaced";
+
 export interface FileSystem {
   open(path: string, mode: OpenMode): Promise<File>;
   /** Names in a folder, sorted. Rejects when it is not there. */
@@ -20,7 +23,7 @@ export interface FileSystem {
   stat(path: string): Promise<FileStat | undefined>;
   /** Creates the folder and its parents with mode 0700. */
   makeDirectory(path: string): Promise<void>;
-  /** Atomic replace within one file system. Durable after syncDirectory, of both folders if they are two. */
+  /** Atomic replace within one file system, but see {@link DISPLACED_SUFFIX}. Durable after syncDirectory, of both folders if they are two. */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file; succeeds when it is not there. */
   remove(path: string): Promise<void>;

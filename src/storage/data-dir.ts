@@ -9,9 +9,10 @@
  *   <data>/restore.unfinished      ours: `etcdutl snapshot restore` has not come to its end
  */
 import { goQuote } from "../base/go/go-quote.ts";
+import { isWindows } from "../base/platform.ts";
 import { parentOf } from "../base/text/parent-path.ts";
 import { removeFilesNamed } from "../io/discard.ts";
-import { FileError, type FileSystem, isOutOfSpace } from "../io/file-system.ts";
+import { DISPLACED_SUFFIX, FileError, type FileSystem, isOutOfSpace } from "../io/file-system.ts";
 import type { Logger } from "../io/logger.ts";
 import { BootstrapError } from "./bootstrap-error.ts";
 import { walExists } from "./wal/wal-reader.ts";
@@ -64,7 +65,15 @@ export async function prepareDataDir(fileSystem: FileSystem, dirs: DataDir, logg
   await makeDurableDirectory(fileSystem, parentOf(dirs.wal), !haveWal);
   // Else it would show at the end of the segment, hours later.
   if (haveWal) await touch(fileSystem, dirs.wal);
+  if (isWindows()) await recoverDisplaced(fileSystem, dirs.db);
   return haveWal;
+}
+
+/** Undoes a replacement of the database that a crash interrupted. */
+async function recoverDisplaced(fileSystem: FileSystem, path: string): Promise<void> {
+  const displaced = path + DISPLACED_SUFFIX;
+  if ((await fileSystem.stat(path)) === undefined && (await fileSystem.stat(displaced)) !== undefined)
+    await fileSystem.rename(displaced, path);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** The authorities that the machine's administrator trusts, found where Go finds them. Node has its own list, which lacks those of a company. */
 import { readdirSync, readFileSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { rootCertificates } from "node:tls";
 import { plainPem } from "./pem-blocks.ts";
 
@@ -21,7 +21,7 @@ export function systemAuthorities(environment: NodeJS.ProcessEnv = process.env):
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: folders } = environment;
   let bundle = "";
   for (const path of file ? [file] : BUNDLES) bundle ||= textOf(path);
-  const others = (folders ? folders.split(":") : FOLDERS).flatMap(pathsIn).map(textOf);
+  const others = (folders ? folders.split(delimiter) : FOLDERS).flatMap(pathsIn).map(textOf);
   // Most of them are in the bundle too, and parsing takes longer than looking.
   const found = new Set([bundle, ...others.filter((text) => !bundle.includes(text))]);
   const texts = [...found].filter((text) => text.includes("-----BEGIN CERTIFICATE-----"));

@@ -2,16 +2,20 @@
 import * as fs from "node:fs";
 import { constants } from "node:fs";
 import { dirname } from "node:path";
+import { isWindows } from "../../base/platform.ts";
 import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../file-system.ts";
 import { SILENT_LOGGER } from "../logger.ts";
 import { AlignedMemory } from "./aligned-memory.ts";
 import { ProgramThread } from "./descriptor-program.ts";
 import { type FileEnvironment, NodeFile } from "./file.ts";
 import { fileError, isAbsent } from "./file-error.ts";
+import { replaceOpenFile } from "./replace-open-file.ts";
 import { systemPath } from "./system-path.ts";
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
+/** Directories cannot be synced there: Windows (EPERM, EISDIR), squashfs (EINVAL), some network file systems. */
+const NO_DIRECTORY_SYNC: readonly (string | undefined)[] = ["EPERM", "EISDIR", "EINVAL", "ENOTSUP"];
 
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   read: constants.O_RDONLY,
@@ -63,7 +67,7 @@ export class NodeFileSystem implements FileSystem {
           resolve({
             size: stat.size,
             isDirectory: stat.isDirectory(),
-            permissions: stat.mode & 0o777,
+            ...(isWindows() ? {} : { permissions: stat.mode & 0o777 }),
           });
         else if (isAbsent(error)) resolve(undefined);
         else reject(fileError("stat", path, error));
@@ -90,12 +94,12 @@ export class NodeFileSystem implements FileSystem {
     });
   }
 
-  rename(from: string, to: string): Promise<void> {
-    return new Promise((resolve, reject) => {
-      fs.rename(systemPath(from), systemPath(to), (error) =>
-        error ? reject(fileError("rename", from, error)) : resolve(),
-      );
+  async rename(from: string, to: string): Promise<void> {
+    const error = await new Promise<NodeJS.ErrnoException | null>((resolve) => {
+      fs.rename(systemPath(from), systemPath(to), resolve);
     });
+    if (error?.code === "EPERM" && isWindows()) replaceOpenFile(from, to);
+    else if (error) throw fileError("rename", from, error);
   }
 
   remove(path: string): Promise<void> {
@@ -110,12 +114,11 @@ export class NodeFileSystem implements FileSystem {
     return new Promise((resolve, reject) => {
       fs.open(systemPath(path), constants.O_RDONLY, (openError, fd) => {
         // A folder that others keep to themselves, with ours below it.
-        if (openError?.code === "EACCES") return resolve();
+        if (openError?.code === "EACCES" || NO_DIRECTORY_SYNC.includes(openError?.code)) return resolve();
         if (openError) return reject(fileError("syncDirectory", path, openError));
         fs.fsync(fd, (syncError) => {
           fs.close(fd, (closeError) => {
-            // EINVAL: such file systems have nothing to sync (a read-only root of squashfs).
-            const error = syncError?.code === "EINVAL" ? closeError : (syncError ?? closeError);
+            const error = NO_DIRECTORY_SYNC.includes(syncError?.code) ? closeError : (syncError ?? closeError);
             if (error) reject(fileError("syncDirectory", path, error));
             else resolve();
           });

@@ -1,5 +1,5 @@
 /** The folder around a database file: leftovers of crashes in it. */
-import { parentOf } from "../../base/text/parent-path.ts";
+import { baseNameOf, parentOf } from "../../base/text/parent-path.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { removeFilesNamed } from "../../io/discard.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
@@ -7,7 +7,7 @@ import { DEFAULT_PAGE_BYTES, emptyDatabase } from "./empty-database.ts";
 
 /** Removes the copy that a defragmentation left when a crash cut it short. Only for the process that has locked the database: else the defragmentation may still run. */
 export async function removeLeftovers(fileSystem: FileSystem, path: string): Promise<void> {
-  const prefix = `${path.slice(path.lastIndexOf("/") + 1)}.tmp.`;
+  const prefix = `${baseNameOf(path)}.tmp.`;
   await removeFilesNamed(fileSystem, parentOf(path), (name) => name.startsWith(prefix));
 }
 

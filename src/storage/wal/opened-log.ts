@@ -1,6 +1,6 @@
 /** What a log begins with when a server starts: a new first segment, or the segments that are there, read, locked and made durable. */
 import { assert } from "../../base/assert.ts";
-import { parentOf } from "../../base/text/parent-path.ts";
+import { baseNameOf, parentOf } from "../../base/text/parent-path.ts";
 import { parseSegmentFileName, segmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { encodeSnapshot } from "../../codec/wal/record-data.ts";
@@ -139,7 +139,7 @@ function tooShort(end: ReadEnd, lastIndex: number, reach: number): WalProblem | 
 
 /** A segment that was read, with what is reserved of it. */
 async function segmentOf({ file, path }: SegmentFile): Promise<Segment> {
-  const { sequence, index } = parseSegmentFileName(path.slice(path.lastIndexOf("/") + 1))!;
+  const { sequence, index } = parseSegmentFileName(baseNameOf(path))!;
   return { file, path, sequence, index, reservedBytes: await file.size() };
 }
 

@@ -132,10 +132,10 @@ export class Defragmentation {
     if (this.#options.sync) await fileSystem.syncDirectory(parentOf(path));
   }
 
-  /** Whether it is certain that {@link publish} changed nothing when it failed so: there was no room for the name, or the folder is gone. */
+  /** Whether it is certain that {@link publish} changed nothing when it failed so: it was not permitted, there was no room for the name, or the folder is gone. */
   async isUnpublished(error: unknown): Promise<boolean> {
     if (!(error instanceof FileError) || error.operation !== "rename") return false;
-    if (error.code !== "ENOENT") return isOutOfSpace(error);
+    if (error.code !== "ENOENT") return error.code === "EPERM" || isOutOfSpace(error);
     // NFS also says ENOENT for a rename that it was asked for twice, and did.
     const { fileSystem, path } = this.#options;
     return fileSystem.stat(path).then(
