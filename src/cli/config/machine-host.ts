@@ -18,12 +18,3 @@ export function readDefaultHost(readInterfaces: typeof networkInterfaces = netwo
     interfaces,
   });
 }
-
-function textOf(path: string): string | undefined {
-  try {
-    return readFileSync(path, "utf8");
-  } catch (error) {
-    if (codeOf(error) === "") throw error;
-    return undefined;
-  }
-}
