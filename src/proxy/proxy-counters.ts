@@ -1,5 +1,8 @@
 /** What the metrics of the proxy show, as plain fields. */
+import type { SecondOpinionPolicy } from "../tls/second-opinion-policy.ts";
+
 export class ProxyCounters {
+  readonly secondOpinions: SecondOpinionPolicy | undefined;
   cacheKeys: number;
   cacheHits: number;
   cacheMisses: number;
@@ -8,7 +11,8 @@ export class ProxyCounters {
   /** Reads the number of watchers that share a watch at the cluster with others. */
   watchersCoalesced: () => number;
 
-  constructor() {
+  constructor(secondOpinions?: SecondOpinionPolicy) {
+    this.secondOpinions = secondOpinions;
     this.cacheKeys = 0;
     this.cacheHits = 0;
     this.cacheMisses = 0;

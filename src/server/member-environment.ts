@@ -4,11 +4,12 @@ import type { FileSystem } from "../io/file-system.ts";
 import type { Logger } from "../io/logger.ts";
 import type { Random } from "../io/random.ts";
 import type { DataDir } from "../storage/data-dir.ts";
+import type { WithSecondOpinionPolicy } from "../tls/second-opinion-policy.ts";
 import type { MemberConfig } from "./member-config.ts";
 import type { MemberMetrics } from "./monitoring/member-metrics.ts";
 
 /** The machine. The simulation has one of its own. */
-export interface Outside {
+export interface Outside extends WithSecondOpinionPolicy {
   readonly clock: Clock;
   readonly random: Random;
   readonly fileSystem: FileSystem;

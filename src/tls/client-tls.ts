@@ -8,9 +8,10 @@ import { SILENT_LOGGER } from "../io/logger.ts";
 import { readErrorText } from "../io/node/file-error.ts";
 import { alternativeNames, hostMismatch, matchesHost } from "../net/transport/socket/certificate-names.ts";
 import type { DialTls } from "../net/transport/socket/second-opinion.ts";
-import { goTrust } from "./go-trust.ts";
+import { permittedGoTrust } from "./go-trust.ts";
 import { keyPairRefusal } from "./key-pair-check.ts";
 import { missingBlock, pemCertificates, plainAuthorities, plainPem } from "./pem-blocks.ts";
+import type { SecondOpinionPolicy } from "./second-opinion-policy.ts";
 import { systemAuthorities } from "./system-authorities.ts";
 import { FollowedValue } from "./tls-material.ts";
 import { TlsSettingsError } from "./tls-settings.ts";
@@ -24,12 +25,12 @@ export interface ClientTlsFlags {
 }
 
 /** Throws {@link TlsSettingsError} when files are missing or do not fit. */
-export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">): DialTls {
+export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">, policy?: SecondOpinionPolicy): DialTls {
   const { cert, key, cacert, serverName } = flags;
   if ((cert === "") !== (key === ""))
     throw new TlsSettingsError(`KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`);
   const { ca, secondOpinion } =
-    cacert === "" ? { ca: systemAuthorities(), secondOpinion: undefined } : authorities(cacert, clock);
+    cacert === "" ? { ca: systemAuthorities(), secondOpinion: undefined } : authorities(cacert, clock, policy);
   // Go reads these two at each handshake: a watch or a mirror outlives the certificate that it began with.
   const pair = new FollowedValue(
     [cert, key],
@@ -57,13 +58,13 @@ export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">):
   };
 }
 
-function authorities(path: string, clock: Pick<Clock, "wallNow">): DialTls {
+function authorities(path: string, clock: Pick<Clock, "wallNow">, policy?: SecondOpinionPolicy): DialTls {
   const pem = plainAuthorities(read(path));
   // As for Go, a text without any block is a list of no authorities.
   if (pem !== "" && missingBlock(pem, "certificate") !== undefined)
     throw new TlsSettingsError(`${path} holds no PEM certificate`);
   // In a list: for an empty text Node would take its own authorities.
-  return { ca: [pem], secondOpinion: goTrust(pemCertificates(pem), "server", clock) };
+  return { ca: [pem], secondOpinion: permittedGoTrust(policy, pemCertificates(pem), "server", clock) };
 }
 
 /** Node takes the common name where a certificate has no alternative names; Go does not, since anybody may have got it signed. */

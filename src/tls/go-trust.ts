@@ -8,6 +8,7 @@
 import type { Clock } from "../io/clock.ts";
 import { type SecondOpinion, secondOpinionOf } from "../net/transport/socket/second-opinion.ts";
 import { type CertificateTerms, certificateTerms, idOf } from "./certificate-terms.ts";
+import type { SecondOpinionPolicy } from "./second-opinion-policy.ts";
 
 const PURPOSE_IDS = { server: idOf("1.3.6.1.5.5.7.3.1"), client: idOf("1.3.6.1.5.5.7.3.2") };
 const ANY_PURPOSE = idOf("2.5.29.37.0");
@@ -41,6 +42,14 @@ export function goTrust(
       isUsable(leaf) && descendsFrom(leaf, trusted.filter(isUsable).filter(hasStrongKey), offered.filter(isUsable))
     );
   });
+}
+
+/** {@link goTrust} under a policy, which may turn it off. */
+export function permittedGoTrust(
+  policy: SecondOpinionPolicy | undefined,
+  ...args: Parameters<typeof goTrust>
+): SecondOpinion | undefined {
+  return policy === undefined ? goTrust(...args) : policy.apply(goTrust(...args));
 }
 
 /** From the trusted ones downwards, so that no key is used before somebody vouches for it. */

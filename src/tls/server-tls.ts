@@ -140,7 +140,7 @@ export function dialTls(settings: TlsSettings, outside: TlsOutside): () => DialT
     rejectUnauthorized: !isSelfSigned,
     ...(serverName === "" ? {} : { servername: serverName }),
     // Of the CAs as they are then: the proxies keep these checks.
-    secondOpinion: (chain) => material?.current().secondOpinion?.(chain) === true,
+    secondOpinion: (chain, error) => material?.current().secondOpinion?.(chain, error) === true,
     checkServerIdentity(host, presented) {
       if (presented.raw === undefined) return checkServerIdentity(host, presented);
       const certificate = new X509Certificate(presented.raw);

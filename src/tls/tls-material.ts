@@ -9,7 +9,7 @@ import type { Logger } from "../io/logger.ts";
 import type { WithSecondOpinion } from "../net/transport/socket/second-opinion.ts";
 import type { TlsMaterial } from "../net/transport/socket/tls-context.ts";
 import { FollowedFiles, readTlsFile, TlsFileError } from "./followed-files.ts";
-import { goTrust, type Purpose } from "./go-trust.ts";
+import { type Purpose, permittedGoTrust } from "./go-trust.ts";
 import { missingBlock, pemCertificates, plainAuthorities, plainPem } from "./pem-blocks.ts";
 import { revokedSerials, serialKey } from "./revocation-list.ts";
 import { systemAuthorities } from "./system-authorities.ts";
@@ -149,14 +149,18 @@ function parsed<T>(path: string, parse: () => T): T {
   }
 }
 
-function authorities(path: string, purpose: Purpose, { clock }: TlsOutside): TlsMaterial {
+function authorities(path: string, purpose: Purpose, { clock, secondOpinions }: TlsOutside): TlsMaterial {
   if (path === "") return { ca: systemAuthorities(), allowPartialTrustChain: true };
   const certificates = pemCertificates(plainAuthorities(readPem(path)));
   // Node would take its own list of authorities in place of none.
   if (certificates.length === 0) throw new TlsFileError(`${path} holds no PEM certificate`);
   for (const certificate of certificates) parsed(path, () => new X509Certificate(certificate));
   // Go trusts whatever is in the file, roots or not.
-  return { ca: certificates, allowPartialTrustChain: true, secondOpinion: goTrust(certificates, purpose, clock) };
+  return {
+    ca: certificates,
+    allowPartialTrustChain: true,
+    secondOpinion: permittedGoTrust(secondOpinions, certificates, purpose, clock),
+  };
 }
 
 function usable(options: TlsMaterial): TlsMaterial {

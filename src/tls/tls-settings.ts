@@ -9,6 +9,7 @@ import type { Clock } from "../io/clock.ts";
 import type { LogFields, Logger } from "../io/logger.ts";
 import type { Random } from "../io/random.ts";
 import { chooseCiphers } from "./cipher-suites.ts";
+import type { WithSecondOpinionPolicy } from "./second-opinion-policy.ts";
 import { selfSignedCertificate } from "./self-signed.ts";
 import type { ServerTlsConfig, TlsConfig, TlsVersion } from "./tls-config.ts";
 
@@ -24,7 +25,7 @@ export interface TlsSettings {
   readonly serverName: string;
 }
 
-export interface TlsOutside {
+export interface TlsOutside extends WithSecondOpinionPolicy {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -9,6 +9,7 @@ import { runProxy } from "../../src/cli/proxy/run-proxy.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeRandom } from "../../src/io/node/random.ts";
 import { CollectedLog } from "../support/collected-log.ts";
+import { etcdPart } from "../support/etcd-part.ts";
 import { repository } from "../support/repository.ts";
 
 interface Recorded {
@@ -44,7 +45,7 @@ async function run(args: readonly string[]): Promise<Omit<Recorded, "args">> {
   });
   // Which resolver was asked is the machine's affair; the recorded texts leave it out.
   const said = stderr.replaceAll(/ on [\da-f.:[\]]+:53/g, "");
-  return { status, stdout, stderr: said, lines: sink.lines };
+  return { status, stdout: etcdPart(stdout), stderr: etcdPart(said), lines: sink.lines };
 }
 
 for (const { args, ...expected } of golden)

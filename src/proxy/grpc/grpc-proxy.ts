@@ -27,6 +27,7 @@ import { ElectionService } from "../../proto/generated/election.ts";
 import { LockService } from "../../proto/generated/lock.ts";
 import { AuthService, MaintenanceService } from "../../proto/generated/rpc.ts";
 import { clientMemoryLimits } from "../../server/memory-budget.ts";
+import type { WithSecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import { KeyNamespace } from "../kv/key-namespace.ts";
 import { ClusterKv, type KvLayer } from "../kv/kv-layer.ts";
 import { kvProxy } from "../kv/kv-proxy.ts";
@@ -80,7 +81,7 @@ export interface GrpcProxyOptions {
   readonly metrics: { readonly listen: ListenAddress; readonly tls: ListenerTls | undefined } | undefined;
 }
 
-export interface ProxyOutside {
+export interface ProxyOutside extends WithSecondOpinionPolicy {
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -105,7 +106,7 @@ export class GrpcProxy {
   /** Rejects with the system's error when an address cannot be opened, with TypeError for text that is no endpoint. */
   static async start(options: GrpcProxyOptions, outside: ProxyOutside): Promise<GrpcProxy> {
     const { clock, logger } = outside;
-    const counters = new ProxyCounters();
+    const counters = new ProxyCounters(outside.secondOpinions);
     const machine = machineSettings(options, options.endpoints[0] ?? "");
     const upstream = new Upstream({
       ...options,

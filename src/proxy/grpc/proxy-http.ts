@@ -26,7 +26,7 @@ import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-ex
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
 import { withHostLookup } from "../../net/transport/socket/host-lookup.ts";
 import { askIfRequestRefused, type DialTls } from "../../net/transport/socket/second-opinion.ts";
-import { grpcFamilies } from "../../server/monitoring/network-families.ts";
+import { grpcFamilies, tlsFamilies } from "../../server/monitoring/network-families.ts";
 import { processFamilies } from "../../server/monitoring/process-metrics.ts";
 import { NodeProfiler } from "../../server/monitoring/profiler.ts";
 import type { ProxyCounters } from "../proxy-counters.ts";
@@ -151,6 +151,7 @@ function proxyFamilies({ counters, transport }: ProxyHttpOptions): MetricFamilie
     counters.watchersCoalesced(),
   );
   grpcFamilies(f, transport);
+  tlsFamilies(f, counters);
   processFamilies(f);
   return f;
 }

@@ -28,6 +28,7 @@ import {
 } from "../../proto/generated/rpc.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { clientTls } from "../../tls/client-tls.ts";
+import type { SecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import { TlsSettingsError } from "../../tls/tls-settings.ts";
 import type { DiscoveryConfig } from "../config.ts";
 
@@ -42,14 +43,16 @@ const PORT_DEFAULT = 2379;
 export class DiscoveryService {
   readonly #config: DiscoveryConfig;
   readonly #clock: Clock;
+  readonly #secondOpinions: SecondOpinionPolicy | undefined;
   #channel: GrpcChannel | undefined;
   #next: number;
   /** Endpoints are dialled one after the other, so it is long only once none was reached: one that is switched off holds up the next. */
   #dialTimeoutMs: number;
 
-  constructor(config: DiscoveryConfig, clock: Clock) {
+  constructor(config: DiscoveryConfig, clock: Clock, secondOpinions?: SecondOpinionPolicy) {
     this.#config = config;
     this.#clock = clock;
+    this.#secondOpinions = secondOpinions;
     this.#channel = undefined;
     this.#next = 0;
     this.#dialTimeoutMs = config.dialTimeoutMs;
@@ -156,7 +159,10 @@ export class DiscoveryService {
     const { keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs, user, password } = this.#config;
     const { target, tls: use } = endpointAddress(endpoint, PORT_DEFAULT);
     if (target === undefined) throw unavailable(`not a host and a port: ${endpoint}`);
-    const tls = use === "always" || asksForTls(this.#config) ? tlsOptions(this.#config, this.#clock) : undefined;
+    const tls =
+      use === "always" || asksForTls(this.#config)
+        ? tlsOptions(this.#config, this.#clock, this.#secondOpinions)
+        : undefined;
     const channel = await GrpcChannel.dial({
       clock: this.#clock,
       address: target,
@@ -199,9 +205,13 @@ function asksForTls({ cert, key, cacert, insecureTransport, insecureSkipTlsVerif
 }
 
 /** Files that cannot be read or do not fit end the start: the service would be asked again and again. */
-function tlsOptions(config: DiscoveryConfig, clock: Clock): DialTls {
+function tlsOptions(config: DiscoveryConfig, clock: Clock, secondOpinions?: SecondOpinionPolicy): DialTls {
   try {
-    return clientTls({ ...config, serverName: "", insecureSkipVerify: config.insecureSkipTlsVerify }, clock);
+    return clientTls(
+      { ...config, serverName: "", insecureSkipVerify: config.insecureSkipTlsVerify },
+      clock,
+      secondOpinions,
+    );
   } catch (error) {
     if (!(error instanceof TlsSettingsError)) throw error;
     throw new BootstrapError(`failed to join discovery cluster (${error.message})`, { cause: error });

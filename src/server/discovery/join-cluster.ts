@@ -8,6 +8,7 @@ import { type Clock, sleep } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import type { WithSecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import type { DiscoveryConfig } from "../config.ts";
 import { DiscoveryService, type RegistryEntry } from "./discovery-service.ts";
 import { memberKey, membersPrefix, parseClusterSize, RegisteredMembers, sizeKey } from "./registered-members.ts";
@@ -38,13 +39,13 @@ interface ClusterView {
 export async function joinByDiscovery(
   config: DiscoveryConfig,
   member: { readonly id: bigint; readonly urls: string },
-  outside: { readonly clock: Clock; readonly logger: Logger },
+  outside: { readonly clock: Clock; readonly logger: Logger } & WithSecondOpinionPolicy,
 ): Promise<string> {
   const logger = outside.logger.with({
     "discovery-token": config.token,
     "discovery-endpoints": config.endpoints.join(","),
   });
-  const service = new DiscoveryService(config, outside.clock);
+  const service = new DiscoveryService(config, outside.clock, outside.secondOpinions);
   try {
     const joining = new Joining(config.token, member, service, outside.clock, logger);
     const cluster = await joining.join();

@@ -19,6 +19,7 @@ import {
   WatchService,
 } from "../../proto/generated/rpc.ts";
 import type { MethodInfo } from "../../proto/message-codec.ts";
+import type { WithSecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import type { Member } from "../member.ts";
 
 /** Services whose methods show from the start, with zeros; those of locks and elections show once they were called, as in etcd. */
@@ -40,6 +41,14 @@ const STREAM_TYPES: ReadonlyMap<string, string> = new Map([
   ["/v3electionpb.Election/Observe", "server_stream"],
   ["/grpc.health.v1.Health/Watch", "server_stream"],
 ]);
+
+export function tlsFamilies(f: MetricFamilies, { secondOpinions }: WithSecondOpinionPolicy): void {
+  f.counter(
+    "etcd_ts_tls_second_opinion_accepted_total",
+    "TLS handshakes whose certificate chain OpenSSL rejected and etcd's rules accepted. Present with a CA file.",
+    () => secondOpinions?.accepted ?? [],
+  );
+}
 
 export function grpcFamilies(f: MetricFamilies, transport: TransportMetrics): void {
   const shown = new Set<string>();

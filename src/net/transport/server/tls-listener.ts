@@ -44,7 +44,7 @@ export class TlsListener {
     });
     trustGivenAuthorities(this.server, this.#context.material);
     if (this.#context.material.secondOpinion !== undefined)
-      askIfServerRefuses(this.server, (chain) => this.#context.material.secondOpinion?.(chain) === true);
+      askIfServerRefuses(this.server, (chain, error) => this.#context.material.secondOpinion?.(chain, error) === true);
     this.server.prependListener("connection", (socket: Socket) => this.#onConnection(socket));
     this.server.on("tlsClientError", (error, socket) => this.#reject(socket, this.#reasonOf(error, socket)));
     this.server.on("secureConnection", (socket) => this.#onSecured(socket));

@@ -21,7 +21,7 @@ export interface OfferedChain {
 }
 
 /** Whether to trust the certificate. Does not throw. */
-export type SecondOpinion = (chain: OfferedChain) => boolean;
+export type SecondOpinion = (chain: OfferedChain, opensslError?: string) => boolean;
 
 /** Beside the options of node:tls, which passes it over. */
 export interface WithSecondOpinion {
@@ -68,7 +68,8 @@ export function askIfRefused(socket: Socket, opinion: SecondOpinion | undefined)
     if (chain === undefined) return;
     // Node asks this of a trusted server to check its name. Its own answer walks the issuers, and is empty once they were read.
     Object.assign(socket, { getPeerCertificate: () => namesOf(chain) });
-    if (handle.verifyError?.() && opinion(chain)) handle.verifyError = () => null;
+    const rejection = handle.verifyError?.();
+    if (rejection && opinion(chain, rejection.message)) handle.verifyError = () => null;
   });
 }
 

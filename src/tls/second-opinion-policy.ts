@@ -1,0 +1,53 @@
+/** Whether a server trusts chains that OpenSSL rejects and Go accepts (ADR 0048), with a log and a count of them. */
+import { createHash } from "node:crypto";
+import { commonName } from "../codec/subject-name.ts";
+import type { Logger } from "../io/logger.ts";
+import type { SecondOpinion } from "../net/transport/socket/second-opinion.ts";
+
+const LOGGED_CERTIFICATES_MAX = 1000;
+
+export class SecondOpinionPolicy {
+  /** Handshakes whose chain only the second opinion trusted. Undefined while no CA file is in use. */
+  accepted: number | undefined;
+  readonly #isEnabled: boolean;
+  readonly #logger: Logger;
+  /** Fingerprints: each certificate is logged once, however often it connects. */
+  readonly #logged: Set<string>;
+
+  constructor(isEnabled: boolean, logger: Logger) {
+    this.accepted = undefined;
+    this.#isEnabled = isEnabled;
+    this.#logger = logger;
+    this.#logged = new Set();
+  }
+
+  /** Wraps `opinion` to record its acceptances. Undefined if second opinions are turned off. */
+  apply(opinion: SecondOpinion): SecondOpinion | undefined {
+    this.accepted ??= 0;
+    if (!this.#isEnabled) return undefined;
+    return (chain, opensslError = "") => {
+      const isTrusted = opinion(chain);
+      if (isTrusted) this.#record(chain.raw, opensslError);
+      return isTrusted;
+    };
+  }
+
+  #record(certificate: Uint8Array, opensslError: string): void {
+    this.accepted = (this.accepted ?? 0) + 1;
+    const fingerprint = createHash("sha256").update(certificate).digest("hex");
+    if (this.#logged.has(fingerprint)) return;
+    if (this.#logged.size === LOGGED_CERTIFICATES_MAX) this.#logged.clear();
+    this.#logged.add(fingerprint);
+    this.#logger.warn("trusted a certificate chain that OpenSSL rejects and etcd accepts", {
+      "common-name": commonName(certificate),
+      "sha256-fingerprint": fingerprint,
+      "openssl-error": opensslError,
+      hint: "reissue the certificate; --tls-second-opinion=false rejects such chains",
+    });
+  }
+}
+
+export interface WithSecondOpinionPolicy {
+  /** Without a policy, as in etcdctl, second opinions are on and not recorded. */
+  readonly secondOpinions?: SecondOpinionPolicy | undefined;
+}
