@@ -134,6 +134,11 @@ test("hashes are compared only from the same compaction, and only a majority nam
   assert.equal(report(hashed("1", 7), hashed("2", 8)).findings[0]!.summary, "the members' data differs");
 });
 
+test("a difference that the members found is reported without hashing", () => {
+  assert.deepEqual(codes(member("1", "etcd_maintenance_hash_mismatch 0")), []);
+  assert.deepEqual(codes(member("1", "etcd_maintenance_hash_mismatch 1")), ["compaction-hash-mismatch"]);
+});
+
 test("the text fits 100 columns and has no control characters, whatever the names are", () => {
   const name = `it's $(x) \x1b[2J\n${"n".repeat(200)}`;
   const state = { alarms: [{ memberId: "1", type: "CORRUPT" }], errors: [name], version: name };

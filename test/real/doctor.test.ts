@@ -15,6 +15,7 @@ import {
 } from "../../src/proto/generated/rpc.ts";
 import { CertificateAuthority, type TestCertificate } from "../support/certificate-authority.ts";
 import { freePort } from "../support/free-port.ts";
+import { until } from "../support/until.ts";
 import { NamespaceNetwork, namespacesMissing } from "./member-network.ts";
 import { type Kind, ProcessCluster, type ProcessClusterOptions, type ProcessMember } from "./process-cluster.ts";
 import { eventually, missing, type RunResult, reference, repository, temporaryFolder } from "./reference.ts";
@@ -23,6 +24,7 @@ const ETCDCTL = join(repository, "dist/cli/etcdctl.js");
 const DAY_MS = 86_400_000;
 const LIMIT_MS = 60_000;
 const EXIT_CODES = { healthy: 0, warning: 4, critical: 5 };
+const PATIENT = ["--dial-timeout=20s", "--command-timeout=20s"];
 const skip = missing("etcd");
 
 function execute(program: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<RunResult> {
@@ -33,21 +35,19 @@ function execute(program: string, args: readonly string[], env: NodeJS.ProcessEn
   });
 }
 
+async function doctor(endpoints: string, ...flags: string[]): Promise<Report> {
+  const ran = await execute(process.execPath, [ETCDCTL, "doctor", `--endpoints=${endpoints}`, ...flags, "-w", "json"]);
+  assert.equal(ran.stderr, "");
+  const report = JSON.parse(ran.stdout) as Report;
+  assert.equal(ran.code, EXIT_CODES[report.status]);
+  return report;
+}
+
 /** Waits until doctor reports exactly these codes: a fault takes a moment to show. */
 function expectFindings(codes: readonly string[], endpoints: string, ...flags: string[]): Promise<Report> {
   const attempt = async (): Promise<Report> => {
-    const ran = await execute(process.execPath, [
-      ETCDCTL,
-      `--endpoints=${endpoints}`,
-      ...flags,
-      "doctor",
-      "-w",
-      "json",
-    ]);
-    assert.equal(ran.stderr, "");
-    const report = JSON.parse(ran.stdout) as Report;
+    const report = await doctor(endpoints, ...flags);
     assert.deepEqual(new Set(report.findings.map(({ code }) => code)), new Set(codes), JSON.stringify(report.findings));
-    assert.equal(ran.code, EXIT_CODES[report.status]);
     return report;
   };
   return eventually(`findings [${codes}]`, attempt, LIMIT_MS);
@@ -82,17 +82,24 @@ for (const kind of ["ours", "real"] as const) {
     const { cluster, client, leader, followers, url } = await start(t, [kind, kind, kind]);
     const [first, second] = followers;
     await client.put("marker", "original-value");
+    // The leader proposes the cluster version by itself, some time after the start.
+    await until(async () => (await (await fetch(`${url}/version`)).text()).includes('"etcdcluster":"3.7'));
 
     await t.test("a healthy cluster has no findings, also under writes, and doctor writes nothing", async () => {
       await Promise.all([expectFindings([], url), putMany(client, 500)]);
-      const before = await client.maintenance.status();
-      const report = await expectFindings([], url, "--dial-timeout=20s");
+      // Only an election, which a starved machine can cause, is a reason to try again.
+      const { report, appended } = await eventually("a run without an election", async () => {
+        const before = await client.maintenance.status();
+        const found = await doctor(url, ...PATIENT);
+        await client.get("marker");
+        const after = await client.maintenance.status();
+        const isStable = after.raftTerm === before.raftTerm && found.members.every(({ role }) => role !== "leaderless");
+        return isStable ? { report: found, appended: after.raftIndex - before.raftIndex } : undefined;
+      });
+      assert.deepEqual([report.findings, appended], [[], 0]);
       assert.deepEqual(report.quorum, { voters: 3, needed: 2, available: 3, tolerance: 1 });
       for (const name of ["hashes", "disk-latency", "peer-urls", "space"])
         assert.equal(report.checks.find((check) => check.name === name)!.status, "passed", name);
-      const after = await client.maintenance.status();
-      // Only an election appends an entry.
-      assert.ok(after.raftIndex - before.raftIndex <= after.raftTerm - before.raftTerm);
     });
 
     await t.test("an endpoint of another cluster", async (sub) => {
@@ -193,9 +200,9 @@ for (const kind of ["ours", "real"] as const) {
       return join(folder.path, name);
     };
     const authority = new CertificateAuthority("ca");
-    const until = (days: number): TestCertificate =>
+    const expiring = (days: number): TestCertificate =>
       authority.issue({ notBeforeMs: Date.now() - 365 * DAY_MS, notAfterMs: Date.now() + days * DAY_MS });
-    const [ca, server, user] = [save("ca", authority), save("server", until(365)), save("user", until(365))];
+    const [ca, server, user] = [save("ca", authority), save("server", expiring(365)), save("user", expiring(365))];
     const url = `https://127.0.0.1:${await freePort()}`;
     const flags: string[] = [];
     const { cluster, leader } = await start(t, [kind], { flags });
@@ -205,16 +212,16 @@ for (const kind of ["ours", "real"] as const) {
     await cluster.restart(leader, "SIGTERM");
     const tls = [`--cacert=${ca}.crt`, `--cert=${user}.crt`, `--key=${user}.key`];
 
-    const { checks } = await expectFindings([], url, ...tls, "--dial-timeout=20s");
+    const { checks } = await expectFindings([], url, ...tls, ...PATIENT);
     for (const name of ["certificates", "disk-latency"])
       assert.equal(checks.find((check) => check.name === name)!.status, "passed", name);
     await expectFindings(["handshake-failed"], url, tls[0]!);
     await expectFindings(["handshake-failed"], url.replace("https", "http"));
-    save("user", until(3));
+    save("user", expiring(3));
     const { findings } = await expectFindings(["certificate-expiring"], url, ...tls);
     assert.equal(findings[0]!.summary, "the client certificate expires in 3 days");
-    save("user", until(365));
-    save("server", until(-3));
+    save("user", expiring(365));
+    save("server", expiring(-3));
     await expectFindings(["handshake-failed", "certificate-invalid"], url, ...tls);
   });
 }
@@ -226,7 +233,6 @@ test("doctor names mixed minor versions", { skip: missing("etcd", "etcd-3.6") },
 
 test("doctor names a partitioned member and its lag", { skip: skip || namespacesMissing() }, async (t) => {
   const network = new NamespaceNetwork();
-  network.open();
   const { client, leader, followers, url } = await start(t, ["ours", "ours", "real"], { network });
   const [isolated, other] = followers;
   for (const peer of [leader, other]) {

@@ -1,11 +1,32 @@
 /** Whether the members hold the same keys and run the same version. */
-import { nameOf, namesOf, replaceStep, responding, workingEndpoint } from "../cluster-facts.ts";
+import { metricValue } from "../metrics.ts";
+import { metricsOf, nameOf, namesOf, replaceStep, responding, workingEndpoint } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results } from "../finding.ts";
 import type { KeyHash, MemberSurvey, Survey } from "../survey.ts";
 
 type Hashed = KeyHash & { readonly member: MemberSurvey };
 
+const MISMATCH = "etcd_maintenance_hash_mismatch";
+
 export function* checkHashes(survey: Survey, etcdctl: Etcdctl): Results {
+  yield* compareHashes(survey, etcdctl);
+  const witnesses = responding(survey).filter((member) => metricValue(metricsOf(member) ?? new Map(), MISMATCH));
+  if (witnesses.length === 0) return;
+  yield {
+    code: "compaction-hash-mismatch",
+    severity: "critical",
+    summary: "the members found different data at a compaction",
+    evidence: [`${MISMATCH} is set on ${namesOf(witnesses)}`],
+    remedy: [
+      {
+        text: "Their logs name the member that differs: replace it. To compare the present data:",
+        command: [...etcdctl(workingEndpoint(survey)), "endpoint", "hashkv", "--cluster"],
+      },
+    ],
+  };
+}
+
+function* compareHashes(survey: Survey, etcdctl: Etcdctl): Results {
   const members = responding(survey);
   if (members.every(({ hash }) => hash === undefined)) {
     const isAlone = members.filter(({ isLearner }) => !isLearner).length < 2;
