@@ -1,7 +1,8 @@
 /** Whether the members hold the same keys and run the same version. */
-import { metricValue } from "../metrics.ts";
+
 import { metricsOf, nameOf, namesOf, replaceStep, responding, workingEndpoint } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results } from "../finding.ts";
+import { metricValue } from "../metrics.ts";
 import type { KeyHash, MemberSurvey, Survey } from "../survey.ts";
 
 type Hashed = KeyHash & { readonly member: MemberSurvey };

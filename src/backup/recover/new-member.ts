@@ -1,0 +1,60 @@
+/** The one-member cluster that a recovery writes. */
+import { randomUUID } from "node:crypto";
+import { realpath } from "node:fs/promises";
+import { basename, dirname, join, sep } from "node:path";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { parseUrlList } from "../../base/go/go-url.ts";
+import { requireVacant, requireVacantLog } from "../snapshot/restore-staging.ts";
+import { type RestoreOptions, restoreDatabase } from "../snapshot/snapshot-restore.ts";
+import { type ToolEnvironment, ToolError } from "../tool-environment.ts";
+import { writeMemberDatabase } from "./member-state.ts";
+import type { SourceState } from "./recovery-plan.ts";
+
+export type NewMember = Pick<
+  RestoreOptions,
+  "name" | "peerURLs" | "dataDir" | "walDir" | "revisionBump" | "checkEntry"
+>;
+
+/** Throws ToolError if the member cannot be written, or only by changing one of the `inputs`. */
+export async function checkNewMember(
+  { fileSystem }: ToolEnvironment,
+  { dataDir, walDir, peerURLs }: NewMember,
+  inputs: readonly string[],
+): Promise<void> {
+  const urls = parseUrlList(peerURLs);
+  if (!urls.ok) throw new ToolError(`--initial-advertise-peer-urls: ${urls.reason}`);
+  for (const output of walDir === "" ? [dataDir] : [dataDir, walDir])
+    for (const input of inputs)
+      if (join(await resolved(output), sep).startsWith(join(await resolved(input), sep)))
+        throw new ToolError(`${goQuote(output)} is within ${goQuote(input)}: recovery never changes its inputs`);
+  await requireVacant(fileSystem, dataDir);
+  if (walDir !== "") await requireVacantLog(fileSystem, walDir, dataDir);
+}
+
+/** Follows the links in the part of the path that exists. */
+function resolved(path: string): Promise<string> {
+  const parent = dirname(path);
+  return realpath(path).catch(async () => (parent === path ? path : join(await resolved(parent), basename(path))));
+}
+
+/** Resolves to the revision of the recovered data, before the bump. */
+export async function writeNewMember(
+  environment: ToolEnvironment,
+  source: SourceState,
+  member: NewMember,
+): Promise<number> {
+  const options: RestoreOptions = {
+    ...member,
+    snapshotPath: source.databasePath,
+    initialCluster: member.peerURLs.map((url) => `${member.name}=${url}`).join(","),
+    // The token determines the IDs. With new ones, an old member that comes back is rejected.
+    initialClusterToken: `recovered-${randomUUID()}`,
+    skipHashCheck: true,
+    initialMemoryMapBytes: 0n,
+  };
+  let revision = 0;
+  await restoreDatabase(environment, options, async (path) => {
+    revision = await writeMemberDatabase(environment, source, path);
+  });
+  return revision;
+}

@@ -1,0 +1,93 @@
+/** What `etcdutl recover` prints: the plan, and the steps that follow it. */
+import { idHex } from "../../base/bytes.ts";
+import { wrappedCommand, wrappedText } from "../../base/text/wrapped-text.ts";
+import type { Member } from "../../core/membership/member.ts";
+import type { NewMember } from "./new-member.ts";
+import type { ArchiveSource, RecoveryPlan } from "./recovery-plan.ts";
+import type { MemberFiles } from "./stopped-member.ts";
+
+export function planText(plan: RecoveryPlan, member: NewMember): string {
+  const { directories, archive, chosen, clusterId } = plan;
+  const sources = directories.map(directoryText);
+  if (archive !== undefined) sources.push(archiveText(archive));
+  const directory = directories.find((each) => each === chosen);
+  return [
+    section(clusterId === undefined ? "Sources" : `Sources of cluster ${idHex(clusterId)}`, sources),
+    section("Plan", [
+      directory === undefined
+        ? "Use the backup archive, which has the newest state."
+        : `Use ${directory.dataDir}, which has the newest state. WAL entries to replay: ${chosen.entries.length}.`,
+      `Write member ${member.name} (${member.peerURLs.join(",")}) to ${member.dataDir}, as a cluster of one with a new ID.`,
+      `Raise the revision by ${member.revisionBump} and compact the history, so that watchers list again.`,
+    ]),
+    section("What may be lost", risks(plan)),
+  ].join("");
+}
+
+function section(heading: string, items: readonly string[]): string {
+  return `${heading}:\n${items.map((item) => `${wrappedText(item, "  - ")}\n`).join("")}\n`;
+}
+
+function nameOf({ name, id }: Member): string {
+  return name || idHex(id);
+}
+
+function directoryText({ dataDir, members, identity, last, commitIndex }: MemberFiles): string {
+  const own = members.find(({ id }) => id === identity?.memberId);
+  const owner = own === undefined ? "" : ` (${own.isLearner ? "learner" : "member"} ${nameOf(own)})`;
+  return `${dataDir}${owner}: term ${last.term}, last entry ${last.index}, committed ${commitIndex}`;
+}
+
+function archiveText({ history, index, timeMs, state }: ArchiveSource): string {
+  const term = state === undefined ? "" : `term ${state.last.term}, `;
+  return `backup archive (history ${history}): ${term}last entry ${index}, ${new Date(timeMs).toISOString()}`;
+}
+
+function risks({ chosen, directories, absentVoters, isComplete }: RecoveryPlan): string[] {
+  const absent = absentVoters.map(nameOf).join(", ") || "other members";
+  const items = [
+    isComplete
+      ? "No acknowledged write, unless these directories are older copies: every majority includes one of them."
+      : `Acknowledged writes after entry ${chosen.last.index}, if ${absent} committed any. Add every directory that is still readable.`,
+  ];
+  for (const { dataDir, logProblem, corruptIds, identity } of directories) {
+    if (logProblem !== undefined)
+      items.push(
+        `The last writes in ${dataDir}, because its WAL is unusable (${logProblem}). If the member had a --wal-dir, give it as --source-wal-dir.`,
+      );
+    if (identity !== undefined && corruptIds.includes(identity.memberId))
+      items.push(`Any data in ${dataDir}: a CORRUPT alarm names its member. Leave it out if you have another source.`);
+  }
+  if (chosen.last.index > chosen.commitIndex)
+    items.push(
+      `Entries after ${chosen.commitIndex} are kept but not known to be committed, so writes that timed out may appear.`,
+    );
+  return [...items, "Whatever clients write to the old cluster from now on. Keep its members down."];
+}
+
+export function nextStepsText({ chosen }: RecoveryPlan, member: NewMember, revision: number): string {
+  const hasSameUrl = ({ peerURLs }: Member): boolean => peerURLs.some((url) => member.peerURLs.includes(url));
+  const join = chosen.members.find(hasSameUrl)?.clientURLs.join(",") || "CLIENT_URL";
+  const others = chosen.members.filter((old) => old.name !== "" && old.name !== member.name && !hasSameUrl(old));
+  const walDir = member.walDir === "" ? [] : [`--wal-dir=${member.walDir}`];
+  const lines = [
+    wrappedText(`Recovered the data of revision ${revision} into ${member.dataDir}.`),
+    "",
+    "Start the member with its usual listen and TLS flags, without its old --wal-dir, and with:",
+    startCommand(member, [`--data-dir=${member.dataDir}`, ...walDir]),
+  ];
+  if (others.length > 0)
+    lines.push(
+      "Then start the others in the same way, each on an empty data directory:",
+      ...others.map((old) => startCommand(old, ["--data-dir=EMPTY_DIR", `--join=${join}`])),
+      "Stock etcd has no --join: add such a member with `etcdctl member add --learner`.",
+    );
+  return `${lines.join("\n")}\nKeep the old directories until \`etcdctl doctor\` finds no problem.\n`;
+}
+
+function startCommand({ name, peerURLs }: Pick<Member, "name" | "peerURLs">, flags: readonly string[]): string {
+  return wrappedCommand(
+    ["etcd", `--name=${name}`, `--initial-advertise-peer-urls=${peerURLs.join(",")}`, ...flags],
+    "    ",
+  );
+}

@@ -1,0 +1,33 @@
+/** `etcdutl recover` as data for the command-line parser. */
+import type { CommandSurroundings } from "../../backup/tool-environment.ts";
+import type { Extension } from "../cobra/extension.ts";
+import type { FlagSpec } from "../cobra/flag-set.ts";
+
+const text = (name: string, usage: string): FlagSpec => ({ name, kind: "string", default: "", usage });
+const list = (name: string, usage: string): FlagSpec => ({ name, kind: "stringSlice", default: "[]", usage });
+
+export function recoverCommand(surroundings: CommandSurroundings): Extension {
+  return {
+    commands: [
+      {
+        use: "recover <stopped member's data dir>... --data-dir {output dir} [options]",
+        short: "Builds a new cluster from the survivors of a lost majority",
+        long: `Reads the data directories of stopped members, picks the newest state, and prints a plan and what
+may be lost. With --yes it writes a one-member cluster with a new ID. The inputs are never changed.
+`,
+        flags: [
+          { ...text("data-dir", "Path to the output data directory (required)"), isDirectory: true },
+          { ...text("wal-dir", "Path to the output WAL directory (use --data-dir if none given)"), isDirectory: true },
+          text("name", "Name of the new member (required)"),
+          text("initial-advertise-peer-urls", "Peer URLs of the new member (required)"),
+          { name: "yes", kind: "bool", default: "false", usage: "Carry out the plan" },
+          text("plan", "ID of a printed plan; refuse if the sources have changed since"),
+          list("source-wal-dir", "The stopped members' --wal-dir, one for each data directory and in the same order"),
+          list("assume-down", "URLs of old members at which a proxy or another program accepts connections"),
+          { name: "bump-revision", kind: "uint64", default: "1000000000", usage: "How much to increase the revision" },
+        ],
+        run: async (invocation) => (await import("./recover.ts")).runRecover(surroundings, invocation),
+      },
+    ],
+  };
+}
