@@ -44,6 +44,7 @@ bundle(
   AS_COMMONJS,
 );
 for (const name of PROGRAMS) chmodSync(join(dist, `cli/${name}.js`), 0o755);
+bundle(["backup-worker=src/backup/writer/worker.ts"], AS_COMMONJS);
 // White space stays in what others import: traces of errors lead there.
 bundle(["server/index=src/server/index.ts"], AS_FUNCTION);
 const IMPORTED = ["server/index=src/server/library.ts", "client/index=src/client/index.ts", "core/raft/index=src/core/raft/index.ts"];

@@ -1,4 +1,5 @@
 /** The commands and flags that etcd's etcdctl lacks: one spec file and one line here for each feature. */
+import { ETCDCTL_BACKUP } from "../backup/backup-commands.ts";
 import type { Extension } from "../cobra/extension.ts";
 import { snapshotFileCommands } from "./commands/cluster/snapshot-file-commands.ts";
 import { DOCTOR } from "./commands/doctor/doctor-command.ts";
@@ -7,4 +8,5 @@ export const ETCDCTL_EXTENSIONS: readonly Extension[] = [
   // A spec file holds only data, and imports its code inside `run`.
   snapshotFileCommands(),
   DOCTOR,
+  ETCDCTL_BACKUP,
 ];

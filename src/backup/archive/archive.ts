@@ -1,0 +1,217 @@
+/** Finds, checks and decodes the objects of an archive. A bad object gives an ObjectError with its key. */
+import { createHash } from "node:crypto";
+import { pipeline, Readable } from "node:stream";
+import { createGunzip, gunzipSync } from "node:zlib";
+import type { Decrypter } from "age-encryption";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import type { KeyValueHash } from "../../core/mvcc/hash.ts";
+import type { Entry } from "../../core/raft/types.ts";
+import { withoutChecksum } from "../replay/snapshot-checksum.ts";
+import { type ObjectStore, PARTIAL_SUFFIX, prefetched, type StoredObject } from "../store/object-store.ts";
+import { decodeEntries } from "./entries.ts";
+import {
+  type BaseManifest,
+  type Header,
+  ObjectError,
+  requireKnownVersion,
+  type SegmentHeader,
+  snapshotKey,
+  splitJsonLine,
+  unseal,
+} from "./envelope.ts";
+import {
+  baseFolder,
+  comparePositions,
+  logFolder,
+  type Position,
+  parseBaseKey,
+  parseSegmentKey,
+  type SegmentName,
+  segmentPrefix,
+} from "./object-names.ts";
+
+/** A broken download repeats at most this much. */
+const RANGE_BYTES = 4 << 20;
+const WRONG_KEY = "wrong key: none of the given identities decrypts it";
+
+export type StoredSegment = SegmentName & StoredObject;
+
+export interface Segment extends StoredSegment {
+  readonly header: SegmentHeader;
+  readonly payload: Uint8Array;
+}
+
+export interface SegmentContents {
+  readonly entries: readonly Entry[];
+  /** Key hashes of the compactions that the writer had finished since its previous segment. */
+  readonly hashes: readonly KeyValueHash[];
+}
+
+export interface BaseListing {
+  /** Those with a good manifest and a snapshot of the right size, oldest first. */
+  readonly bases: BaseManifest[];
+  readonly unusable: (Position & { readonly problem: string })[];
+  /** Objects before this position are expired, even if they have not been removed yet. */
+  readonly floor: Position;
+}
+
+export class Archive {
+  readonly store: ObjectStore;
+  readonly #decrypter: Decrypter | undefined;
+
+  constructor(store: ObjectStore, decrypter?: Decrypter) {
+    this.store = store;
+    this.#decrypter = decrypter;
+  }
+
+  close(): void {
+    this.store.close();
+  }
+
+  canDecode({ isEncrypted }: Header): boolean {
+    return !isEncrypted || this.#decrypter !== undefined;
+  }
+
+  /** The names in a history's base folder, without the expired ones. Unknown keys are added to `foreign`. */
+  async baseFiles(
+    history: string,
+    foreign?: string[],
+  ): Promise<{ files: (StoredObject & Position)[]; floor: Position }> {
+    const files: (StoredObject & Position)[] = [];
+    for await (const object of this.store.list(baseFolder(history))) {
+      const position = parseBaseKey(history, object.key);
+      if (position !== undefined) files.push({ ...object, ...position });
+      else if (!object.key.endsWith(PARTIAL_SUFFIX)) foreign?.push(object.key);
+    }
+    const floor = files.findLast(({ key }) => key.endsWith(".expired")) ?? { index: 0, timeMs: 0 };
+    return { files: files.filter((file) => comparePositions(file, floor) >= 0), floor };
+  }
+
+  async bases(history: string, foreign?: string[]): Promise<BaseListing> {
+    const { files, floor } = await this.baseFiles(history, foreign);
+    const listing: BaseListing = { bases: [], unusable: [], floor };
+    const manifests = files.filter(({ key }) => key.endsWith(".manifest"));
+    const read = async (file: StoredObject & Position) => ({
+      file,
+      base: await orObjectError(this.readManifest(file, files)),
+    });
+    for await (const { file, base } of prefetched(manifests, read)) {
+      if (base instanceof ObjectError) listing.unusable.push({ ...file, problem: base.message });
+      else listing.bases.push(base);
+    }
+    return listing;
+  }
+
+  /** Also checks that `files` has the snapshot, with the right size. */
+  async readManifest({ key, bytes }: StoredObject, files: readonly StoredObject[]): Promise<BaseManifest> {
+    const base = unseal(key, await this.store.read(key, 0, bytes)).header as BaseManifest;
+    const wanted = snapshotKey(base);
+    const size = files.find((file) => file.key === wanted)?.bytes;
+    if (size === undefined) throw new ObjectError(wanted, "missing");
+    if (size !== base.bytes)
+      throw new ObjectError(
+        wanted,
+        `${size < base.bytes ? "truncated" : "foreign object"}: ${size} bytes instead of ${base.bytes}`,
+      );
+    return base;
+  }
+
+  /** The segments that end at or after `from`, in order. Unknown keys are added to `foreign`. */
+  async *segments(history: string, from: Position, foreign?: string[]): AsyncGenerator<StoredSegment> {
+    for await (const object of this.store.list(logFolder(history), segmentPrefix(history, from))) {
+      const name = parseSegmentKey(history, object.key);
+      if (name !== undefined) yield { ...name, ...object };
+      else if (!object.key.endsWith(PARTIAL_SUFFIX)) foreign?.push(object.key);
+    }
+  }
+
+  async readSegment(stored: StoredSegment): Promise<Segment> {
+    const { header, payload } = unseal(stored.key, await this.store.read(stored.key, 0, stored.bytes));
+    requireKnownVersion(header);
+    return { ...stored, header: header as SegmentHeader, payload };
+  }
+
+  async decodeSegment({ key, header, payload, afterIndex }: Segment): Promise<SegmentContents> {
+    const compressed = header.isEncrypted ? await this.#decrypt(key, (age) => age.decrypt(payload)) : payload;
+    const [checks, rest] = splitJsonLine(gunzipSync(compressed));
+    return { ...(checks as Pick<SegmentContents, "hashes">), entries: decodeEntries(rest, afterIndex) };
+  }
+
+  /** Downloads a base and compares its checksum. Needs no key. */
+  async checkBase(base: BaseManifest, onBytes?: (read: number) => void): Promise<void> {
+    for await (const _chunk of this.#storedChunks(base, onBytes));
+  }
+
+  /** The database file in a base. It is known to be good only when the iteration has ended. */
+  async *readBase(base: BaseManifest, onBytes?: (read: number) => void): AsyncGenerator<Uint8Array> {
+    requireKnownVersion(base);
+    const key = snapshotKey(base);
+    if (!this.canDecode(base)) throw needsIdentity(key);
+    const stored = Readable.from(this.#storedChunks(base, onBytes), { objectMode: false });
+    try {
+      const compressed = base.isEncrypted ? await this.#decrypt(key, (age) => age.decrypt(webStream(stored))) : stored;
+      // An error reaches the reader of the last stream.
+      yield* withoutChecksum(pipeline(compressed, createGunzip({ chunkSize: 1 << 20 }), () => undefined));
+    } catch (error) {
+      // age and gzip notice damage before the checksum does, but cannot tell it from a wrong key.
+      await this.checkBase(base);
+      throw error instanceof ObjectError ? error : new ObjectError(key, reasonOf(error));
+    } finally {
+      stored.destroy();
+    }
+  }
+
+  async *#storedChunks(base: BaseManifest, onBytes?: (read: number) => void): AsyncGenerator<Uint8Array> {
+    const key = snapshotKey(base);
+    const ranges = [];
+    for (let at = 0; at < base.bytes; at += RANGE_BYTES)
+      ranges.push({ at, bytes: Math.min(RANGE_BYTES, base.bytes - at) });
+    const hash = createHash("sha256");
+    let read = 0;
+    for await (const chunk of prefetched(ranges, ({ at, bytes }) => this.store.read(key, at, bytes))) {
+      hash.update(chunk);
+      read += chunk.length;
+      onBytes?.(read);
+      yield chunk;
+    }
+    if (hash.digest("hex") !== base.sha256) throw new ObjectError(key, "checksum mismatch");
+  }
+
+  async #decrypt<T>(key: string, decrypt: (age: Decrypter) => Promise<T>): Promise<T> {
+    if (this.#decrypter === undefined) throw needsIdentity(key);
+    try {
+      return await decrypt(this.#decrypter);
+    } catch {
+      throw new KeyError(key, WRONG_KEY);
+    }
+  }
+}
+
+/** The object may be intact, but the private key for it was not given. */
+export class KeyError extends ObjectError {}
+
+/** Returns a bad object's error instead of rejecting with it. Failures of the store still reject. */
+export async function orObjectError<T>(reading: Promise<T>): Promise<T | ObjectError> {
+  try {
+    return await reading;
+  } catch (error) {
+    if (error instanceof ObjectError) return error;
+    throw error;
+  }
+}
+
+function needsIdentity(key: string): KeyError {
+  return new KeyError(key, "encrypted: give the file with the private key (--identity)");
+}
+
+/** Readable.toWeb() of Node 20 counts its high-water mark in chunks, and would buffer gigabytes. */
+function webStream(chunks: AsyncIterable<Uint8Array>): ReadableStream<Uint8Array> {
+  const iterator = chunks[Symbol.asyncIterator]();
+  return new ReadableStream({
+    async pull(controller) {
+      const next = await iterator.next();
+      if (next.done === true) controller.close();
+      else controller.enqueue(next.value);
+    },
+  });
+}

@@ -1,0 +1,78 @@
+/** Computes a history's restorable periods from object names. Memory grows with the gaps, not with the segments. */
+import { comparePositions, type Point, pointOf, type SegmentName } from "./object-names.ts";
+
+export interface Period {
+  readonly from: Point;
+  readonly to: Point;
+}
+
+/** Segments that cover the entries after `afterIndex` without a hole. */
+interface Run {
+  readonly afterIndex: number;
+  /** Where the writer of the first segment says that the run began. */
+  readonly startIndex: number;
+  /** The first index that was restorable when it was shipped. */
+  readonly restorableIndex: number;
+  readonly end: Point;
+}
+
+export class Coverage {
+  readonly #runs: Run[] = [];
+
+  /** Takes the segments in key order. They may overlap. */
+  add(segment: SegmentName): void {
+    let { afterIndex, startIndex, timeMs, revision } = segment;
+    let restorableIndex = segment.isRestorable ? segment.index : Number.POSITIVE_INFINITY;
+    while ((this.#runs.at(-1)?.end.index ?? -1) >= afterIndex) {
+      const run = this.#runs.pop()!;
+      if (run.afterIndex <= afterIndex) ({ afterIndex, startIndex } = run);
+      restorableIndex = Math.min(restorableIndex, run.restorableIndex);
+      timeMs = Math.max(timeMs, run.end.timeMs);
+      revision = Math.max(revision, run.end.revision);
+    }
+    this.#runs.push({ afterIndex, startIndex, restorableIndex, end: { index: segment.index, timeMs, revision } });
+  }
+
+  /** The end of the log, restorable or not. */
+  get end(): Point | undefined {
+    return this.#runs.at(-1)?.end;
+  }
+
+  /** A period runs from a base to the end of the unbroken log after it. `bases` are in key order. */
+  periods(bases: readonly Point[]): Period[] {
+    const periods: Period[] = [];
+    let previousRun: Run | undefined;
+    for (const base of bases) {
+      const run = this.#runs.find((each) => covers(each, base));
+      const from = run !== undefined && run === previousRun ? periods.pop()!.from : pointOf(base);
+      const end = run !== undefined && comparePositions(run.end, base) > 0 ? run.end : base;
+      const to = {
+        index: end.index,
+        timeMs: Math.max(end.timeMs, base.timeMs),
+        revision: Math.max(end.revision, base.revision),
+      };
+      periods.push({ from, to });
+      previousRun = run;
+    }
+    return periods;
+  }
+
+  /** Objects that were written and are gone. A gap that the writer declared is not among them. */
+  losses(bases: readonly { readonly index: number }[], floorIndex: number): { index: number; problem: string }[] {
+    return this.#runs.flatMap((run, i) => {
+      const expected = Math.max(run.startIndex, floorIndex, this.#runs[i - 1]?.end.index ?? 0);
+      if (run.afterIndex > expected)
+        return {
+          index: run.afterIndex,
+          problem: `missing log segment with entries ${expected + 1} to ${run.afterIndex}`,
+        };
+      const index = run.restorableIndex;
+      if (index >= (bases.find((base) => covers(run, base))?.index ?? Number.POSITIVE_INFINITY)) return [];
+      return { index, problem: `missing base manifest for the log from entry ${index} on` };
+    });
+  }
+}
+
+function covers(run: Run, { index }: { readonly index: number }): boolean {
+  return run.afterIndex <= index && index <= run.end.index;
+}

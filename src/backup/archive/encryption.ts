@@ -1,0 +1,50 @@
+/** age keys. Errors never quote a key, nor the library's message about one: it may be a private key. */
+import { readFile } from "node:fs/promises";
+import type { Decrypter, Encrypter } from "age-encryption";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { ToolError } from "../tool-environment.ts";
+
+/** Undefined without recipients. */
+export async function loadEncrypter(recipients: readonly string[]): Promise<Encrypter | undefined> {
+  if (recipients.length === 0) return undefined;
+  const encrypter = new (await import("age-encryption")).Encrypter();
+  for (const [i, recipient] of recipients.entries()) {
+    try {
+      encrypter.addRecipient(recipient.trim());
+    } catch {
+      throw new ToolError(`backup recipient ${i + 1} is not an age public key (age1...)`);
+    }
+  }
+  return encrypter;
+}
+
+/** Reads files as `age-keygen` writes them. Undefined without files. */
+export async function loadDecrypter(paths: readonly string[]): Promise<Decrypter | undefined> {
+  if (paths.length === 0) return undefined;
+  if (paths.some((path) => path.includes("AGE-SECRET-KEY-")))
+    throw new ToolError("give the path of an identity file, not the key itself");
+  const decrypter = new (await import("age-encryption")).Decrypter();
+  for (const path of paths) {
+    const lines = (await readText(path)).split(/\r\n?|\n/).map((line) => line.trim());
+    const keys = lines.filter((line) => line !== "" && !line.startsWith("#"));
+    if (keys.length === 0) throw new ToolError(`identity file ${path} holds no key`);
+    for (const key of keys) {
+      try {
+        decrypter.addIdentity(key);
+      } catch {
+        throw new ToolError(`${path}:${lines.indexOf(key) + 1}: not an age private key (AGE-SECRET-KEY-1...)`);
+      }
+    }
+  }
+  return decrypter;
+}
+
+async function readText(path: string): Promise<string> {
+  try {
+    const bytes = await readFile(path);
+    // PowerShell redirects output as UTF-16.
+    return new TextDecoder({ 255: "utf-16le", 254: "utf-16be" }[bytes[0] ?? 0]).decode(bytes);
+  } catch (error) {
+    throw new ToolError(`cannot read identity file ${path}: ${reasonOf(error)}`);
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * The envelope of segments and manifests. The header is never encrypted.
+ *
+ *   etcd-ts-backup FORMAT LENGTH SHA256 \n      length and hash of all that follows
+ *   {"key": ..., "etcdVersion": ..., ...} \n
+ *   payload
+ */
+import { createHash } from "node:crypto";
+import { concatBytes, EMPTY_BYTES, latin1, utf8, utf8Text } from "../../base/bytes.ts";
+import { minorVersion, parseVersion, versionLessThan } from "../../base/text/semver.ts";
+import { SERVER_MINOR_VERSION } from "../../core/version/server-version.ts";
+import { ToolError } from "../tool-environment.ts";
+import { FORMAT, type Point } from "./object-names.ts";
+
+const MAGIC = "etcd-ts-backup";
+
+export interface Header {
+  /** The object's own key, which exposes an object that was copied from elsewhere. */
+  readonly key: string;
+  /** The etcd version of the member that the contents came from. */
+  readonly etcdVersion: string;
+  readonly isEncrypted: boolean;
+}
+
+export interface Mark extends Point {
+  /** The writer was catching up: the entries may be older than `timeMs`, and `revision` is a lower bound. */
+  readonly isLate?: true;
+}
+
+export interface SegmentHeader extends Header {
+  /** The anchor at the index before the first entry. */
+  readonly previousAnchor: string;
+  readonly minLeaseTtlSeconds: number;
+  /** In order. The last one is the segment's own point. */
+  readonly marks: readonly Mark[];
+}
+
+export interface BaseManifest extends Header, Point {
+  readonly anchor: string;
+  /** Size and SHA-256 of the snapshot object as stored. */
+  readonly bytes: number;
+  readonly sha256: string;
+}
+
+/** An object that was read and cannot be used, as opposed to a store that failed. */
+export class ObjectError extends ToolError {
+  constructor(key: string, reason: string) {
+    super(`${key}: ${reason}`);
+  }
+}
+
+export function snapshotKey({ key, isEncrypted }: Pick<BaseManifest, "key" | "isEncrypted">): string {
+  return key.replace(/manifest$/, isEncrypted ? "db.gz.age" : "db.gz");
+}
+
+export function sha256(data: Uint8Array | string): string {
+  return createHash("sha256").update(data).digest("hex");
+}
+
+export function withJsonLine(value: unknown, rest: Uint8Array): Uint8Array {
+  return concatBytes([utf8(`${JSON.stringify(value)}\n`), rest]);
+}
+
+export function splitJsonLine(bytes: Uint8Array): [value: unknown, rest: Uint8Array] {
+  const end = bytes.indexOf(0x0a);
+  return [JSON.parse(utf8Text(bytes.subarray(0, end))), bytes.subarray(end + 1)];
+}
+
+export function seal(header: SegmentHeader | BaseManifest, payload: Uint8Array = EMPTY_BYTES): Uint8Array {
+  const body = withJsonLine(header, payload);
+  return concatBytes([utf8(`${MAGIC} ${FORMAT} ${body.length} ${sha256(body)}\n`), body]);
+}
+
+/** Throws ObjectError. */
+export function unseal(key: string, bytes: Uint8Array): { readonly header: Header; readonly payload: Uint8Array } {
+  const [value, payload] = splitJsonLine(checkedBody(key, bytes));
+  const header = value as Header;
+  if (header.key !== key) throw new ObjectError(key, `foreign object: it was written as ${JSON.stringify(header.key)}`);
+  return { header, payload };
+}
+
+function checkedBody(key: string, bytes: Uint8Array): Uint8Array {
+  const [line = ""] = latin1(bytes.subarray(0, 128)).split("\n", 1);
+  const [magic = "", format, length, hash] = line.split(" ");
+  if (!MAGIC.startsWith(magic)) throw new ObjectError(key, "foreign object: it does not begin like a backup object");
+  if (Number(format) > FORMAT) throw new ObjectError(key, newerFormat(Number(format)));
+  const body = bytes.subarray(line.length + 1);
+  if (body.length === 0 || body.length < Number(length))
+    throw new ObjectError(key, `truncated to ${bytes.length} bytes`);
+  if (magic !== MAGIC || Number(format) !== FORMAT || body.length !== Number(length) || hash !== sha256(body))
+    throw new ObjectError(key, "checksum mismatch");
+  return body;
+}
+
+export function newerFormat(format: number): string {
+  return `newer format ${format}: this release reads format ${FORMAT}; upgrade etcd-ts`;
+}
+
+/** A newer etcd may have requests that replay does not know. Throws ObjectError. */
+export function requireKnownVersion({ key, etcdVersion }: Header): void {
+  const version = parseVersion(etcdVersion);
+  if (version !== undefined && versionLessThan(SERVER_MINOR_VERSION, minorVersion(version)))
+    throw new ObjectError(key, `written by the newer etcd ${version.major}.${version.minor}; upgrade etcd-ts`);
+}

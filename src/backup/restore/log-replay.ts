@@ -1,0 +1,113 @@
+/** Replays a history's segments onto a base, checking the links, revisions and key hashes that the writers recorded. */
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import { type Archive, orObjectError, type Segment, type StoredSegment } from "../archive/archive.ts";
+import { anchorAfter, anchorsDiffer } from "../archive/entries.ts";
+import { type BaseManifest, ObjectError } from "../archive/envelope.ts";
+import { logFolder, type Point } from "../archive/object-names.ts";
+import { ReplayedDatabase, type ReplayOptions } from "../replay/replayed-database.ts";
+import { writeChunks } from "../replay/snapshot-checksum.ts";
+import { prefetched } from "../store/object-store.ts";
+import type { ToolEnvironment } from "../tool-environment.ts";
+import { pointText } from "./restore-plan.ts";
+
+export interface ProgressOptions {
+  /** Called often, with one line of text. */
+  readonly onProgress?: ((text: string) => void) | undefined;
+}
+
+export interface LogRange extends ProgressOptions {
+  readonly history: string;
+  readonly base: BaseManifest;
+  readonly untilIndex: number;
+  readonly untilRevision?: number | undefined;
+}
+
+/** Downloads a base to `path` and opens it. The caller closes the database and removes the file. */
+export async function openBase(
+  environment: ToolEnvironment,
+  archive: Archive,
+  base: BaseManifest,
+  path: string,
+  options: ReplayOptions & ProgressOptions,
+): Promise<ReplayedDatabase> {
+  const onBytes = (read: number): void =>
+    options.onProgress?.(`reading the base: ${humanBytes(read)} of ${humanBytes(base.bytes)}`);
+  await writeChunks(environment.fileSystem, path, archive.readBase(base, onBytes));
+  const database = await ReplayedDatabase.open(environment, path, options);
+  const { index, revision } = database;
+  if (index === base.index && revision === base.revision) return database;
+  await database.close();
+  throw new ObjectError(
+    base.key,
+    `it does not describe its snapshot, which is at index ${index}, revision ${revision}`,
+  );
+}
+
+/** Rejects with ObjectError unless the end of the range is reached. */
+export async function replayLog(archive: Archive, database: ReplayedDatabase, range: LogRange): Promise<void> {
+  const { history, base, untilIndex, untilRevision = Number.POSITIVE_INFINITY } = range;
+  const isDone = (): boolean => database.index >= untilIndex || database.revision >= untilRevision;
+  if (isDone()) return;
+  let reached: Point & { readonly anchor: string } = base;
+  let damage: ObjectError | undefined;
+  const read = async (stored: StoredSegment) => ({ stored, segment: await orObjectError(archive.readSegment(stored)) });
+  for await (const { stored, segment } of prefetched(segmentsToRead(archive, range), read)) {
+    // Another writer's segment, later in key order, may still cover a damaged or missing one.
+    if (stored.index <= database.index || stored.afterIndex > database.index) continue;
+    if (segment instanceof ObjectError) {
+      damage = segment;
+      continue;
+    }
+    await applySegment(archive, database, segment, reached.anchor, range);
+    if (isDone()) return;
+    reached = stored;
+    damage = undefined;
+    range.onProgress?.(`replaying: ${database.index - base.index} of ${untilIndex - base.index} entries`);
+  }
+  damage ??= new ObjectError(logFolder(history), `missing log segment with entry ${database.index + 1}`);
+  damage.message += `\n  nearest before: ${pointText(reached)}`;
+  throw damage;
+}
+
+async function* segmentsToRead(
+  archive: Archive,
+  { history, base, untilIndex }: LogRange,
+): AsyncGenerator<StoredSegment> {
+  let beyond = 0;
+  for await (const segment of archive.segments(history, { index: base.index + 1, timeMs: 0 })) {
+    if (segment.afterIndex < Math.min(segment.index, untilIndex)) yield segment;
+    // Writers overlap only briefly, so the rest of a long archive need not be listed.
+    else if (segment.afterIndex >= untilIndex && ++beyond > 1000) return;
+  }
+}
+
+async function applySegment(
+  archive: Archive,
+  database: ReplayedDatabase,
+  segment: Segment,
+  anchor: string,
+  range: LogRange,
+): Promise<void> {
+  const { key, header, afterIndex } = segment;
+  const { entries, hashes } = await archive.decodeSegment(segment);
+  if (anchorsDiffer(anchor, anchorAfter(header.previousAnchor, entries.slice(0, database.index - afterIndex))))
+    throw new ObjectError(key, `foreign object: it continues a different log at entry ${database.index}`);
+  database.setMinLeaseTtl(header.minLeaseTtlSeconds);
+  for (const { index, revision, isLate } of header.marks) {
+    const end = Math.min(index, range.untilIndex);
+    await database.apply(entries.slice(database.index - afterIndex, end - afterIndex), range.untilRevision);
+    if (database.index === index && (isLate ? database.revision < revision : database.revision !== revision))
+      throw new ObjectError(
+        key,
+        `replay gives revision ${database.revision} at entry ${index}, but the member had ${revision}`,
+      );
+  }
+  for (const { revision, compactRevision, hash } of hashes) {
+    const own = database.store.hashes.get(revision);
+    if (own?.compactRevision === compactRevision && own.isAmbiguous !== true && own.hash !== hash)
+      throw new ObjectError(
+        key,
+        `replay gives key hash ${own.hash} at revision ${revision}, but the member had ${hash}`,
+      );
+  }
+}

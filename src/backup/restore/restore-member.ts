@@ -1,0 +1,57 @@
+/**
+ * Restores one member's data directory from an archive.
+ *
+ * The cluster token is derived from the restored state. Members that restore the same state therefore form one cluster
+ * with a new ID, and members that restore different states refuse each other instead of diverging silently.
+ */
+import { rmdir } from "node:fs/promises";
+import { RESTORE_MARK } from "../../storage/data-dir.ts";
+import type { Archive } from "../archive/archive.ts";
+import { sha256 } from "../archive/envelope.ts";
+import { type RestoreOptions, restoreDatabase } from "../snapshot/snapshot-restore.ts";
+import { joinPath, type ToolEnvironment } from "../tool-environment.ts";
+import type { ProgressOptions } from "./log-replay.ts";
+import type { RestorePlan } from "./restore-plan.ts";
+import { buildDatabase, type Reached } from "./snapshot-at.ts";
+
+export type MemberOptions = Omit<RestoreOptions, "snapshotPath" | "skipHashCheck" | "initialMemoryMapBytes">;
+
+/** To a billion above every archived revision. Rounding keeps it stable while the old cluster is still shipping. */
+export function defaultRevisionBump({ highestRevision, point }: RestorePlan): number {
+  return Math.ceil(highestRevision / 1e6) * 1e6 + 1e9 - point.revision;
+}
+
+/** Rejects with ToolError or FileError. If the archive is at fault, the data directory is left as it was found. */
+export async function restoreMember(
+  environment: ToolEnvironment,
+  archive: Archive,
+  plan: RestorePlan,
+  options: MemberOptions & ProgressOptions,
+): Promise<Reached> {
+  const { fileSystem } = environment;
+  const { dataDir, revisionBump } = options;
+  const stop = plan.untilRevision === undefined ? `index ${plan.point.index}` : `revision ${plan.untilRevision}`;
+  const restore = {
+    ...options,
+    initialClusterToken: sha256(`${options.initialClusterToken} ${plan.history.id} ${stop} ${revisionBump}`),
+    snapshotPath: plan.history.id,
+    skipHashCheck: false,
+    initialMemoryMapBytes: 0n,
+    revisionBump: 0,
+  };
+  const isNew = (await fileSystem.stat(dataDir)) === undefined;
+  let isBuilding = false;
+  let reached: Reached | undefined;
+  try {
+    await restoreDatabase(environment, restore, async (path) => {
+      isBuilding = true;
+      reached = await buildDatabase(environment, archive, plan, path, options);
+      isBuilding = false;
+    });
+    return reached!;
+  } finally {
+    if (isBuilding) await fileSystem.remove(joinPath(dataDir, RESTORE_MARK));
+    // The restore's own error matters more than an empty directory.
+    if (isBuilding && isNew) await rmdir(dataDir).catch(() => undefined);
+  }
+}

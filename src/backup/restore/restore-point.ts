@@ -1,0 +1,25 @@
+/** Names one exact restored state, so that members can agree on it before each restores it. */
+import type { Archive } from "../archive/archive.ts";
+import { type ToolEnvironment, ToolError } from "../tool-environment.ts";
+import { defaultRevisionBump, type MemberOptions, restoreMember } from "./restore-member.ts";
+import { planRestore } from "./restore-plan.ts";
+
+/** `HISTORY/INDEX/BUMP`. Needs no private key. Rejects if the archive is empty, damaged at its end or ambiguous. */
+export async function newestRestorePoint(archive: Archive): Promise<string> {
+  const plan = await planRestore(archive, {});
+  return `${plan.history.id}/${plan.point.index}/${defaultRevisionBump(plan)}`;
+}
+
+/** The same point gives the same data, revision and cluster ID, even if the archive has grown since. */
+export async function restorePoint(
+  environment: ToolEnvironment,
+  archive: Archive,
+  point: string,
+  options: Omit<MemberOptions, "revisionBump">,
+): Promise<void> {
+  const [, history, index, bump] = /^([\w-]+)\/(\d+)\/(\d+)$/.exec(point) ?? [];
+  if (history === undefined) throw new ToolError(`invalid restore point ${JSON.stringify(point)}`);
+  const plan = await planRestore(archive, { history, index: Number(index) });
+  const { warnings } = await restoreMember(environment, archive, plan, { ...options, revisionBump: Number(bump) });
+  for (const warning of warnings) environment.logger.warn("restored the backup with a warning", { warning });
+}

@@ -1,0 +1,91 @@
+/** Builds the database of a past moment from an archive. */
+import { parentOf } from "../../base/text/parent-path.ts";
+import { withClosing } from "../../io/closing.ts";
+import { type Archive, KeyError, orObjectError } from "../archive/archive.ts";
+import { listArchive } from "../archive/catalog.ts";
+import { ObjectError } from "../archive/envelope.ts";
+import type { Point } from "../archive/object-names.ts";
+import type { ReplayOptions } from "../replay/replayed-database.ts";
+import { appendChecksum } from "../replay/snapshot-checksum.ts";
+import { type ToolEnvironment, ToolError } from "../tool-environment.ts";
+import { openBase, type ProgressOptions, replayLog } from "./log-replay.ts";
+import { planRestore, type RestorePlan, type RestoreTarget } from "./restore-plan.ts";
+
+export interface SnapshotOptions extends ReplayOptions, ProgressOptions {
+  /** Starts from the oldest base that leads to the target. With `skipCompactions` this keeps the most key history. */
+  readonly oldestBase?: boolean | undefined;
+  /** Raises the revision by this much and marks it compacted. */
+  readonly revisionBump?: number | undefined;
+}
+
+/** The state that was reached, before any bump. */
+export interface Reached extends Point {
+  readonly history: string;
+  readonly warnings: readonly string[];
+}
+
+/** Writes a standard snapshot to `path`. Rejects with ToolError or FileError, and leaves no file then. */
+export async function snapshotAt(
+  environment: ToolEnvironment,
+  archive: Archive,
+  target: RestoreTarget,
+  path: string,
+  options: SnapshotOptions = {},
+): Promise<Reached> {
+  const { fileSystem } = environment;
+  const plan = await planRestore(archive, target, await listArchive(archive, options.onProgress));
+  const partial = `${path}.part`;
+  try {
+    const reached = await buildDatabase(environment, archive, plan, partial, options);
+    await appendChecksum(fileSystem, partial);
+    await fileSystem.rename(partial, path);
+    await fileSystem.syncDirectory(parentOf(path));
+    return reached;
+  } finally {
+    await fileSystem.remove(partial);
+  }
+}
+
+/** Writes a bare database file to `path`. If a base is damaged, the next one that leads to the target is used. */
+export async function buildDatabase(
+  environment: ToolEnvironment,
+  archive: Archive,
+  { history, bases, point, untilRevision, ...plan }: RestorePlan,
+  path: string,
+  options: SnapshotOptions,
+): Promise<Reached> {
+  const { oldestBase, revisionBump = 0, onProgress } = options;
+  const damaged: string[] = [];
+  for (const base of oldestBase === true ? bases : bases.toReversed()) {
+    const database = await orObjectError(openBase(environment, archive, base, path, options));
+    if (database instanceof KeyError) throw database;
+    if (database instanceof ObjectError) {
+      damaged.push(database.message);
+      continue;
+    }
+    return await withClosing(database, async () => {
+      await replayLog(archive, database, {
+        history: history.id,
+        base,
+        untilIndex: point.index,
+        untilRevision,
+        onProgress,
+      });
+      database.clearSpaceAlarms();
+      if (revisionBump > 0) database.bumpRevision(revisionBump);
+      const warnings = [...plan.warnings, ...damaged.map((problem) => `${problem}; another base was used`)];
+      if (database.isMarkedCorrupt)
+        warnings.push(
+          "a CORRUPT alarm was raised at this moment: restore an earlier one, or check the data and run `etcdctl alarm disarm`",
+        );
+      return {
+        history: history.id,
+        timeMs: point.timeMs,
+        index: database.index,
+        revision: database.revision,
+        warnings,
+      };
+    });
+  }
+  throw new ToolError(damaged.join("\n"));
+}

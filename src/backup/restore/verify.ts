@@ -1,0 +1,110 @@
+/** Verifies a history at three levels: the chain is complete, every object is intact, and replay gives the right data. */
+import { withClosing } from "../../io/closing.ts";
+import { type Archive, orObjectError, type Segment, type StoredSegment } from "../archive/archive.ts";
+import type { History } from "../archive/catalog.ts";
+import { anchorAfter, anchorsDiffer, UNKNOWN_ANCHOR } from "../archive/entries.ts";
+import { type BaseManifest, ObjectError, requireKnownVersion } from "../archive/envelope.ts";
+import { type StateDigest, stateDigest } from "../replay/state-digest.ts";
+import { prefetched } from "../store/object-store.ts";
+import type { ToolEnvironment } from "../tool-environment.ts";
+import { openBase, type ProgressOptions, replayLog } from "./log-replay.ts";
+
+/** Segments are compared with so many before them. */
+const RECENT_SEGMENTS = 256;
+
+export interface VerifyOptions extends ProgressOptions {
+  /** A temporary file for the trial replay. Without it nothing is replayed. */
+  readonly replayPath?: string | undefined;
+}
+
+/** Yields the problems. Encrypted objects are decoded only if the archive has a key. Rejects if the store fails. */
+export async function* verifyHistory(
+  environment: ToolEnvironment,
+  archive: Archive,
+  history: History,
+  { replayPath, onProgress }: VerifyOptions = {},
+): AsyncGenerator<string> {
+  yield* history.problems;
+  yield* checkSegments(archive, history, { onProgress });
+  if (replayPath !== undefined) return yield* replayBases(environment, archive, history, replayPath, { onProgress });
+  for (const [i, base] of history.bases.entries()) {
+    const onBytes = (): void => onProgress?.(`checking base ${i + 1} of ${history.bases.length}`);
+    const error = await orObjectError(checkBase(archive, base, onBytes));
+    if (error !== undefined) yield error.message;
+  }
+}
+
+async function checkBase(archive: Archive, base: BaseManifest, onBytes: () => void): Promise<void> {
+  requireKnownVersion(base);
+  if (archive.canDecode(base)) for await (const _chunk of archive.readBase(base, onBytes));
+  else await archive.checkBase(base, onBytes);
+}
+
+async function* checkSegments(
+  archive: Archive,
+  history: History,
+  { onProgress }: ProgressOptions,
+): AsyncGenerator<string> {
+  const { floor } = await archive.baseFiles(history.id);
+  const recent: Link[] = [];
+  let checked = 0;
+  const read = (stored: StoredSegment) => orObjectError(archive.readSegment(stored));
+  for await (const segment of prefetched(archive.segments(history.id, floor), read)) {
+    onProgress?.(`checking object ${++checked} of ${history.objects}`);
+    if (segment instanceof ObjectError) {
+      yield segment.message;
+      continue;
+    }
+    const error = await orObjectError(checkLinks(archive, segment, [...history.bases, ...recent]));
+    if (error !== undefined) yield error.message;
+    if (recent.push({ key: segment.key, index: segment.index, anchor: segment.anchor }) > RECENT_SEGMENTS)
+      recent.shift();
+  }
+}
+
+type Link = Pick<StoredSegment, "key" | "index" | "anchor">;
+
+/** Every object that ends within a segment's range must agree with it about the log there. */
+async function checkLinks(archive: Archive, segment: Segment, others: readonly Link[]): Promise<void> {
+  const { header, afterIndex } = segment;
+  const entries = archive.canDecode(header) ? (await archive.decodeSegment(segment)).entries : undefined;
+  const anchorAt = (index: number): string => {
+    if (index === afterIndex) return header.previousAnchor;
+    if (index === segment.index) return segment.anchor;
+    if (index < afterIndex || index > segment.index || entries === undefined) return UNKNOWN_ANCHOR;
+    return anchorAfter(header.previousAnchor, entries.slice(0, index - afterIndex));
+  };
+  const other = others.find(({ index, anchor }) => anchorsDiffer(anchor, anchorAt(index)));
+  if (other !== undefined)
+    throw new ObjectError(segment.key, `foreign object: it disagrees with ${other.key} about entry ${other.index}`);
+}
+
+/** Replays from each base to the next, where the two must hold the same state, or to the end of its period. */
+async function* replayBases(
+  environment: ToolEnvironment,
+  archive: Archive,
+  { id, bases, periods }: History,
+  path: string,
+  options: ProgressOptions,
+): AsyncGenerator<string> {
+  let replayed: { readonly index: number; readonly digest: StateDigest } | undefined;
+  const replay = async (base: BaseManifest, nextIndex: number): Promise<void> => {
+    const database = await openBase(environment, archive, base, path, options);
+    await withClosing(database, async () => {
+      if (replayed?.index === base.index) requireSameState(base, stateDigest(database.store), replayed.digest);
+      const untilIndex = Math.min(nextIndex, periods.find(({ to }) => to.index >= base.index)!.to.index);
+      await replayLog(archive, database, { ...options, history: id, base, untilIndex });
+      if (untilIndex === nextIndex) replayed = { index: untilIndex, digest: stateDigest(database.store) };
+    });
+  };
+  for (const [i, base] of bases.entries()) {
+    const error = await orObjectError(replay(base, bases[i + 1]?.index ?? Number.POSITIVE_INFINITY));
+    if (error !== undefined) yield error.message;
+  }
+}
+
+function requireSameState(base: BaseManifest, stored: StateDigest, replayed: StateDigest): void {
+  const different = (Object.keys(stored) as (keyof StateDigest)[]).filter((part) => stored[part] !== replayed[part]);
+  if (different.length > 0)
+    throw new ObjectError(base.key, `its ${different.join(" and ")} differ from those that replay of the log gives`);
+}

@@ -1,0 +1,73 @@
+/** Archive URLs: `file:///dir` and `s3://bucket/prefix?options`. Errors never quote the URL, which may hold a secret. */
+
+export interface S3Location {
+  readonly kind: "s3";
+  readonly bucket: string;
+  /** Empty, or ends with a slash. */
+  readonly prefix: string;
+  readonly endpoint: string | undefined;
+  readonly region: string | undefined;
+  readonly pathStyle: boolean | undefined;
+  readonly caFile: string | undefined;
+  readonly instanceMetadata: boolean;
+}
+
+export type ArchiveLocation = S3Location | { readonly kind: "file"; readonly path: string };
+
+export type ArchiveUrlResult =
+  | { readonly ok: true; readonly location: ArchiveLocation }
+  | { readonly ok: false; readonly reason: string };
+
+const S3_OPTIONS = ["endpoint", "region", "path-style", "ca-file", "instance-metadata"];
+const NO_CREDENTIALS = "credentials do not belong in the URL: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
+
+export function isArchiveUrl(text: string): boolean {
+  return /^(s3|file):\/\//i.test(text);
+}
+
+export function parseArchiveUrl(text: string): ArchiveUrlResult {
+  const location = locationOrReason(text.trim());
+  return typeof location === "string" ? { ok: false, reason: location } : { ok: true, location };
+}
+
+function locationOrReason(text: string): ArchiveLocation | string {
+  if (!isArchiveUrl(text) || !URL.canParse(text)) return "expected s3://bucket/prefix or file:///absolute/path";
+  const url = new URL(text);
+  if (url.username !== "" || url.password !== "") return NO_CREDENTIALS;
+  if (url.hash !== "") return "write # as %23";
+  let path: string;
+  try {
+    path = decodeURIComponent(url.pathname).split("/").filter(Boolean).join("/");
+  } catch {
+    return "write % as %25";
+  }
+  if (url.protocol === "s3:") return s3Location(url, path);
+  if (url.host !== "" || path === "") return "a file URL needs three slashes and a directory: file:///absolute/path";
+  return url.search === "" ? { kind: "file", path: `/${path}` } : "a file URL takes no options";
+}
+
+function s3Location({ host, searchParams }: URL, path: string): S3Location | string {
+  if (!/^[\w.-]+$/.test(host))
+    return "expected a bucket name after s3://; name a server with ?endpoint=https://host:port";
+  const options = new Map(searchParams);
+  for (const [name, value] of options) {
+    if (!S3_OPTIONS.includes(name)) return `unknown option ${JSON.stringify(name)}; known are ${S3_OPTIONS.join(", ")}`;
+    if (value === "") return `option ${name} needs a value`;
+    if ((name === "path-style" || name === "instance-metadata") && value !== "true" && value !== "false")
+      return `option ${name} must be true or false`;
+  }
+  const endpoint = options.get("endpoint");
+  if (endpoint?.includes("@")) return NO_CREDENTIALS;
+  if (endpoint !== undefined && !(/^https?:\/\//.test(endpoint) && URL.canParse(endpoint)))
+    return "option endpoint must be an http:// or https:// URL";
+  return {
+    kind: "s3",
+    bucket: host,
+    prefix: path === "" ? "" : `${path}/`,
+    endpoint,
+    region: options.get("region"),
+    pathStyle: options.has("path-style") ? options.get("path-style") === "true" : undefined,
+    caFile: options.get("ca-file"),
+    instanceMetadata: options.get("instance-metadata") === "true",
+  };
+}

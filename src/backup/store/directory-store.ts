@@ -1,0 +1,149 @@
+/**
+ * An archive in a directory. Files have mode 0600 and get their names only once they are durable.
+ *
+ * The calls are synchronous on purpose. A member runs this store in a worker, where a hung network mount blocks that
+ * worker alone. Asynchronous calls would occupy the thread pool that the WAL needs.
+ */
+import * as fs from "node:fs";
+import { dirname, join } from "node:path";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { ToolError } from "../tool-environment.ts";
+import { type ObjectStore, PARTIAL_SUFFIX, type StoredObject, type Upload } from "./object-store.ts";
+
+/** The archive may share its disk with a member, which must not run out of space because of it. */
+const FREE_BYTES_MIN = 256 << 20;
+
+export class DirectoryStore implements ObjectStore {
+  readonly #root: string;
+
+  constructor(root: string) {
+    this.#root = root;
+  }
+
+  async folders(folder: string): Promise<string[]> {
+    return (await this.#names(folder)).filter((name) => name.endsWith("/")).map((name) => name.slice(0, -1));
+  }
+
+  async *list(folder: string, after = ""): AsyncGenerator<StoredObject> {
+    for (const name of await this.#names(folder)) {
+      const key = folder + name;
+      if (name.endsWith("/")) {
+        if (key > after || after.startsWith(key)) yield* this.list(key, after);
+      } else if (key > after) {
+        const stat = await this.#at(key, (path) => fs.statSync(path, { throwIfNoEntry: false }));
+        if (stat !== undefined) yield { key, bytes: stat.size };
+      }
+    }
+  }
+
+  /** Sorted. The names of folders end with a slash. */
+  #names(folder: string): Promise<string[]> {
+    return this.#at(folder, (path) => {
+      const entries = ignoring(["ENOENT"], () => fs.readdirSync(path, { withFileTypes: true })) ?? [];
+      return entries.map((entry) => (entry.isDirectory() ? `${entry.name}/` : entry.name)).sort();
+    });
+  }
+
+  read(key: string, offset: number, length: number): Promise<Uint8Array> {
+    const bytes = new Uint8Array(length);
+    return this.#at(key, (path) =>
+      withFile(path, "r", (file) => {
+        for (let at = 0; ; ) {
+          const read = fs.readSync(file, bytes, at, length - at, offset + at);
+          at += read;
+          if (read === 0 || at === length) return bytes.subarray(0, at);
+        }
+      }),
+    );
+  }
+
+  async put(key: string, bytes: Uint8Array): Promise<void> {
+    const upload = await this.upload(key);
+    try {
+      if (bytes.length > 0) await upload.addPart(bytes);
+      await upload.complete();
+    } catch (error) {
+      await upload.abort();
+      throw error;
+    }
+  }
+
+  async upload(key: string): Promise<Upload> {
+    const partial = key + PARTIAL_SUFFIX;
+    await this.#at(partial, (path) => {
+      makeDirectory(dirname(path));
+      fs.writeFileSync(path, "", { mode: 0o600 });
+    });
+    return {
+      addPart: (bytes) => this.#at(partial, (path) => append(path, bytes)),
+      complete: () =>
+        this.#at(key, (path) => {
+          fs.renameSync(path + PARTIAL_SUFFIX, path);
+          syncDirectory(dirname(path));
+        }),
+      abort: () => this.remove(partial),
+    };
+  }
+
+  remove(key: string): Promise<void> {
+    return this.#at(key, (path) => {
+      fs.rmSync(path, { force: true });
+      ignoring(["ENOTEMPTY", "EEXIST", "ENOENT"], () => {
+        for (let folder = dirname(key); folder !== "."; folder = dirname(folder))
+          fs.rmdirSync(join(this.#root, folder));
+      });
+    });
+  }
+
+  close(): void {}
+
+  #at<T>(key: string, operation: (path: string) => T): Promise<T> {
+    const path = join(this.#root, key);
+    try {
+      return Promise.resolve(operation(path));
+    } catch (error) {
+      const reason = reasonOf(error);
+      return Promise.reject(new ToolError(reason.includes(path) ? reason : `${path}: ${reason}`));
+    }
+  }
+}
+
+function append(path: string, bytes: Uint8Array): void {
+  const { bavail, blocks, bsize } = fs.statfsSync(path);
+  // Some network file systems report no sizes.
+  if (blocks > 0 && bavail * bsize - bytes.length < Math.min(FREE_BYTES_MIN, (blocks * bsize) / 4))
+    throw new Error("the disk is almost full");
+  withFile(path, "a", (file) => {
+    fs.writeFileSync(file, bytes);
+    fs.fdatasyncSync(file);
+  });
+}
+
+function makeDirectory(path: string): void {
+  if (fs.existsSync(path)) return;
+  makeDirectory(dirname(path));
+  fs.mkdirSync(path, { recursive: true, mode: 0o700 });
+  syncDirectory(dirname(path));
+}
+
+function syncDirectory(path: string): void {
+  ignoring(["EINVAL", "ENOTSUP", "EACCES"], () => withFile(path, "r", fs.fsyncSync));
+}
+
+function withFile<T>(path: string, flags: string, use: (file: number) => T): T {
+  const file = fs.openSync(path, flags, 0o600);
+  try {
+    return use(file);
+  } finally {
+    fs.closeSync(file);
+  }
+}
+
+function ignoring<T>(codes: readonly string[], operation: () => T): T | undefined {
+  try {
+    return operation();
+  } catch (error) {
+    if (!codes.includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+    return undefined;
+  }
+}

@@ -1,0 +1,101 @@
+/** An ArchiveWriter that runs in a worker thread. A worker that dies is replaced at the next call. */
+import { createRequire } from "node:module";
+import { fileURLToPath } from "node:url";
+import { Worker } from "node:worker_threads";
+import { ToolError } from "../tool-environment.ts";
+import type { ArchiveWriter } from "./archive-writer.ts";
+import type { WorkerCall, WorkerReply, WriterSettings } from "./worker.ts";
+
+/** The worker's bundle: a file in dist/, and the name of an asset in a single executable. */
+const BUNDLE = "backup-worker.js";
+
+/** Rejects with ToolError if the URL, the CA file or a recipient is invalid. Sends nothing to the store. */
+export async function startWorkerWriter(settings: WriterSettings): Promise<ArchiveWriter> {
+  const thread = new WriterThread(settings);
+  try {
+    await thread.call("open", []);
+  } catch (error) {
+    await thread.close();
+    throw error;
+  }
+  return {
+    histories: (...args) => thread.call("histories", args),
+    newestSegment: (...args) => thread.call("newestSegment", args),
+    newestBase: (...args) => thread.call("newestBase", args),
+    putSegment: (...args) => thread.call("putSegment", args),
+    beginBase: (...args) => thread.call("beginBase", args),
+    appendBase: (...args) => thread.call("appendBase", args),
+    finishBase: (...args) => thread.call("finishBase", args),
+    abortBase: () => thread.call("abortBase", []),
+    expire: (...args) => thread.call("expire", args),
+    close: () => thread.close(),
+  };
+}
+
+class WriterThread {
+  readonly #settings: WriterSettings;
+  readonly #calls: Map<number, (reply: WorkerReply) => void> = new Map();
+  #worker: Worker | undefined;
+  #nextId = 0;
+  #isClosed = false;
+
+  constructor(settings: WriterSettings) {
+    this.#settings = settings;
+  }
+
+  call<T>(method: WorkerCall["method"], args: readonly unknown[]): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (this.#isClosed) throw new ToolError("the archive is closed");
+      const id = this.#nextId++;
+      const moved = args.flatMap((arg) => (arg instanceof Uint8Array ? [arg.buffer as ArrayBuffer] : []));
+      this.#worker ??= this.#start();
+      this.#worker.postMessage({ id, method, args } satisfies WorkerCall, moved);
+      this.#worker.ref();
+      this.#calls.set(id, ({ result, error }) =>
+        error === undefined ? resolve(result as T) : reject(new ToolError(error)),
+      );
+    });
+  }
+
+  /** Does not wait for the thread, which may hang in a file system call. */
+  close(): Promise<void> {
+    this.#isClosed = true;
+    void this.#worker?.terminate();
+    this.#failAll("the archive is closed");
+    return Promise.resolve();
+  }
+
+  #start(): Worker {
+    const worker = new Worker(workerSource(), { eval: true, execArgv: [], workerData: this.#settings });
+    let reason = "it exited";
+    worker.on("message", (reply: WorkerReply) => this.#settle(reply));
+    worker.on("error", (error) => {
+      reason = error.message;
+    });
+    worker.on("exit", () => {
+      this.#worker = undefined;
+      this.#failAll(`the backup worker failed: ${reason}`);
+    });
+    return worker;
+  }
+
+  #settle(reply: WorkerReply): void {
+    this.#calls.get(reply.id)?.(reply);
+    this.#calls.delete(reply.id);
+    if (this.#calls.size === 0) this.#worker?.unref();
+  }
+
+  #failAll(error: string): void {
+    for (const id of this.#calls.keys()) this.#settle({ id, error });
+  }
+}
+
+/** A CommonJS script that runs `worker.ts`: in a single executable, from the sources, or from the package. */
+function workerSource(): string {
+  const sea = process.getBuiltinModule("node:sea");
+  if (sea.isSea()) return sea.getAsset(BUNDLE, "utf8");
+  const here = fileURLToPath(import.meta.url);
+  const modules = createRequire(here);
+  const names = here.endsWith(".ts") ? ["tsx/cjs", "./worker.ts"] : [`../${BUNDLE}`];
+  return names.map((name) => `require(${JSON.stringify(modules.resolve(name))});`).join("");
+}

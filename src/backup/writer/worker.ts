@@ -1,0 +1,44 @@
+/** The entry point of the worker thread that compresses, encrypts and uploads for a member. */
+import { parentPort, workerData } from "node:worker_threads";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { loadEncrypter } from "../archive/encryption.ts";
+import { openStore } from "../open-archive.ts";
+import { type ArchiveWriter, StoreWriter } from "./archive-writer.ts";
+
+export interface WriterSettings {
+  readonly url: string;
+  readonly recipients: readonly string[];
+}
+
+export interface WorkerCall {
+  readonly id: number;
+  /** `open` only checks the settings. */
+  readonly method: keyof ArchiveWriter | "open";
+  readonly args: readonly unknown[];
+}
+
+export interface WorkerReply {
+  readonly id: number;
+  readonly result?: unknown;
+  readonly error?: string;
+}
+
+let opening: Promise<ArchiveWriter> | undefined;
+
+async function open({ url, recipients }: WriterSettings): Promise<ArchiveWriter> {
+  return new StoreWriter(await openStore(url), await loadEncrypter(recipients));
+}
+
+async function handle({ id, method, args }: WorkerCall): Promise<WorkerReply> {
+  try {
+    opening ??= open(workerData as WriterSettings);
+    const writer = await opening;
+    return { id, result: method === "open" ? undefined : await Reflect.apply(writer[method], writer, args) };
+  } catch (error) {
+    return { id, error: reasonOf(error) };
+  }
+}
+
+parentPort?.on("message", (call: WorkerCall) => {
+  void handle(call).then((reply) => parentPort?.postMessage(reply));
+});

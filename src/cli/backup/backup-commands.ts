@@ -1,0 +1,96 @@
+/** `etcdutl backup` and `etcdctl backup` as data for the command-line parser. */
+import type { CommandSurroundings } from "../../backup/tool-environment.ts";
+import { type CommandSpec, exactArgs } from "../cobra/command.ts";
+import type { Extension } from "../cobra/extension.ts";
+import type { FlagSpec } from "../cobra/flag-set.ts";
+import { RESTORE_FLAGS } from "../etcdutl/snapshot-commands.ts";
+import { ARCHIVE_FLAGS } from "./archive-flags.ts";
+
+const URL_HELP = `URL is file:///directory or s3://bucket/prefix. An S3 URL takes the options endpoint, region, path-style, ca-file and
+instance-metadata, as in 's3://bucket/prefix?endpoint=https://minio.example:9000'.
+`;
+
+/** Where `backup restore` differs from `snapshot restore`. */
+const RESTORE_CHANGES: Readonly<Record<string, Partial<FlagSpec>>> = {
+  "bump-revision": {
+    usage:
+      "How much to raise the revision; 0 keeps it (default for a data directory: to a billion above the archive's highest)",
+  },
+  "mark-compacted": { usage: "Has no effect: a raised revision is always marked compacted" },
+  "initial-cluster-token": { usage: "Combined with the restored state to give the new cluster ID" },
+  "skip-hash-check": { usage: "Has no effect: checksums are always checked" },
+};
+
+export function etcdutlBackup(surroundings: CommandSurroundings): Extension {
+  const list: CommandSpec = {
+    use: "list <URL>",
+    short: "Shows the histories, restorable periods, gaps and sizes of a backup",
+    run: async (invocation) => (await import("./list.ts")).list(surroundings, invocation),
+  };
+  const verify: CommandSpec = {
+    use: "verify <URL>",
+    short: "Checks every object of a backup; fails if any part of it cannot be restored",
+    flags: [
+      {
+        name: "replay",
+        kind: "bool",
+        default: "false",
+        usage: "Also replay the whole log in $TMPDIR and compare the results",
+      },
+    ],
+    run: async (invocation) => (await import("./verify.ts")).verify(surroundings, invocation),
+  };
+  const restore: CommandSpec = {
+    use: "restore <URL> --data-dir {output dir} [options]",
+    short: "Restores a backup to its newest state, a time or a revision",
+    flags: [
+      ...RESTORE_FLAGS.map((flag) => ({ ...flag, ...RESTORE_CHANGES[flag.name] })),
+      {
+        name: "to-time",
+        kind: "string",
+        default: "",
+        usage: "Time to restore: RFC 3339, '2027-01-01 14:05' (local time) or '10m ago'",
+      },
+      { name: "to-revision", kind: "uint64", default: "0", usage: "Revision to restore" },
+      {
+        name: "to-index",
+        kind: "uint64",
+        default: "0",
+        usage: "Raft index to restore, as printed for the other members of a cluster",
+      },
+      { name: "output", kind: "string", default: "", usage: "Write a snapshot file instead of a data directory" },
+    ],
+    run: async (invocation) => (await import("./restore.ts")).restore(surroundings, invocation),
+  };
+  const commands = [list, verify, restore].map((command) => ({ ...command, long: URL_HELP, checkArgs: exactArgs(1) }));
+  return {
+    commands: [
+      {
+        use: "backup <subcommand>",
+        short: "Lists, verifies and restores backup archives",
+        persistentFlags: ARCHIVE_FLAGS,
+        commands,
+      },
+    ],
+  };
+}
+
+const RUN: CommandSpec = {
+  use: "run <URL>",
+  short: "Saves a verified snapshot to a backup archive and removes expired ones",
+  long: `Saves a verified snapshot to a backup archive and removes expired ones. Works with stock etcd.
+Needs room for one snapshot in $TMPDIR. Use 'etcdutl backup' to list, verify and restore.
+
+${URL_HELP}`,
+  checkArgs: exactArgs(1),
+  flags: [
+    { name: "every", kind: "longDuration", default: "0s", usage: "Keep running, and save a snapshot at this interval" },
+    { name: "retention", kind: "longDuration", default: "7d", usage: "How long to keep snapshots; 0 keeps all" },
+    { name: "recipient", kind: "stringSlice", default: "[]", usage: "Encrypt to this age public key (age1...)" },
+  ],
+  run: async (invocation) => (await import("./run.ts")).run(invocation),
+};
+
+export const ETCDCTL_BACKUP: Extension = {
+  commands: [{ use: "backup <subcommand>", short: "Saves scheduled snapshots to a backup archive", commands: [RUN] }],
+};

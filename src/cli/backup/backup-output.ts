@@ -1,0 +1,33 @@
+/** Output and progress of the backup commands. */
+import { ToolError } from "../../backup/tool-environment.ts";
+import { terminalLines } from "../../base/text/terminal-text.ts";
+import type { Clock } from "../../io/clock.ts";
+import type { FlagSet } from "../cobra/flag-set.ts";
+import { ExitCode } from "../cobra/program.ts";
+import { Progress } from "../etcdctl/terminal/progress.ts";
+
+/** Renders a result as JSON or as lines, as --write-out asks. Call it before the work: it refuses other formats. */
+export function resultFormat(flags: FlagSet): (json: unknown, lines: readonly string[]) => string {
+  const format = flags.text("write-out");
+  if (format === "json") return (json) => `${JSON.stringify(json)}\n`;
+  if (format === "simple" || format === "table") return (_json, lines) => `${terminalLines(lines.join("\n"))}\n`;
+  throw new ToolError("unsupported output format: use simple or json", ExitCode.BadFeature);
+}
+
+/** Shows a progress line on a terminal while `work` runs. */
+export async function withProgress<T>(clock: Clock, work: (show: (text: string) => void) => Promise<T>): Promise<T> {
+  const progress = new Progress(clock);
+  try {
+    return await work((text) => progress.show(text));
+  } finally {
+    progress.end();
+  }
+}
+
+/** The first lines of a list that can have one for each object. */
+export function firstLines(label: string, lines: readonly string[]): string[] {
+  const shown = lines.slice(0, 20).map((line) => `${label}: ${line}`);
+  return lines.length > shown.length
+    ? [...shown, `... and ${lines.length - shown.length} more; -w json lists all`]
+    : shown;
+}

@@ -1,0 +1,113 @@
+/** `etcdutl backup restore`. */
+import type { Archive } from "../../backup/archive/archive.ts";
+import { listArchive } from "../../backup/archive/catalog.ts";
+import { momentText, parseMoment } from "../../backup/moment.ts";
+import { defaultRevisionBump, restoreMember } from "../../backup/restore/restore-member.ts";
+import { planRestore, pointText, type RestoreTarget } from "../../backup/restore/restore-plan.ts";
+import { type Reached, snapshotAt } from "../../backup/restore/snapshot-at.ts";
+import { type CommandSurroundings, type ToolEnvironment, ToolError } from "../../backup/tool-environment.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import { terminalText } from "../../base/text/terminal-text.ts";
+import { cleanUrlList } from "../../base/text/url-list.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import type { Invocation } from "../cobra/command.ts";
+import type { FlagSet } from "../cobra/flag-set.ts";
+import { ExitCode } from "../cobra/program.ts";
+import { historyOf, withArchive } from "./archive-flags.ts";
+import { resultFormat, withProgress } from "./backup-output.ts";
+
+interface Request {
+  readonly environment: ToolEnvironment;
+  readonly archive: Archive;
+  readonly flags: FlagSet;
+  readonly target: RestoreTarget;
+  readonly onProgress: (text: string) => void;
+}
+
+interface Outcome extends Reached {
+  readonly path: string;
+  readonly revisionBump: number;
+  readonly nextSteps: readonly string[];
+}
+
+export async function restore(
+  { environment, stdout, stderr }: CommandSurroundings,
+  { args, flags }: Invocation,
+): Promise<void> {
+  const format = resultFormat(flags);
+  requireAtMostOne(flags, ["to-time", "to-revision", "to-index"]);
+  requireAtMostOne(flags, ["output", "data-dir"]);
+  const target = {
+    history: historyOf(flags),
+    timeMs: flags.changed("to-time") ? parseMoment(flags.text("to-time"), environment.clock.wallNow()) : undefined,
+    revision: givenNumber(flags, "to-revision"),
+    index: givenNumber(flags, "to-index"),
+  };
+  const write = flags.changed("output") ? toFile : toDataDir;
+  const { nextSteps, ...outcome } = await withArchive(args[0]!, flags, (archive) =>
+    withProgress(environment.clock, (onProgress) => write({ environment, archive, flags, target, onProgress })),
+  );
+  for (const warning of outcome.warnings) stderr(`Warning: ${terminalText(warning)}\n`);
+  const lines = [
+    `Restored ${pointText(outcome)} to ${outcome.path}`,
+    outcome.revisionBump > 0
+      ? `The revision is now ${outcome.revision + outcome.revisionBump}, and marked compacted.`
+      : "The revision was not raised: clients that watch, such as Kubernetes, need --bump-revision or a restart.",
+    ...nextSteps,
+  ];
+  stdout(format({ ...outcome, time: momentText(outcome.timeMs) }, lines));
+}
+
+function requireAtMostOne(flags: FlagSet, names: readonly string[]): void {
+  const given = names.filter((name) => flags.changed(name));
+  if (given.length > 1) throw new ToolError(`--${given.join(" and --")} cannot be combined`, ExitCode.BadArgs);
+}
+
+function givenNumber(flags: FlagSet, name: string): number | undefined {
+  if (!flags.changed(name)) return undefined;
+  if (flags.bigint(name) <= Number.MAX_SAFE_INTEGER) return flags.number(name);
+  throw new ToolError(`--${name} must be at most ${Number.MAX_SAFE_INTEGER}`, ExitCode.BadArgs);
+}
+
+async function toFile({ environment, archive, flags, target, onProgress }: Request): Promise<Outcome> {
+  const path = flags.text("output");
+  if (path === "") throw new ToolError("--output needs a file name", ExitCode.BadArgs);
+  if ((await environment.fileSystem.stat(path)) !== undefined) throw new ToolError(`${path} already exists`);
+  const revisionBump = givenNumber(flags, "bump-revision") ?? 0;
+  return {
+    ...(await snapshotAt(environment, archive, target, path, { revisionBump, onProgress })),
+    path,
+    revisionBump,
+    nextSteps: [],
+  };
+}
+
+async function toDataDir({ environment, archive, flags, target, onProgress }: Request): Promise<Outcome> {
+  const plan = await planRestore(archive, target, await listArchive(archive, onProgress));
+  const name = flags.text("name");
+  const dataDir = flags.text("data-dir") || `${name}.etcd`;
+  const walDir = flags.text("wal-dir");
+  const members = cleanUrlList(flags.text("initial-cluster"));
+  const revisionBump = givenNumber(flags, "bump-revision") ?? defaultRevisionBump(plan);
+  // The info lines of `snapshot restore` would bury the result.
+  const logger = { ...SILENT_LOGGER, warn: environment.logger.warn.bind(environment.logger) };
+  const reached = await restoreMember({ ...environment, logger }, archive, plan, {
+    name,
+    dataDir,
+    walDir,
+    peerURLs: cleanUrlList(flags.text("initial-advertise-peer-urls")),
+    initialCluster: members.join(","),
+    initialClusterToken: flags.text("initial-cluster-token"),
+    revisionBump,
+    onProgress,
+  });
+  const start = [`--name=${name}`, `--data-dir=${dataDir}`, ...(walDir === "" ? [] : [`--wal-dir=${walDir}`])];
+  const nextSteps = [`Start etcd with ${shellCommand(start)}`];
+  if (members.some((member) => !member.startsWith(`${name}=`))) {
+    const stop = target.revision === undefined ? `--to-index=${reached.index}` : `--to-revision=${target.revision}`;
+    nextSteps.unshift(
+      `Restore the other members with --history=${reached.history} ${stop} --bump-revision=${revisionBump}`,
+    );
+  }
+  return { ...reached, path: dataDir, revisionBump, nextSteps };
+}

@@ -1,0 +1,139 @@
+/** `etcdctl backup run`: scheduled snapshots through the client API, so it also works with stock etcd. */
+import { Archive } from "../../backup/archive/archive.ts";
+import { loadEncrypter } from "../../backup/archive/encryption.ts";
+import { openStore } from "../../backup/open-archive.ts";
+import { withoutChecksum, writeChunks } from "../../backup/replay/snapshot-checksum.ts";
+import { pointText } from "../../backup/restore/restore-plan.ts";
+import { type CommandSurroundings, ToolError } from "../../backup/tool-environment.ts";
+import { type ArchiveWriter, StoreWriter } from "../../backup/writer/archive-writer.ts";
+import { type FetchedSnapshot, uploadSnapshot } from "../../backup/writer/snapshot-upload.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import { terminalText } from "../../base/text/terminal-text.ts";
+import type { StatusResponse } from "../../client/admin/maintenance-client.ts";
+import type { EtcdClient } from "../../client/etcd-client.ts";
+import { sleep } from "../../io/clock.ts";
+import { withClosing } from "../../io/closing.ts";
+import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
+import type { Invocation } from "../cobra/command.ts";
+import { ExitCode } from "../cobra/program.ts";
+import { withClient } from "../etcdctl/connection/flag-client.ts";
+import { processSurroundings } from "../etcdutl/process-surroundings.ts";
+import { toolExit } from "../etcdutl/tool-exit.ts";
+import { resultFormat, withProgress } from "./backup-output.ts";
+
+const RETRY_MS = 60_000;
+/** A download that receives nothing for this long fails, so that the schedule goes on. */
+const STALL_MS = 120_000;
+
+interface Schedule extends CommandSurroundings {
+  readonly client: EtcdClient;
+  readonly endpoints: readonly string[];
+  readonly archive: Archive;
+  readonly writer: ArchiveWriter;
+  readonly retentionMs: number;
+  readonly format: ReturnType<typeof resultFormat>;
+}
+
+export async function run(invocation: Invocation): Promise<void> {
+  const { args, flags } = invocation;
+  const surroundings = processSurroundings();
+  try {
+    const everyMs = flags.durationMs("every");
+    const retentionMs = flags.durationMs("retention");
+    if (everyMs < 0 || retentionMs < 0)
+      throw new ToolError("--every and --retention must not be negative", ExitCode.BadArgs);
+    const store = await openStore(args[0]!);
+    const writer = new StoreWriter(store, await loadEncrypter(flags.list("recipient")));
+    await withClosing(writer, () =>
+      withClient(invocation, (client, { endpoints }) => {
+        const schedule = {
+          ...surroundings,
+          client,
+          endpoints,
+          archive: new Archive(store),
+          writer,
+          retentionMs,
+          format: resultFormat(flags),
+        };
+        return everyMs === 0 ? saveOnce(schedule) : saveForever(schedule, everyMs);
+      }),
+    );
+  } catch (error) {
+    throw toolExit(error, surroundings.environment.logger);
+  }
+}
+
+async function saveForever(schedule: Schedule, everyMs: number): Promise<never> {
+  const { clock } = schedule.environment;
+  for (;;) {
+    let nextMs = clock.now() + everyMs;
+    try {
+      await saveOnce(schedule);
+    } catch (error) {
+      schedule.stderr(`Error: ${terminalText(reasonOf(error))}; will try again\n`);
+      nextMs = Math.min(nextMs, clock.now() + RETRY_MS);
+    }
+    while (clock.now() < nextMs) await sleep(clock, Math.min(RETRY_MS, nextMs - clock.now()));
+  }
+}
+
+async function saveOnce(schedule: Schedule): Promise<void> {
+  const { environment, archive, writer, retentionMs, format, stdout, stderr } = schedule;
+  const { history, base } = await withTemporaryDirectory((directory) =>
+    withProgress(environment.clock, async (show) => {
+      const step = (verb: string) => (bytes: number) => show(`${verb}: ${humanBytes(bytes)}`);
+      const snapshot = await download(schedule, `${directory}/db`, step("downloading"));
+      const saved = await uploadSnapshot(environment, writer, snapshot, step("uploading"));
+      await archive.checkBase(saved.base, step("reading back"));
+      return saved;
+    }),
+  );
+  stdout(format({ history, ...base }, [`Saved and verified ${pointText(base)}, ${humanBytes(base.bytes)}`]));
+  if (retentionMs === 0) return;
+  // The snapshot is safe, so a failure here must not cause another one a minute later.
+  const { problems } = await writer
+    .expire(history, base.timeMs - retentionMs)
+    .catch((error: unknown) => ({ problems: [reasonOf(error)] }));
+  for (const problem of problems) stderr(`Warning: retention: ${terminalText(problem)}\n`);
+}
+
+async function download(
+  schedule: Schedule,
+  path: string,
+  onBytes: (received: number) => void,
+): Promise<FetchedSnapshot> {
+  const { clock, fileSystem } = schedule.environment;
+  const { endpoint, header, version } = await mostCurrentMember(schedule);
+  const abort = new AbortController();
+  const stall = setTimeout(() => abort.abort(), STALL_MS);
+  let timeMs = 0;
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    let received = 0;
+    for await (const chunk of schedule.client.maintenance.snapshot({ endpoint, signal: abort.signal })) {
+      timeMs ||= Math.floor(clock.wallNow());
+      stall.refresh();
+      received += chunk.length;
+      onBytes(received);
+      yield chunk;
+    }
+  }
+  await writeChunks(fileSystem, path, withoutChecksum(chunks())).finally(() => clearTimeout(stall));
+  return { path, timeMs, clusterId: header!.clusterId, memberId: header!.memberId, etcdVersion: version };
+}
+
+/** Learners serve no snapshots, and a member without a leader may be far behind. */
+async function mostCurrentMember({ client, endpoints }: Schedule): Promise<StatusResponse & { endpoint: string }> {
+  const results = await Promise.allSettled(
+    endpoints.map(async (endpoint) => ({ ...(await client.maintenance.status({ endpoint })), endpoint })),
+  );
+  const members = results.flatMap((result) => (result.status === "fulfilled" ? result.value : []));
+  if (members.length === 0) throw (results[0] as PromiseRejectedResult).reason;
+  const [best] = members
+    .filter(({ isLearner, leader }) => !isLearner && leader !== 0n)
+    .sort((a, b) => b.raftAppliedIndex - a.raftAppliedIndex);
+  if (best !== undefined) return best;
+  throw new ToolError("no endpoint is a voting member with a leader").withHint(
+    "to save one member's data without a quorum, use `etcdctl snapshot save`.",
+  );
+}

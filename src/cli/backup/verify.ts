@@ -1,0 +1,68 @@
+/** `etcdutl backup verify`. */
+import type { Archive } from "../../backup/archive/archive.ts";
+import { listArchive } from "../../backup/archive/catalog.ts";
+import { selectHistories } from "../../backup/restore/restore-plan.ts";
+import { type VerifyOptions, verifyHistory } from "../../backup/restore/verify.ts";
+import { type CommandSurroundings, type ToolEnvironment, ToolError } from "../../backup/tool-environment.ts";
+import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
+import type { Invocation } from "../cobra/command.ts";
+import { historyOf, withArchive } from "./archive-flags.ts";
+import { firstLines, resultFormat, withProgress } from "./backup-output.ts";
+
+interface Report {
+  readonly ok: boolean;
+  readonly objects: number;
+  /** How deeply all objects were checked. */
+  readonly level: keyof typeof LEVELS;
+  readonly gaps: number;
+  readonly problems: readonly string[];
+  readonly foreign: readonly string[];
+}
+
+const LEVELS = {
+  checksums: "are complete and match their checksums; give --identity to check that they decrypt",
+  contents: "are complete, match their checksums and can be decoded",
+  replay: "are complete, match their checksums and replay to the recorded states",
+} as const;
+
+export async function verify({ environment, stdout }: CommandSurroundings, { args, flags }: Invocation): Promise<void> {
+  const format = resultFormat(flags);
+  const check = (replayPath?: string): Promise<Report> =>
+    withArchive(args[0]!, flags, (archive) =>
+      withProgress(environment.clock, (onProgress) =>
+        reportOn(environment, archive, historyOf(flags), { replayPath, onProgress }),
+      ),
+    );
+  const report = await (flags.bool("replay")
+    ? withTemporaryDirectory((directory) => check(`${directory}/db`))
+    : check());
+  const lines = [...firstLines("problem", report.problems), ...firstLines("ignored foreign object", report.foreign)];
+  if (report.gaps > 0) lines.push(`gaps: ${report.gaps}; 'etcdutl backup list' shows them`);
+  if (report.ok) lines.push(`OK: ${report.objects} objects ${LEVELS[report.level]}`);
+  stdout(format(report, lines));
+  if (!report.ok) throw new ToolError("part of the backup cannot be restored");
+}
+
+async function reportOn(
+  environment: ToolEnvironment,
+  archive: Archive,
+  name: string | undefined,
+  options: VerifyOptions,
+): Promise<Report> {
+  const catalog = await listArchive(archive, options.onProgress);
+  const histories = selectHistories(catalog, name);
+  const problems: string[] = [];
+  for (const history of histories)
+    for await (const problem of verifyHistory(environment, archive, history, options)) problems.push(problem);
+  const bases = histories.flatMap((history) => history.bases);
+  if (bases.length === 0) problems.push("the archive has no complete base");
+  const decoded = bases.every((base) => archive.canDecode(base)) ? "contents" : "checksums";
+  return {
+    ok: problems.length === 0,
+    objects: histories.reduce((sum, { objects }) => sum + objects, 0),
+    level: options.replayPath === undefined ? decoded : "replay",
+    gaps: histories.flatMap(({ kind, gaps }) => (kind === "log" ? gaps : [])).length,
+    problems,
+    foreign: catalog.foreign,
+  };
+}
