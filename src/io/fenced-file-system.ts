@@ -19,6 +19,10 @@ export class FencedFileSystem implements FileSystem {
     return this.isFenced ? notFound("list", path) : this.#inner.list(path);
   }
 
+  availableBytes(path: string): Promise<number> {
+    return this.#inner.availableBytes?.(path) ?? Promise.resolve(Number.POSITIVE_INFINITY);
+  }
+
   stat(path: string): Promise<FileStat | undefined> {
     return this.isFenced ? Promise.resolve(undefined) : this.#inner.stat(path);
   }

@@ -29,6 +29,8 @@ export interface FileSystem {
   remove(path: string): Promise<void>;
   /** Makes the names in a folder durable. One that may not be read, or whose file system knows no such thing, is passed over. */
   syncDirectory(path: string): Promise<void>;
+  /** Free space on the file system of a path. Infinity, or no such method, where that is unknown. */
+  availableBytes?(path: string): Promise<number>;
 }
 
 /**

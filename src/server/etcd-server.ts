@@ -2,6 +2,7 @@
  * The whole server: ports opened first (a taken port is told before any file is touched), then the member, then serving
  * (etcd server/embed/etcd.go, StartEtcd).
  */
+
 import { idHex } from "../base/bytes.ts";
 import { urlTexts } from "../base/go/go-url.ts";
 import { settlement } from "../base/settlement.ts";
@@ -16,6 +17,7 @@ import { prepareTls, type ServerTls } from "../tls/server-tls.ts";
 import type { ServerConfig } from "./config.ts";
 import { planInitialCluster } from "./discovery/initial-cluster.ts";
 import { MACHINE_RESOLVER } from "./discovery/name-resolver.ts";
+import type { JoinPlan } from "./join/join-plan.ts";
 import {
   clientConnectionsMax,
   closePorts,
@@ -53,10 +55,18 @@ export async function startEtcdServer(settings: ServerConfig, outside: Outside):
   // As in etcd, the certificates of peers must name the domain only when the peers were found there.
   const tls = prepareTls(hasData ? { ...settings, discoverySrv: "" } : settings, outside);
   requireSeparate(settings.listenClientUrls, settings.listenClientHttpUrls);
-  const ports = await reservePorts(settings, connectionsMax, logger);
+  let ports = await reservePorts(settings, connectionsMax, logger);
   try {
     const config = await configAtStart(settings, hasData, outside);
-    return await startOnPorts(config, outside, { ports, tls, connectionsMax });
+    let join: JoinPlan | undefined;
+    if (config.join.length > 0 || config.initialClusterState === "auto") {
+      const { planNodeJoin } = await import("./join/node-join.ts");
+      // The search has listeners of its own, and may take long: refused clients go on to other members.
+      if (!hasData) closePorts(ports);
+      join = await planNodeJoin(config, outside, tls);
+      if (!hasData) ports = await reservePorts(settings, connectionsMax, logger);
+    }
+    return await startOnPorts(join?.config ?? config, outside, { ports, tls, connectionsMax, join });
   } catch (error) {
     closePorts(ports);
     throw error;
@@ -66,8 +76,9 @@ export async function startEtcdServer(settings: ServerConfig, outside: Outside):
 async function startOnPorts(
   config: MemberConfig,
   outside: Outside,
-  { ports, tls, connectionsMax }: { ports: ReservedPorts; tls: ServerTls; connectionsMax: number },
+  parts: { ports: ReservedPorts; tls: ServerTls; connectionsMax: number; join: JoinPlan | undefined },
 ): Promise<EtcdServer> {
+  const { ports, tls, connectionsMax, join } = parts;
   const { promise: ended, resolve: onEnd } = settlement<Error>();
   const peers = createPeers({ ...outside, config, dialer: peerDialer(config, outside, tls.dialPeers) });
   const tracing = startTracing(config.tracing, outside, process.env);
@@ -75,7 +86,7 @@ async function startOnPorts(
   const running = await runMember(
     config,
     { ...outside, clock: turns.clock },
-    { network: peers.network, tracer: tracing?.tracer, onEnd },
+    { network: { ...peers.network, ...join?.network }, tracer: tracing?.tracer, onEnd },
   );
   const transports = createTransports(running, peers.attach(running), {
     connectionsMax,
@@ -83,7 +94,8 @@ async function startOnPorts(
   });
   const server = new EtcdServer({ running, ended, transports, tls, tracing });
   try {
-    await server.open(ports);
+    const joined = await join?.attach(running.member);
+    await server.open(ports, joined?.voting);
   } catch (error) {
     await closeAfterFailure(server);
     throw error;
@@ -138,8 +150,11 @@ export class EtcdServer {
     });
   }
 
-  /** Peers first, with whom the member finds its leader; clients when it is ready for them. */
-  async open(ports: ReservedPorts): Promise<void> {
+  /**
+   * Peers first, with whom the member finds its leader; clients when it is ready for them. A member that joins by
+   * itself is `ready` only as a voter, since a learner would fail their requests.
+   */
+  async open(ports: ReservedPorts, ready: Promise<void> = this.running.member.ready): Promise<void> {
     const { member, corruption, health, isRestarted } = this.running;
     const { client, clientHttp, metricsHttp, peer } = this.#transports;
     const { config, logger } = member;
@@ -149,7 +164,6 @@ export class EtcdServer {
     this.#peerListening = await listenAll(peer, config.listenPeerUrls, tls.peer, options);
     member.start();
     logPeerTraffic(logger, this.#peerListening, "serving");
-    corruption.start();
     await listenAll(metricsHttp, config.listenMetricsUrls, tls.metrics, options);
     for (const url of config.listenMetricsUrls) logger.info("serving metrics", { address: url.text });
     logger.info("now serving peer/client/metrics", {
@@ -160,7 +174,7 @@ export class EtcdServer {
       "listen-client-urls": urlTexts(config.listenClientUrls),
       "listen-metrics-urls": urlTexts(config.listenMetricsUrls),
     });
-    await this.#untilReady();
+    await this.#untilReady(ready);
     const listening = await listenAll(client, config.listenClientUrls, tls.client, options);
     const httpListening = await listenAll(clientHttp, config.listenClientHttpUrls, tls.client, options);
     this.clientPorts = listening.map(({ port }) => port);
@@ -171,7 +185,7 @@ export class EtcdServer {
   }
 
   /** Peer URLs are compared once the member list is current, or after a delay: wrong ones may prevent a quorum. */
-  async #untilReady(): Promise<void> {
+  async #untilReady(ready: Promise<void>): Promise<void> {
     const { member } = this.running;
     let isChecked = false;
     const checkPeerUrls = (): void => {
@@ -179,7 +193,7 @@ export class EtcdServer {
       warnOfStalePeerUrls(member.state.cluster.member(member.memberId), member.config, member.logger);
     };
     const timer = member.clock.setTimer(PEER_URL_CHECK_MS, checkPeerUrls);
-    const early = await Promise.race([member.ready, this.ended]).finally(() => timer.cancel());
+    const early = await Promise.race([ready, this.ended]).finally(() => timer.cancel());
     if (early !== undefined) throw early;
     if (!isChecked) checkPeerUrls();
   }

@@ -49,6 +49,8 @@ export interface MemberHost {
   readonly node: RawNode;
   readonly isStopping: boolean;
   readonly outOfSpace: boolean;
+  /** With --auto-maintenance: told before this member proposes NOSPACE. */
+  readonly quotaAlarm: { claim(): Promise<void> } | undefined;
   /** Why it takes no writes, while its files are not in their place. */
   readonly misplacement: EtcdError | undefined;
   linearizableRead(): Promise<void>;

@@ -81,6 +81,7 @@ export class Member implements MemberHost {
   readonly onAuthChange: Set<() => void>;
   /** The cluster has removed it. The others may have said so before its own log did. */
   isRemoved: boolean;
+  quotaAlarm: MemberHost["quotaAlarm"];
   readonly #ready: Settlement<void>;
   readonly #parts: MemberParts;
   readonly #events: StoreEvents;
@@ -111,6 +112,7 @@ export class Member implements MemberHost {
     this.onApplied = new Set();
     this.onAuthChange = new Set();
     this.isRemoved = false;
+    this.quotaAlarm = undefined;
     this.#ready = settlement();
     this.#published = false;
     this.#stopping = false;

@@ -2,6 +2,7 @@
  * A member with its services over a given outside (clock, disk, network, log): the whole server but for its listeners, which `etcd-server.ts` puts in
  * front. The simulation runs the same over an outside of its own.
  */
+
 import { readFile } from "node:fs/promises";
 import { closeAfterFailure } from "../io/closing.ts";
 import type { Tracer } from "../net/tracing/tracer.ts";
@@ -19,7 +20,9 @@ import { type MemberNetwork, NO_NETWORK } from "./member-parts.ts";
 import { MemberMetrics } from "./monitoring/member-metrics.ts";
 import { readingTurns } from "./reading-turns.ts";
 import { type MemberServices, memberServices } from "./services/member-services.ts";
+import { maintenanceJobs } from "./upkeep/auto-maintenance.ts";
 import { DataDirWatch } from "./upkeep/data-dir-watch.ts";
+import { QuotaAlarm } from "./upkeep/space/quota-alarm.ts";
 
 export interface RunningMember extends MemberServices {
   readonly member: Member;
@@ -77,12 +80,18 @@ export async function runMember(
   }
   const services = memberServices(member, { passwords, tokens, requests: network.requests });
   const { corruption, endStreams, gate } = services;
+  member.upkeep.add(corruption);
+  if (config.autoMaintenance) {
+    const alarm = new QuotaAlarm(member, environment);
+    await alarm.load();
+    member.quotaAlarm = alarm;
+    member.upkeep.add(...maintenanceJobs(member, { ...environment, alarm, requests: network.requests }));
+  }
   return {
     ...services,
     member,
     isRestarted,
     stop: async () => {
-      corruption.stop();
       gate.stop();
       endStreams();
       await member.stop();

@@ -37,7 +37,7 @@ const SETTINGS: ServerConfig = { ...DEFAULT_SERVER_CONFIG, walSegmentBytes: 0 };
 /** Of the settings that take one of a few words. */
 const WORDS: Readonly<Record<string, readonly string[]>> = {
   "config.backendFreelistType": ["array", "map"],
-  "config.initialClusterState": ["new", "existing"],
+  "config.initialClusterState": ["new", "existing", "auto"],
   "config.autoCompaction.mode": ["periodic", "revision"],
   "config.tlsMinVersion": TLS_VERSIONS,
   "config.tlsMaxVersion": TLS_VERSIONS,

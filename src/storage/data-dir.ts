@@ -7,6 +7,8 @@
  *   <data>/member/snap/*.snap.db   databases received from a leader
  *   <data>/fixtures/               certificates of --auto-tls
  *   <data>/restore.unfinished      ours: `etcdutl snapshot restore` has not come to its end
+ *   <data>/bootstrap.json          ours: the new cluster that --initial-cluster-state=auto has agreed on
+ *   <data>/member/quota-alarm      ours: the quota, not an operator, raised this member's NOSPACE alarm
  */
 import { goQuote } from "../base/go/go-quote.ts";
 import { isWindows } from "../base/platform.ts";
@@ -19,6 +21,8 @@ import { walExists } from "./wal/wal-reader.ts";
 
 /** The file that a restore keeps in the data directory until it has succeeded (`backup/snapshot/restore-staging.ts`). */
 export const RESTORE_MARK = "restore.unfinished";
+/** See `server/join/bootstrap-record.ts`. */
+export const BOOTSTRAP_RECORD = "bootstrap.json";
 
 export interface DataDir {
   readonly root: string;

@@ -18,7 +18,9 @@ interface Family {
   readonly bounds: Set<string>;
 }
 
-test("ours shows the families of a real etcd, and no others", { skip: missing("etcd", "etcdctl") }, async () => {
+test("ours shows the families of a real etcd, and no others but those of its maintenance", {
+  skip: missing("etcd", "etcdctl"),
+}, async () => {
   const folder = temporaryFolder("metrics");
   const args = ["--metrics", "extensive"];
   const real = await startMember({ command: [reference("etcd")!], dataDir: join(folder.path, "real"), args });
@@ -28,7 +30,8 @@ test("ours shows the families of a real etcd, and no others", { skip: missing("e
     await load(ours.clientUrl, join(folder.path, "ours.db"));
     const theirs = families((await http1(`http://${real.endpoint}/metrics`)).body, "go_");
     const mine = families((await http1(`${ours.clientUrl}/metrics`)).body, "nodejs_");
-    assert.deepEqual([...mine.keys()].sort(), [...theirs.keys()].sort());
+    const shared = [...mine.keys()].filter((name) => !name.startsWith("etcd_maintenance_"));
+    assert.deepEqual(shared.sort(), [...theirs.keys()].sort());
     for (const [name, family] of theirs) assert.deepEqual(mine.get(name), family, name);
     assert.ok(theirs.size > 95, `${theirs.size} families`);
   } finally {

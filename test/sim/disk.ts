@@ -196,6 +196,10 @@ export class SimulatedDisk implements FileSystem {
     return this.#operations.run("list", path, () => () => [...this.#folder("list", path).entries.keys()].sort());
   }
 
+  availableBytes(): Promise<number> {
+    return Promise.resolve(this.freeBytes());
+  }
+
   stat(path: string): Promise<FileStat | undefined> {
     return this.#operations.run("stat", path, () => () => {
       const node = this.#node(path);

@@ -4,12 +4,15 @@
  * A life begins with {@link SimulatedNode.start} and ends with {@link SimulatedNode.kill} (power loss or kill -9), or by itself when the member
  * says that it cannot go on. The disk is what lives are connected by.
  */
+
 import { hostUrl } from "../../src/base/go/go-url.ts";
 import type { LogFields, Logger } from "../../src/io/logger.ts";
 import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
 import type { Bcrypt } from "../../src/server/auth/password-hasher.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import type { JoinPlan } from "../../src/server/join/join-plan.ts";
 import { type MemberConfig, memberConfig } from "../../src/server/member-config.ts";
+import type { Outside } from "../../src/server/member-environment.ts";
 import type { MemberNetwork } from "../../src/server/member-parts.ts";
 import { handOverLeadership } from "../../src/server/raft/leadership-transfer.ts";
 import { type RunningMember, runMember } from "../../src/server/running-member.ts";
@@ -198,7 +201,11 @@ export class SimulatedNode {
 
   /** Starts the process. Rejects with what the member says when it refuses to start; never settles when it is killed before. */
   async start(
-    options: { network?: MemberNetwork | undefined; config?: Partial<MemberConfig> } = {},
+    options: {
+      network?: MemberNetwork | undefined;
+      config?: Partial<MemberConfig>;
+      planJoin?: ((config: MemberConfig, outside: Outside) => Promise<JoinPlan>) | undefined;
+    } = {},
   ): Promise<RunningMember> {
     if (!this.#isVacant) throw new Error(`${this.name} runs already`);
     this.#isVacant = false;
@@ -211,19 +218,19 @@ export class SimulatedNode {
     this.lives++;
     this.startedMs = this.#world.now();
     this.end = undefined;
-    const running = await runMember(
-      { ...this.config, ...options.config },
-      { clock: process, random: this.#random.fork(), fileSystem: this.disk, logger: this.logger },
-      {
-        network: options.network,
-        bcrypt: TOY_BCRYPT,
-        onEnd: (reason) => {
-          if (!process.alive) return;
-          this.end = reason;
-          this.onEnd?.(reason);
-        },
+    const config = { ...this.config, ...options.config };
+    const outside = { clock: process, random: this.#random.fork(), fileSystem: this.disk, logger: this.logger };
+    const join = options.planJoin && (await options.planJoin(config, outside));
+    const running = await runMember(join?.config ?? config, outside, {
+      network: options.network && { ...options.network, ...join?.network },
+      bcrypt: TOY_BCRYPT,
+      onEnd: (reason) => {
+        if (!process.alive) return;
+        this.end = reason;
+        this.onEnd?.(reason);
       },
-    );
+    });
+    if (join !== undefined) await join.attach(running.member);
     // In the order of the real server: nobody reaches the member before it has compared itself with the others.
     if (running.isRestarted && running.member.config.features.InitialCorruptCheck)
       await running.corruption.initialCheck();
@@ -231,7 +238,6 @@ export class SimulatedNode {
     this.running = running;
     this.onStart?.(running);
     running.member.start();
-    running.corruption.start();
     return running;
   }
 
@@ -252,6 +258,12 @@ export class SimulatedNode {
     const process = new ProcessClock(this.#world, options.clock ?? {});
     this.#next = process;
     this.disk = this.disk.crash({ powerLoss: options.powerLoss ?? true, clock: process });
+  }
+
+  /** Kills the process and replaces its disk with an empty one. */
+  wipe(): void {
+    this.kill();
+    this.disk = new SimulatedDisk({ clock: this.#next!, random: this.#random.fork(), latencyMs: 2 });
   }
 
   /** Stops the member gracefully, as a program does that runs the server as a library: the process goes on, and may start it again. */

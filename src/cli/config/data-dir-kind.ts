@@ -1,6 +1,8 @@
 /** What the data directory holds before the member touches it (etcd server/etcdmain/etcd.go, identifyDataDirOrDie). */
+
 import { readdirSync } from "node:fs";
 import { codeOf, fileErrorText } from "../../io/node/file-error.ts";
+import { BOOTSTRAP_RECORD } from "../../storage/data-dir.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 
 /**
@@ -21,7 +23,7 @@ export function inspectDataDir(dir: string, logger: ServerLogger): boolean {
     }
   }
   for (const filename of names)
-    if (filename !== "member" && filename !== "proxy")
+    if (filename !== "member" && filename !== "proxy" && filename !== BOOTSTRAP_RECORD)
       logger.warn("found invalid file under data directory", { filename, "data-dir": dir });
   const [hasMember, hasProxy] = [names.includes("member"), names.includes("proxy")];
   if (hasProxy) {

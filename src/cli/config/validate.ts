@@ -59,7 +59,7 @@ function refusal(draft: ConfigDraft, warnings: Warning[]): string | undefined {
     const formats = '"host:port", "unix:/path/to/socket" or "unixs:/path/to/socket"';
     return `--advertise-client-urls ${quotedList(draft.advertiseClientUrls ?? [])} must be in the format ${formats} (${clientHost})`;
   }
-  if (draft.initialClusterState !== "new" && draft.initialClusterState !== "existing")
+  if (!["new", "existing", "auto"].includes(draft.initialClusterState))
     return `unexpected clusterState ${goQuote(draft.initialClusterState)}`;
   const { endpoints, token } = draft.discovery;
   const sources = [draft.initialCluster !== "", draft.discoverySrv !== "", endpoints.length > 0];
@@ -167,7 +167,7 @@ function configOf(draft: ConfigDraft, logging: LoggingConfig): ServerConfig {
     backendFreelistType: draft.backendFreelistType === "array" ? "array" : "map",
     features: draft.features.all(),
     featuresText: draft.features.text(),
-    initialClusterState: draft.initialClusterState as "new" | "existing",
+    initialClusterState: draft.initialClusterState as ServerConfig["initialClusterState"],
     logging,
     tlsMinVersion: draft.tlsMinVersion as TlsVersion,
     tlsMaxVersion: draft.tlsMaxVersion as TlsVersion,

@@ -1,4 +1,5 @@
 /** The operating system's files behind {@link FileSystem}. See `file.ts` for what was measured. */
+
 import * as fs from "node:fs";
 import { constants } from "node:fs";
 import { dirname } from "node:path";
@@ -9,6 +10,7 @@ import { AlignedMemory } from "./aligned-memory.ts";
 import { ProgramThread } from "./descriptor-program.ts";
 import { type FileEnvironment, NodeFile } from "./file.ts";
 import { fileError, isAbsent } from "./file-error.ts";
+import { freeBytes } from "./free-space.ts";
 import { replaceOpenFile } from "./replace-open-file.ts";
 import { systemPath } from "./system-path.ts";
 
@@ -58,6 +60,10 @@ export class NodeFileSystem implements FileSystem {
         error ? reject(fileError("list", path, error)) : resolve(names.sort()),
       );
     });
+  }
+
+  availableBytes(path: string): Promise<number> {
+    return freeBytes(path);
   }
 
   stat(path: string): Promise<FileStat | undefined> {

@@ -91,7 +91,11 @@ export async function findBootstrappedId(
   return running?.members.find((member) => member.id === self.id && member.clientURLs.length > 0)?.id;
 }
 
-async function isCompatible(requests: JoinRequests, members: readonly Member[], localId: bigint): Promise<boolean> {
+export async function isCompatible(
+  requests: JoinRequests,
+  members: readonly Member[],
+  localId: bigint,
+): Promise<boolean> {
   const others = members.filter((member) => member.id !== localId);
   const versions = await Promise.all(others.map((member) => requests.versions(member.peerURLs)));
   let downgradeEnabled: boolean | undefined;

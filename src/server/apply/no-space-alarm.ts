@@ -1,6 +1,8 @@
 /** The alarm NOSPACE: raised by the member whose database is beyond its quota, after which the whole cluster refuses writes that need room. */
+
 import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
+import { hasFreePages } from "../../core/space/space-policy.ts";
 import { AlarmAction, type AlarmMember, AlarmRequest, AlarmType } from "../../proto/generated/rpc.ts";
 import type { MemberHost } from "../member-host.ts";
 
@@ -36,13 +38,23 @@ export function toldAlarms(member: MemberHost, type: AlarmType): readonly AlarmM
 
 /** Proposes the alarm for this member. Calls back when that has ended, well or not. */
 export function raiseNoSpace(member: MemberHost, then: () => void): void {
-  const { alarms, quota } = member.state;
-  if (!alarms.isRaised(AlarmType.NOSPACE))
+  const { alarms, quota, backend } = member.state;
+  if (!alarms.isRaised(AlarmType.NOSPACE)) {
     member.logger.warn("message exceeded backend quota; raising alarm", { "quota-size-bytes": quota.bytesMax });
+    const { sizeBytes, sizeInUseBytes: inUseBytes } = backend;
+    if (hasFreePages({ sizeBytes, inUseBytes }))
+      member.logger.warn("the quota counts free pages; a defragmentation is needed to release them", {
+        "free-bytes": sizeBytes - inUseBytes,
+        "auto-maintenance": member.config.autoMaintenance,
+      });
+  }
   const request = AlarmRequest.encode({
     action: AlarmAction.ACTIVATE,
     memberID: member.memberId,
     alarm: AlarmType.NOSPACE,
   });
-  member.proposer.propose(RequestField.Alarm, request, member.state.auth.rootInfo(), { settle: then });
+  const propose = (): void =>
+    member.proposer.propose(RequestField.Alarm, request, member.state.auth.rootInfo(), { settle: then });
+  if (member.quotaAlarm === undefined) propose();
+  else void member.quotaAlarm.claim().then(propose);
 }

@@ -8,6 +8,7 @@ import type { TransportMetrics } from "../../net/transport/server/transport-metr
 import type { FeatureName } from "../config.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { RunningMember } from "../running-member.ts";
+import { maintenanceFamilies } from "./maintenance-metrics.ts";
 import { grpcFamilies, peerFamilies } from "./network-families.ts";
 import { processFamilies } from "./process-metrics.ts";
 import { raftFamilies, requestFamilies, stateFamilies, versionFamilies } from "./server-families.ts";
@@ -30,6 +31,7 @@ export function memberMetricFamilies(running: RunningMember, sources: MetricSour
   diskFamilies(families, running);
   featureFamilies(families, running.member.config);
   watchFamilies(families, running);
+  maintenanceFamilies(families, running.member.metrics.maintenance);
   v2Families(families);
   grpcFamilies(families, sources.transport);
   peerFamilies(families, running.member, sources.peers);

@@ -1,5 +1,7 @@
 /** What a member counts: plain fields that the metrics page reads. Names after etcd's families. */
+
 import { exponentialBounds, Histogram } from "../../base/histogram.ts";
+import { MaintenanceMetrics } from "./maintenance-metrics.ts";
 import { OutcomeHistograms } from "./outcome-histograms.ts";
 
 const SECONDS = exponentialBounds(0.001, 2, 14);
@@ -14,6 +16,7 @@ export class MemberMetrics {
   heartbeatSendFailures: number;
   snapshotApplyInProgress: number;
   learnerPromotions: number;
+  readonly maintenance: MaintenanceMetrics;
   readonly walSyncSeconds: Histogram;
   readonly backendCommitSeconds: Histogram;
   readonly backendSpillSeconds: Histogram;
@@ -47,6 +50,7 @@ export class MemberMetrics {
     this.heartbeatSendFailures = 0;
     this.snapshotApplyInProgress = 0;
     this.learnerPromotions = 0;
+    this.maintenance = new MaintenanceMetrics();
     this.walSyncSeconds = new Histogram(SECONDS);
     this.backendCommitSeconds = new Histogram(SECONDS);
     this.backendSpillSeconds = new Histogram(SECONDS);

@@ -20,8 +20,8 @@ export const CLUSTERING_OPTIONS: EtcdOptions = {
     name: "initial-cluster-state",
     kind: "enum",
     default: "new",
-    values: ["new", "existing"],
-    help: "'new' to begin a cluster, 'existing' to join one.\nWithout effect once the member has data.",
+    values: ["new", "existing", "auto"],
+    help: "'new' to begin a cluster, 'existing' to join one, 'auto' to decide by asking the initial members.\nWithout effect once the member has data.",
   },
   initialClusterToken: {
     name: "initial-cluster-token",

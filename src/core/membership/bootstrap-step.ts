@@ -1,0 +1,63 @@
+/**
+ * How empty members agree to form a new cluster under --initial-cluster-state=auto (docs/internals/self-repair.md).
+ *
+ * The first member by name, the coordinator, offers a proposal with a random cluster token. The others store it and
+ * report that. Once all have, the coordinator withdraws the offer and starts the cluster; the others follow when they
+ * see that cluster's ID. A member that is wiped later has lost the proposal, and so cannot reuse its ID.
+ */
+import type { Member } from "./member.ts";
+
+export interface BootstrapProposal {
+  readonly token: string;
+  /** The state of the backup archive that all members restore; empty for an empty cluster. */
+  readonly restorePoint: string;
+}
+
+/** Reported by a member without data on its peer URLs. */
+export interface EmptyStatus {
+  readonly name: string;
+  /** Random for each process, which recognizes itself by it. */
+  readonly instance: string;
+  /** Its --initial-cluster-token and --initial-cluster; empty while it will not take part in a new cluster. */
+  readonly configuration: string;
+  /** Offered by the coordinator, or stored by another member. */
+  readonly proposal: BootstrapProposal | undefined;
+}
+
+export type PeerState =
+  | { readonly kind: "member"; readonly clusterId: bigint; readonly members: readonly Member[] }
+  | { readonly kind: "empty"; readonly status: EmptyStatus }
+  | { readonly kind: "silent"; readonly reason: string };
+
+export type BootstrapStep =
+  | { readonly kind: "propose" }
+  | { readonly kind: "accept" | "start"; readonly proposal: BootstrapProposal }
+  | { readonly kind: "wait"; readonly reason: string };
+
+/** `peers` holds every other initial member, by name. */
+export function bootstrapStep(own: EmptyStatus, peers: ReadonlyMap<string, PeerState>): BootstrapStep {
+  const obstacles = [...peers].flatMap(([name, state]) => obstacleOf(own, name, state) ?? []);
+  if (obstacles.length > 0)
+    return { kind: "wait", reason: `a new cluster needs every initial member to be empty: ${obstacles.join("; ")}` };
+  const statuses = [...peers.values()].flatMap((state) => (state.kind === "empty" ? [state.status] : []));
+  const coordinator = statuses.reduce((first, status) => (status.name < first.name ? status : first), own);
+  const { proposal } = coordinator;
+  if (coordinator !== own) {
+    if (proposal !== undefined && proposal.token !== own.proposal?.token) return { kind: "accept", proposal };
+    return { kind: "wait", reason: `${coordinator.name} has yet to start the new cluster` };
+  }
+  if (proposal === undefined) return { kind: "propose" };
+  const pending = statuses.filter((status) => status.proposal?.token !== proposal.token).map(({ name }) => name);
+  if (pending.length === 0) return { kind: "start", proposal };
+  return { kind: "wait", reason: `the new cluster is not yet accepted by ${pending.join(", ")}` };
+}
+
+function obstacleOf(own: EmptyStatus, name: string, state: PeerState): string | undefined {
+  if (state.kind === "silent") return `${name} does not respond (${state.reason})`;
+  if (state.kind === "member") return `${name} has data`;
+  const { status } = state;
+  if (status.name !== name) return `the peer URL of ${name} leads to ${status.name}`;
+  if (status.configuration === "") return `${name} is starting, restoring or joining another cluster`;
+  if (status.configuration !== own.configuration) return `${name} has another --initial-cluster or token`;
+  return undefined;
+}

@@ -1,0 +1,72 @@
+/**
+ * The next step of a member without data that joins a running cluster. It follows from the member list, so a join
+ * resumes after a crash at any step.
+ *
+ * Invariants: the ID of a member that has run is never reused, since that member's votes are lost. The only member
+ * ever removed is the joiner's own predecessor.
+ */
+import { idHex } from "../../base/bytes.ts";
+import { isStarted, type Member, sortedTexts } from "./member.ts";
+
+export interface Joiner {
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+  readonly mayReplace: boolean;
+  readonly learnersMax: number;
+  /** This process has sent a MemberAdd, whatever its outcome. */
+  readonly hasRequestedAdd: boolean;
+  /** Who responds at `peerUrls`. Only "self" proves that a predecessor is stopped, and not just cut off. */
+  readonly urlOwner: "self" | "other" | "unknown";
+}
+
+export type JoinStep =
+  | { readonly kind: "add" }
+  | { readonly kind: "adopt" | "remove"; readonly id: bigint }
+  | { readonly kind: "wait" | "refuse"; readonly reason: string };
+
+/** `members` must come from a linearizable read: that proves a quorum without the predecessor. */
+export function joinStep(joiner: Joiner, members: readonly Member[]): JoinStep {
+  const conflict = members.find((member) => conflicts(joiner, member));
+  if (conflict !== undefined) {
+    const id = idHex(conflict.id);
+    const reason =
+      `member ${id} (name ${JSON.stringify(conflict.name)}, peer URLs ${conflict.peerURLs.join()}) matches this one only in part: ` +
+      `correct --name and --initial-advertise-peer-urls, or run "etcdctl member remove ${id}" if it is gone for good`;
+    return { kind: "refuse", reason };
+  }
+  if (joiner.urlOwner === "other")
+    return { kind: "wait", reason: `another process responds at this member's peer URL ${joiner.peerUrls.join()}` };
+  const own = members.find((member) => hasSameUrls(joiner, member));
+  if (own !== undefined) return stepWithEntry(joiner, own);
+  const learners = members.filter((member) => member.isLearner).map(({ id }) => idHex(id));
+  if (learners.length < joiner.learnersMax) return { kind: "add" };
+  return { kind: "wait", reason: `--max-learners is ${joiner.learnersMax}, and the learners are [${learners.join()}]` };
+}
+
+function stepWithEntry(joiner: Joiner, own: Member): JoinStep {
+  const { id } = own;
+  const canReplace = joiner.mayReplace && joiner.urlOwner === "self";
+  if (!isStarted(own)) {
+    // A learner that was wiped while catching up looks unstarted, but the leader remembers how long its log was.
+    const mayHaveRun = own.isLearner && !joiner.hasRequestedAdd;
+    return { kind: mayHaveRun && canReplace ? "remove" : "adopt", id };
+  }
+  if (canReplace) return { kind: "remove", id };
+  if (joiner.mayReplace) {
+    const reason = `member ${idHex(id)} may still run: its peer URL ${own.peerURLs.join()} does not lead to this process`;
+    return { kind: "wait", reason };
+  }
+  const reason =
+    `this member is already in the cluster as ${idHex(id)}, but its data directory is empty: ` +
+    "check that the volume is mounted, or add --join-replace if the data is lost";
+  return { kind: "refuse", reason };
+}
+
+function conflicts(joiner: Joiner, member: Member): boolean {
+  if (hasSameUrls(joiner, member)) return isStarted(member) && member.name !== joiner.name;
+  return member.name === joiner.name || member.peerURLs.some((url) => joiner.peerUrls.includes(url));
+}
+
+function hasSameUrls({ peerUrls }: Joiner, member: Member): boolean {
+  return sortedTexts(peerUrls).join() === sortedTexts(member.peerURLs).join();
+}

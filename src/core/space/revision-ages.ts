@@ -1,0 +1,25 @@
+/** Samples of the store's revision, which tell what is older than a retention period. Revisions carry no time. */
+
+const SAMPLES_PER_RETENTION = 100;
+
+export class RevisionAges {
+  readonly #retentionMs: number;
+  readonly #samples: { readonly atMs: number; readonly revision: number }[];
+  /** A revision that was current at least one retention period ago; 0 until that much time has been sampled. */
+  expiredRevision: number;
+
+  constructor(retentionMs: number) {
+    this.#retentionMs = retentionMs;
+    this.#samples = [];
+    this.expiredRevision = 0;
+  }
+
+  sample(nowMs: number, revision: number): void {
+    const samples = this.#samples;
+    const last = samples.at(-1);
+    if (last === undefined || nowMs - last.atMs >= this.#retentionMs / SAMPLES_PER_RETENTION)
+      samples.push({ atMs: nowMs, revision });
+    while (samples.length > 0 && nowMs - samples[0]!.atMs >= this.#retentionMs)
+      this.expiredRevision = samples.shift()!.revision;
+  }
+}

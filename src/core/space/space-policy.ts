@@ -1,0 +1,75 @@
+/** When a member defragments, compacts as a rescue, and clears its quota alarm (docs/guide/self-repair.md). */
+
+/** Below this share of the quota the file has room. */
+const ROOM_RATIO = 0.9;
+const NEAR_QUOTA_RATIO = 0.8;
+const NEAR_QUOTA_FREE_RATIO = 0.1;
+const ROUTINE_FREE_RATIO = 0.45;
+const ROUTINE_BYTES_MIN = 100 * 1024 * 1024;
+const ADVICE_RATIO = 0.7;
+
+export interface SpaceUsage {
+  readonly sizeBytes: number;
+  readonly inUseBytes: number;
+  /** Infinity without a quota. */
+  readonly quotaBytes: number;
+}
+
+export interface DefragmentationNeed {
+  readonly reason: string;
+  /** The wait for each member that goes earlier. */
+  readonly staggerMs: number;
+  /** The least time since the last run, or since the member started. */
+  readonly pauseMs: number;
+}
+
+export interface DefragmentationContext {
+  /** Some member has raised NOSPACE. */
+  readonly isAlarmed: boolean;
+  readonly isCompactedSinceLastRun: boolean;
+  /** There is a leader, and every voter is connected. */
+  readonly isHealthy: boolean;
+}
+
+export function hasRoom({ sizeBytes, quotaBytes }: SpaceUsage): boolean {
+  return sizeBytes < ROOM_RATIO * quotaBytes;
+}
+
+/** Whether the operator should hear what fills the database. */
+export function needsAdvice({ inUseBytes, quotaBytes }: SpaceUsage): boolean {
+  return inUseBytes >= ADVICE_RATIO * quotaBytes;
+}
+
+/** Under an alarm: whether a defragmentation alone would leave the file close to the quota. */
+export function needsCompaction({ inUseBytes, quotaBytes }: SpaceUsage): boolean {
+  return inUseBytes >= NEAR_QUOTA_RATIO * quotaBytes;
+}
+
+export function hasFreePages({ sizeBytes, inUseBytes }: Omit<SpaceUsage, "quotaBytes">): boolean {
+  return sizeBytes - inUseBytes >= NEAR_QUOTA_FREE_RATIO * sizeBytes;
+}
+
+export function defragmentationNeed(
+  usage: SpaceUsage,
+  context: DefragmentationContext,
+): DefragmentationNeed | undefined {
+  const { sizeBytes, inUseBytes, quotaBytes } = usage;
+  // A compaction may leave pages half empty and none free, so each one earns a run.
+  const mayMakeRoom = context.isCompactedSinceLastRun || hasRoom({ ...usage, sizeBytes: inUseBytes });
+  if (context.isAlarmed && (hasFreePages(usage) || (!hasRoom(usage) && mayMakeRoom)) && sizeBytes >= quotaBytes / 2)
+    return { reason: "the NOSPACE alarm is raised", staggerMs: 0, pauseMs: 10_000 };
+  const free = `${Math.round(100 * (1 - inUseBytes / sizeBytes))}% of the file is free`;
+  if (sizeBytes >= NEAR_QUOTA_RATIO * quotaBytes && hasFreePages(usage))
+    return { reason: `${free}, and it is close to the quota`, staggerMs: 10_000, pauseMs: 60_000 };
+  if (context.isHealthy && sizeBytes >= ROUTINE_BYTES_MIN && inUseBytes <= (1 - ROUTINE_FREE_RATIO) * sizeBytes)
+    return { reason: free, staggerMs: 36_000, pauseMs: 600_000 };
+  return undefined;
+}
+
+/** How many members go before this one: by ID, and the leader last. All see the same compaction at the same time. */
+export function staggerRank(
+  memberIds: readonly bigint[],
+  { memberId, leader }: { memberId: bigint; leader: bigint },
+): number {
+  return memberIds.filter((id) => id !== leader && (memberId === leader || id < memberId)).length;
+}

@@ -1,0 +1,53 @@
+/** Everything outside its process that a joining member uses. Real: `node-join.ts`. Simulated: `test/sim/repair`. */
+import type { EmptyStatus, PeerState } from "../../core/membership/bootstrap-step.ts";
+import type { Member } from "../../core/membership/member.ts";
+import type { FetchedCluster } from "../../net/peer/peer-requests.ts";
+import type { MemberConfig } from "../member-config.ts";
+import type { Outside } from "../member-environment.ts";
+
+/** etcd's Cluster service at a client URL. Rejects with BootstrapError when a retry cannot help. */
+export interface ClusterAdmin {
+  /** Linearizable. */
+  list(endpoint: string): Promise<FetchedCluster>;
+  addLearner(endpoint: string, peerUrls: readonly string[]): Promise<unknown>;
+  remove(endpoint: string, id: bigint): Promise<unknown>;
+  promote(endpoint: string, id: bigint): Promise<unknown>;
+}
+
+/** The member without data, as its peer listener sees it. */
+export interface EmptyMember {
+  status(): EmptyStatus;
+  /** Raft traffic arrived: a cluster exists that counts this address as a member. */
+  onRaftTraffic(): void;
+}
+
+export interface JoinPeers {
+  /** Serves the peer URLs until the returned function is called. */
+  listen(member: EmptyMember): Promise<() => Promise<void>>;
+  probe(peerUrl: string): Promise<PeerState>;
+  /** Whether this release can run beside these members. */
+  isCompatible(members: readonly Member[]): Promise<boolean>;
+}
+
+export interface JoinArchive {
+  isEmpty(): Promise<boolean>;
+  /** Names the newest state, for {@link restore}. */
+  newestPoint(): Promise<string>;
+  /** Writes the data directory of a member of the new cluster with this token. */
+  restore(point: string, token: string): Promise<void>;
+  /** Removes the remains of an interrupted {@link restore}. */
+  discardRestore(): Promise<void>;
+}
+
+export interface JoinEnvironment extends Outside {
+  readonly config: MemberConfig;
+  readonly admin: ClusterAdmin;
+  readonly peers: JoinPeers;
+  /** Undefined without --backup-url. */
+  readonly archive: JoinArchive | undefined;
+}
+
+/** The client URLs of all voters but the one with this name. Learners refuse membership requests. */
+export function voterEndpoints(members: readonly Member[], ownName: string): string[] {
+  return members.flatMap(({ isLearner, name, clientURLs }) => (isLearner || name === ownName ? [] : clientURLs));
+}

@@ -1,0 +1,129 @@
+/** Turns --join and --initial-cluster-state=auto into an ordinary first start or restart. */
+import { urlTexts } from "../../base/go/go-url.ts";
+import { staticMembers } from "../../core/membership/bootstrap-members.ts";
+import type { BootstrapProposal } from "../../core/membership/bootstrap-step.ts";
+import { sortedTexts } from "../../core/membership/member.ts";
+import { passFileError } from "../../io/discard.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { type DataDir, dataDir, prepareDataDir, RESTORE_MARK } from "../../storage/data-dir.ts";
+import { walExists } from "../../storage/wal/wal-reader.ts";
+import type { InitialCluster } from "../bootstrap/bootstrap.ts";
+import { checkDatabase, requireNoHiddenLog } from "../bootstrap/database-file.ts";
+import type { MemberConfig } from "../member-config.ts";
+import type { MemberNetwork } from "../member-parts.ts";
+import { openDatabase } from "../member-state.ts";
+import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
+import { MemberMetrics } from "../monitoring/member-metrics.ts";
+import type { Upkeep } from "../upkeep/upkeep.ts";
+import { loadRecord, removeRecord, saveRecord } from "./bootstrap-record.ts";
+import { ClusterSearch } from "./cluster-search.ts";
+import type { JoinEnvironment } from "./join-environment.ts";
+import { type Learner, SelfPromotion } from "./self-promotion.ts";
+
+export interface JoinPlan {
+  /** With the state "new" or "existing". */
+  readonly config: MemberConfig;
+  /** Replaces the checks of a first start, which the search has made. */
+  readonly network: Pick<MemberNetwork, "verifyFirstStart"> & Partial<Pick<MemberNetwork, "joinExisting">>;
+  /** Must resolve before the member starts. `voting` resolves once the member is published and a voter. */
+  attach(member: Learner & { readonly upkeep: Upkeep }): Promise<{ readonly voting: Promise<void> }>;
+}
+
+interface Outcome {
+  readonly proposal?: BootstrapProposal | undefined;
+  readonly cluster?: InitialCluster;
+  readonly actions: readonly MaintenanceAction[];
+}
+
+/** A member with data contacts nobody. One without waits until it has a cluster. Rejects with BootstrapError. */
+export async function planJoin(environment: JoinEnvironment): Promise<JoinPlan> {
+  const { config, fileSystem, archive } = environment;
+  const dirs = dataDir(config.dataDir, config.walDir);
+  const record = await loadRecord(environment);
+  if (await walExists(fileSystem, dirs.wal)) return planOf(environment, { proposal: record?.proposal, actions: [] });
+  requireUsableFlags(config);
+  const accepted = record?.hasRun === false ? record.proposal : undefined;
+  if (accepted?.restorePoint && (await fileSystem.stat(`${dirs.root}/${RESTORE_MARK}`)) !== undefined)
+    await archive?.discardRestore();
+  await requireEmpty(environment, dirs);
+  return planOf(environment, await findCluster(environment, accepted));
+}
+
+function requireUsableFlags(config: MemberConfig): void {
+  if (config.discoverySrv !== "" || config.discovery.endpoints.length > 0)
+    throw new BootstrapError("--join and --initial-cluster-state=auto cannot be combined with discovery");
+  if (config.initialClusterState !== "auto") return;
+  const planned = staticMembers(config.initialCluster, config.initialClusterToken);
+  if (!planned.ok) throw new BootstrapError(`--initial-cluster has a duplicate URL: ${planned.reason}`);
+  const listed = config.initialCluster.get(config.name);
+  const advertised = sortedTexts(urlTexts(config.advertisePeerUrls)).join();
+  if (listed !== undefined && sortedTexts(listed).join() !== advertised)
+    throw new BootstrapError(
+      `--initial-cluster has ${config.name}=${listed.join()}, but --initial-advertise-peer-urls is ${advertised}`,
+    );
+}
+
+/** Before the cluster is changed: an unwritable directory or a wrong --wal-dir is no wiped member. */
+async function requireEmpty(environment: JoinEnvironment, dirs: DataDir): Promise<void> {
+  const { fileSystem, logger } = environment;
+  await prepareDataDir(fileSystem, dirs, logger);
+  if ((await fileSystem.stat(dirs.db)) === undefined) return;
+  const database = await openDatabase(
+    { ...environment, dirs, metrics: new MemberMetrics(), onFatal: () => undefined },
+    true,
+  );
+  try {
+    await requireNoHiddenLog(fileSystem, dirs, database);
+    checkDatabase(database, false, undefined, dirs);
+  } finally {
+    await database.backend.close();
+  }
+}
+
+async function findCluster(environment: JoinEnvironment, accepted: BootstrapProposal | undefined): Promise<Outcome> {
+  const search = new ClusterSearch(environment, accepted);
+  const stopListening = await environment.peers.listen(search);
+  try {
+    const result = await search.run();
+    if (result.kind === "start") return await startCluster(environment, result.proposal);
+    await removeRecord(environment);
+    return { cluster: result.cluster, actions: search.enrollment.actions };
+  } finally {
+    await stopListening();
+  }
+}
+
+async function startCluster({ archive, logger }: JoinEnvironment, proposal: BootstrapProposal): Promise<Outcome> {
+  const reason = "every initial member has confirmed that it is empty";
+  if (proposal.restorePoint === "") {
+    logger.info("starting a new cluster", { reason });
+    return { proposal, actions: ["bootstrap"] };
+  }
+  if (archive === undefined)
+    throw new BootstrapError("the new cluster starts from a backup, but --backup-url is not set");
+  logger.warn("starting a new cluster from the backup", { reason, "restore-point": proposal.restorePoint });
+  await archive.restore(proposal.restorePoint, proposal.token);
+  return { proposal, actions: ["restore"] };
+}
+
+function planOf(environment: JoinEnvironment, { proposal, cluster, actions }: Outcome): JoinPlan {
+  const { config } = environment;
+  return {
+    config:
+      proposal === undefined
+        ? { ...config, initialClusterState: "existing" }
+        : { ...config, initialClusterState: "new", initialClusterToken: proposal.token },
+    network: {
+      verifyFirstStart: async () => config.initialCluster,
+      ...(cluster === undefined ? {} : { joinExisting: async () => cluster }),
+    },
+    async attach(member) {
+      for (const action of actions) member.metrics.maintenance.count(action);
+      const promotion = new SelfPromotion(environment, member);
+      member.upkeep.add(promotion);
+      if (proposal === undefined) return promotion;
+      await saveRecord(environment, { proposal, hasRun: true });
+      return { voting: promotion.voting.then(() => removeRecord(environment)).catch(passFileError) };
+    },
+  };
+}

@@ -1,0 +1,17 @@
+/** Plans a join over real sockets and a real archive. Loaded only for --join and --initial-cluster-state=auto. */
+import type { ServerTls } from "../../tls/server-tls.ts";
+import type { MemberConfig } from "../member-config.ts";
+import type { Outside } from "../member-environment.ts";
+import { grpcClusterAdmin } from "./grpc-cluster-admin.ts";
+import { httpJoinPeers } from "./http-join-peers.ts";
+import { type JoinPlan, planJoin } from "./join-plan.ts";
+
+export function planNodeJoin(config: MemberConfig, outside: Outside, tls: ServerTls): Promise<JoinPlan> {
+  return planJoin({
+    ...outside,
+    config,
+    admin: grpcClusterAdmin(config, outside.clock),
+    peers: httpJoinPeers(config, outside, tls),
+    archive: undefined,
+  });
+}

@@ -1,0 +1,45 @@
+/** Counts what a member does without being asked. etcd has none of these families. */
+import type { MetricFamilies } from "../../api/http/metric-families.ts";
+
+const ACTIONS = ["defragment", "disarm", "compact", "join", "replace", "promote", "bootstrap", "restore"] as const;
+
+export type MaintenanceAction = (typeof ACTIONS)[number];
+
+export class MaintenanceMetrics {
+  readonly actions: Map<MaintenanceAction, number>;
+  failures: number;
+  hashChecks: number;
+  hasHashMismatch: boolean;
+
+  constructor() {
+    this.actions = new Map(ACTIONS.map((action) => [action, 0]));
+    this.failures = 0;
+    this.hashChecks = 0;
+    this.hasHashMismatch = false;
+  }
+
+  count(action: MaintenanceAction): void {
+    this.actions.set(action, this.actions.get(action)! + 1);
+  }
+}
+
+export function maintenanceFamilies(families: MetricFamilies, metrics: MaintenanceMetrics): void {
+  families.counter("etcd_maintenance_actions_total", "Automatic actions that this member has completed.", () =>
+    [...metrics.actions].map(([action, value]) => ({ labels: { action }, value })),
+  );
+  families.counter(
+    "etcd_maintenance_failures_total",
+    "Automatic space maintenance that failed, or that lacked free disk space.",
+    () => metrics.failures,
+  );
+  families.counter(
+    "etcd_maintenance_hash_checks_total",
+    "Comparisons of a compaction hash with the other members that reached a verdict.",
+    () => metrics.hashChecks,
+  );
+  families.gauge(
+    "etcd_maintenance_hash_mismatch",
+    "1 if the members' compaction hashes differed when they were last compared.",
+    () => Number(metrics.hasHashMismatch),
+  );
+}

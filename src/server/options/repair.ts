@@ -1,0 +1,95 @@
+/** Options of automatic maintenance, and of members that join by themselves. */
+import { parseUrls } from "../../core/membership/member-urls.ts";
+
+interface ClusterSettings {
+  readonly initialClusterState: string;
+  readonly backupUrl?: string;
+}
+
+export const REPAIR_OPTIONS = {
+  autoMaintenance: {
+    name: "auto-maintenance",
+    kind: "bool",
+    default: "true",
+    embeddedDefault: "false",
+    help: "Defragment online, clear this member's quota alarm once there is room, and compare compaction hashes.",
+  },
+  rescueCompaction: {
+    name: "rescue-compaction",
+    kind: "enum",
+    values: ["kubernetes", "always", "never"],
+    default: "kubernetes",
+    help: "Whether --auto-maintenance drops history to end a quota alarm: 'always', 'never', or 'kubernetes'\n(only if kube-apiserver's compact_rev_key exists).",
+  },
+  rescueCompactionRetentionMs: {
+    name: "rescue-compaction-retention",
+    kind: "duration",
+    default: "5m",
+    help: "History that a rescue compaction keeps.",
+    check: (ms: number): string | undefined => (ms >= 1000 ? undefined : "must be at least 1s"),
+  },
+  join: {
+    name: "join",
+    kind: "strings",
+    default: "",
+    help: "Client URLs of a running cluster. A member without data adds itself as a learner, catches up and becomes a voter.",
+    check: (urls: readonly string[], settings: ClusterSettings): string | undefined => {
+      if (urls.length === 0) return undefined;
+      if (settings.initialClusterState === "auto")
+        return "cannot be combined with --initial-cluster-state=auto, which finds the cluster through --initial-cluster";
+      const parsed = parseUrls(urls);
+      return parsed.ok ? undefined : `must be client URLs such as http://10.0.0.1:2379 (${parsed.reason})`;
+    },
+  },
+  joinReplace: {
+    name: "join-replace",
+    kind: "bool",
+    default: "false",
+    needs: "join",
+    help: "A member without data first removes the stopped member that has its name and peer URLs.",
+  },
+  joinCacert: {
+    name: "join-cacert",
+    kind: "string",
+    default: "",
+    help: "CA bundle that verifies the cluster's client URLs when joining (empty: --trusted-ca-file).",
+  },
+  joinCert: {
+    name: "join-cert",
+    kind: "string",
+    default: "",
+    help: "Client certificate for joining (empty: --client-cert-file, or else --cert-file).",
+  },
+  joinKey: { name: "join-key", kind: "string", default: "", needs: "join-cert", help: "Private key of --join-cert." },
+  joinInsecureSkipTlsVerify: {
+    name: "join-insecure-skip-tls-verify",
+    kind: "bool",
+    default: "false",
+    help: "Do not verify the cluster's certificates when joining, as a cluster with --auto-tls requires.",
+  },
+  joinUser: {
+    name: "join-user",
+    kind: "string",
+    default: "",
+    help: "User with the root role, for joining a cluster that has authentication enabled.",
+    check: (user: string, settings: { readonly joinPasswordFile: string }): string | undefined =>
+      user !== "" && settings.joinPasswordFile === "" ? "requires --join-password-file" : undefined,
+  },
+  joinPasswordFile: {
+    name: "join-password-file",
+    kind: "string",
+    default: "",
+    needs: "join-user",
+    help: "File whose first line is the password of --join-user.",
+  },
+  initialClusterFromBackup: {
+    name: "initial-cluster-from-backup",
+    kind: "bool",
+    default: "false",
+    help: "With --initial-cluster-state=auto: if all initial members are empty, restore the newest state of --backup-url.",
+    check: (isOn: boolean, settings: ClusterSettings): string | undefined =>
+      isOn && (settings.initialClusterState !== "auto" || !settings.backupUrl)
+        ? "requires --initial-cluster-state=auto and --backup-url"
+        : undefined,
+  },
+} as const;

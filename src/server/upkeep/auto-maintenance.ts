@@ -1,0 +1,54 @@
+/** The jobs of --auto-maintenance. */
+import { NONE } from "../../core/raft/types.ts";
+import { AlarmType } from "../../proto/generated/rpc.ts";
+import type { Member } from "../member.ts";
+import type { MemberEnvironment } from "../member-environment.ts";
+import type { PeerRequests } from "../peer-transport.ts";
+import { HashMonitor } from "./hash-monitor.ts";
+import { type Job, periodicJob, timerJob } from "./job.ts";
+import { AutoDefragmentation } from "./space/auto-defragmentation.ts";
+import type { QuotaAlarm } from "./space/quota-alarm.ts";
+import { QuotaRescue } from "./space/quota-rescue.ts";
+import { SpaceAdvice } from "./space/space-advice.ts";
+
+const SPACE_CHECK_MS = 2000;
+const ADVICE_CHECK_MS = 10_000;
+
+export function maintenanceJobs(
+  member: Member,
+  parts: Pick<MemberEnvironment, "fileSystem" | "dirs"> & { alarm: QuotaAlarm; requests: PeerRequests },
+): Job[] {
+  const { alarm, fileSystem, dirs } = parts;
+  const rescue = new QuotaRescue(member, alarm);
+  const freeDiskBytes = async (): Promise<number> =>
+    (await fileSystem.availableBytes?.(dirs.snap)) ?? Number.POSITIVE_INFINITY;
+  const defragmentation = new AutoDefragmentation(member, freeDiskBytes);
+  const advice = new SpaceAdvice(member);
+  const hashes = new HashMonitor(member, parts.requests);
+  const keepSpace = async (): Promise<void> => {
+    if (!mayMaintain(member)) return;
+    try {
+      await alarm.expire();
+      await rescue.disarmIfDue();
+      await rescue.compactIfDue();
+      await defragmentation.runIfDue();
+    } catch (error) {
+      member.metrics.maintenance.failures++;
+      throw error;
+    }
+  };
+  const every = (periodMs: number, failureMessage: string, run: () => Promise<void>): Job =>
+    periodicJob(member, { periodMs, failureMessage }, run);
+  return [
+    { start: () => void member.onApplied.add(() => alarm.observe()), stop: () => alarm.idle },
+    timerJob(member.clock, { periodMs: SPACE_CHECK_MS, runsAtStart: true }, () => rescue.sample()),
+    every(SPACE_CHECK_MS, "automatic maintenance failed", keepSpace),
+    every(ADVICE_CHECK_MS, "failed to measure the database", () => advice.check()),
+    every(member.config.compactHashCheckTimeMs, "failed to compare compaction hashes", () => hashes.check()),
+  ];
+}
+
+/** Under CORRUPT the files are evidence, and stay as they are. */
+function mayMaintain({ isPublished, leader, misplacement, state }: Member): boolean {
+  return isPublished && leader !== NONE && misplacement === undefined && !state.alarms.isRaised(AlarmType.CORRUPT);
+}

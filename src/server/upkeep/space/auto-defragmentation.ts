@@ -1,0 +1,87 @@
+/** Defragments this member when `core/space/space-policy.ts` says so, it is its turn, and the disk has room. */
+import { humanBytes } from "../../../base/text/human-bytes.ts";
+import { NONE } from "../../../core/raft/types.ts";
+import { defragmentationNeed, staggerRank } from "../../../core/space/space-policy.ts";
+import { AlarmType } from "../../../proto/generated/rpc.ts";
+import type { Member } from "../../member.ts";
+import { spaceUsage } from "./space-usage.ts";
+
+const WAL_SEGMENT_BYTES = 64_000_000;
+/** The copy also takes the writes that arrive meanwhile. */
+const COPY_GROWTH = 1.2;
+
+type Parts = Pick<
+  Member,
+  "clock" | "logger" | "config" | "metrics" | "memberId" | "leader" | "state" | "peers" | "defragmentation"
+>;
+
+export class AutoDefragmentation {
+  readonly #member: Parts;
+  readonly #freeDiskBytes: () => Promise<number>;
+  #lastRunMs: number;
+  #dueSinceMs: number | undefined;
+  /** After the last run. Another one on an unchanged database would gain nothing. */
+  #last: { readonly compactRevision: number; readonly sizeBytes: number };
+
+  constructor(member: Parts, freeDiskBytes: () => Promise<number>) {
+    this.#member = member;
+    this.#freeDiskBytes = freeDiskBytes;
+    this.#lastRunMs = member.clock.now();
+    this.#dueSinceMs = undefined;
+    this.#last = { compactRevision: -1, sizeBytes: 0 };
+  }
+
+  async runIfDue(): Promise<void> {
+    const member = this.#member;
+    const { store, alarms, cluster, backend } = member.state;
+    if (store.compaction !== undefined || backend.defragmentsInFlight > 0) return;
+    const isCompactedSinceLastRun = store.compactRevision > this.#last.compactRevision;
+    if (!isCompactedSinceLastRun && backend.sizeBytes === this.#last.sizeBytes) return;
+    const need = defragmentationNeed(spaceUsage(member.state), {
+      isAlarmed: alarms.isRaised(AlarmType.NOSPACE),
+      isCompactedSinceLastRun,
+      isHealthy: this.#isHealthy(),
+    });
+    const nowMs = member.clock.now();
+    if (need === undefined || nowMs - this.#lastRunMs < need.pauseMs) {
+      this.#dueSinceMs = undefined;
+      return;
+    }
+    this.#dueSinceMs ??= nowMs;
+    if (nowMs - this.#dueSinceMs < need.staggerMs * staggerRank(cluster.memberIds(), member)) return;
+    try {
+      await this.#run(need.reason);
+    } finally {
+      this.#lastRunMs = member.clock.now();
+      this.#dueSinceMs = undefined;
+    }
+  }
+
+  #isHealthy(): boolean {
+    const { leader, memberId, peers, state } = this.#member;
+    const voters = state.cluster.votingMembers();
+    return leader !== NONE && voters.every(({ id }) => id === memberId || peers.activeSinceMs(id) !== undefined);
+  }
+
+  async #run(reason: string): Promise<void> {
+    const { clock, config, logger, metrics, defragmentation, state } = this.#member;
+    const before = spaceUsage(state);
+    const { compactRevision } = state.store;
+    const neededBytes = Math.ceil(COPY_GROWTH * before.inUseBytes) + (config.walSegmentBytes ?? WAL_SEGMENT_BYTES);
+    const freeBytes = await this.#freeDiskBytes();
+    if (freeBytes < neededBytes)
+      throw new Error(
+        `a defragmentation needs ${humanBytes(neededBytes)} of free disk space, but there is ${humanBytes(freeBytes)}`,
+      );
+    const startMs = clock.now();
+    await defragmentation.run();
+    this.#last = { compactRevision, sizeBytes: this.#member.state.backend.sizeBytes };
+    metrics.maintenance.count("defragment");
+    logger.info("defragmented automatically", {
+      reason,
+      "previous-db-size-bytes": before.sizeBytes,
+      "current-db-size-bytes": this.#last.sizeBytes,
+      took: `${(clock.now() - startMs).toFixed(3)}ms`,
+    });
+  }
+}

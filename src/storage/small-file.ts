@@ -1,0 +1,35 @@
+/** Small text files that are replaced atomically and durably. */
+import { utf8, utf8Text } from "../base/bytes.ts";
+import { parentOf } from "../base/text/parent-path.ts";
+import type { FileSystem } from "../io/file-system.ts";
+
+const FILE_BYTES_MAX = 64 * 1024;
+
+/** Resolves to undefined if the file does not exist. */
+export async function readSmallFile(fileSystem: FileSystem, path: string): Promise<string | undefined> {
+  if ((await fileSystem.stat(path)) === undefined) return undefined;
+  const file = await fileSystem.open(path, "read");
+  try {
+    const bytes = new Uint8Array(FILE_BYTES_MAX);
+    return utf8Text(bytes.subarray(0, await file.read(bytes, 0)));
+  } finally {
+    await file.close();
+  }
+}
+
+export async function writeSmallFile(fileSystem: FileSystem, path: string, text: string): Promise<void> {
+  const file = await fileSystem.open(`${path}.tmp`, "truncate");
+  try {
+    await file.writev([utf8(text)], 0);
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
+  await fileSystem.rename(`${path}.tmp`, path);
+  await fileSystem.syncDirectory(parentOf(path));
+}
+
+export async function removeSmallFile(fileSystem: FileSystem, path: string): Promise<void> {
+  await fileSystem.remove(path);
+  await fileSystem.syncDirectory(parentOf(path));
+}

@@ -1,0 +1,105 @@
+/** The client and peer ports that a joining member uses, over the simulated network. */
+
+import type { PeerState } from "../../../src/core/membership/bootstrap-step.ts";
+import { createMember, memberId } from "../../../src/core/membership/member.ts";
+import type { ClusterAdmin, EmptyMember, JoinPeers } from "../../../src/server/join/join-environment.ts";
+import type { RunningMember } from "../../../src/server/running-member.ts";
+import type { SimulatedCluster } from "../cluster.ts";
+import type { SimulatedNode } from "../node.ts";
+import type { ProcessClock } from "../process-clock.ts";
+
+const TIMEOUT_MS = 3000;
+const DIAL_MS = 100;
+
+export class JoinNetwork {
+  readonly #cluster: SimulatedCluster;
+  readonly #listeners = new WeakMap<ProcessClock, EmptyMember>();
+  /** Partitions cut only the peer ports. */
+  sparesClientPorts = false;
+
+  constructor(cluster: SimulatedCluster) {
+    this.#cluster = cluster;
+  }
+
+  emptyMember({ process }: SimulatedNode): EmptyMember | undefined {
+    return process.alive ? this.#listeners.get(process) : undefined;
+  }
+
+  peers(node: SimulatedNode): JoinPeers {
+    return {
+      isCompatible: async () => true,
+      listen: async (member) => {
+        const { process } = node;
+        this.#listeners.set(process, member);
+        const timer = process.setRepeating(DIAL_MS, () => {
+          if (this.#isDialed(node)) member.onRaftTraffic();
+        });
+        return async () => {
+          timer.cancel();
+          this.#listeners.delete(process);
+        };
+      },
+      probe: (url) =>
+        this.#request(node, node.name, url, async (target) => this.#stateOf(target)).catch((error: unknown) => ({
+          kind: "silent",
+          reason: String(error),
+        })),
+    };
+  }
+
+  admin(node: SimulatedNode, { isLearner = true }: { isLearner?: boolean } = {}): ClusterAdmin {
+    const call = <T>(endpoint: string, handle: (running: RunningMember) => Promise<T>): Promise<T> =>
+      this.#request(node, this.sparesClientPorts ? "client" : node.name, endpoint, async ({ running }) => {
+        if (!running?.member.isPublished || running.member.state.cluster.isLocalMemberLearner)
+          throw new Error("not serving");
+        return handle(running);
+      });
+    return {
+      list: (endpoint) =>
+        call(endpoint, async ({ member, cluster }) => {
+          await member.linearizableRead();
+          return { clusterId: member.clusterId, members: cluster.members() };
+        }),
+      addLearner: (endpoint, peerURLs) =>
+        call(endpoint, ({ cluster }) =>
+          cluster.addMember(createMember({ id: memberId(peerURLs, "", cluster.unixSeconds()), peerURLs, isLearner })),
+        ),
+      remove: (endpoint, id) => call(endpoint, ({ cluster }) => cluster.removeMember(id)),
+      promote: (endpoint, id) => call(endpoint, ({ cluster }) => cluster.promoteMember(id, undefined)),
+    };
+  }
+
+  #isDialed(node: SimulatedNode): boolean {
+    return this.#cluster.alive.some(
+      ({ name, running }) =>
+        this.#cluster.network.isOpen(name, node.name) &&
+        running!.cluster.members().some(({ peerURLs }) => peerURLs[0] === node.peerUrls[0]),
+    );
+  }
+
+  #stateOf(node: SimulatedNode): PeerState {
+    const { running } = node;
+    if (running !== undefined)
+      return { kind: "member", clusterId: running.member.clusterId, members: running.cluster.members() };
+    const status = this.emptyMember(node)?.status();
+    return status === undefined ? { kind: "silent", reason: "connection refused" } : { kind: "empty", status };
+  }
+
+  #request<T>(
+    { process }: SimulatedNode,
+    from: string,
+    url: string,
+    handle: (target: SimulatedNode) => Promise<T>,
+  ): Promise<T> {
+    const { network } = this.#cluster;
+    const target = network.nodeAt([url.replace(":2379", ":2380")])!;
+    return new Promise((resolve, reject) => {
+      process.setTimer(TIMEOUT_MS, () => reject(new Error("timed out")));
+      network.carry(from, target.name, 0, () => {
+        const response = handle(target);
+        const reply = (): void => network.carry(target.name, from, 0, () => process.nextTurn(() => resolve(response)));
+        response.then(reply, reply);
+      });
+    });
+  }
+}

@@ -1,0 +1,156 @@
+/**
+ * A simulated cluster without an operator: its members start with --join or --initial-cluster-state=auto. Beyond
+ * Raft's invariants it checks that there is one cluster, that no ID outlives its disk, that no member with data is
+ * removed, that a majority of the voters has data, and that acknowledged writes stay.
+ */
+import { quorumOf } from "../../../src/core/membership/reconfig-check.ts";
+import type { JoinEnvironment } from "../../../src/server/join/join-environment.ts";
+import { planJoin } from "../../../src/server/join/join-plan.ts";
+import type { MemberConfig } from "../../../src/server/member-config.ts";
+import type { Outside } from "../../../src/server/member-environment.ts";
+import type { RunningMember } from "../../../src/server/running-member.ts";
+import { type ClusterOptions, SimulatedCluster } from "../cluster.ts";
+import { memberNetwork } from "../member-network.ts";
+import type { SimulatedNode } from "../node.ts";
+import { requestPut } from "../serving-cluster.ts";
+import { Violation } from "../violation.ts";
+import { JoinNetwork } from "./join-network.ts";
+
+export type EnvironmentChange = (
+  environment: JoinEnvironment,
+  node: SimulatedNode,
+  cluster: RepairCluster,
+) => Partial<JoinEnvironment>;
+
+export class RepairCluster extends SimulatedCluster {
+  readonly joins: JoinNetwork = new JoinNetwork(this);
+  /** Flags for the next start of a node. */
+  readonly flags: Map<SimulatedNode, Partial<MemberConfig>> = new Map();
+  readonly acknowledged: string[] = [];
+  change: EnvironmentChange | undefined = undefined;
+  /** The member that each disk holds. */
+  readonly #ids = new Map<SimulatedNode, bigint>();
+  readonly #wipedIds = new Set<bigint>();
+  #clusterId: bigint | undefined = undefined;
+  #writes = 0;
+
+  constructor(options: ClusterOptions) {
+    const config = { heartbeatIntervalMs: 200, corruptCheckTimeMs: 0, compactHashCheckTimeMs: 20_000 };
+    super({ ...options, config: { ...config, initialClusterState: "auto", autoMaintenance: true, ...options.config } });
+  }
+
+  override start(node: SimulatedNode): void {
+    const config = { ...node.config, ...this.flags.get(node) };
+    const plan = (_: MemberConfig, outside: Outside): ReturnType<typeof planJoin> => {
+      const environment = {
+        ...outside,
+        config,
+        admin: this.joins.admin(node),
+        peers: this.joins.peers(node),
+        archive: undefined,
+      };
+      return planJoin({ ...environment, ...this.change?.(environment, node, this) });
+    };
+    const joins = config.initialClusterState === "auto" || config.join.length > 0;
+    node.start({ network: memberNetwork(this.network, node), config, planJoin: joins ? plan : undefined }).then(
+      (running) => this.#started(node, running),
+      (error: unknown) => this.findings.report(`${node.name} does not start: ${String(error)}`),
+    );
+  }
+
+  #started(node: SimulatedNode, { member }: RunningMember): void {
+    const { findings } = this;
+    this.#clusterId ??= member.clusterId;
+    findings.check(member.clusterId === this.#clusterId, () => `${node.name} is in a second cluster`);
+    findings.check(!this.#wipedIds.has(member.memberId), () => `${node.name} reuses the ID of a wiped member`);
+    this.#ids.set(node, member.memberId);
+    member.onApplied.add(() => {
+      for (const [{ name }, id] of this.#ids)
+        findings.check(!member.state.cluster.isRemoved(id), () => `${name} was removed, though it has its data`);
+      if (!member.isLeader || member.appliedIndex < this.raft.committedIndex) return;
+      const { voters } = member.confState;
+      const withData = [...this.#ids.values()].filter((id) => voters.includes(id));
+      findings.check(withData.length >= quorumOf(voters.length), () => "the quorum is lost: too few voters have data");
+    });
+  }
+
+  /** The node starts again with an empty disk. */
+  wipe(node: SimulatedNode): void {
+    this.#wipedIds.add(this.#ids.get(node) ?? 0n);
+    this.#ids.delete(node);
+    node.wipe();
+    this.start(node);
+  }
+
+  /** Every node runs, and knows exactly these nodes as the voters. */
+  get isWhole(): boolean {
+    const ids = this.nodes
+      .map(({ running }) => running?.member.memberId)
+      .sort()
+      .join();
+    return this.nodes.every(
+      ({ alive, running }) =>
+        alive && running!.member.isPublished && [...running!.member.confState.voters].sort().join() === ids,
+    );
+  }
+
+  async require(what: string, condition: () => boolean, withinMs = 180_000): Promise<void> {
+    if (!(await this.runUntil(condition, withinMs))) throw new Violation(`not within ${withinMs} ms: ${what}`);
+  }
+
+  /** Writes a new key through any member, without waiting. */
+  write(): void {
+    const serving = this.alive.filter(({ running }) => running!.member.isPublished);
+    if (serving.length === 0) return;
+    const key = `key${this.#writes++}`;
+    requestPut(serving[this.random.integer(serving.length)]!, key).then(
+      () => this.acknowledged.push(key),
+      () => undefined,
+    );
+  }
+
+  async requireWritable(withinMs = 30_000): Promise<void> {
+    const before = this.acknowledged.length;
+    const writer = this.world.setRepeating(500, () => this.write());
+    await this.require("a quorum takes a write", () => this.acknowledged.length > before, withinMs);
+    writer.cancel();
+  }
+
+  async requireRepaired(): Promise<void> {
+    await this.require("all members vote", () => this.isWhole);
+    await this.requireWritable();
+    const keys = [...this.acknowledged];
+    const hasAll = ({ running }: SimulatedNode): boolean =>
+      keys.every((key) => running!.member.state.store.index.get(key) !== undefined);
+    await this.require("every member has every acknowledged write", () => this.nodes.every(hasAll), 30_000);
+  }
+
+  /** Crashes and partitions under a writer. Many crashes strike at a disk operation soon after a start. */
+  async harm(durationMs: number): Promise<void> {
+    const { random, network, world } = this;
+    const writer = world.setRepeating(400, () => this.write());
+    const any = (): SimulatedNode => this.nodes[random.integer(this.nodes.length)]!;
+    for (const endMs = world.now() + durationMs; world.now() < endMs; ) {
+      const node = this.nodes.find(({ running }) => running === undefined && random.chance(0.5)) ?? any();
+      network.weather.loss = random.chance(0.2) ? 0.05 : 0;
+      const fault = random.integer(4);
+      if (fault === 0) network.isolate(node);
+      else if (fault === 1) network.block(node.name, any().name);
+      else await this.#crashSoon(node);
+      await this.run(random.integer(3000));
+      if (fault > 1) this.start(node);
+      network.rejoin(node);
+      network.healAll();
+      await this.run(random.chance(0.5) ? 0 : random.integer(14_000));
+    }
+    network.weather.loss = 0;
+    writer.cancel();
+  }
+
+  async #crashSoon(node: SimulatedNode): Promise<void> {
+    const operation = node.disk.operations + this.random.integer(120);
+    const endMs = this.world.now() + 3000;
+    await this.world.runWhile(() => node.disk.operations < operation && this.world.now() < endMs);
+    this.crash(node, this.random.chance(0.5));
+  }
+}

@@ -1,0 +1,146 @@
+/** Each safety rule of joining holds in the situation that it is for, and the simulation fails once the rule is defeated. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { ClusterOptions } from "../cluster.ts";
+import { supervise } from "../scenario.ts";
+import { type EnvironmentChange, RepairCluster } from "./repair-cluster.ts";
+
+interface Rule {
+  readonly name: string;
+  readonly members: number;
+  readonly situation: (cluster: RepairCluster) => Promise<void>;
+  /** Falsifies the evidence that the rule depends on. */
+  readonly defeat: { readonly change?: EnvironmentChange; readonly plant?: ClusterOptions["plant"] };
+  readonly violation: RegExp;
+}
+
+/** A silent address seems to be an empty member that agrees with everything. */
+const trustSilence: EnvironmentChange = ({ peers }, node, cluster) => ({
+  peers: {
+    ...peers,
+    async probe(url) {
+      const state = await peers.probe(url);
+      const status = { ...cluster.joins.emptyMember(node)!.status(), name: new URL(url).hostname };
+      return state.kind === "silent" ? { kind: "empty", status } : state;
+    },
+  },
+});
+
+const RULES: readonly Rule[] = [
+  {
+    name: "silence never means new: two wiped members of three wait",
+    members: 3,
+    async situation(cluster) {
+      cluster.crash(cluster.nodes[2]!, true);
+      for (const node of cluster.nodes.slice(0, 2)) cluster.wipe(node);
+      await cluster.run(60_000);
+      assert.match(cluster.log.text(5), /n3 does not respond/);
+      cluster.start(cluster.nodes[2]!);
+      await cluster.run(60_000);
+      assert.equal(cluster.alive.length, 1);
+    },
+    defeat: { change: trustSilence },
+    violation: /in a second cluster/,
+  },
+  {
+    name: "Raft traffic from members outside --initial-cluster rules out a new cluster",
+    members: 1,
+    async situation(cluster) {
+      for (const node of [cluster.prepareJoin(), cluster.prepareJoin()]) cluster.start(node);
+      await cluster.requireRepaired();
+      cluster.wipe(cluster.nodes[0]!);
+      await cluster.run(30_000);
+    },
+    defeat: {
+      change: ({ peers }) => ({
+        peers: { ...peers, listen: (member) => peers.listen({ status: () => member.status(), onRaftTraffic() {} }) },
+      }),
+    },
+    violation: /in a second cluster/,
+  },
+  {
+    name: "a wiped member never reuses its ID",
+    members: 3,
+    async situation(cluster) {
+      cluster.wipe(cluster.nodes[1]!);
+      await cluster.requireRepaired();
+    },
+    defeat: {
+      change: ({ admin }) => ({
+        admin: {
+          ...admin,
+          async list(endpoint) {
+            const { clusterId, members } = await admin.list(endpoint);
+            return { clusterId, members: members.map((member) => ({ ...member, name: "" })) };
+          },
+        },
+      }),
+    },
+    violation: /reuses the ID/,
+  },
+  {
+    name: "a member that is merely unreachable is not removed by a copy of its command line",
+    members: 3,
+    async situation(cluster) {
+      const original = cluster.nodes[2]!;
+      const copy = cluster.prepareJoin();
+      cluster.flags.set(copy, original.config);
+      cluster.network.isolate(original);
+      cluster.start(copy);
+      await cluster.run(40_000);
+      assert.match(cluster.log.text(500), /may still run/);
+    },
+    defeat: { change: trustSilence },
+    violation: /n3 was removed, though it has its data/,
+  },
+  {
+    name: "a member joins as a learner, so its crash costs no quorum",
+    members: 1,
+    async situation(cluster) {
+      const joiner = cluster.prepareJoin();
+      cluster.start(joiner);
+      await cluster.world.runWhile(() => cluster.nodes[0]!.running!.cluster.members().length === 1);
+      cluster.crash(joiner, true);
+      await cluster.requireWritable();
+    },
+    defeat: { change: (_, node, cluster) => ({ admin: cluster.joins.admin(node, { isLearner: false }) }) },
+    violation: /quorum/,
+  },
+  {
+    name: "a learner that does not keep up is not promoted",
+    members: 1,
+    async situation(cluster) {
+      const joiner = cluster.prepareJoin();
+      cluster.start(joiner);
+      await cluster.require("the learner is published", () => joiner.running?.member.isPublished === true);
+      await cluster.run(2000);
+      cluster.joins.sparesClientPorts = true;
+      cluster.network.isolate(joiner);
+      await cluster.run(30_000);
+      await cluster.requireWritable();
+    },
+    defeat: {
+      plant: ({ member }) => {
+        member.linearizableRead = () => Promise.resolve();
+      },
+    },
+    violation: /a quorum takes a write/,
+  },
+];
+
+function run({ members, situation }: Rule, { change, plant }: Rule["defeat"]): Promise<void> {
+  const cluster = new RepairCluster({ seed: 1, members, ...(plant === undefined ? {} : { plant }) });
+  return supervise(cluster, async () => {
+    cluster.startAll();
+    await cluster.requireRepaired();
+    cluster.change = change;
+    await situation(cluster);
+  });
+}
+
+for (const rule of RULES) {
+  test(rule.name, async () => {
+    await run(rule, {});
+    await assert.rejects(run(rule, rule.defeat), (error: Error) => rule.violation.test(String(error.cause)));
+  });
+}
