@@ -10,6 +10,7 @@ import { parseUrlsMap, urlsMapText } from "../../core/membership/member-urls.ts"
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import type { WithSecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import type { ServerConfig } from "../config.ts";
 import type { MemberConfig } from "../member-config.ts";
 import { joinByDiscovery } from "./join-cluster.ts";
@@ -53,7 +54,7 @@ export async function planInitialCluster(
 /** The initial cluster, which the discovery service knows where there is one: the member joins through it. Rejects with BootstrapError. */
 export async function discoverMembers(
   config: MemberConfig,
-  outside: { readonly clock: Clock; readonly logger: Logger },
+  outside: { readonly clock: Clock; readonly logger: Logger } & WithSecondOpinionPolicy,
 ): Promise<MemberConfig["initialCluster"]> {
   if (config.discovery.endpoints.length === 0 || config.initialClusterState !== "new") return config.initialCluster;
   outside.logger.info("Bootstrapping cluster using v3 discovery.");
