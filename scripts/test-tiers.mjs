@@ -23,6 +23,7 @@ export const LONG = [
   "test/cli/check-datascale.test.ts",
   "test/cli/etcdctl-snapshot-faults.test.ts",
   "test/cli/etcdctl.test.ts",
+  "test/cli/operator-commands.test.ts",
   "test/client/client-survival.test.ts",
   "test/client/lagging-endpoint.test.ts",
   "test/cluster/corruption-checks.test.ts",

@@ -5,6 +5,9 @@ import { runProcess } from "./etcdctl/etcdctl-process.ts";
 import { ETCDCTL } from "./etcdctl/etcdctl-program.ts";
 import { ETCDCTL_EXTENSIONS } from "./etcdctl/extensions.ts";
 import { processArguments } from "./exact-process.ts";
+import { RELATED_TO_ETCDCTL } from "./related-commands.ts";
 
 const args = processArguments();
-runProcess(args, (output) => runProgram(withExtensions(ETCDCTL, ETCDCTL_EXTENSIONS), args, output));
+runProcess(args, (output) =>
+  runProgram(withExtensions({ ...ETCDCTL, ...RELATED_TO_ETCDCTL }, ETCDCTL_EXTENSIONS), args, output),
+);

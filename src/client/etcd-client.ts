@@ -10,6 +10,7 @@
  */
 import type { ConnectionOptions } from "node:tls";
 import { EMPTY_BYTES } from "../base/bytes.ts";
+import { splitUrlList } from "../base/text/url-list.ts";
 import type { Clock, Timer } from "../io/clock.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { AuthClient } from "./admin/auth-client.ts";
@@ -138,6 +139,7 @@ export class EtcdClient extends KeySpace {
       },
       parseEndpoints(options.endpoints ?? "127.0.0.1:2379", tlsGiven),
     );
+    if (options.machine?.token) pool.setMetadata({ token: options.machine.token });
     const tokens = options.auth === undefined ? undefined : new TokenKeeper(pool, options.auth);
     const caller = new Caller({
       clock,
@@ -206,7 +208,7 @@ export class EtcdClient extends KeySpace {
 
 function parseEndpoints(endpoints: string | readonly string[], tlsGiven: boolean): Endpoint[] {
   const texts = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
-  const parsed = texts.map((text) => parseEndpoint(text.trim(), tlsGiven));
+  const parsed = splitUrlList(texts).map((text) => parseEndpoint(text, tlsGiven));
   if (parsed.length === 0) throw new TypeError("a client needs an endpoint");
   // Twice the same would be two connections.
   return [...new Map(parsed.map((endpoint) => [endpoint.text, endpoint])).values()];

@@ -1,4 +1,5 @@
 /** `etcdctl` where scripts get something wrong: empty variables, odd settings. (Beside the original: `test/real/etcdctl-*.test.ts`.) */
+
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -13,6 +14,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient, op } from "../../src/client/index.ts";
 import { runOnDescriptor } from "../../src/io/node/descriptor-program.ts";
 import { type Etcd, startEtcd } from "../../src/server/index.ts";
+import { etcdPart } from "../support/etcd-part.ts";
 import { repository } from "../support/repository.ts";
 import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
 
@@ -91,7 +93,7 @@ for (const status of [0, 7]) {
     server.close();
     const { stderr, code } = await ended;
     const expected = status === 0 ? ["Error: context deadline exceeded", 1] : ["Error: exit status 7", 7];
-    assert.deepEqual([stderr.split("\n").at(-2), code], expected);
+    assert.deepEqual([etcdPart(stderr).split("\n").at(-2), code], expected);
   });
 }
 
@@ -171,7 +173,7 @@ test("a line of watch -i is every byte up to its newline", { skip }, async () =>
   const input = "no\\rsuch\\377\\nwatch";
   const { stdout } = await shell(`printf '${input}' | etcdctl watch -i 2>&1 | LC_ALL=C tr '\\377' '#'`);
   const refused = "Invalid command no\rsuch# (only support watch)\n";
-  assert.equal(stdout, `${refused}Error: error reading watch request line: EOF\n`);
+  assert.equal(etcdPart(stdout), `${refused}Error: error reading watch request line: EOF\n`);
 });
 
 test("a word in ETCDCTL_INSECURE_TRANSPORT that is no boolean does not send anything in the clear", {

@@ -208,6 +208,7 @@ test("no source file is dead: each is reached from an entry point or a test", ()
     "src/cli/launch.ts",
     "src/cli/proxy.ts",
     "src/cli/etcdctl.ts",
+    "src/cli/etcdctl-core.ts",
     "src/cli/etcdutl.ts",
   ];
   const byPath = new Map(sources.map((s) => [s.path, s]));

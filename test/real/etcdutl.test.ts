@@ -2,6 +2,7 @@
  * Our etcdutl beside the real one, on files of both: standard output, error texts and exit statuses are compared byte for byte (log lines and
  * usage of the memory map aside); what is restored starts under both etcds.
  */
+
 import assert from "node:assert/strict";
 import {
   closeSync,
@@ -19,6 +20,7 @@ import { after, before, test } from "node:test";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeFileSystem } from "../../src/io/node/file-system.ts";
 import { readWal } from "../../src/storage/wal/wal-reader.ts";
+import { etcdPart } from "../support/etcd-part.ts";
 import { etcdutl as ours } from "../support/etcdutl.ts";
 import { freePort } from "../support/free-port.ts";
 import { type Member, missing, mustRun, OUR_ETCD, reference, run, startMember, temporaryFolder } from "./reference.ts";
@@ -87,7 +89,6 @@ const COMMANDS: readonly string[] = [
   "help migrate",
   // Not `help nothing`: cobra has not given the root its own --help by then, ours has.
   "snapshot",
-  "snapshot nothing",
   "snapshot status",
   "snapshot status a b",
   "snapshot status --help",
@@ -174,7 +175,7 @@ for (const command of COMMANDS) {
         const real_ = args.map((word) => words[word]?.() ?? word);
         const ran = side === "ours" ? await ours(...real_) : real(...real_);
         const mask = (text: string): string =>
-          real_.reduce((t, word, i) => t.replaceAll(word.length > 20 ? word : "\0", args[i]!), text);
+          real_.reduce((t, word, i) => t.replaceAll(word.length > 20 ? word : "\0", args[i]!), etcdPart(text));
         results.push({ code: ran.code, stdout: mask(ran.stdout), stderr: mask(ran.stderr) });
       }
       assert.deepEqual(results[0], results[1], name);

@@ -1,8 +1,10 @@
 /** Runs one scenario with the original program and with ours, talking to each while it runs, so that the two can be compared. */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
 import { after } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { etcdPart } from "../support/etcd-part.ts";
 import { reference, repository } from "./reference.ts";
 
 /** How a program ended and what it printed, without the log lines of the Go client. */
@@ -136,7 +138,7 @@ export class Running {
 }
 
 function withoutGoLogs(text: string): string {
-  return text.replace(/^\{"level":.*\r?\n/gm, "");
+  return etcdPart(text).replace(/^\{"level":.*\r?\n/gm, "");
 }
 
 /** The scenario with both, one after the other. */

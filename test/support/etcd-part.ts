@@ -3,5 +3,5 @@ export function etcdPart(output: string): string {
   return output
     .replace(/\n\netcd-ts (?:commands|flags):(?:\n .*)+/g, "")
     .replace(/^.*\t.* \(etcd-ts\)\n/gm, "")
-    .replace(/^Hint: .*\n(?: {2}.*\n)*/gm, "");
+    .replace(/^(?:Hint:|Warning: the quorum) .*\r?\n/gm, "");
 }

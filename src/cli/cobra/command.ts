@@ -5,6 +5,7 @@
  */
 import { latin1, utf8 } from "../../base/bytes.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
+import { editDistance } from "../../base/text/closest-names.ts";
 import { Flag, FlagSet, type FlagSpec } from "./flag-set.ts";
 
 /** What a command gets when it runs. */
@@ -56,6 +57,12 @@ export interface ProgramSpec extends CommandSpec {
   readonly echoesRefusal?: boolean;
   /** Written to stdout after every help text. */
   readonly helpFooter?: string;
+  /** Commands of other programs to suggest, such as "etcdctl snapshot save". */
+  readonly relatedCommands?: readonly string[];
+  /** Hints for unknown flags, by name. */
+  readonly flagHints?: ReadonlyMap<string, string>;
+  /** The hint for a command that failed without one. */
+  readonly explain?: (reason: string | undefined) => Promise<string | undefined>;
 }
 
 export interface FoundCommand {
@@ -237,18 +244,4 @@ export class Command {
 /** Exactly `count` arguments, for {@link CommandSpec.checkArgs}. */
 export function exactArgs(count: number): (command: Command, args: readonly string[]) => string | undefined {
   return (_command, args) => (args.length === count ? undefined : `accepts ${count} arg(s), received ${args.length}`);
-}
-
-/** Levenshtein's distance. */
-function editDistance(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, j) => j);
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i];
-    for (let j = 1; j <= b.length; j++) {
-      const same = a[i - 1] === b[j - 1];
-      next.push(same ? row[j - 1]! : 1 + Math.min(row[j]!, next[j - 1]!, row[j - 1]!));
-    }
-    row = next;
-  }
-  return row[b.length]!;
 }

@@ -109,7 +109,9 @@ export class Flag {
   }
 
   #assignInteger(text: string, signed: boolean, bits: 32 | 64): string | undefined {
-    const parsed = parseGoInteger(text, { signed, bits });
+    // etcd's flags for sizes are plain integers, in which a leading 0 means octal.
+    const size = /-(bytes|size)$/.test(this.spec.name) && /\D$/.test(text) ? parseSize(text) : undefined;
+    const parsed = parseGoInteger(size?.ok === true ? String(size.bytes) : text, { signed, bits });
     if (!parsed.ok) {
       const why = parsed.reason === "parse error" ? "invalid syntax" : parsed.reason;
       return `strconv.Parse${signed ? "Int" : "Uint"}: parsing ${goQuote(text)}: ${why}`;

@@ -7,6 +7,7 @@ import { ExitCode } from "../../base/errors/exit-code.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { Command, type CommandSpec, type Invocation, type ProgramSpec } from "./command.ts";
 import type { ProgramOutput } from "./program-output.ts";
+import { commandHint, flagHint } from "./suggestion.ts";
 import { helpText, usageText } from "./usage-text.ts";
 
 export { ExitCode };
@@ -40,20 +41,24 @@ export async function runProgram(spec: ProgramSpec, args: readonly string[], out
   }
   const found = root.find(args);
   const { command } = found;
-  if (found.refusal !== undefined) {
-    output.stderr(`Error: ${found.refusal}\nRun '${command.path} --help' for usage.\n`);
-    if (spec.repeatsRefusal === true) output.stderr(`Error: ${found.refusal}\n`);
-    return ExitCode.Error;
+  const flags = command.flags();
+  const parsed = flags.parse(found.args);
+  const stray = command.firstWord(found.args).word ?? (parsed.ok && !flags.bool("help") ? parsed.args[0] : undefined);
+  // DIVERGES: below the root, cobra answers an unknown subcommand with help and exit code 0.
+  if (!command.runnable && stray !== undefined && stray !== "help") {
+    const reason = found.refusal ?? `unknown command ${goQuote(stray)} for "${command.path}"`;
+    output.stderr(`Error: ${reason}\nRun '${command.path} --help' for usage.\n`);
+    if (spec.repeatsRefusal === true && found.refusal !== undefined) output.stderr(`Error: ${reason}\n`);
+    return reportExit(new CommandExit(ExitCode.Error, undefined, commandHint(command, stray)), output);
   }
-  const refuse = (reason: string): number => {
+  const refuse = (reason: string, hint?: string): number => {
     output.stderr(`Error: ${reason}\n${usageText(command)}\n`);
     if (spec.repeatsRefusal === true) output.stderr(`Error: ${reason}\n`);
+    if (hint !== undefined) output.stderr(`Hint: ${hint}\n`);
     if (spec.echoesRefusal === true) output.stderr(reason);
     return ExitCode.Error;
   };
-  const flags = command.flags();
-  const parsed = flags.parse(found.args);
-  if (!parsed.ok) return refuse(parsed.reason);
+  if (!parsed.ok) return refuse(parsed.reason, flagHint(command, found.args));
   if (flags.bool("help") || command.spec.run === undefined) {
     writeHelp(command, output);
     return ExitCode.Success;
@@ -83,7 +88,8 @@ export async function runInvocation(invocation: Invocation, output: ProgramOutpu
     return ExitCode.Success;
   } catch (error) {
     if (!(error instanceof CommandExit)) throw error;
-    return reportExit(error, output);
+    const hint = error.hint ?? (await invocation.command.program.explain?.(error.reason));
+    return reportExit(new CommandExit(error.code, error.reason, hint), output);
   }
 }
 

@@ -35,4 +35,5 @@ export const ETCDCTL: ProgramSpec = {
   persistentFlags: GLOBAL_FLAGS,
   groups: [KEY_VALUE_GROUP, CLUSTER_GROUP, CONCURRENCY_GROUP, AUTH_GROUP, UTILITY_GROUP],
   commands: COMMANDS,
+  explain: async (reason) => (await import("./connection/session.ts")).explainFailure(reason),
 };

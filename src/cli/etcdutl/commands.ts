@@ -13,6 +13,7 @@ import {
 import { type CommandSpec, exactArgs, type ProgramSpec } from "../cobra/command.ts";
 import { COMPLETION_COMMAND } from "../cobra/completion-command.ts";
 import { ExitCode } from "../cobra/program.ts";
+import { RELATED_TO_ETCDUTL } from "../related-commands.ts";
 import { outputForm, resultText } from "./result-output.ts";
 import { snapshotCommand } from "./snapshot-commands.ts";
 
@@ -23,6 +24,7 @@ export function etcdutlProgram(surroundings: CommandSurroundings): ProgramSpec {
     prefixMatching: true,
     helpIsUsage: true,
     repeatsRefusal: true,
+    ...RELATED_TO_ETCDUTL,
     persistentFlags: [
       {
         name: "timeout",

@@ -2,9 +2,11 @@
  * `etcd gateway start`: its flags, what it refuses, and the gateway it starts. Source of behaviour: etcd server/etcdmain/gateway.go. It runs until
  * the process is ended; refusals go to stdout as there, with exit status 1.
  */
+
 import { splitHostPort } from "../../base/go/go-address.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { parseGoUrl } from "../../base/go/go-url.ts";
+import { splitUrlList } from "../../base/text/url-list.ts";
 import { discoveredClients } from "../../client/connection/srv-clients.ts";
 import { listenErrorText } from "../../net/transport/socket/bind-host.ts";
 import { EndpointPicker, type SrvRecord } from "../../proxy/gateway/endpoint-picker.ts";
@@ -80,7 +82,7 @@ async function startGateway(flags: FlagSet, surroundings: ProxySurroundings, log
   };
   const discovered = await discoveredClients(discovery, { logger, clock: surroundings.clock }, surroundings.resolveSrv);
   const given = discovered.endpoints.length === 0;
-  const endpoints = given ? flags.list("endpoints").map(withoutScheme) : discovered.endpoints;
+  const endpoints = given ? splitUrlList(flags.list("endpoints")).map(withoutScheme) : discovered.endpoints;
   const records = [...discovered.records];
   if (records.length === 0) {
     for (const endpoint of endpoints) {

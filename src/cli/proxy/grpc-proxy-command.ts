@@ -2,6 +2,7 @@
  * `etcd grpc-proxy start`: from its flags to a running proxy, with etcd's log lines and refusals on the way (server/etcdmain/grpc_proxy.go).
  * Refusals end with exit status 1.
  */
+
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { hostname } from "node:os";
@@ -9,6 +10,7 @@ import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { splitHostPort } from "../../base/go/go-address.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { isSecure, parseGoUrl } from "../../base/go/go-url.ts";
+import { splitUrlList } from "../../base/text/url-list.ts";
 import { discoveredClients } from "../../client/connection/srv-clients.ts";
 import { clientIntervalMs, serverIntervalMs } from "../../net/transport/http2/keepalive.ts";
 import type { ListenAddress } from "../../net/transport/server/incoming-sockets.ts";
@@ -142,7 +144,7 @@ async function clusterOptions(
     trustedCaFile: flags.text("cacert"),
   };
   const discovered = await discoveredClients(discovery, outside, resolveSrv);
-  const endpoints = discovered.endpoints.length > 0 ? discovered.endpoints : flags.list("endpoints");
+  const endpoints = discovered.endpoints.length > 0 ? discovered.endpoints : splitUrlList(flags.list("endpoints"));
   const tls = clusterTls(flags, endpoints, outside);
   if (flags.bool("insecure-skip-tls-verify"))
     logger.warn(

@@ -17,6 +17,8 @@ export interface MachineSettings {
   readonly schemeTls?: (() => ConnectionOptions) | undefined;
   /** Absent: no endpoint is behind an HTTP proxy. */
   readonly proxyFor?: ProxyChoice | undefined;
+  /** A token that was issued elsewhere (`etcdctl --auth-jwt-token`). Absent or empty: none. */
+  readonly token?: string | undefined;
 }
 
 export interface PoolOptions {

@@ -95,6 +95,11 @@ export class Connection {
     return this.#endpoints.schemeTls;
   }
 
+  /** Waits until an endpoint is connected. Throws {@link ClientError}. */
+  async ready(deadline: Deadline): Promise<void> {
+    await this.#endpoints.readyChannel(deadline);
+  }
+
   /** One request, one reply. Throws {@link ClientError}. */
   async call<I extends object, O extends object>(
     method: MethodInfo<I, O>,

@@ -1,4 +1,5 @@
 /** Which endpoints a command of --endpoints or --cluster asks. Source of behaviour: etcdctl/ctlv3/command/ep_command.go. */
+import { splitUrlList } from "../../../base/text/url-list.ts";
 import { ClusterService } from "../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
@@ -7,7 +8,12 @@ import { type ClientSettings, clock, commandDeadline, failed } from "./session.t
 
 /** The flag's endpoints, or with --cluster the client URLs of all members. */
 export async function endpointsAsked(invocation: Invocation, settings: ClientSettings): Promise<readonly string[]> {
-  if (!invocation.flags.bool("cluster")) return invocation.flags.list("endpoints");
+  if (!invocation.flags.bool("cluster")) {
+    const endpoints = splitUrlList(invocation.flags.list("endpoints"));
+    // DIVERGES: etcdctl asks nobody and succeeds.
+    if (endpoints.length === 0) throw new CommandExit(ExitCode.BadConnection, "etcdclient: no available endpoints");
+    return endpoints;
+  }
   let connection: Connection | undefined;
   try {
     connection = await Connection.open(settings.config(), clock);

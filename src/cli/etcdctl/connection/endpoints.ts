@@ -21,7 +21,11 @@ export interface EndpointsConfig {
   /** Undefined: no endpoint is behind a proxy. */
   readonly proxyFor: ProxyChoice | undefined;
   /** Hears which endpoints are to blame when a call has run out of its time: "context deadline exceeded" alone names none. */
-  readonly onNoAnswer: (endpoint: string, reason: string) => void;
+  readonly onNoAnswer: (endpoint: string, reason: string, usesTls: boolean) => void;
+  /** Called once, after `onNoAnswer`, when a call without a deadline has long been waiting for its first connection. */
+  readonly onLongWait?: () => void;
+  /** No lease depends on a quick reconnection, so the pauses between dials may grow to seconds. */
+  readonly redialsSlowly?: boolean;
 }
 
 interface Endpoint {
@@ -37,6 +41,8 @@ interface Endpoint {
 const BACKOFF_MIN_MS = 50;
 /** Short: a session of 2 s has a few tenths of a second left after a restart that took 1.5 s. */
 const BACKOFF_MAX_MS = 200;
+const SLOW_BACKOFF_MAX_MS = 3000;
+const LONG_WAIT_MS = 5000;
 
 export class Endpoints {
   readonly #clock: Clock;
@@ -45,6 +51,7 @@ export class Endpoints {
   readonly #endpoints: readonly Endpoint[];
   #next: number;
   #closed: boolean;
+  #firstConnection: "pending" | "overdue" | "made";
   /** Of calls that wait for an endpoint. */
   readonly #pauses: Pauses;
 
@@ -59,6 +66,7 @@ export class Endpoints {
     });
     this.#next = 0;
     this.#closed = false;
+    this.#firstConnection = "pending";
     this.#pauses = new Pauses(clock);
   }
 
@@ -86,15 +94,26 @@ export class Endpoints {
 
   /** The error of a call whose deadline has passed; tells `onNoAnswer` who is to blame. `asked` owes an answer. */
   outOfTime(asked?: GrpcChannel): ClientError {
-    for (const { channel, text, failure } of this.#endpoints) {
-      if (channel === undefined) this.#config.onNoAnswer(text, failure);
-      else if (channel === asked) this.#config.onNoAnswer(text, "connected, but no answer in time");
-    }
+    this.#reportSilent(asked);
     return deadlineExceeded();
+  }
+
+  #reportSilent(asked?: GrpcChannel): void {
+    for (const { channel, text, failure, address } of this.#endpoints) {
+      const usesTls = this.#tlsFor(address) !== undefined;
+      if (channel === undefined) this.#config.onNoAnswer(text, failure, usesTls);
+      else if (channel === asked) this.#config.onNoAnswer(text, "connected, but no answer in time", usesTls);
+    }
+  }
+
+  #tlsFor({ tls }: EndpointAddress): ConnectionOptions | undefined {
+    if (tls === "never") return undefined;
+    return tls === "always" ? this.#schemeTls : this.#config.tls;
   }
 
   /** Waits for an endpoint that answers; they take turns. */
   async readyChannel(deadline: Deadline): Promise<GrpcChannel> {
+    const overdue = deadline === undefined ? this.#clock.now() + LONG_WAIT_MS : undefined;
     for (;;) {
       for (let i = 0; i < this.#endpoints.length; i++) {
         const endpoint = this.#endpoints[(this.#next + i) % this.#endpoints.length]!;
@@ -108,6 +127,11 @@ export class Endpoints {
       if (this.#closed) throw new ClientError("context canceled", GrpcCode.Canceled, undefined);
       await this.#untilChange(deadline);
       if (hasPassed(deadline, this.#clock)) throw this.outOfTime();
+      if (this.#firstConnection === "pending" && hasPassed(overdue, this.#clock)) {
+        this.#firstConnection = "overdue";
+        this.#reportSilent();
+        this.#config.onLongWait?.();
+      }
     }
   }
 
@@ -118,17 +142,16 @@ export class Endpoints {
 
   /** Dials in the background, unless the pause after the last failure still lasts; the pauses grow. */
   #dial(endpoint: Endpoint): void {
-    const { target, authority, tls } = endpoint.address;
+    const { target, authority } = endpoint.address;
     if (endpoint.dialing || endpoint.channel?.usable === true || this.#closed || target === undefined) return;
     endpoint.dialing = true;
     const { keepaliveTimeMs, keepaliveTimeoutMs, receiveBytesMax } = this.#config;
-    const configured = tls === "always" ? this.#schemeTls : this.#config.tls;
     GrpcChannel.dial({
       clock: this.#clock,
       address: target,
       proxy: proxyOf(target, this.#config.proxyFor),
       authority,
-      tls: tls === "never" ? undefined : configured,
+      tls: this.#tlsFor(endpoint.address),
       userAgent: "etcdctl",
       keepalive: { intervalMs: clientIntervalMs(keepaliveTimeMs), timeoutMs: keepaliveTimeoutMs },
       ...(receiveBytesMax > 0 ? { limits: { messageBytesMax: receiveBytesMax } } : {}),
@@ -142,6 +165,7 @@ export class Endpoints {
       (channel) => {
         endpoint.dialing = false;
         endpoint.backoffMs = BACKOFF_MIN_MS;
+        this.#firstConnection = "made";
         if (this.#closed) channel.close();
         else endpoint.channel = channel;
         this.#pauses.end();
@@ -153,7 +177,8 @@ export class Endpoints {
           endpoint.dialing = false;
           this.#pauses.end();
         });
-        endpoint.backoffMs = Math.min(BACKOFF_MAX_MS, endpoint.backoffMs * 2);
+        const isSlow = this.#config.redialsSlowly === true || this.#firstConnection === "overdue";
+        endpoint.backoffMs = Math.min(isSlow ? SLOW_BACKOFF_MAX_MS : BACKOFF_MAX_MS, endpoint.backoffMs * 2);
       },
     );
   }

@@ -7,6 +7,7 @@ import { EtcdClient, type EtcdClientOptions } from "../../../client/etcd-client.
 import { clientIntervalMs } from "../../../net/transport/http2/keepalive.ts";
 import type { Invocation } from "../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
+import { connectionHint } from "./failure-hint.ts";
 import { badArgs, clientSettings } from "./session.ts";
 import { tlsWithoutFlags } from "./tls-files.ts";
 
@@ -20,7 +21,7 @@ export interface FlagClientOptions extends EtcdClientOptions {
  */
 export async function clientOptions(invocation: Invocation): Promise<FlagClientOptions> {
   const config = (await clientSettings(invocation)).config();
-  const { endpoints, tls, username, password, proxyFor } = config;
+  const { endpoints, tls, username, password, token, proxyFor } = config;
   if (endpoints.length === 0) throw badArgs("--endpoints is empty");
   try {
     for (const endpoint of endpoints) parseEndpoint(endpoint, tls !== undefined);
@@ -36,7 +37,7 @@ export async function clientOptions(invocation: Invocation): Promise<FlagClientO
     keepaliveIntervalMs: clientIntervalMs(config.keepaliveTimeMs),
     keepaliveTimeoutMs: positive(config.keepaliveTimeoutMs),
     messageBytesMax: positive(config.receiveBytesMax),
-    machine: { schemeTls: tlsWithoutFlags, proxyFor },
+    machine: { schemeTls: tlsWithoutFlags, proxyFor, token },
   };
 }
 
@@ -50,10 +51,23 @@ export async function withClient<T>(
   try {
     return await work(client, options);
   } catch (error) {
-    throw error instanceof EtcdError ? new CommandExit(ExitCode.Error, error.message) : error;
+    throw error instanceof EtcdError
+      ? new CommandExit(ExitCode.Error, error.message, unreachableHint(error, options))
+      : error;
   } finally {
     await client.close();
   }
+}
+
+function unreachableHint(error: unknown, options: FlagClientOptions): string | undefined {
+  if (!(error instanceof EtcdError)) return undefined;
+  if (error.kind !== "NotConnected") return unreachableHint(error.cause, options);
+  const endpoint = options.endpoints.find((each) => error.message.includes(each)) ?? options.endpoints[0]!;
+  return connectionHint({
+    endpoint,
+    reason: error.message,
+    usesTls: parseEndpoint(endpoint, options.tls !== undefined).tls,
+  });
 }
 
 function positive(value: number): number | undefined {

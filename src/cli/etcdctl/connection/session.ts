@@ -3,6 +3,7 @@
  * Source of behaviour: etcdctl/ctlv3/command/global.go, pkg/flags (environment).
  */
 import { goQuote } from "../../../base/go/go-quote.ts";
+import { splitUrlList } from "../../../base/text/url-list.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { proxyFromEnvironment } from "../../../net/transport/client/proxy-from-environment.ts";
 import type { Invocation } from "../../cobra/command.ts";
@@ -15,6 +16,7 @@ import type { Printer } from "../../print/printer.ts";
 import { askPassword } from "../terminal/stdin.ts";
 import { Connection, type ConnectionConfig } from "./connection.ts";
 import type { Deadline } from "./deadline.ts";
+import { connectionHint, failureHint, type Silence } from "./failure-hint.ts";
 import type { SecureFlags } from "./tls-files.ts";
 
 export interface Session {
@@ -81,13 +83,23 @@ export async function clientSettings(invocation: Invocation): Promise<ClientSett
     tls: files?.tlsFromFlags(secure),
     proxyFor: proxyFromEnvironment(process.env),
     onNoAnswer: tellNoAnswer,
+    onLongWait: () => writeError(`Hint: still trying to connect. ${connectionHint(silences.splice(0)[0]!)}\n`),
     ...auth,
   });
   return { endpoints, printer, config };
 }
 
+/** The latest failure of each endpoint that did not respond to this process. */
+let silences: Silence[] = [];
+
+/** The hint for a command that ends with this reason. */
+export function explainFailure(reason: string | undefined): string | undefined {
+  return failureHint(reason, silences);
+}
+
 /** A line like those that the Go client logs: programs that read stderr know to skip them. */
-function tellNoAnswer(endpoint: string, error: string): void {
+function tellNoAnswer(endpoint: string, error: string, usesTls: boolean): void {
+  silences = [...silences.filter((each) => each.endpoint !== endpoint), { endpoint, reason: error, usesTls }];
   const ts = new Date(clock.wallNow()).toISOString();
   writeError(
     `${JSON.stringify({ level: "warn", ts, logger: "etcd-client", msg: "no answer from endpoint", endpoint, error })}\n`,
@@ -112,6 +124,18 @@ export async function connectAll(config: ConnectionConfig, count: number): Promi
 
 export function commandDeadline(invocation: Invocation): Deadline {
   return clock.now() + invocation.flags.durationMs("command-timeout");
+}
+
+/** Long enough for a member to restart. */
+const CONNECT_WAIT_MS = 15_000;
+
+/** When a command that has no time limit of its own stops trying to connect. DIVERGES: etcdctl tries forever. */
+export function connectDeadline({ flags }: Invocation): Deadline {
+  const given = ["dial-timeout", "command-timeout"]
+    .filter((name) => flags.changed(name))
+    .map((name) => flags.durationMs(name));
+  if (given.includes(0)) return undefined;
+  return clock.now() + (given.length === 0 ? CONNECT_WAIT_MS : Math.max(...given));
 }
 
 /** The error of a call as the end of the program. */
@@ -181,7 +205,7 @@ async function endpointsFromFlags(invocation: Invocation): Promise<readonly stri
     }
     if (found.length > 0) return found;
   }
-  return flags.list("endpoints").map((endpoint) => endpoint.trim());
+  return splitUrlList(flags.list("endpoints"));
 }
 
 function secureFlags(invocation: Invocation): SecureFlags {

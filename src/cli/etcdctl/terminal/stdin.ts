@@ -45,7 +45,7 @@ export class StdinLines {
     this.#end = 0;
   }
 
-  /** The next line without its newline; undefined when stdin ends before one. */
+  /** The next line without its newline; undefined at the end of stdin. */
   next(): string | undefined {
     const parts: Uint8Array[] = [];
     for (;;) {
@@ -58,7 +58,7 @@ export class StdinLines {
       }
       this.#start = 0;
       this.#end = readSome(this.#buffer);
-      if (this.#end === 0) return undefined;
+      if (this.#end === 0) return rawText(Buffer.concat(parts)) || undefined;
     }
   }
 }

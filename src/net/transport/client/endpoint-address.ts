@@ -22,7 +22,7 @@ export function endpointAddress(endpoint: string, portDefault?: number): Endpoin
   }
   const url = /^(https?):\/\/(?:[^/?#]*@)?([^/?#]*)/i.exec(endpoint);
   // In a URL the "%" before the zone of an IPv6 address is escaped (RFC 6874).
-  const authority = url === null ? endpoint : url[2]!.replace("%25", "%");
+  const authority = url === null ? endpoint.replace(/(:\d+)\/+$/, "$1") : url[2]!.replace("%25", "%");
   const tls = url === null ? "when configured" : url[1]!.toLowerCase() === "https" ? "always" : "never";
   return { target: hostPort(authority, portDefault), authority, tls };
 }

@@ -1,6 +1,7 @@
 /** `etcdctl member add|remove|update|list|promote`. Source of behaviour: etcdctl/ctlv3/command/member_command.go. */
 import { goQuote } from "../../../../base/go/go-quote.ts";
 import { parseUrlList } from "../../../../base/go/go-url.ts";
+import { cleanUrlList } from "../../../../base/text/url-list.ts";
 import { ClusterService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
@@ -8,6 +9,7 @@ import { writeOut } from "../../../print/output.ts";
 import { parseUint64 } from "../../arguments/integers.ts";
 import { isSerializable } from "../../arguments/operations.ts";
 import { badArgs, withSession } from "../../connection/session.ts";
+import { warnOfLostQuorum } from "./quorum-warning.ts";
 
 export async function runMemberAdd(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
@@ -26,25 +28,28 @@ export async function runMemberAdd(invocation: Invocation): Promise<void> {
       deadline,
     );
     printer.memberAdd(reply);
-    if (printer.format !== "simple") return;
     const cluster = reply.members.flatMap((member) =>
       member.peerURLs.map((url) => `${member.id === reply.member?.id ? name : member.name}=${url}`),
     );
-    writeOut(
-      [
-        `\nETCD_NAME=${goQuote(name)}`,
-        `ETCD_INITIAL_CLUSTER=${goQuote(cluster.join(","))}`,
-        `ETCD_INITIAL_ADVERTISE_PEER_URLS=${goQuote(peerUrls)}`,
-        'ETCD_INITIAL_CLUSTER_STATE="existing"\n',
-      ].join("\n"),
-    );
+    if (printer.format === "simple")
+      writeOut(
+        [
+          `\nETCD_NAME=${goQuote(name)}`,
+          `ETCD_INITIAL_CLUSTER=${goQuote(cluster.join(","))}`,
+          `ETCD_INITIAL_ADVERTISE_PEER_URLS=${goQuote(cleanUrlList(peerUrls).join(","))}`,
+          'ETCD_INITIAL_CLUSTER_STATE="existing"\n',
+        ].join("\n"),
+      );
+    if (!flags.bool("learner")) await warnOfLostQuorum(connection, reply.members);
   });
 }
 
 export async function runMemberRemove(invocation: Invocation): Promise<void> {
   const id = memberId(invocation);
   await withSession(invocation, async ({ connection, deadline, printer }) => {
-    printer.memberRemove(id, await connection.call(ClusterService.memberRemove, { id }, deadline));
+    const reply = await connection.call(ClusterService.memberRemove, { id }, deadline);
+    printer.memberRemove(id, reply);
+    await warnOfLostQuorum(connection, reply.members);
   });
 }
 
@@ -75,7 +80,7 @@ export async function runMemberPromote(invocation: Invocation): Promise<void> {
 
 /** The URLs of the flag. Throws {@link CommandExit} when one is none. */
 function checkedUrls(text: string): string[] {
-  const urls = text.split(",");
+  const urls = cleanUrlList(text);
   const parsed = parseUrlList(urls);
   if (!parsed.ok) throw new CommandExit(ExitCode.Error, parsed.reason);
   return urls;

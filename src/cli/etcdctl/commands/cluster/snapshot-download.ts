@@ -15,9 +15,9 @@ import type { GrpcClientCall } from "../../../../net/transport/client/grpc-clien
 import { GrpcError } from "../../../../net/transport/client/grpc-error.ts";
 import { MaintenanceService, SnapshotRequest, SnapshotResponse } from "../../../../proto/generated/rpc.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
-import { ClientError, clientError } from "../../connection/client-error.ts";
+import { ClientError, clientError, deadlineExceeded } from "../../connection/client-error.ts";
 import type { Connection } from "../../connection/connection.ts";
-import type { Deadline } from "../../connection/deadline.ts";
+import { type Deadline, hasPassed } from "../../connection/deadline.ts";
 import { clock } from "../../connection/session.ts";
 import { Progress } from "../../terminal/progress.ts";
 
@@ -25,6 +25,14 @@ export const SHA256_BYTES = 32;
 /** Of what has come and is not yet written. With 8 MiB the program grew to 150-183 MB, with this to 105 MB at the same speed (bench/tools.ts). */
 const QUEUE_BYTES_MAX = 2 * 1024 * 1024;
 const RETRY_MS = 100;
+const RETRY_MS_MAX = 2000;
+
+export interface DownloadLimits {
+  /** For the whole download. */
+  readonly deadline: Deadline;
+  /** For connecting and retrying. */
+  readonly startBy: Deadline;
+}
 
 /** How `snapshot save` ends without a snapshot. */
 export function refusal(reason: string): CommandExit {
@@ -70,12 +78,18 @@ export class SnapshotDownload {
   }
 
   /** Until something has come it may begin again: a server that goes away may be back soon. */
-  async run(connection: Connection, deadline: Deadline): Promise<void> {
-    while (!(await this.#receive(connection, deadline))) await sleep(clock, RETRY_MS);
+  async run(connection: Connection, { deadline, startBy }: DownloadLimits): Promise<void> {
+    for (let pauseMs = RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX)) {
+      await connection.ready(startBy);
+      const failure = await this.#receive(connection, deadline);
+      if (failure === undefined) return;
+      await sleep(clock, Math.max(0, Math.min(pauseMs, (startBy ?? Number.POSITIVE_INFINITY) - clock.now())));
+      if (hasPassed(startBy, clock)) throw deadline === undefined ? failure : deadlineExceeded();
+    }
   }
 
-  /** False when the server went away before anything came. */
-  async #receive(connection: Connection, deadline: Deadline): Promise<boolean> {
+  /** Resolves to the error when the server went away before anything came. */
+  async #receive(connection: Connection, deadline: Deadline): Promise<ClientError | undefined> {
     const { promise, resolve, reject } = settlement<void>();
     this.#call = await connection.open(
       MaintenanceService.snapshot.path,
@@ -94,7 +108,7 @@ export class SnapshotDownload {
     } catch (cause) {
       if (this.#failure !== undefined) throw this.#failure;
       if (this.bytes === 0) {
-        if (cause instanceof ClientError && cause.code === GrpcCode.Unavailable) return false;
+        if (cause instanceof ClientError && cause.code === GrpcCode.Unavailable) return cause;
         // The stream's own status is shown as it came.
         throw cause instanceof ClientError && cause.cause instanceof GrpcError ? refusal(cause.cause.message) : cause;
       }
@@ -104,7 +118,7 @@ export class SnapshotDownload {
       this.#progress.end();
     }
     if (this.#failure !== undefined) throw this.#failure;
-    return true;
+    return undefined;
   }
 
   checksumMatches(): boolean {

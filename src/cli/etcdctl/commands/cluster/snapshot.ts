@@ -15,9 +15,15 @@ import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";
 import type { Connection } from "../../connection/connection.ts";
-import type { Deadline } from "../../connection/deadline.ts";
-import { badArgs, clientSettings, commandDeadline, connect, failed } from "../../connection/session.ts";
-import { refusal, SHA256_BYTES, SnapshotDownload } from "./snapshot-download.ts";
+import {
+  badArgs,
+  clientSettings,
+  commandDeadline,
+  connect,
+  connectDeadline,
+  failed,
+} from "../../connection/session.ts";
+import { type DownloadLimits, refusal, SHA256_BYTES, SnapshotDownload } from "./snapshot-download.ts";
 
 const SECTOR_BYTES = 512;
 /** statfs(2) on Linux. */
@@ -35,16 +41,17 @@ export async function runSnapshotSave(invocation: Invocation): Promise<void> {
     throw new CommandExit(
       ExitCode.Interrupted,
       `snapshot must be requested to one selected node, not multiple [${config.endpoints.join(" ")}]`,
+      "give --endpoints one member; each has all the data.",
     );
   let connection: Connection;
   try {
-    connection = await connect(config);
+    connection = await connect({ ...config, redialsSlowly: true });
   } catch (error) {
     throw error instanceof CommandExit ? new CommandExit(ExitCode.Interrupted, error.reason) : error;
   }
   let version: string;
   try {
-    version = await save(connection, path, deadline);
+    version = await save(connection, path, { deadline, startBy: deadline ?? connectDeadline(invocation) });
   } catch (error) {
     throw failed(error, ExitCode.Interrupted);
   } finally {
@@ -83,13 +90,13 @@ async function syncStepBytes(path: string): Promise<number> {
   return found?.type === FUSE_SUPER_MAGIC ? Number.POSITIVE_INFINITY : SYNC_STEP_BYTES;
 }
 
-async function save(connection: Connection, path: string, deadline: Deadline): Promise<string> {
+async function save(connection: Connection, path: string, limits: DownloadLimits): Promise<string> {
   const partPath = `${path}.part`;
   const file = await openPart(partPath);
   const syncs = new IncrementalSync(() => file.datasync().catch(unsynced), await syncStepBytes(partPath));
   const download = new SnapshotDownload(file, partPath, syncs);
   try {
-    await withClosing(syncs, () => download.run(connection, deadline));
+    await withClosing(syncs, () => download.run(connection, limits));
     if (download.bytes % SECTOR_BYTES !== SHA256_BYTES)
       throw refusal(`sha256 checksum not found [bytes: ${download.bytes}]`);
     if (!download.checksumMatches()) throw refusal("sha256 checksum does not match the received data");

@@ -3,6 +3,7 @@
  * Source of behaviour: etcdctl/ctlv3/command/txn_command.go.
  */
 
+import { isatty } from "node:tty";
 import { goQuote } from "../../../../base/go/go-quote.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import {
@@ -20,7 +21,7 @@ import { writeError, writeOut } from "../../../print/output.ts";
 import { argumentText, splitArguments, unquote } from "../../arguments/argument-text.ts";
 import { parseInt64 } from "../../arguments/integers.ts";
 import { deleteRequest, putRequest, rangeRequest } from "../../arguments/operations.ts";
-import { badArgs, withSession } from "../../connection/session.ts";
+import { badArgs, connectDeadline, withSession } from "../../connection/session.ts";
 import { StdinLines } from "../../terminal/stdin.ts";
 import { warnOfRange } from "./del.ts";
 import { DEL, GET, PUT } from "./single-key-commands.ts";
@@ -35,22 +36,30 @@ export async function runTxn(invocation: Invocation): Promise<void> {
     prompt("compares:");
     const compare = readComparisons(lines);
     prompt("success requests (get, put, del):");
-    const success = await readOperations(lines);
+    const success = await readOperations(lines, 1);
     prompt("failure requests (get, put, del):");
-    const failure = await readOperations(lines);
+    const failure = await readOperations(lines, 0);
     const repeatable = [...success, ...failure].every((op) => op.requestRange !== undefined);
+    await connection.ready(connectDeadline(invocation));
     printer.txn(await connection.call(KVService.txn, { compare, success, failure }, undefined, { repeatable }));
   });
 }
 
-function invalid(reason: string): CommandExit {
-  return new CommandExit(ExitCode.InvalidInput, reason);
+function invalid(reason: string, hint?: string): CommandExit {
+  return new CommandExit(ExitCode.InvalidInput, reason, hint);
 }
 
-function* block(lines: StdinLines): Generator<string> {
-  for (;;) {
+const EOF_HINT =
+  "the input ended early, and nothing was sent. txn reads comparisons, an empty line, the requests for success, " +
+  "an empty line, and the requests for failure.";
+
+/** After `linesMin` lines the end of a file or pipe closes the block too. On a terminal, Ctrl-D cancels. */
+function* block(lines: StdinLines, linesMin: number): Generator<string> {
+  for (let count = 0; ; count++) {
     const line = lines.next();
-    if (line === undefined) throw invalid("EOF");
+    if (line === undefined && count >= linesMin && !isatty(0)) return;
+    if (line === undefined) throw invalid("EOF", EOF_HINT);
+    if (/^(\udcff\udcfe|\udcfe\udcff)/.test(line)) throw invalid("the input is UTF-16", "save it as UTF-8.");
     const trimmed = line.trim();
     if (trimmed === "") return;
     yield trimmed;
@@ -59,14 +68,14 @@ function* block(lines: StdinLines): Generator<string> {
 
 function readComparisons(lines: StdinLines): Init<Compare>[] {
   const comparisons: Init<Compare>[] = [];
-  for (const line of block(lines)) comparisons.push(parseCompare(line));
+  for (const line of block(lines, Number.POSITIVE_INFINITY)) comparisons.push(parseCompare(line));
   return comparisons;
 }
 
 /** Refusals come line by line, before the rest is read. */
-async function readOperations(lines: StdinLines): Promise<Init<RequestOp>[]> {
+async function readOperations(lines: StdinLines, linesMin: number): Promise<Init<RequestOp>[]> {
   const operations: Init<RequestOp>[] = [];
-  for (const line of block(lines)) operations.push(await parseOperation(line));
+  for (const line of block(lines, linesMin)) operations.push(await parseOperation(line));
   return operations;
 }
 

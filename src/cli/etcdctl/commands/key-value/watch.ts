@@ -72,7 +72,11 @@ async function runInteractive(
       else stream.watch(request, new PrintingListener(printer, parsed.command, endBy));
     }
   }
-  throw new CommandExit(ExitCode.InvalidInput, "error reading watch request line: EOF");
+  throw new CommandExit(
+    ExitCode.InvalidInput,
+    "error reading watch request line: EOF",
+    "`watch -i` ends with its input. Keep stdin open, or run `etcdctl watch KEY`.",
+  );
 }
 
 /** Ends the program as the refusal says: nobody waits for a single watch of many. */

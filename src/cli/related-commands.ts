@@ -1,0 +1,33 @@
+/** What etcdctl and etcdutl suggest when they are given each other's commands, or flags of other tools and releases. */
+import type { ProgramSpec } from "./cobra/command.ts";
+
+type Related = Required<Pick<ProgramSpec, "relatedCommands" | "flagHints">>;
+
+const OUTPUT_HINTS = ["o", "output", "format"].map((name) => [name, "did you mean `--write-out` (`-w`)?"] as const);
+
+export const RELATED_TO_ETCDCTL: Related = {
+  relatedCommands: ["hashkv", "migrate"].map((path) => `etcdutl ${path}`),
+  flagHints: new Map([
+    ...OUTPUT_HINTS,
+    ...["ca-file", "trusted-ca-file"].map((name) => [name, "did you mean `--cacert`?"] as const),
+    ["peers", "did you mean `--endpoints`?"],
+    ["recursive", "did you mean `--prefix`?"],
+    [
+      "data-dir",
+      "this command asks a running member. For a stopped one use etcdutl, as in `etcdutl defrag --data-dir DIR`.",
+    ],
+  ]),
+};
+
+export const RELATED_TO_ETCDUTL: Related = {
+  relatedCommands: [
+    ...["get", "put", "del", "txn", "watch", "lease", "compaction", "lock", "elect", "auth", "user", "role", "check"],
+    ...["alarm", "endpoint", "member", "move-leader", "make-mirror", "downgrade", "snapshot save"],
+  ].map((path) => `etcdctl ${path}`),
+  flagHints: new Map([
+    ...OUTPUT_HINTS,
+    ...["endpoints", "cluster", "cacert", "cert", "key", "user"].map(
+      (name) => [name, `etcdutl works on files and needs no --${name}. For a running member use etcdctl.`] as const,
+    ),
+  ]),
+};
