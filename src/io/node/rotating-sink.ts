@@ -2,7 +2,16 @@
  * A log file that is set aside when it is full: `etcd.log` becomes `etcd-2026-01-02T15-04-05.000.log`, old ones are removed by number and age and
  * packed on request. Source of behaviour: lumberjack v2 (what etcd uses), whose file names are kept so that its settings mean the same here.
  */
-import { closeSync, createReadStream, createWriteStream, mkdirSync, openSync, statSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  createReadStream,
+  createWriteStream,
+  mkdirSync,
+  openSync,
+  type Stats,
+  statSync,
+  writeSync,
+} from "node:fs";
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
@@ -13,13 +22,18 @@ import { IN_FLIGHT_WAIT_MS, type LogSink, pause } from "./log-sink.ts";
 
 const MEGABYTE = 1024 * 1024;
 const DEFAULT_MEGABYTES = 100;
+/** Such as /dev/stdout, which looks like a file when it is redirected to one. */
+const DESCRIPTOR_PATH = /^\/(dev\/(std|fd\/)|proc\/)/;
+const NEWLINE = 0x0a;
 const DAY_MS = 86_400_000;
 const PENDING_MAX = 4 << 20;
 
 export class RotatingSink implements LogSink {
+  /** Told of lines that will never reach the file. */
+  onDropped: ((lines: readonly string[], reason: string) => void) | undefined;
   readonly #path: string;
   readonly #config: LogRotationConfig;
-  readonly #bytesMax: number;
+  #bytesMax: number;
   readonly #wallNow: () => number;
   #pending: string[];
   #pendingLength: number;
@@ -28,12 +42,16 @@ export class RotatingSink implements LogSink {
   #isWriting: boolean;
   #file: FileHandle | undefined;
   #size: number;
+  /** A failed write left part of a line. */
+  #isTorn: boolean;
+  #rotatedMs: number;
   /** Settles when everything written so far is on its way to the file. */
   #work: Promise<void> | undefined;
   #mill: Promise<void>;
 
   /** `wallNow` gives the time for the names of files set aside. */
   constructor(path: string, config: LogRotationConfig, wallNow: () => number) {
+    this.onDropped = undefined;
     this.#path = path;
     this.#config = config;
     this.#bytesMax = (config.maxSizeMegabytes || DEFAULT_MEGABYTES) * MEGABYTE;
@@ -44,12 +62,24 @@ export class RotatingSink implements LogSink {
     this.#isWriting = false;
     this.#file = undefined;
     this.#size = 0;
+    this.#isTorn = false;
+    this.#rotatedMs = -Infinity;
     this.#work = undefined;
     this.#mill = Promise.resolve();
   }
 
+  /** Opens the file now, to learn whether that works. Otherwise the first write does. */
+  open(): Promise<void> {
+    const opened = this.#openExisting(0);
+    this.#work = opened.catch(() => undefined).then(() => this.#drain());
+    return opened;
+  }
+
   write(line: string): void {
-    if (this.#pendingLength > PENDING_MAX) return;
+    if (this.#pendingLength > PENDING_MAX) {
+      this.onDropped?.([line], "the disk is too slow");
+      return;
+    }
     this.#pending.push(line);
     this.#pendingLength += line.length;
     this.#work ??= this.#drain();
@@ -88,50 +118,57 @@ export class RotatingSink implements LogSink {
       this.#pending = [];
       this.#pendingLength = 0;
       try {
-        await this.#writeLines(this.#taken);
+        await this.#writeTaken();
       } catch (error) {
         if (!(error instanceof Error)) throw error;
+        this.onDropped?.(this.#taken, error.message);
       }
     }
     this.#work = undefined;
   }
 
-  async #writeLines(lines: readonly string[]): Promise<void> {
-    let batch: Buffer[] = [];
-    let batchBytes = 0;
-    for (const [at, line] of lines.entries()) {
-      const bytes = Buffer.from(line);
-      if (bytes.length > this.#bytesMax) continue;
-      if (this.#file === undefined) await this.#openExisting(bytes.length);
-      if (this.#size + batchBytes + bytes.length > this.#bytesMax) {
-        await this.#writeBatch(batch, batchBytes, lines.slice(at));
-        batch = [];
-        batchBytes = 0;
-        await this.#rotate();
-      }
-      batch.push(bytes);
-      batchBytes += bytes.length;
+  /** Writes `#taken`, which holds the unwritten lines if this throws. flushSync may empty it at any await. */
+  async #writeTaken(): Promise<void> {
+    while (this.#taken.length > 0) {
+      const firstBytes = Buffer.byteLength(this.#taken[0]!);
+      if (firstBytes > this.#bytesMax) {
+        this.onDropped?.(this.#taken.slice(0, 1), "a line is larger than a file may be");
+        this.#taken = this.#taken.slice(1);
+      } else if (this.#file === undefined) await this.#openExisting(firstBytes);
+      else if (this.#size + firstBytes > this.#bytesMax) await this.#rotate();
+      else await this.#writeBatch(this.#file);
     }
-    await this.#writeBatch(batch, batchBytes, []);
   }
 
-  async #writeBatch(batch: readonly Buffer[], bytes: number, rest: readonly string[]): Promise<void> {
-    // An exit was quicker: flushSync has written them.
-    if (bytes === 0 || this.#taken.length === 0) return;
-    this.#taken = rest;
+  /** Writes as many lines as the file has space for. */
+  async #writeBatch(file: FileHandle): Promise<void> {
+    const lines = this.#taken;
+    const start = this.#isTorn ? "\n" : "";
+    const freeBytes = this.#bytesMax - this.#size;
+    let bytes = Buffer.from(start + lines.join(""));
+    const count = bytes.length <= freeBytes ? lines.length : linesWithin(lines, freeBytes);
+    if (count < lines.length) bytes = Buffer.from(start + lines.slice(0, count).join(""));
+    this.#taken = lines.slice(count);
     this.#isWriting = true;
+    let written = 0;
     try {
-      await this.#file!.writev(batch);
+      while (written < bytes.length) written += (await file.write(bytes, written)).bytesWritten;
+    } catch (error) {
+      this.#taken = lines.slice(linesWithin(lines, written - start.length));
+      throw error;
     } finally {
       this.#isWriting = false;
+      this.#size += written;
+      if (written > 0) this.#isTorn = written < bytes.length && bytes[written - 1] !== NEWLINE;
     }
-    this.#size += bytes;
   }
 
   async #openExisting(bytes: number): Promise<void> {
     this.#startMill();
     const found = await statOr(this.#path);
     if (found === undefined) return this.#openNew();
+    // A pipe, device or directory must never be renamed.
+    if (!found.isFile() || DESCRIPTOR_PATH.test(this.#path)) this.#bytesMax = Infinity;
     if (found.size + bytes >= this.#bytesMax) return this.#rotate();
     this.#file = await open(this.#path, "a", 0o644);
     this.#size = found.size;
@@ -157,7 +194,9 @@ export class RotatingSink implements LogSink {
   #backupPath(): string {
     const extension = extname(this.#path);
     const name = basename(this.#path, extension);
-    const now = new Date(this.#wallNow());
+    // Two rotations within a millisecond must not share a name.
+    this.#rotatedMs = Math.max(Math.floor(this.#wallNow()), this.#rotatedMs + 1);
+    const now = new Date(this.#rotatedMs);
     const local = this.#config.localTime ? new Date(now.getTime() - now.getTimezoneOffset() * 60_000) : now;
     const stamp = local.toISOString().slice(0, 23).replaceAll(":", "-");
     return join(dirname(this.#path), `${name}-${stamp}${extension}`);
@@ -206,6 +245,16 @@ export class RotatingSink implements LogSink {
   }
 }
 
+/** How many of the first lines fit into `bytes`. */
+function linesWithin(lines: readonly string[], bytes: number): number {
+  let total = 0;
+  for (const [count, line] of lines.entries()) {
+    total += Buffer.byteLength(line);
+    if (total > bytes) return count;
+  }
+  return lines.length;
+}
+
 /** When the file was set aside, in milliseconds (its clock read as UTC); undefined for other files. */
 function stampOf(name: string, prefix: string, extension: string): number | undefined {
   if (!name.startsWith(prefix)) return undefined;
@@ -219,7 +268,7 @@ function stampOf(name: string, prefix: string, extension: string): number | unde
   return Number.isNaN(time) ? undefined : time;
 }
 
-async function statOr(path: string): Promise<{ readonly size: number; readonly mode: number } | undefined> {
+async function statOr(path: string): Promise<Stats | undefined> {
   try {
     return await stat(path);
   } catch (error) {
