@@ -55,7 +55,8 @@ class ProposedCall implements WaitingCall {
   }
 
   get abandoned(): boolean {
-    return this.call.cancelled;
+    // An observer wants the outcome even if the client has left.
+    return this.call.cancelled && this.call.observation === undefined;
   }
 
   get remoteAddress(): string {

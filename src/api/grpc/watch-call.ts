@@ -244,6 +244,7 @@ export class WatchCall implements WatchSignals {
       // An empty key stands for the smallest one.
       if (request.key.length === 0) request.key = new Uint8Array(1);
       const refusal = error ?? this.#service.server.checkWatch(identity, request.key, request.rangeEnd);
+      this.#call.observation?.watchRequested(request, refusal);
       if (refusal === undefined) {
         this.#caller.remember(identity);
         this.#start(request);

@@ -40,6 +40,7 @@ export const EXPIRED: GatewayFailure = { code: GrpcCode.DeadlineExceeded, messag
 export class GatewayCall implements ServerCall {
   readonly method: string;
   readonly connection: ConnectionInfo;
+  readonly gatewayConnection: ConnectionInfo;
   readonly charge: Charge;
   /** HTTP/1.1 has one answer at a time, and over HTTP/2 they do not wait for each other. */
   readonly isCongested: boolean = false;
@@ -84,6 +85,7 @@ export class GatewayCall implements ServerCall {
     this.method = options.method;
     // Not the client's TLS: its certificate's name counts for gRPC only.
     this.connection = { ...options.connection, tls: undefined };
+    this.gatewayConnection = options.connection;
     this.charge = options.charge;
     this.deadlineMs = deadlineMs;
     this.cancelled = false;

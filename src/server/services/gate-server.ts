@@ -71,7 +71,15 @@ export class GateServer implements CallGate {
   }
 
   identify(call: ServerCall, settle: (identity: AuthInfo | undefined, error: EtcdError | undefined) => void): void {
-    this.#authenticator.identify(call, settle);
+    const { observation } = call;
+    if (observation === undefined) {
+      this.#authenticator.identify(call, settle);
+      return;
+    }
+    this.#authenticator.identify(call, (identity, error) => {
+      if (identity !== undefined) observation.user = identity.username;
+      settle(identity, error);
+    });
   }
 
   holdToken(call: ServerCall): () => void {

@@ -36,9 +36,22 @@ export const RUN_BYTES_MAX = 16_384;
 /** A request up to this size is part of what each open call counts for (ADR 0053). */
 export const SMALL_REQUEST_BYTES_MAX = 512;
 
+/** What only handlers know about a call, and tell its observer (`api/observer`). */
+export interface CallObservation {
+  user: string;
+  watchRequested(
+    range: { key: Uint8Array; rangeEnd: Uint8Array },
+    refusal: { readonly code: GrpcCode; readonly message: string } | undefined,
+  ): void;
+}
+
 export interface ServerCall {
   readonly method: string;
   readonly connection: ConnectionInfo;
+  /** The HTTP client of a call through the gateway, with its certificate. Never used for authentication. */
+  readonly gatewayConnection?: ConnectionInfo;
+  /** Present only if the member has an observer. */
+  readonly observation?: CallObservation;
   /** The trace of this call; undefined when it is not sampled, which is nearly always. */
   readonly span: Span | undefined;
   /** First value of a request metadata key (lowercase), decoded to text ("-bin" keys: base64 as sent). */

@@ -1,0 +1,131 @@
+/** A call that passes everything on to another one. Subclasses override the parts that they want to see. */
+import { setCallbacks } from "../../base/set-callbacks.ts";
+import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
+
+export type CallStatus = Parameters<ServerCall["fail"]>[0];
+
+export class ForwardingCall implements ServerCall {
+  onMessage: ServerCall["onMessage"] = undefined;
+  onHalfClose: ServerCall["onHalfClose"] = undefined;
+  onCancel: ServerCall["onCancel"] = undefined;
+  protected readonly inner: ServerCall;
+
+  constructor(inner: ServerCall) {
+    this.inner = inner;
+    inner.onCancel = this.handleCancel.bind(this);
+  }
+
+  /** Stream calls need this before their handler runs. */
+  forwardMessages(): void {
+    setCallbacks(this.inner, {
+      onMessage: (message) => this.handleMessage(message),
+      onHalfClose: () => this.onHalfClose?.(),
+    });
+  }
+
+  protected handleMessage(message: Uint8Array): void {
+    this.onMessage?.(message);
+  }
+
+  protected handleCancel(): void {
+    const { onCancel } = this;
+    this.onCancel = undefined;
+    onCancel?.();
+  }
+
+  get method(): string {
+    return this.inner.method;
+  }
+
+  get connection(): ServerCall["connection"] {
+    return this.inner.connection;
+  }
+
+  get span(): ServerCall["span"] {
+    return this.inner.span;
+  }
+
+  get deadlineMs(): number | undefined {
+    return this.inner.deadlineMs;
+  }
+
+  get cancelled(): boolean {
+    return this.inner.cancelled;
+  }
+
+  get finished(): boolean {
+    return this.inner.finished;
+  }
+
+  get bufferedBytes(): number {
+    return this.inner.bufferedBytes;
+  }
+
+  get roomBytes(): number {
+    return this.inner.roomBytes;
+  }
+
+  get charge(): ServerCall["charge"] {
+    return this.inner.charge;
+  }
+
+  get isCongested(): boolean {
+    return this.inner.isCongested;
+  }
+
+  get onDrain(): ServerCall["onDrain"] {
+    return this.inner.onDrain;
+  }
+
+  set onDrain(callback: ServerCall["onDrain"]) {
+    this.inner.onDrain = callback;
+  }
+
+  metadata(key: string): string | undefined {
+    return this.inner.metadata(key);
+  }
+
+  afterCongestion(resume: () => void): void {
+    this.inner.afterCongestion(resume);
+  }
+
+  send(...parts: Uint8Array[]): boolean {
+    return this.inner.send(...parts);
+  }
+
+  sendRun(run: Uint8Array, messages: number): boolean {
+    return this.inner.sendRun(run, messages);
+  }
+
+  beginMessage(messageBytes: number): boolean {
+    return this.inner.beginMessage(messageBytes);
+  }
+
+  continueMessage(...parts: Uint8Array[]): boolean {
+    return this.inner.continueMessage(...parts);
+  }
+
+  lend(bytes: number): Uint8Array {
+    return this.inner.lend(bytes);
+  }
+
+  reply(...parts: Uint8Array[]): void {
+    this.inner.reply(...parts);
+  }
+
+  end(): void {
+    this.inner.end();
+  }
+
+  fail(status: CallStatus): void {
+    this.inner.fail(status);
+  }
+
+  pauseReceiving(): void {
+    this.inner.pauseReceiving();
+  }
+
+  resumeReceiving(): void {
+    this.inner.resumeReceiving();
+  }
+}

@@ -1,0 +1,50 @@
+/** Reads the outcome of a call from the first bytes of its response, which may be hundreds of megabytes long. */
+import { idHex } from "../../base/bytes.ts";
+import { ProtoError } from "../../proto/proto-error.ts";
+import { Reader } from "../../proto/reader.ts";
+import type { CallDetails } from "./finished-call.ts";
+
+/** Enough for the largest header and the number after it. */
+export const RESPONSE_HEAD_BYTES = 64;
+
+const HEADER_TAG = 0x0a;
+const REVISION_TAG = 0x18;
+/** Field 2 as a number: `succeeded`, `deleted` or the lease's `ID`. */
+const RESULT_TAG = 0x10;
+
+export interface ResponseHead {
+  readonly revision: number;
+  readonly details: CallDetails | undefined;
+}
+
+/** Undefined if the bytes do not start with a whole header. */
+export function readResponseHead(methodName: string, bytes: Uint8Array): ResponseHead | undefined {
+  if (bytes[0] !== HEADER_TAG) return undefined;
+  const reader = new Reader(bytes, 1, bytes.length);
+  try {
+    const revision = readRevision(reader);
+    const result = reader.at < reader.end && reader.tag() === RESULT_TAG ? reader.int64Big() : 0n;
+    return { revision, details: resultDetails(methodName, result) };
+  } catch (error) {
+    if (error instanceof ProtoError) return undefined;
+    throw error;
+  }
+}
+
+function readRevision(reader: Reader): number {
+  let revision = 0;
+  const outer = reader.enter();
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    if (tag === REVISION_TAG) revision = reader.int64();
+    else reader.skip(tag);
+  }
+  reader.leave(outer);
+  return revision;
+}
+
+function resultDetails(methodName: string, result: bigint): CallDetails | undefined {
+  if (methodName === "Txn") return { succeeded: result !== 0n };
+  if (methodName === "DeleteRange") return { deleted: Number(result) };
+  return methodName === "LeaseGrant" ? { ID: idHex(result) } : undefined;
+}
