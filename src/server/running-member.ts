@@ -8,6 +8,7 @@ import { closeAfterFailure } from "../io/closing.ts";
 import type { Tracer } from "../net/tracing/tracer.ts";
 import { dataDir } from "../storage/data-dir.ts";
 import { whenApplied } from "./apply/when-applied.ts";
+import type { AuditLog } from "./audit/audit-log.ts";
 import { tokenKeeper } from "./auth/authenticator.ts";
 import { type Bcrypt, lazyBcrypt, PasswordHasher } from "./auth/password-hasher.ts";
 import type { AppliedIndex } from "./auth/simple-tokens.ts";
@@ -28,6 +29,7 @@ export interface RunningMember extends MemberServices {
   readonly member: Member;
   /** It had a log: what it holds can be compared with what its peers hold. */
   readonly isRestarted: boolean;
+  readonly audit: AuditLog | undefined;
   stop(): Promise<void>;
 }
 
@@ -69,11 +71,17 @@ export async function runMember(
     readFile,
   });
   const { database, raft, isRestarted } = await openDataDir(environment, network);
+  let audit: AuditLog | undefined;
   try {
+    if (config.auditLogPath !== "") {
+      audit = new (await import("./audit/audit-log.ts")).AuditLog(config, machine);
+      await audit.open();
+    }
     const keeper = tokenKeeper(tokens, passwords);
     member = new Member({ ...environment, raft, dataDirWatch, tokens: keeper, network, tracer, onEnd }, database);
   } catch (error) {
     tokens.disable();
+    await audit?.close();
     await closeAfterFailure(raft.wal);
     await closeAfterFailure(database.backend);
     throw error;
@@ -89,12 +97,18 @@ export async function runMember(
   }
   return {
     ...services,
+    methods: audit?.observe(services.methods) ?? services.methods,
+    audit,
     member,
     isRestarted,
     stop: async () => {
       gate.stop();
       endStreams();
-      await member.stop();
+      try {
+        await member.stop();
+      } finally {
+        if (audit !== undefined) await audit.close();
+      }
     },
   };
 }

@@ -5,6 +5,7 @@ import { MetricFamilies, type Sample } from "../../api/http/metric-families.ts";
 import type { ScrapeCounters } from "../../api/http/metrics.ts";
 import type { PeerMetrics } from "../../net/peer/peer-metrics.ts";
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
+import { auditFamilies } from "../audit/audit-families.ts";
 import type { FeatureName } from "../config.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { RunningMember } from "../running-member.ts";
@@ -32,6 +33,7 @@ export function memberMetricFamilies(running: RunningMember, sources: MetricSour
   featureFamilies(families, running.member.config);
   watchFamilies(families, running);
   maintenanceFamilies(families, running.member.metrics.maintenance);
+  auditFamilies(families, running.audit);
   v2Families(families);
   grpcFamilies(families, sources.transport);
   peerFamilies(families, running.member, sources.peers);
