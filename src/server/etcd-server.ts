@@ -13,6 +13,7 @@ import { memoryLimits } from "../io/node/memory-usage.ts";
 import { ServingStatus } from "../proto/generated/health.ts";
 import { dataDir } from "../storage/data-dir.ts";
 import { walExists } from "../storage/wal/wal-reader.ts";
+import { SecondOpinionPolicy } from "../tls/second-opinion-policy.ts";
 import { prepareTls, type ServerTls } from "../tls/server-tls.ts";
 import type { ServerConfig } from "./config.ts";
 import { planInitialCluster } from "./discovery/initial-cluster.ts";
@@ -44,8 +45,9 @@ const CLOSE_GRACE_MS = 5000;
 const PEER_URL_CHECK_MS = 3000;
 
 /** Resolves when clients are served. */
-export async function startEtcdServer(settings: ServerConfig, outside: Outside): Promise<EtcdServer> {
-  const { logger } = outside;
+export async function startEtcdServer(settings: ServerConfig, machine: Outside): Promise<EtcdServer> {
+  const { logger } = machine;
+  const outside = { ...machine, secondOpinions: new SecondOpinionPolicy(settings.tlsSecondOpinion !== false, logger) };
   logger.info("configuring peer listeners", { "listen-peer-urls": urlTexts(settings.listenPeerUrls) });
   logger.info("configuring client listeners", { "listen-client-urls": urlTexts(settings.listenClientUrls) });
   const connectionsMax = clientConnectionsMax(descriptorLimit());
