@@ -18,6 +18,7 @@ export const LONG = [
   "src/storage/bolt/backend-damage.test.ts",
   "src/storage/bolt/backend-full-disk.test.ts",
   "src/storage/bolt/backend-lives.test.ts",
+  "test/api/audit-log.test.ts",
   "test/api/client-pings.test.ts",
   "test/api/large-list.test.ts",
   "test/cli/check-datascale.test.ts",
