@@ -11,6 +11,7 @@ import { PeerNetwork } from "../net/peer/peer-network.ts";
 import { PeerRequests } from "../net/peer/peer-requests.ts";
 import { bootstrapRefusal, joinRefusal } from "../net/peer/verify-bootstrap.ts";
 import { BootstrapError } from "../storage/bootstrap-error.ts";
+import type { SecondOpinionPolicy } from "../tls/second-opinion-policy.ts";
 import { discoverMembers } from "./discovery/initial-cluster.ts";
 import { MACHINE_RESOLVER, NameError } from "./discovery/name-resolver.ts";
 import { type MemberConfig, requestTimeoutMs } from "./member-config.ts";
@@ -31,6 +32,7 @@ export function createPeers(options: {
   clock: Clock;
   logger: Logger;
   dialer: PeerDialer;
+  secondOpinions?: SecondOpinionPolicy | undefined;
 }): Peers {
   const { config, clock, logger, dialer } = options;
   let running!: RunningMember;
@@ -46,7 +48,7 @@ export function createPeers(options: {
       requests,
       verifyFirstStart: async (planned) => {
         await verifyFirstStart(planned, requests);
-        return discoverMembers(planned, { clock, logger });
+        return discoverMembers(planned, options);
       },
       joinExisting: async (planned) => {
         const joined = await joinExistingCluster(requests, { ...planned, resolve: resolveHost });

@@ -4,7 +4,6 @@ import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { connect } from "node:net";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { etcdPart } from "../support/etcd-part.ts";
@@ -33,14 +32,10 @@ function tokenOfLongIds(peerUrl: string): string {
 
 async function reachable(port: number): Promise<void> {
   for (let i = 0; i < 200; i++) {
-    const isOpen = await new Promise<boolean>((resolve) => {
-      const socket = connect(port, "127.0.0.1", () => {
-        socket.destroy();
-        resolve(true);
-      });
-      socket.once("error", () => resolve(false));
-    });
-    if (isOpen) return;
+    // The port accepts connections before the server answers.
+    const response = await fetch(`http://127.0.0.1:${port}/version`).catch(() => undefined);
+    await response?.text();
+    if (response?.ok) return;
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
   throw new Error(`nothing listens on port ${port}`);

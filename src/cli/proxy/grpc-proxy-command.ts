@@ -17,6 +17,8 @@ import type { ListenAddress } from "../../net/transport/server/incoming-sockets.
 import { bindHost, LISTENING, listenErrorText, socketErrorText } from "../../net/transport/socket/bind-host.ts";
 import { listenTarget } from "../../proxy/gateway/tcp-gateway.ts";
 import { GrpcProxy, type GrpcProxyOptions } from "../../proxy/grpc/grpc-proxy.ts";
+import { CERTIFICATE_OPTIONS } from "../../server/options/certificates.ts";
+import { SecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import type { TlsOutside } from "../../tls/tls-settings.ts";
 import type { CommandSpec } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
@@ -28,6 +30,8 @@ import { clusterTls, type OwnTls, ownDialTls, ownListenerTls, ownTlsSettings, sc
 import { announceReady, type ProxySurroundings } from "./proxy-surroundings.ts";
 import { StartRefusal, startOrExit } from "./start-refusal.ts";
 
+const SECOND_OPINION = CERTIFICATE_OPTIONS.tlsSecondOpinion;
+
 export function grpcProxyCommand(surroundings: ProxySurroundings): CommandSpec {
   return {
     use: "grpc-proxy <subcommand>",
@@ -36,7 +40,7 @@ export function grpcProxyCommand(surroundings: ProxySurroundings): CommandSpec {
       {
         use: "start",
         short: "start the grpc proxy",
-        flags: GRPC_PROXY_FLAGS,
+        flags: [...GRPC_PROXY_FLAGS, { ...SECOND_OPINION, usage: SECOND_OPINION.help, isExtension: true }],
         run: ({ flags }) => startGrpcProxy(flags, surroundings),
       },
     ],
@@ -61,7 +65,8 @@ async function startGrpcProxy(flags: FlagSet, surroundings: ProxySurroundings): 
 /** Resolves once it serves. */
 async function serve(flags: FlagSet, surroundings: ProxySurroundings, root: ServerLogger): Promise<void> {
   const logger = root.with({ caller: "etcdmain/grpc_proxy.go" });
-  const outside: TlsOutside = { clock: surroundings.clock, random: surroundings.random, logger };
+  const secondOpinions = new SecondOpinionPolicy(flags.bool(SECOND_OPINION.name), logger);
+  const outside: TlsOutside = { clock: surroundings.clock, random: surroundings.random, logger, secondOpinions };
   const own = orThrow(
     () => ownTlsSettings(flags, outside),
     (reason) => refusal(`${goLogTime(surroundings.clock.wallNow())} ${reason}\n`),
@@ -113,7 +118,7 @@ async function serve(flags: FlagSet, surroundings: ProxySurroundings, root: Serv
         enablePprof: flags.bool("enable-pprof"),
         metrics,
       },
-      { clock: surroundings.clock, logger },
+      { clock: surroundings.clock, logger, secondOpinions },
     );
   } catch (error) {
     const { code, address: failed = "" } = error as NodeJS.ErrnoException & { address?: string };
