@@ -79,6 +79,8 @@ export class Member implements MemberHost {
   readonly onApplied: Set<(index: number) => void>;
   /** Called after users, roles or permissions changed, or authentication was switched on or off. */
   readonly onAuthChange: Set<() => void>;
+  /** Called after each batch is applied. After a restart that includes entries which the database already held. */
+  onEntriesApplied: ((entries: readonly Entry[]) => void) | undefined;
   /** The cluster has removed it. The others may have said so before its own log did. */
   isRemoved: boolean;
   quotaAlarm: MemberHost["quotaAlarm"];
@@ -111,6 +113,7 @@ export class Member implements MemberHost {
     this.onLeaderChange = new TransientSet();
     this.onApplied = new Set();
     this.onAuthChange = new Set();
+    this.onEntriesApplied = undefined;
     this.isRemoved = false;
     this.quotaAlarm = undefined;
     this.#ready = settlement();
@@ -263,6 +266,7 @@ export class Member implements MemberHost {
 
   #applyEntries(entries: readonly Entry[], done: () => void): void {
     this.#loop.apply(entries, () => {
+      this.onEntriesApplied?.(entries);
       done();
       this.#snapshots.snapshotIfNeeded(entries);
     });

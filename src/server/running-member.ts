@@ -13,6 +13,8 @@ import { tokenKeeper } from "./auth/authenticator.ts";
 import { type Bcrypt, lazyBcrypt, PasswordHasher } from "./auth/password-hasher.ts";
 import type { AppliedIndex } from "./auth/simple-tokens.ts";
 import { createTokenProvider } from "./auth/token-options.ts";
+import type { ContinuousBackup } from "./backup/continuous-backup.ts";
+import type { PreparedBackup } from "./backup/prepare-backup.ts";
 import { openDataDir } from "./bootstrap/open-data-dir.ts";
 import { Member } from "./member.ts";
 import type { MemberConfig } from "./member-config.ts";
@@ -30,6 +32,7 @@ export interface RunningMember extends MemberServices {
   /** It had a log: what it holds can be compared with what its peers hold. */
   readonly isRestarted: boolean;
   readonly audit: AuditLog | undefined;
+  readonly backup: ContinuousBackup | undefined;
   stop(): Promise<void>;
 }
 
@@ -71,17 +74,21 @@ export async function runMember(
     readFile,
   });
   const { database, raft, isRestarted } = await openDataDir(environment, network);
+  let backup: PreparedBackup | undefined;
   let audit: AuditLog | undefined;
   try {
     if (config.auditLogPath !== "") {
       audit = new (await import("./audit/audit-log.ts")).AuditLog(config, machine);
       await audit.open();
     }
+    if (config.backupUrl !== "")
+      backup = await (await import("./backup/prepare-backup.ts")).prepareBackup(config, machine.fileSystem);
     const keeper = tokenKeeper(tokens, passwords);
     member = new Member({ ...environment, raft, dataDirWatch, tokens: keeper, network, tracer, onEnd }, database);
   } catch (error) {
     tokens.disable();
     await audit?.close();
+    await backup?.close();
     await closeAfterFailure(raft.wal);
     await closeAfterFailure(database.backend);
     throw error;
@@ -99,6 +106,7 @@ export async function runMember(
     ...services,
     methods: audit?.observe(services.methods) ?? services.methods,
     audit,
+    backup: backup?.attach(member),
     member,
     isRestarted,
     stop: async () => {

@@ -150,9 +150,9 @@ async function locate(
       if (!isPast(mark)) before = pointOf(mark);
       else if (axis !== "timeMs") return { ...pointOf(mark), [axis]: value };
       else {
-        if ("isLate" in mark && mark.revision > before.revision)
+        if ("isLate" in mark)
           warnings.push(
-            `the times of revisions ${before.revision + 1} to ${mark.revision} are not known exactly; they are left out, but may be older than ${momentText(value)}`,
+            `the times of the changes after revision ${before.revision} are not known exactly, and some may be older than ${momentText(value)}; use --to-revision to include them`,
           );
         return before;
       }

@@ -6,6 +6,7 @@ import type { ScrapeCounters } from "../../api/http/metrics.ts";
 import type { PeerMetrics } from "../../net/peer/peer-metrics.ts";
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
 import { auditFamilies } from "../audit/audit-families.ts";
+import { backupFamilies } from "../backup/backup-families.ts";
 import type { FeatureName } from "../config.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { RunningMember } from "../running-member.ts";
@@ -34,6 +35,7 @@ export function memberMetricFamilies(running: RunningMember, sources: MetricSour
   watchFamilies(families, running);
   maintenanceFamilies(families, running.member.metrics.maintenance);
   auditFamilies(families, running.audit);
+  backupFamilies(families, running.backup);
   v2Families(families);
   grpcFamilies(families, sources.transport);
   peerFamilies(families, running.member, sources.peers);

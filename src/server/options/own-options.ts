@@ -1,6 +1,7 @@
 /** The options that etcd lacks. Each feature has one file of entries, which is named in both lists below. */
 
 import { AUDIT_OPTIONS } from "./audit.ts";
+import { BACKUP_OPTIONS } from "./backup.ts";
 import { CERTIFICATE_OPTIONS } from "./certificates.ts";
 import type { Options, SettingsOf } from "./option.ts";
 import { REPAIR_OPTIONS } from "./repair.ts";
@@ -8,9 +9,12 @@ import { REPAIR_OPTIONS } from "./repair.ts";
 /** By the title of their group in `--help`. */
 export const OWN_GROUPS: Readonly<Record<string, Options>> = {
   "Audit log": AUDIT_OPTIONS,
+  "Continuous backup": BACKUP_OPTIONS,
   "Certificate verification": CERTIFICATE_OPTIONS,
   "Self-repair": REPAIR_OPTIONS,
 };
 
 /** The settings that etcd-ts adds to etcd's. */
-export type OwnSettings = SettingsOf<typeof AUDIT_OPTIONS & typeof CERTIFICATE_OPTIONS & typeof REPAIR_OPTIONS>;
+export type OwnSettings = SettingsOf<
+  typeof AUDIT_OPTIONS & typeof BACKUP_OPTIONS & typeof CERTIFICATE_OPTIONS & typeof REPAIR_OPTIONS
+>;

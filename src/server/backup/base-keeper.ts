@@ -1,0 +1,145 @@
+/** Uploads bases and applies retention in the background, so that neither delays the log. */
+import type { BaseManifest } from "../../backup/archive/envelope.ts";
+import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
+import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
+import { StoredRevisions } from "../../core/mvcc/stored-revisions.ts";
+import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
+import { AlarmType } from "../../proto/generated/rpc.ts";
+import type { BoltSnapshot } from "../../storage/bolt/snapshot.ts";
+import { entryCheck } from "../entry-check.ts";
+import type { BackupParts } from "./backup-parts.ts";
+import type { Tip } from "./history-tracker.ts";
+
+/** The pause after a failed base doubles up to this many intervals. */
+const RETRY_INTERVALS_MAX = 256;
+/** A pinned snapshot can double the database file. It is given up before that could raise NOSPACE. */
+const QUOTA_SHARE_MAX = 0.95;
+
+export class BaseKeeper {
+  /** The bytes of log that this member has shipped since its last base. */
+  logBytes = 0;
+  readonly #parts: BackupParts;
+  readonly #onBase: () => void;
+  #newest: { readonly history: string; readonly base: BaseManifest | undefined; readonly seenMs: number } | undefined;
+  #upload: Promise<void> | undefined;
+  #pinned: { readonly snapshot: BoltSnapshot; cancelled?: string } | undefined;
+  #retryIntervals = 1;
+  #retryMs = Number.NEGATIVE_INFINITY;
+  #expiryMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: BackupParts, onBase: () => void) {
+    this.#parts = parts;
+    this.#onBase = onBase;
+  }
+
+  /** Resolves when no base is being uploaded. */
+  get idle(): Promise<void> {
+    return this.#upload ?? Promise.resolve();
+  }
+
+  /** Whether a base leads to `index` through the unbroken log that `tip` belongs to. */
+  leadsTo(tip: Tip, index: number): boolean {
+    const base = this.#baseOf(tip);
+    return base !== undefined && (tip.isRestorable || base.index <= index);
+  }
+
+  #baseOf({ history, startIndex }: Tip): BaseManifest | undefined {
+    const base = this.#newest?.history === history ? this.#newest.base : undefined;
+    return base !== undefined && base.index >= startIndex ? base : undefined;
+  }
+
+  /** Looks up the newest base, unless that was done lately. Another member may have added one, or a user removed it. */
+  async refresh({ history }: Tip, force: boolean): Promise<void> {
+    const { member, writer, tuning } = this.#parts;
+    const known = this.#newest;
+    if (!force && known?.history === history && member.clock.now() - known.seenMs < tuning.surveyMs) return;
+    const base = await writer.newestBase(history);
+    if (this.#newest === known) this.#newest = { history, base, seenMs: member.clock.now() };
+  }
+
+  /** Starts what is due, without waiting for it. */
+  maintain(tip: Tip): void {
+    const nowMs = this.#parts.member.clock.now();
+    if (this.#upload === undefined && nowMs >= this.#retryMs && this.#isDue(tip)) this.#upload = this.#attemptBase(tip);
+    if (nowMs >= this.#expiryMs) void this.#expire(tip.history);
+  }
+
+  #isDue(tip: Tip): boolean {
+    const { member, tuning } = this.#parts;
+    const base = this.#baseOf(tip);
+    if (base === undefined) return true;
+    // A base from a corrupt member would in time replace the good ones.
+    if (member.state.alarms.isRaised(AlarmType.CORRUPT)) return false;
+    const isOld = tip.timeMs - base.timeMs >= Math.min(tuning.baseMs, member.config.backupRetentionMs || tuning.baseMs);
+    return isOld || tip.index - base.index >= tuning.baseEntries || this.logBytes >= tuning.baseLogBytes;
+  }
+
+  /** Call it regularly, also while the store does not respond. */
+  protectQuota(): void {
+    const { backend, quota } = this.#parts.member.state;
+    if (this.#pinned === undefined || quota.bytesMax < 0) return;
+    const { sizeBytes } = this.#pinned.snapshot;
+    const limit = Math.max(QUOTA_SHARE_MAX * quota.bytesMax, (sizeBytes + quota.bytesMax) / 2);
+    if (sizeBytes < quota.bytesMax && backend.sizeBytes > limit) this.cancel("the database grew close to its quota");
+  }
+
+  /** Releases the pinned snapshot at once. The upload fails at its next step. */
+  cancel(reason: string): void {
+    if (this.#pinned === undefined) return;
+    this.#pinned.cancelled = reason;
+    this.#pinned.snapshot.close();
+  }
+
+  async #attemptBase(tip: Tip): Promise<void> {
+    const { member, writer, failures, tuning } = this.#parts;
+    if (await failures.attempt("upload a base", () => this.#uploadBase(tip))) {
+      this.#retryIntervals = 1;
+      this.#onBase();
+    } else {
+      // The first failure was reported, and this one would have the same cause.
+      await writer.abortBase().catch(() => undefined);
+      this.#retryIntervals = Math.min(2 * this.#retryIntervals, RETRY_INTERVALS_MAX);
+      this.#retryMs = member.clock.now() + this.#retryIntervals * tuning.intervalMs;
+    }
+    this.#upload = undefined;
+  }
+
+  /** Index and revision come from the pinned copy: the member has moved on by the time it is pinned. */
+  async #uploadBase({ history, timeMs: notBeforeMs }: Tip): Promise<void> {
+    const { member, log, writer, writerId } = this.#parts;
+    const { backend } = member.state;
+    const snapshot = await backend.snapshot();
+    this.#pinned = { snapshot };
+    try {
+      const { index } = loadConsistentIndex(snapshot.reader);
+      const { scheduled = 0, finished = 0 } = readCompactionMarks(snapshot.reader);
+      const timeMs = Math.max(Math.floor(member.clock.wallNow()), notBeforeMs);
+      const anchor = await log.anchorAt(index);
+      const revisions = new StoredRevisions();
+      await writer.beginBase(history, { index, timeMs, writer: writerId, databaseBytes: snapshot.sizeBytes });
+      for await (const chunk of snapshot.pieces(entryCheck(backend.path, revisions))) await writer.appendBase(chunk);
+      if (this.#pinned.cancelled !== undefined) throw new Error(`cancelled: ${this.#pinned.cancelled}`);
+      const revision = Math.max(revisions.main, scheduled, finished);
+      const base = await writer.finishBase({ revision, anchor, etcdVersion: SERVER_VERSION_TEXT });
+      this.#newest = { history, base, seenMs: member.clock.now() };
+      this.logBytes = 0;
+      member.logger.info("uploaded a backup base", { history, index, revision, bytes: base.bytes });
+    } finally {
+      this.#pinned = undefined;
+      snapshot.close();
+    }
+  }
+
+  async #expire(history: string): Promise<void> {
+    const { member, writer, failures, tuning } = this.#parts;
+    const { clock, config, logger } = member;
+    this.#expiryMs = Number.POSITIVE_INFINITY;
+    if (config.backupRetentionMs === 0) return;
+    await failures.attempt("remove expired objects", async () => {
+      const { removedObjects, problems } = await writer.expire(history, clock.wallNow() - config.backupRetentionMs);
+      if (removedObjects > 0) logger.info("removed expired backup objects", { history, objects: removedObjects });
+      if (problems.length > 0) throw new Error(problems.join("; "));
+    });
+    this.#expiryMs = clock.now() + Math.min(tuning.retentionCheckMs, config.backupRetentionMs);
+  }
+}

@@ -1,0 +1,41 @@
+/** Options of continuous backup. */
+import { parseArchiveUrl } from "../../backup/store/archive-url.ts";
+
+export const BACKUP_OPTIONS = {
+  backupUrl: {
+    name: "backup-url",
+    kind: "string",
+    default: "",
+    help: "Back up continuously to s3://bucket/prefix or file:///directory. Give all members the same URL.",
+    check: (url: string): string | undefined => {
+      const parsed = url === "" ? undefined : parseArchiveUrl(url);
+      return parsed?.ok === false ? `is invalid: ${parsed.reason}` : undefined;
+    },
+  },
+  backupRetentionMs: {
+    name: "backup-retention",
+    kind: "duration",
+    default: "7d",
+    needs: "backup-url",
+    help: "How far back the backup can be restored (0 keeps everything).",
+    check: (ms: number): string | undefined => (ms === 0 || ms >= 1000 ? undefined : "must be 0 or at least 1s"),
+  },
+  backupRecipients: {
+    name: "backup-recipient",
+    kind: "strings",
+    default: "",
+    needs: "backup-url",
+    // A private key may be pasted by mistake.
+    secret: true,
+    help: "Encrypt the backup to these comma-separated age public keys (age1...).",
+    check: (keys: readonly string[]): string | undefined =>
+      keys.every((key) => key.trim().startsWith("age1")) ? undefined : "must be age public keys (age1...)",
+  },
+  backupIdentityFile: {
+    name: "backup-identity-file",
+    kind: "string",
+    default: "",
+    needs: "backup-url",
+    help: "File with the age private key. Needed only for a first start from an encrypted backup.",
+  },
+} as const;
