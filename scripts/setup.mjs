@@ -18,9 +18,15 @@ if (!hasTools || !existsSync(installed) || statSync(installed).mtimeMs < statSyn
   // Not `npm ci`, which first removes all that is installed.
   // The build's tools are dev dependencies, which npm leaves out where NODE_ENV is "production"; programs of some are optional ones.
   const includes = ["--include=dev", "--include=optional"];
-  const ran = spawnSync("npm", ["install", "--no-save", "--no-audit", "--no-fund", "--loglevel=error", ...includes], {
-    cwd: root,
-    stdio: ["ignore", 2, 2],
-  });
+  // `npm install -g .` and `npm pack --dry-run` pass their settings on through the environment.
+  const here = ["--global=false", "--location=project", "--dry-run=false", `--prefix=${root}`];
+  const ran = spawnSync(
+    "npm",
+    ["install", "--no-save", "--no-audit", "--no-fund", "--loglevel=error", ...includes, ...here],
+    {
+      cwd: root,
+      stdio: ["ignore", 2, 2],
+    },
+  );
   if (ran.status !== 0) process.exit(ran.status ?? 1);
 }

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, test } from "node:test";
-import { startEtcd } from "../../src/server/index.ts";
+import { hostUrl, startEtcd } from "../../src/server/index.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { freePort } from "../support/free-port.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
@@ -84,7 +84,7 @@ test("a deadline keeps etcd's line and exit code, and one hint names its cause",
     trustedCaFile: write("ca", authority.cert),
   };
   await using secure = await startEtcd({
-    config: { listenClientUrls: ["https://127.0.0.1:0"], clientTls: { ...files, clientCertAuth: true } },
+    config: { listenClientUrls: [hostUrl("https", "127.0.0.1:0")], clientTls: { ...files, clientCertAuth: true } },
   });
   await using plain = await startEtcd();
   const cases = [

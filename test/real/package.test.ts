@@ -72,6 +72,7 @@ test("the packed package works in an empty folder", { skip, timeout: 300_000 }, 
     writeFileSync(join(folder.path, "package.json"), JSON.stringify({ name: "user", private: true, type: "module" }));
     run("npm", "install", "--prefer-offline", "--no-audit", "--no-fund", `./${filename}`);
 
+    assert.ok(existsSync(join(folder.path, "node_modules/etcd-ts/proto/rpc.proto")));
     const programs = join(folder.path, "node_modules/.bin");
     assert.match(run(join(programs, "etcd"), "--version"), /^etcd Version: 3\./);
     assert.match(run(join(programs, "etcd-ts"), "--version"), /^etcd Version: 3\./);
