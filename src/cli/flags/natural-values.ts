@@ -1,14 +1,13 @@
 /** Values that etcd refuses although their meaning is clear, rewritten into the form that it accepts. */
+
 import { nsToMs } from "../../base/go/go-duration.ts";
 import { parseLongDuration, parseSize } from "../../base/text/quantities.ts";
+import { cleanUrlList } from "../../base/text/url-list.ts";
 import type { Option } from "../../server/options/option.ts";
 
-/** Splits a list of URLs or of `name=URL`, and drops spaces, empty items and the slash after a port. */
+/** A list without items stays as typed, so that it is refused as in etcd. */
 export function splitUrls(text: string): string[] {
-  const items = text
-    .split(/,|(?<=:\d+\/?)\s+(?=\S+:\/\/)/)
-    .map((item) => item.trim().replace(/(https?:\/\/[^/]+)\/$/, "$1"))
-    .filter((item) => item !== "");
+  const items = cleanUrlList(text);
   return items.length === 0 ? [text] : items;
 }
 
