@@ -30,7 +30,9 @@ export function reportText(report: Report): string {
 function heading({ clusterId, quorum }: Report): string[] {
   if (quorum === undefined) return [];
   const { available, voters, needed, tolerance } = quorum;
-  const margin = available < needed ? `needs ${needed}` : `tolerates ${counted(tolerance, "failure")}`;
+  if (available < needed)
+    return [`Cluster ${clusterId}: no quorum, which needs ${needed} of ${counted(voters, "voter")}`];
+  const margin = `tolerates ${counted(tolerance, "failure")}`;
   return [`Cluster ${clusterId}: ${available} of ${counted(voters, "voter")} available, ${margin}`];
 }
 

@@ -47,7 +47,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   "peer-latency": needsEachMember(checkPeerLatency),
   certificates: checkCertificates,
   versions: needsEachMember(checkVersions),
-  backup: needsOneMember(checkBackup),
+  backup: checkBackup,
 };
 
 export function diagnose(survey: Survey, etcdctl: Etcdctl = (url) => ["etcdctl", `--endpoints=${url}`]): Report {

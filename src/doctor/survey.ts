@@ -96,6 +96,15 @@ export interface Survey {
   /** If false, `members` holds only those that responded, without names and peer URLs. */
   readonly hasMemberList: boolean;
   readonly members: readonly MemberSurvey[];
+  /** Added by a caller that has listed a backup archive. It takes the place of the members' backup metrics. */
+  readonly archive?: ArchiveSurvey | undefined;
+}
+
+export interface ArchiveSurvey {
+  readonly url: string;
+  /** The newest restorable time; 0 if there is none. */
+  readonly newestMs: Probe<number>;
+  readonly ageMsMax: number;
 }
 
 export interface RespondingMember extends MemberSurvey {

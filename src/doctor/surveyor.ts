@@ -47,11 +47,13 @@ const DENIALS: readonly ErrorKind[] = ["PermissionDenied", "UserEmpty", "AuthFai
 export class Surveyor {
   readonly #options: SurveyorOptions & ProbeOptions;
   readonly #clients: Map<string, EtcdClient>;
+  #isClosed: boolean;
 
   constructor(options: SurveyorOptions) {
     const { dialTimeoutMs = 2000, timeoutMs = 5000 } = options;
     this.#options = { ...options, dialTimeoutMs, timeoutMs, attemptsMax: 1 };
     this.#clients = new Map();
+    this.#isClosed = false;
   }
 
   /** Never rejects: failures are part of the survey. */
@@ -82,6 +84,7 @@ export class Surveyor {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     await Promise.all([...this.#clients.values()].map((client) => client.close()));
   }
 
@@ -110,7 +113,7 @@ export class Surveyor {
     const list = status.ok ? await this.#call(url, listMembers) : status;
     for (const member of list.ok ? list.value : []) this.#visitMember(member, round);
     const canRead = status.ok && status.value.leader !== 0n && !status.value.isLearner;
-    const read = canRead ? await this.#call(url, (client) => client.count("health")) : undefined;
+    const read = canRead ? await this.#call(url, readLinearizably) : undefined;
     const [metrics, port] = await sockets;
     const samples = metrics.ok ? metrics.value : undefined;
     return {
@@ -158,6 +161,7 @@ export class Surveyor {
   }
 
   async #call<T>(url: string, call: (client: EtcdClient) => Promise<T>): Promise<Probe<T>> {
+    if (this.#isClosed) return failure("other", "the survey was cancelled");
     const startMs = performance.now();
     try {
       if (!this.#clients.has(url)) this.#clients.set(url, new EtcdClient({ ...this.#options, endpoints: [url] }));
@@ -174,6 +178,13 @@ export class Surveyor {
       return failure(isTimeout ? "timeout" : "refused", message);
     }
   }
+}
+
+function readLinearizably(client: EtcdClient): Promise<number> {
+  return client.count("health").catch((error: unknown) => {
+    if (asEtcdError(error).kind !== "LeaderChanged") throw error;
+    return client.count("health");
+  });
 }
 
 async function listMembers(client: EtcdClient): Promise<ListedMember[]> {

@@ -226,6 +226,16 @@ for (const kind of ["ours", "real"] as const) {
   });
 }
 
+test("doctor names a missing and an old backup of stock etcd", { skip }, async (t) => {
+  const { cluster, url } = await start(t, ["real"]);
+  const archive = `file://${cluster.folder}/archive`;
+  await expectFindings(["backup-stale"], url, `--backup-url=${archive}`);
+  const saved = await execute(process.execPath, [ETCDCTL, `--endpoints=${url}`, "backup", "run", archive]);
+  assert.equal(saved.code, 0, saved.stderr);
+  assert.equal((await expectFindings([], url, `--backup-url=${archive}`)).checks.at(-1)!.status, "passed");
+  await expectFindings(["backup-stale"], url, `--backup-url=${archive}`, "--backup-max-age=1ms");
+});
+
 test("doctor names mixed minor versions", { skip: missing("etcd", "etcd-3.6") }, async (t) => {
   const { url } = await start(t, ["ours", "ours", "real"], { ours: [reference("etcd-3.6")!] });
   await expectFindings(["version-skew"], url);

@@ -13,7 +13,7 @@ import { NodeFileSystem } from "../../src/io/node/file-system.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { freePort } from "../support/free-port.ts";
 import { type Kind, ProcessCluster, type ProcessMember } from "./process-cluster.ts";
-import { missing, type RunResult } from "./reference.ts";
+import { eventually, missing, type RunResult } from "./reference.ts";
 
 const skip = missing("etcd");
 /** Keeps puts out of the database, so that only the WAL has them. */
@@ -127,6 +127,33 @@ for (const [kind, otherKind] of [
     await succeeds(recover(await cluster.plan(kind), kept));
   });
 }
+
+test("the backup archive is used only if it is newer than the directories", async (t) => {
+  const flags: string[] = [];
+  const cluster = await start(t, ["ours"], flags);
+  const member = await cluster.ready();
+  await cluster.stop(member, "SIGTERM");
+  const stale = `${member.dataDir}.stale`;
+  cpSync(member.dataDir, stale, { recursive: true });
+  const archive = `file://${cluster.folder}/archive`;
+  flags.push(`--backup-url=${archive}`);
+  const { header } = await (await serve(t, cluster, member)).put("key", "only in the archive");
+  const restore = [
+    "backup",
+    "restore",
+    archive,
+    `--to-revision=${header.revision}`,
+    `--output=${cluster.folder}/trial.db`,
+  ];
+  await eventually("the put is shipped", () => succeeds(etcdutl(...restore)), 60_000);
+  await cluster.stop(member, "SIGTERM");
+
+  const target = await cluster.plan("ours");
+  assert.match(await succeeds(recover(target, member.dataDir, ...flags)), /m0, which has the newest state/);
+  assert.match(await succeeds(recover(target, stale, ...flags, "--yes")), /Use the backup archive/);
+  await fails(recover(await cluster.plan("ours"), target.dataDir, ...flags), /not a backup of cluster/);
+  assert.equal((await (await serve(t, cluster, target)).get("key"))?.value, "only in the archive");
+});
 
 test("bad input is named, and nothing is written", async (t) => {
   const cluster = await start(t, ["ours"], [LATE_COMMITS]);

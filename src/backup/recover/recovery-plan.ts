@@ -17,6 +17,9 @@ export interface ArchiveSource {
   readonly history: string;
   readonly index: number;
   readonly timeMs: number;
+  /** How far other histories of the archive have counted beyond this one. Clients may have seen their revisions. */
+  readonly revisionsAhead: number;
+  readonly warnings: readonly string[];
   /** Undefined if it was not fetched, because a directory has committed at least as much. */
   readonly state: SourceState | undefined;
 }

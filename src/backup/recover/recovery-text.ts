@@ -43,12 +43,13 @@ function archiveText({ history, index, timeMs, state }: ArchiveSource): string {
   return `backup archive (history ${history}): ${term}last entry ${index}, ${new Date(timeMs).toISOString()}`;
 }
 
-function risks({ chosen, directories, absentVoters, isComplete }: RecoveryPlan): string[] {
+function risks({ archive, chosen, directories, absentVoters, isComplete }: RecoveryPlan): string[] {
   const absent = absentVoters.map(nameOf).join(", ") || "other members";
   const items = [
     isComplete
       ? "No acknowledged write, unless these directories are older copies: every majority includes one of them."
       : `Acknowledged writes after entry ${chosen.last.index}, if ${absent} committed any. Add every directory that is still readable.`,
+    ...(archive?.warnings ?? []).map((warning) => `In the backup archive: ${warning}`),
   ];
   for (const { dataDir, logProblem, corruptIds, identity } of directories) {
     if (logProblem !== undefined)
@@ -80,6 +81,7 @@ export function nextStepsText({ chosen }: RecoveryPlan, member: NewMember, revis
     lines.push(
       "Then start the others in the same way, each on an empty data directory:",
       ...others.map((old) => startCommand(old, ["--data-dir=EMPTY_DIR", `--join=${join}`])),
+      "Leave out --join for a member that has --initial-cluster-state=auto.",
       "Stock etcd has no --join: add such a member with `etcdctl member add --learner`.",
     );
   return `${lines.join("\n")}\nKeep the old directories until \`etcdctl doctor\` finds no problem.\n`;

@@ -1,5 +1,6 @@
 /** `etcdutl recover` as data for the command-line parser. */
 import type { CommandSurroundings } from "../../backup/tool-environment.ts";
+import { ARCHIVE_FLAGS } from "../backup/archive-flags.ts";
 import type { Extension } from "../cobra/extension.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";
 
@@ -22,6 +23,8 @@ may be lost. With --yes it writes a one-member cluster with a new ID. The inputs
           text("initial-advertise-peer-urls", "Peer URLs of the new member (required)"),
           { name: "yes", kind: "bool", default: "false", usage: "Carry out the plan" },
           text("plan", "ID of a printed plan; refuse if the sources have changed since"),
+          text("backup-url", "The cluster's backup archive, which is used if it is newer than the directories"),
+          ...ARCHIVE_FLAGS,
           list("source-wal-dir", "The stopped members' --wal-dir, one for each data directory and in the same order"),
           list("assume-down", "URLs of old members at which a proxy or another program accepts connections"),
           { name: "bump-revision", kind: "uint64", default: "1000000000", usage: "How much to increase the revision" },

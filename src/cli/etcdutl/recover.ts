@@ -1,4 +1,6 @@
 /** Runs `etcdutl recover`. The sources stay locked from the moment they are read until the new member is written. */
+
+import { readArchiveSource } from "../../backup/recover/archive-source.ts";
 import { requireClusterDown } from "../../backup/recover/live-members.ts";
 import { checkNewMember, type NewMember, writeNewMember } from "../../backup/recover/new-member.ts";
 import { planRecovery, type RecoveryPlan } from "../../backup/recover/recovery-plan.ts";
@@ -7,7 +9,9 @@ import { openStoppedMember, type StoppedMember } from "../../backup/recover/stop
 import { type CommandSurroundings, databasePath, ToolError } from "../../backup/tool-environment.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
+import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
 import { entryCheck } from "../../server/entry-check.ts";
+import { historyOf, withArchive } from "../backup/archive-flags.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 
@@ -29,10 +33,27 @@ export async function runRecover(surroundings: CommandSurroundings, { args, flag
     for (const [at, path] of args.entries())
       directories.push(await openStoppedMember(environment, path, { walDir: walDirs[at] }));
     for (const path of args) environment.makeRoomForKeys?.(databasePath(path));
-    await followPlan(surroundings, planRecovery(directories), member, flags);
+    const follow = flags.text("backup-url") === "" ? followPlan : followPlanWithArchive;
+    await follow(surroundings, planRecovery(directories), member, flags);
   } finally {
     await Promise.all(directories.map((directory) => directory.close()));
   }
+}
+
+async function followPlanWithArchive(
+  surroundings: CommandSurroundings,
+  plan: RecoveryPlan,
+  member: NewMember,
+  flags: FlagSet,
+): Promise<void> {
+  await withTemporaryDirectory(async (scratch) => {
+    const options = { history: historyOf(flags), scratchPath: `${scratch}/db` };
+    const source = await withArchive(flags.text("backup-url"), flags, (archive) =>
+      readArchiveSource(surroundings.environment, archive, plan, options),
+    );
+    const revisionBump = member.revisionBump + source.revisionsAhead;
+    await followPlan(surroundings, planRecovery(plan.directories, source), { ...member, revisionBump }, flags);
+  });
 }
 
 async function followPlan(

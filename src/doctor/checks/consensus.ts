@@ -62,6 +62,7 @@ function noQuorum(survey: Survey): Finding {
     summary: "the members that respond have no quorum",
     evidence,
     remedy: [
+      { text: "If the leader has just failed, wait a few seconds for an election and run doctor again." },
       { text: "Start the missing members, or fix the network between the members. That loses no data." },
       {
         text: "Only if a majority is lost for good: stop the survivors, and print a plan for recovery from their data:",

@@ -63,31 +63,41 @@ function validity(
   return undefined;
 }
 
-export function* checkBackup(survey: Survey): Results {
+export function checkBackup(survey: Survey): Results {
+  if (survey.archive === undefined) return checkBackupMetrics(survey);
+  const { url, newestMs, ageMsMax } = survey.archive;
+  if (!newestMs.ok) return [{ skipped: `cannot read the archive: ${newestMs.reason}` }];
+  return survey.atMs - newestMs.value > ageMsMax ? [staleBackup(survey, newestMs.value, url)] : [];
+}
+
+function* checkBackupMetrics(survey: Survey): Results {
   yield* missingMetrics(survey);
   const shippers = responding(survey)
     .flatMap((member) => metricsOf(member) ?? [])
     .filter((metrics) => metrics.has(RESTORABLE_TIME));
   if (shippers.length === 0) {
-    yield { skipped: "no member reports a continuous backup (etcd --backup-url)" };
+    yield { skipped: "no member reports a backup, and no --backup-url was given" };
     return;
   }
   const timesMs = (name: string): number[] => shippers.map((metrics) => 1000 * (metricValue(metrics, name) ?? 0));
   const newestMs = Math.max(...timesMs(RESTORABLE_TIME));
   const ageMs = survey.atMs - (newestMs || Math.min(...timesMs("process_start_time_seconds")));
-  if (ageMs <= BACKUP_AGE_MS_MAX) {
-    if (newestMs === 0) yield { skipped: "the first backup is not complete yet" };
-    return;
-  }
-  yield {
+  if (ageMs > BACKUP_AGE_MS_MAX) yield staleBackup(survey, newestMs, "BACKUP_URL");
+  else if (newestMs === 0) yield { skipped: "the first backup is not complete yet" };
+}
+
+function staleBackup({ atMs }: Survey, newestMs: number, url: string): Finding {
+  return {
     code: "backup-stale",
     severity: "warning",
-    summary: newestMs === 0 ? "no backup has succeeded" : `the backup is ${ageText(ageMs)} old`,
-    evidence: [newestMs === 0 ? `${RESTORABLE_TIME} is 0` : `the newest restorable time is ${timeText(newestMs)}`],
+    summary: newestMs === 0 ? "no backup has succeeded" : `the backup is ${ageText(atMs - newestMs)} old`,
+    evidence: [
+      newestMs === 0 ? "this cluster has no restorable time" : `the newest restorable time is ${timeText(newestMs)}`,
+    ],
     remedy: [
       {
-        text: "The members' logs say why uploads fail. To see what can be restored:",
-        command: ["etcdutl", "backup", "list", "BACKUP_URL"],
+        text: "Read the logs of the members or of the backup job. To see what can be restored:",
+        command: ["etcdutl", "backup", "list", url],
       },
     ],
   };

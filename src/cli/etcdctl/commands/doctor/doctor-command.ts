@@ -13,6 +13,18 @@ Exit codes: 0 no problem found, 4 warnings only, 5 a critical problem.
 `,
       flags: [
         {
+          name: "backup-url",
+          kind: "string",
+          default: "",
+          usage: "Check the age of this backup archive, as written by 'etcdctl backup run'",
+        },
+        {
+          name: "backup-max-age",
+          kind: "longDuration",
+          default: "2h",
+          usage: "Greatest acceptable age of --backup-url",
+        },
+        {
           name: "skip-hashes",
           kind: "bool",
           default: "false",

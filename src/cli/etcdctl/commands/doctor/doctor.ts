@@ -1,4 +1,6 @@
 /** Runs `etcdctl doctor`. */
+
+import { parseArchiveUrl } from "../../../../backup/store/archive-url.ts";
 import type { Etcdctl } from "../../../../doctor/finding.ts";
 import { reportJson, reportText } from "../../../../doctor/printer.ts";
 import { diagnose } from "../../../../doctor/report.ts";
@@ -10,6 +12,7 @@ import { environmentName } from "../../../flags/flag-definition.ts";
 import { writeOut } from "../../../print/output.ts";
 import { clientOptions } from "../../connection/flag-client.ts";
 import { badArgs } from "../../connection/session.ts";
+import { newestBackupMs } from "./archive-age.ts";
 
 const EXIT_CODES = { warning: ExitCode.ServerError, critical: ExitCode.ClusterNotHealthy };
 const CONNECTION_FLAGS = ["cacert", "cert", "key", "insecure-transport", "insecure-skip-tls-verify", "user"];
@@ -21,9 +24,17 @@ export async function runDoctor(invocation: Invocation): Promise<void> {
   // Before the common check, whose exit code would read as "warnings only".
   if (!["simple", "table", "json"].includes(format))
     throw badArgs("doctor supports --write-out simple, table and json");
+  const backupUrl = flags.text("backup-url");
+  const parsed = backupUrl === "" ? undefined : parseArchiveUrl(backupUrl);
+  if (parsed?.ok === false) throw badArgs(`invalid --backup-url: ${parsed.reason}`);
   const surveyor = new Surveyor(await clientOptions(invocation));
   const survey = await withClosing(surveyor, () => surveyor.survey({ skipHashes: flags.bool("skip-hashes") }));
-  const report = diagnose(survey, pastedEtcdctl(invocation));
+  const archive = parsed && {
+    url: backupUrl,
+    newestMs: await newestBackupMs(backupUrl, survey.clusterId, flags.durationMs("command-timeout")),
+    ageMsMax: flags.durationMs("backup-max-age"),
+  };
+  const report = diagnose({ ...survey, archive }, pastedEtcdctl(invocation));
   writeOut(format === "json" ? reportJson(report) : reportText(report));
   if (report.status !== "healthy") throw new CommandExit(EXIT_CODES[report.status], undefined);
 }
