@@ -47,7 +47,7 @@ for (const name of PROGRAMS) chmodSync(join(dist, `cli/${name}.js`), 0o755);
 bundle(["backup-worker=src/backup/writer/worker.ts"], AS_COMMONJS);
 // White space stays in what others import: traces of errors lead there.
 bundle(["server/index=src/server/index.ts"], AS_FUNCTION);
-const IMPORTED = ["server/index=src/server/library.ts", "client/index=src/client/index.ts", "core/raft/index=src/core/raft/index.ts"];
+const IMPORTED = ["server/index=src/server/library.ts", "client/index=src/client/index.ts", "core/raft/index=src/core/raft/index.ts", "kubernetes/index=src/kubernetes/index.ts"];
 bundle(IMPORTED, ["--format=esm", "--out-extension:.js=.mjs"]);
 // For bundlers, which would leave behind the file that server/index.mjs reads. Addons are looked for from where their bundle stands.
 // Not by `typeof __filename`: webpack makes that "string" even in an ES module, which has none.
@@ -72,6 +72,8 @@ function bundle(entries, options) {
     "--platform=node",
     "--target=node20.19",
     "--packages=external",
+    // Bundled, because `require` cannot load it.
+    "--alias:cborg=./node_modules/cborg/cborg.js",
     "--minify-syntax",
     "--outdir=dist",
     "--log-level=warning",

@@ -15,6 +15,12 @@ export function terminalLines(text: string): string {
   return text.replace(UNSAFE, (character) => ("\n\t".includes(character) ? character : escaped(character)));
 }
 
+/** As {@link terminalLines} for JSON or YAML, where the unsafe characters are in double-quoted strings: `\uNNNN`. */
+export function escapeControls(text: string): string {
+  const unicode = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return text.replace(UNSAFE, (character) => ("\n\t".includes(character) ? character : unicode(character)));
+}
+
 function escaped(character: string): string {
   const hex = (byte: number): string => `\\x${byte.toString(16).padStart(2, "0")}`;
   return SHORT_ESCAPES[character] ?? Array.from(rawBytes(character), hex).join("");

@@ -1,0 +1,96 @@
+/** Recognises the format of a stored value and decodes it. */
+import { latin1, utf8Text, utf8TextStrict } from "../base/bytes.ts";
+import { isJsonObject } from "../base/text/big-json.ts";
+import { ProtoError } from "../proto/proto-error.ts";
+import { Budget, DECODE_LIMITS, DecodeError, type Document, textAt, valueAt } from "./document.ts";
+import { decodeJsonOrCbor, isCbor } from "./json-cbor.ts";
+import { isProtobufObject, ProtobufDecoder } from "./protobuf-object.ts";
+
+/** How the API server encrypted a value. */
+export interface Encryption {
+  /** With its version, such as `aescbc:v1` or `kms:v2`. */
+  readonly provider: string;
+  /** The name of the key, or of the KMS plugin. */
+  readonly keyName: string;
+}
+
+/** A value, by its format. `notes` name unknown fields, or say why the value was not decoded. */
+export type DecodedValue = { readonly notes: readonly string[] } & (
+  | { readonly format: "protobuf" | "json" | "cbor"; readonly object: Document }
+  | ({ readonly format: "encrypted"; readonly object?: undefined } & Encryption)
+  | { readonly format: "text"; readonly object?: undefined; readonly text: string }
+  | { readonly format: "binary"; readonly object?: undefined; readonly hex: string }
+);
+
+/** What the value alone does not tell. */
+export interface DecodeOptions {
+  /** The key's modification revision. It becomes `metadata.resourceVersion`, which is not stored. */
+  readonly modRevision?: number | undefined;
+}
+
+const OVERSIZED_SHOWN_BYTES = 256;
+const ENCRYPTION_HEADER_BYTES_MAX = 512;
+
+/**
+ * Decodes any value. It does not throw: a damaged value, or one beyond {@link DECODE_LIMITS}, is returned as text or
+ * hex with a note.
+ *
+ * ```ts
+ * const { object } = decodeValue(kv.valueBytes, { modRevision: kv.modRevision });
+ * ```
+ */
+export function decodeValue(bytes: Uint8Array, options: DecodeOptions = {}): DecodedValue {
+  const encryption = encryptionOf(bytes);
+  if (encryption !== undefined) return { format: "encrypted", ...encryption, notes: [] };
+  if (bytes.length > DECODE_LIMITS.bytes) {
+    const note = `not decoded: ${bytes.length} bytes exceed the limit of ${DECODE_LIMITS.bytes}; only the start is shown`;
+    return textOrHex(bytes.subarray(0, OVERSIZED_SHOWN_BYTES), [note]);
+  }
+  try {
+    const decoded = decodeFormat(bytes);
+    if (decoded.object === undefined || options.modRevision === undefined) return decoded;
+    return { ...decoded, object: withResourceVersion(decoded.object, options.modRevision) };
+  } catch (error) {
+    if (error instanceof ProtoError) return textOrHex(bytes, [`not decoded: invalid protobuf: ${error.message}`]);
+    if (error instanceof DecodeError) return textOrHex(bytes, [`not decoded: ${error.message}`]);
+    throw error;
+  }
+}
+
+/** Reads the header `k8s:enc:PROVIDER:VERSION:NAME:`; undefined for a value that is not encrypted. */
+export function encryptionOf(bytes: Uint8Array): Encryption | undefined {
+  if (latin1(bytes.subarray(0, 8)) !== "k8s:enc:") return undefined;
+  const match = /^(\w+:v\d+):([^:]*):/.exec(utf8Text(bytes.subarray(8, ENCRYPTION_HEADER_BYTES_MAX)));
+  return match === null ? undefined : { provider: match[1]!, keyName: match[2]! };
+}
+
+/** Whether a document has an API version, a kind and metadata. */
+export function isKubernetesObject(object: Document | undefined): boolean {
+  return (
+    textAt(object, "apiVersion") !== "" && textAt(object, "kind") !== "" && isJsonObject(valueAt(object, "metadata"))
+  );
+}
+
+function decodeFormat(bytes: Uint8Array): DecodedValue {
+  if (isProtobufObject(bytes)) {
+    const decoder = new ProtobufDecoder();
+    const object = decoder.object(bytes);
+    return { format: "protobuf", object, notes: [...decoder.notes] };
+  }
+  const format = isCbor(bytes) ? "cbor" : bytes[0] === "{".charCodeAt(0) ? "json" : undefined;
+  return format === undefined
+    ? textOrHex(bytes, [])
+    : { format, object: decodeJsonOrCbor(bytes, new Budget()), notes: [] };
+}
+
+function textOrHex(bytes: Uint8Array, notes: readonly string[]): DecodedValue {
+  const text = bytes.includes(0) ? undefined : utf8TextStrict(bytes);
+  if (text !== undefined) return { format: "text", text, notes };
+  return { format: "binary", hex: Buffer.from(bytes).toString("hex"), notes };
+}
+
+function withResourceVersion(object: Document, modRevision: number): Document {
+  if (!isKubernetesObject(object)) return object;
+  const fields = object as Record<string, Record<string, Document>>;
+  return { ...fields, metadata: { ...fields["metadata"], resourceVersion: String(modRevision) } };
+}

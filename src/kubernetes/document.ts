@@ -1,0 +1,64 @@
+/** Decoded documents, how to look into them, and the limits of decoding. */
+import { utf8TextStrict } from "../base/bytes.ts";
+import { isJsonObject, type ParsedJson } from "../base/text/big-json.ts";
+
+/** JSON data. An integer beyond 2^53 is a bigint. */
+export type Document = ParsedJson;
+
+/** A value beyond one of these limits is not decoded. `items` counts fields and list elements. */
+export const DECODE_LIMITS: Readonly<Record<"bytes" | "depth" | "items", number>> = Object.freeze({
+  bytes: 8 << 20,
+  depth: 128,
+  items: 500_000,
+});
+
+/** A value is damaged or beyond a limit. It never leaves the decoder, which returns the message as a note. */
+export class DecodeError extends Error {}
+
+/** Enforces the limits while one value is decoded. */
+export class Budget {
+  #items = 0;
+
+  /** Counts one item at a depth. Throws DecodeError. */
+  spend(depth: number): void {
+    if (depth > DECODE_LIMITS.depth) throw new DecodeError(`nested deeper than ${DECODE_LIMITS.depth} levels`);
+    if (++this.#items > DECODE_LIMITS.items) throw new DecodeError(`more than ${DECODE_LIMITS.items} items`);
+  }
+}
+
+/** The value at a path of field names; undefined if there is none. */
+export function valueAt(document: Document | undefined, ...path: readonly string[]): Document | undefined {
+  let value = document;
+  for (const name of path) value = isJsonObject(value) && Object.hasOwn(value, name) ? value[name] : undefined;
+  return value;
+}
+
+/** The string at a path; empty if there is none. */
+export function textAt(document: Document | undefined, ...path: readonly string[]): string {
+  const value = valueAt(document, ...path);
+  return typeof value === "string" ? value : "";
+}
+
+/** The list at a path; empty if there is none. */
+export function listAt(document: Document | undefined, ...path: readonly string[]): readonly Document[] {
+  const value = valueAt(document, ...path);
+  return Array.isArray(value) ? value : [];
+}
+
+/** A copy without the field at a path. A list on the way stands for each of its elements. */
+export function without(document: Document, [name, ...rest]: readonly string[]): Document {
+  if (Array.isArray(document)) return document.map((item) => without(item, [name!, ...rest]));
+  if (!isJsonObject(document) || !Object.hasOwn(document, name!)) return document;
+  const { [name!]: inner, ...others } = document;
+  return rest.length === 0 ? others : { ...document, [name!]: without(inner!, rest) };
+}
+
+/** The bytes as text, if they are UTF-8 without control characters other than tabs and line ends. */
+export function printableText(bytes: Uint8Array): string | undefined {
+  const text = utf8TextStrict(bytes);
+  return text === undefined || /(?![\t\n\r])\p{Cc}/u.test(text) ? undefined : text;
+}
+
+export function exactInteger(value: bigint): number | bigint {
+  return Number.isSafeInteger(Number(value)) ? Number(value) : value;
+}

@@ -1,0 +1,64 @@
+/**
+ * The two formats that need no schema: JSON, and CBOR as Kubernetes writes it. There, text and field names are byte
+ * strings, and real bytes carry the tag "expected conversion to base64" (RFC 8949, section 3.4.5.2).
+ */
+import { decode, type TagDecoder } from "cborg";
+import { utf8Text, utf8TextStrict } from "../base/bytes.ts";
+import { reasonOf } from "../base/errors/failure-reason.ts";
+import { parseBigJson } from "../base/text/big-json.ts";
+import { base64 } from "../proto/base64.ts";
+import { type Budget, DECODE_LIMITS, DecodeError, type Document } from "./document.ts";
+
+const TAG_BASE64 = 22;
+const TAG_SELF_DESCRIBED = 55799;
+const TAGS: Record<number, TagDecoder> = {
+  [TAG_SELF_DESCRIBED]: (content) => content(),
+  [TAG_BASE64]: (content) => {
+    const value = content();
+    return value instanceof Uint8Array ? base64(value) : value;
+  },
+};
+
+export function isCbor(bytes: Uint8Array): boolean {
+  return bytes[0] === 0xd9 && bytes[1] === 0xd9 && bytes[2] === 0xf7;
+}
+
+/** Throws DecodeError. */
+export function decodeJsonOrCbor(bytes: Uint8Array, budget: Budget): Document {
+  return toDocument(isCbor(bytes) ? parseCbor(bytes) : parseJson(bytes), budget, 0);
+}
+
+function parseJson(bytes: Uint8Array): unknown {
+  const text = utf8TextStrict(bytes);
+  if (text === undefined) throw new DecodeError("invalid JSON: not UTF-8");
+  const result = parseBigJson(text);
+  if (!result.ok) throw new DecodeError(`invalid JSON at offset ${result.offset}: ${result.reason}`);
+  return result.value;
+}
+
+function parseCbor(bytes: Uint8Array): unknown {
+  try {
+    return decode(bytes, { tags: TAGS, useMaps: true, allowUndefined: false });
+  } catch (error) {
+    // The library recurses, and has no depth limit other than the stack.
+    throw new DecodeError(
+      error instanceof RangeError ? `nested deeper than ${DECODE_LIMITS.depth} levels` : reasonOf(error),
+    );
+  }
+}
+
+function toDocument(value: unknown, budget: Budget, depth: number): Document {
+  budget.spend(depth);
+  if (typeof value === "number" && !Number.isFinite(value)) throw new DecodeError("a number is out of range");
+  if (typeof value !== "object" || value === null) return value as Document;
+  if (value instanceof Uint8Array) return utf8Text(value);
+  if (Array.isArray(value)) return value.map((item) => toDocument(item, budget, depth + 1));
+  const entries: [unknown, unknown][] = value instanceof Map ? [...value] : Object.entries(value);
+  return Object.fromEntries(entries.map(([name, item]) => [fieldName(name), toDocument(item, budget, depth + 1)]));
+}
+
+function fieldName(name: unknown): string {
+  if (name instanceof Uint8Array) return utf8Text(name);
+  if (typeof name !== "string") throw new DecodeError("a CBOR map key is not a string");
+  return name;
+}

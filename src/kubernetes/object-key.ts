@@ -1,0 +1,55 @@
+/**
+ * The keys under which the API server stores objects:
+ *
+ *   ROOT/[GROUP/]RESOURCE/[NAMESPACE/]NAME
+ *
+ * Only custom resources and API extensions have a group, and a group always contains a dot.
+ */
+
+/** The parts of an object's key. */
+export interface ObjectKey {
+  /** The API server's `--etcd-prefix`, with a final slash. */
+  readonly root: string;
+  /** The prefix of all keys of this resource. */
+  readonly resourcePrefix: string;
+  /** As kubectl names it: `nodes`, `certificates.cert-manager.io`. */
+  readonly resource: string;
+  /** Undefined for a cluster-scoped object. */
+  readonly namespace: string | undefined;
+  readonly name: string;
+}
+
+const OPENSHIFT_ROOTS: readonly string[] = ["/kubernetes.io/", "/openshift.io/"];
+/** The roots of Kubernetes and of OpenShift. */
+export const DEFAULT_ROOTS: readonly string[] = ["/registry/", ...OPENSHIFT_ROOTS];
+
+const IRREGULAR_PATHS: ReadonlyMap<string, string> = new Map([
+  ["minions", "nodes"],
+  ["controllers", "replicationcontrollers"],
+  ["services/specs", "services"],
+  ["services/endpoints", "endpoints"],
+  ["ingress", "ingresses"],
+]);
+
+/** Undefined for a key that is not an object's. Each root ends with a slash. */
+export function parseObjectKey(key: string, roots: readonly string[] = DEFAULT_ROOTS): ObjectKey | undefined {
+  const root = roots.find((each) => key.startsWith(each));
+  if (root === undefined) return undefined;
+  const parts = key.slice(root.length).split("/");
+  const isLong = parts[0]!.includes(".") || IRREGULAR_PATHS.has(`${parts[0]}/${parts[1]}`);
+  const resourceParts = parts.splice(0, isLong ? 2 : 1);
+  if (parts.length === 0 || parts.length > 2) return undefined;
+  const path = resourceParts.join("/");
+  return {
+    root,
+    resourcePrefix: `${root}${path}/`,
+    resource: IRREGULAR_PATHS.get(path) ?? resourceParts.reverse().join("."),
+    namespace: parts.at(-2),
+    name: parts.at(-1)!,
+  };
+}
+
+/** All roots of the Kubernetes cluster that uses this one. The first has the namespaces. */
+export function rootsOfCluster(root: string): readonly string[] {
+  return OPENSHIFT_ROOTS.includes(root) ? OPENSHIFT_ROOTS : [root];
+}

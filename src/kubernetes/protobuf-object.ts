@@ -1,0 +1,190 @@
+/**
+ * From Kubernetes' protobuf to the JSON that Go's encoding/json makes of the same object.
+ *
+ *   value    := "k8s\0" envelope
+ *   envelope := 1 type (1 apiVersion, 2 kind) | 2 object | 3 content encoding | 4 content type
+ */
+import { contiguous, EMPTY_BYTES, latin1, utf8Text } from "../base/bytes.ts";
+import { goDurationText } from "../base/go/go-duration.ts";
+import { isJsonObject } from "../base/text/big-json.ts";
+import { base64 } from "../proto/base64.ts";
+import { Budget, DecodeError, type Document, exactInteger, textAt } from "./document.ts";
+import { decodeJsonOrCbor } from "./json-cbor.ts";
+import { type Field, fieldsOf, messageOfKind } from "./schema.ts";
+import { numberedFields, packedVarints, type WireFields, type WireValue, wireFields } from "./wire-fields.ts";
+
+type Fields = Record<string, Document>;
+
+const MAGIC = "k8s\0";
+/** Go's zero time, the start of year 1, and the end of year 9999, in Unix seconds. */
+const SECONDS_ZERO = -62_135_596_800;
+const SECONDS_MAX = 253_402_300_799;
+
+export function isProtobufObject(bytes: Uint8Array): boolean {
+  return latin1(bytes.subarray(0, MAGIC.length)) === MAGIC;
+}
+
+/** Decodes one value. Its methods throw ProtoError or DecodeError. */
+export class ProtobufDecoder {
+  readonly notes: Set<string> = new Set();
+  readonly #budget = new Budget();
+
+  object(bytes: Uint8Array, depth: number = 0): Document {
+    const envelope = wireFields(bytes.subarray(MAGIC.length), this.#budget, depth);
+    const [typeBytes, body, encoding, contentType] = [1, 2, 3, 4].map((n) => take(envelope, n).map(asBytes).at(-1));
+    if (typeBytes === undefined || body === undefined) throw new DecodeError("the protobuf envelope is incomplete");
+    if (encoding?.length) throw new DecodeError("the protobuf envelope has an unknown content encoding");
+    const type = this.#message("runtime.TypeMeta", typeBytes, depth) as Fields;
+    const message =
+      Object.keys(type).length === 0
+        ? this.#untyped(body)
+        : messageOfKind({ apiVersion: textAt(type, "apiVersion"), kind: textAt(type, "kind") });
+    const isProtobuf = !contentType?.length || latin1(contentType).includes("protobuf");
+    const object = isProtobuf ? this.#body(message, body, depth) : decodeJsonOrCbor(body, this.#budget);
+    if (!isJsonObject(object)) throw new DecodeError("the protobuf envelope holds no object");
+    return { ...type, ...object, ...(envelope.size > 0 && { "#envelope": this.#unknown(envelope, depth) }) };
+  }
+
+  /** WatchEvent is the one built-in kind that cannot name itself in the envelope. It starts with a word. */
+  #untyped(body: Uint8Array): string | undefined {
+    const [first] = take(wireFields(body, this.#budget, 0), 1);
+    return first instanceof Uint8Array && /^[a-z]+$/i.test(latin1(first)) ? "meta.v1.WatchEvent" : undefined;
+  }
+
+  #body(message: string | undefined, bytes: Uint8Array, depth: number): Document {
+    if (message !== undefined) return this.#message(message, bytes, depth);
+    this.notes.add("unknown kind: fields are shown by number");
+    return numberedFields(wireFields(bytes, this.#budget, depth), this.#budget, depth);
+  }
+
+  #unknown(wire: WireFields, depth: number): Fields {
+    this.notes.add("unknown fields are shown by number");
+    return numberedFields(wire, this.#budget, depth);
+  }
+
+  #message(type: string, bytes: Uint8Array, depth: number): Document {
+    this.#budget.spend(depth);
+    const wire = wireFields(bytes, this.#budget, depth);
+    const fields = fieldsOf(type);
+    const object: Fields = {};
+    for (const [number, field] of fields) {
+      const values = take(wire, number);
+      const value = this.#field(field, values, depth + 1);
+      if (field.name === "") inline(object, value, number);
+      else if (!isOmitted(field, value, values.length > 0)) object[field.name] = value;
+    }
+    // A short JSON form has no place for unknown fields.
+    if (wire.size > 0) return Object.assign(object, this.#unknown(wire, depth));
+    if (fields.get(1)?.isWrapped) return object["items"] ?? [];
+    return this.#jsonForm(type, object, bytes, depth);
+  }
+
+  /** The types that have a MarshalJSON method in Go. */
+  #jsonForm(type: string, object: Fields, bytes: Uint8Array, depth: number): Document {
+    switch (type) {
+      case "meta.v1.Time":
+      case "meta.v1.MicroTime":
+        return bytes.length === 0 ? null : timeText(object, type === "meta.v1.MicroTime");
+      case "meta.v1.Duration":
+        return goDurationText(BigInt(object["duration"] as number | bigint));
+      case "resource.Quantity":
+        return object["string"] || "0";
+      case "intstr.IntOrString":
+        return object[object["type"] === 1 ? "strVal" : "intVal"]!;
+      case "meta.v1.FieldsV1":
+      case "runtime.RawExtension":
+        return this.#embedded(asBytes(wireFields(bytes, this.#budget, depth).get(1)?.at(-1)), depth + 1);
+      default:
+        return object;
+    }
+  }
+
+  #embedded(bytes: Uint8Array, depth: number): Document {
+    if (bytes.length === 0) return null;
+    return isProtobufObject(bytes) ? this.object(bytes, depth) : decodeJsonOrCbor(bytes, this.#budget);
+  }
+
+  #field(field: Field, values: readonly WireValue[], depth: number): Document {
+    const { type, shape } = field;
+    if (values.length === 0 && (shape !== "single" || field.isPointer || type === "bytes")) return null;
+    if (shape === "map") return Object.fromEntries(values.map((entry) => this.#mapEntry(type, asBytes(entry), depth)));
+    if (shape === "list") {
+      const isPackable = type === "bool" || type === "int32" || type === "int64";
+      return values
+        .flatMap<WireValue>((each) =>
+          isPackable && each instanceof Uint8Array ? packedVarints(each, this.#budget) : each,
+        )
+        .map((value) => this.#value(type, value, depth));
+    }
+    // Protobuf merges the occurrences of a message, and keeps the last one of a scalar.
+    return this.#value(
+      type,
+      field.isMessage && values.length > 1 ? contiguous(values.map(asBytes)) : values.at(-1),
+      depth,
+    );
+  }
+
+  #mapEntry(type: string, bytes: Uint8Array, depth: number): [string, Document] {
+    const wire = wireFields(bytes, this.#budget, depth);
+    const name = utf8Text(asBytes(take(wire, 1).at(-1)));
+    const value = this.#value(type, take(wire, 2).at(-1), depth);
+    return [name, wire.size === 0 ? value : { value, ...this.#unknown(wire, depth) }];
+  }
+
+  #value(type: string, value: WireValue | undefined, depth: number): Document {
+    switch (type) {
+      case "string":
+        return utf8Text(asBytes(value));
+      case "bytes":
+        return base64(asBytes(value));
+      case "bool":
+        return asInteger(value) !== 0n;
+      case "int32":
+        return Number(BigInt.asIntN(32, asInteger(value)));
+      case "int64":
+        return exactInteger(asInteger(value));
+      default:
+        return this.#message(type, asBytes(value), depth);
+    }
+  }
+}
+
+/** Removes a field, so that only unknown ones remain in the end. */
+function take(wire: WireFields, number: number): readonly WireValue[] {
+  const values = wire.get(number) ?? [];
+  wire.delete(number);
+  return values;
+}
+
+/** Unknown field 9 of inlined field 2 becomes `#2.9`, which cannot collide with the parent's own field 9. */
+function inline(parent: Fields, child: Document, number: number): void {
+  for (const [name, value] of Object.entries((child ?? {}) as Fields))
+    parent[name.replace(/^#/, `#${number}.`)] = value;
+}
+
+/** omitempty drops zero scalars, but keeps structs and pointers to zero. */
+function isOmitted(field: Field, value: Document, isPresent: boolean): boolean {
+  if (field.omitZero && value === null) return true;
+  if (!field.omitEmpty) return false;
+  if (field.isPointer || field.shape !== "single") return !isPresent;
+  return field.isMessage ? Array.isArray(value) && value.length === 0 : !value;
+}
+
+function timeText(time: Fields, withMicroseconds: boolean): Document {
+  const seconds = Number(time["seconds"]);
+  const nanos = Number(time["nanos"]);
+  if (seconds === SECONDS_ZERO) return null;
+  if (seconds < SECONDS_ZERO || seconds > SECONDS_MAX || nanos < 0 || nanos >= 1e9) return time;
+  const fraction = withMicroseconds ? `.${String(Math.floor(nanos / 1000)).padStart(6, "0")}` : "";
+  return new Date(seconds * 1000).toISOString().replace(".000", fraction);
+}
+
+function asBytes(value: WireValue = EMPTY_BYTES): Uint8Array {
+  if (!(value instanceof Uint8Array)) throw new DecodeError("invalid protobuf: a number where bytes are expected");
+  return value;
+}
+
+function asInteger(value: WireValue = 0n): bigint {
+  if (typeof value !== "bigint") throw new DecodeError("invalid protobuf: bytes where a number is expected");
+  return value;
+}
