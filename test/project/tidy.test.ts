@@ -26,7 +26,22 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   server: [...FOUNDATION, "storage", "net", "api", "tls", "backup"],
   proxy: [...FOUNDATION, "net", "api", "tls", "server", "client"],
   doctor: ["base", "proto", "net", "client"],
-  cli: ["doctor", ...FOUNDATION, "storage", "net", "api", "tls", "backup", "server", "client", "proxy"],
+  kubernetes: ["base", "proto"],
+  inspect: [...FOUNDATION, "storage", "backup", "client", "kubernetes"],
+  cli: [
+    "inspect",
+    "kubernetes",
+    "doctor",
+    ...FOUNDATION,
+    "storage",
+    "net",
+    "api",
+    "tls",
+    "backup",
+    "server",
+    "client",
+    "proxy",
+  ],
 };
 /** Rooms of large folders, each of which may import those before it; files beside the rooms may import all. */
 const ROOMS: Readonly<Record<string, readonly string[]>> = {
@@ -204,6 +219,7 @@ test("no source file is dead: each is reached from an entry point or a test", ()
     "src/server/index.ts",
     "src/server/library.ts",
     "src/core/raft/index.ts",
+    "src/kubernetes/index.ts",
     "src/cli/etcd.ts",
     "src/cli/launch.ts",
     "src/cli/proxy.ts",

@@ -132,7 +132,7 @@ export class AuthClient {
   }
 }
 
-function permissionOf({ permType, key, rangeEnd }: WirePermission): Permission {
+export function permissionOf({ permType, key, rangeEnd }: WirePermission): Permission {
   const access = (Object.keys(TYPES) as Access[]).find((name) => TYPES[name] === permType);
   return { access: access ?? "readwrite", keyBytes: key, rangeEndBytes: rangeEnd };
 }

@@ -4,6 +4,7 @@ import type { CallOptions } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
 import type { Lease } from "../lease/lease.ts";
 import type { LeaseKeeper } from "../lease/lease-keeper.ts";
+import { type ReplayOptions, replayEvents } from "../watch/watch-replay.ts";
 import type { WatchStreams } from "../watch/watch-streams.ts";
 import type { WatchOptions } from "../watch/watch-types.ts";
 import { Watcher } from "../watch/watcher.ts";
@@ -112,6 +113,11 @@ export class KeyAccess {
   ): Promise<Header> {
     const request = { revision, physical: options.physical };
     return headerOf(await this.#parts.caller.unary(KVService.compact, request, "write", options));
+  }
+
+  /** @internal Visits the events since the last compaction, and resolves to the revision of that compaction. */
+  replay(selector: KeySelector, options: ReplayOptions): Promise<number> {
+    return replayEvents(this.#parts.caller, this.#prefix, selector, options);
   }
 
   /** @internal A key as the server knows it. */

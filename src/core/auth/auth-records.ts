@@ -15,7 +15,7 @@ import { type Backend, type BackendReader, BUCKET_KEY_BYTES_MAX, Bucket } from "
 const ENABLED = "authEnabled";
 const REVISION = "authRevision";
 
-function loadAuthEnabled(reader: BackendReader): boolean {
+export function loadAuthEnabled(reader: BackendReader): boolean {
   const value = reader.get(Bucket.Auth, utf8(ENABLED));
   return value?.length === 1 && value[0] === 1;
 }

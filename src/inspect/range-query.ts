@@ -1,0 +1,44 @@
+/** A Range request, with its filters, order and limit, on any source. */
+import { compareBytes, EMPTY_BYTES } from "../base/bytes.ts";
+import { type RangeRequest, SortOrder, SortTarget } from "../proto/generated/rpc.ts";
+import { requestSpan } from "./source/key-span.ts";
+import { type ScanOptions, scan } from "./source/scan.ts";
+import type { Entry, Source } from "./source/source.ts";
+
+const COMPARATORS: Readonly<Record<SortTarget, (a: Entry, b: Entry) => number>> = {
+  [SortTarget.KEY]: (a, b) => compareBytes(a.key, b.key),
+  [SortTarget.VERSION]: (a, b) => a.version - b.version,
+  [SortTarget.CREATE]: (a, b) => a.createRevision - b.createRevision,
+  [SortTarget.MOD]: (a, b) => a.modRevision - b.modRevision,
+  [SortTarget.VALUE]: (a, b) => compareBytes(a.value, b.value),
+};
+
+/** In ascending key order the result is streamed. Any other order holds it in memory. */
+export async function* queryRange(source: Source, request: RangeRequest, options: ScanOptions): AsyncIterable<Entry> {
+  const { sortTarget, sortOrder, keysOnly } = request;
+  const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
+  const sign = sortOrder === SortOrder.DESCEND ? -1 : 1;
+  const isStreamed = sortTarget === SortTarget.KEY && sign > 0;
+  const first = (entries: Entry[]): Entry[] =>
+    entries.sort((a, b) => sign * COMPARATORS[sortTarget]!(a, b)).slice(0, limit);
+  const read = { ...options, keysOnly: keysOnly && sortTarget !== SortTarget.VALUE };
+  let held: Entry[] = [];
+  let given = 0;
+  for await (const entry of scan(source, [requestSpan(request)], read)) {
+    if (!passesFilters(entry, request)) continue;
+    if (isStreamed) {
+      yield entry;
+      if (++given === limit) return;
+    } else if (held.push(entry) > 2 * limit) held = first(held);
+  }
+  for (const entry of first(held)) yield keysOnly ? { ...entry, value: EMPTY_BYTES } : entry;
+}
+
+function passesFilters({ createRevision, modRevision }: Entry, request: RangeRequest): boolean {
+  return (
+    createRevision >= request.minCreateRevision &&
+    createRevision <= (request.maxCreateRevision || createRevision) &&
+    modRevision >= request.minModRevision &&
+    modRevision <= (request.maxModRevision || modRevision)
+  );
+}

@@ -1,0 +1,186 @@
+/**
+ * A backup archive as a source. It replays the log since the nearest base into a temporary database, without the
+ * compactions, so that database has every version since that base. Older revisions get such a database from an older
+ * base when they are first read. Time and disk space thus follow the distance between bases, not the archive's size.
+ */
+import type { Archive } from "../../backup/archive/archive.ts";
+import { type Catalog, type History, listArchive } from "../../backup/archive/catalog.ts";
+import { openArchive } from "../../backup/open-archive.ts";
+import { planRestore, type RestorePlan, selectHistories } from "../../backup/restore/restore-plan.ts";
+import { timesOfRevisions } from "../../backup/restore/revision-times.ts";
+import { buildDatabase } from "../../backup/restore/snapshot-at.ts";
+import { joinPath, type ToolEnvironment } from "../../backup/tool-environment.ts";
+import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
+import { DatabaseSource } from "./database-source.ts";
+import type { KeySpan } from "./key-span.ts";
+import type { ScanOptions } from "./scan.ts";
+import type {
+  AccessInfo,
+  EntriesOptions,
+  Entry,
+  KeySize,
+  LeaseInfo,
+  ReadOptions,
+  Retention,
+  Source,
+  SourceView,
+} from "./source.ts";
+
+export interface ArchiveOptions extends Pick<ScanOptions, "onProgress"> {
+  /** The moment at which the source ends, in Unix milliseconds. Default: the archive's newest. */
+  readonly timeMs?: number | undefined;
+  /** No later revision will be read, so replay may stop here. */
+  readonly revision?: number | undefined;
+  /** Chooses among the archive's histories. */
+  readonly history?: string | undefined;
+  /** Files with age private keys. */
+  readonly identityFiles?: readonly string[] | undefined;
+  /** Keeps only as much history as the cluster had: for measuring its size. */
+  readonly appliesCompactions?: boolean | undefined;
+  readonly onReplay?: ((text: string) => void) | undefined;
+}
+
+interface Context {
+  readonly environment: ToolEnvironment;
+  readonly archive: Archive;
+  readonly catalog: Catalog;
+  readonly options: ArchiveOptions;
+}
+
+export class ArchiveSource implements Source {
+  readonly kind = "archive";
+  readonly warnings: readonly string[];
+  readonly #context: Context;
+  readonly #history: History;
+  readonly #newest: DatabaseSource;
+  /** The open databases, and how many reads use each. */
+  readonly #readers: Map<DatabaseSource, number>;
+  /** Databases are built one at a time. */
+  #building: Promise<unknown> = Promise.resolve();
+
+  private constructor(context: Context, history: History, newest: DatabaseSource) {
+    this.warnings = newest.warnings;
+    this.#context = context;
+    this.#history = history;
+    this.#newest = newest;
+    this.#readers = new Map([[newest, 1]]);
+  }
+
+  static async open(environment: ToolEnvironment, url: string, options: ArchiveOptions): Promise<ArchiveSource> {
+    const archive = await openArchive(url, options);
+    try {
+      const catalog = await listArchive(archive, options.onReplay);
+      const context = { environment, archive, catalog, options };
+      const { timeMs, history, revision = 0 } = options;
+      // A revision outside the archived log may still be in a base's own history.
+      const isInLog = selectHistories(catalog, history).some((each) => firstRestorable(each, revision) === revision);
+      const plan = await planRestore(archive, { timeMs, history, revision: isInLog ? revision : undefined }, catalog);
+      return new ArchiveSource(context, plan.history, await build(context, plan));
+    } catch (error) {
+      archive.close();
+      throw error;
+    }
+  }
+
+  view(span: KeySpan): Promise<SourceView> {
+    return this.#newest.view(span);
+  }
+
+  entries(span: KeySpan, options: EntriesOptions = {}): AsyncIterable<Entry> {
+    return this.#iterate(options, (database) => database.entries(span, options));
+  }
+
+  count(span: KeySpan, options: ReadOptions = {}): Promise<number> {
+    return this.#read(options, (database) => database.count(span, options));
+  }
+
+  sizes(span: KeySpan, options: ReadOptions = {}): AsyncIterable<KeySize> {
+    return this.#iterate(options, (database) => database.sizes(span, options));
+  }
+
+  async changes(span: KeySpan, options: ReadOptions, visit: (change: Entry) => void): Promise<Retention> {
+    const { compactRevision } = await this.#read(options, (database) => database.changes(span, options, visit));
+    const period = this.#history.periods.findLast(({ from }) => from.revision < compactRevision);
+    return { compactRevision, earlierRevision: period && Math.min(compactRevision - 1, period.to.revision) };
+  }
+
+  leaseIds(): Promise<readonly bigint[]> {
+    return this.#newest.leaseIds();
+  }
+
+  lease(id: bigint): Promise<LeaseInfo | undefined> {
+    return this.#newest.lease(id);
+  }
+
+  access(): Promise<AccessInfo> {
+    return this.#newest.access();
+  }
+
+  timesOf(revisions: readonly number[]): Promise<ReadonlyMap<number, number>> {
+    return timesOfRevisions(this.#context.archive, this.#history.id, revisions);
+  }
+
+  async close(): Promise<void> {
+    await this.#building;
+    this.#context.archive.close();
+    for (const database of this.#readers.keys()) await database.close();
+  }
+
+  async #read<T>(options: ReadOptions, read: (database: Source) => Promise<T>): Promise<T> {
+    const database = await this.#acquire(options);
+    return read(database).finally(() => this.#addReaders(database, -1));
+  }
+
+  async *#iterate<T>(options: ReadOptions, read: (database: Source) => AsyncIterable<T>): AsyncIterable<T> {
+    const database = await this.#acquire(options);
+    try {
+      yield* read(database);
+    } finally {
+      this.#addReaders(database, -1);
+    }
+  }
+
+  async #acquire({ revision = this.#newest.revision }: ReadOptions): Promise<DatabaseSource> {
+    if (revision >= this.#newest.compactRevision) return this.#addReaders(this.#newest, 1);
+    const acquired = this.#building.then(async () => this.#addReaders(await this.#olderDatabase(revision), 1));
+    this.#building = Promise.allSettled([acquired]);
+    return acquired;
+  }
+
+  /** If the archive lacks the revision, the result is a database that refuses it as compacted. */
+  async #olderDatabase(revision: number): Promise<DatabaseSource> {
+    const target = firstRestorable(this.#history, revision);
+    const isFit = (each: DatabaseSource): boolean =>
+      each.revision === target || (each.compactRevision <= revision && revision <= each.revision);
+    const open = [...this.#readers.keys()].find(isFit);
+    if (open !== undefined) return open;
+    for (const [database, readers] of this.#readers) {
+      if (readers === 0 && this.#readers.delete(database)) await database.close();
+    }
+    const { archive, catalog } = this.#context;
+    return build(this.#context, await planRestore(archive, { revision: target, history: this.#history.id }, catalog));
+  }
+
+  #addReaders(database: DatabaseSource, count: number): DatabaseSource {
+    this.#readers.set(database, (this.#readers.get(database) ?? 0) + count);
+    return database;
+  }
+}
+
+/** The first restorable revision that is not below this one. */
+function firstRestorable({ periods }: History, revision: number): number | undefined {
+  const period = periods.find(({ to }) => revision <= to.revision);
+  return period && Math.max(revision, period.from.revision);
+}
+
+function build({ environment, archive, options }: Context, plan: RestorePlan): Promise<DatabaseSource> {
+  const { appliesCompactions, onReplay, onProgress } = options;
+  return withTemporaryDirectory(async (directory) => {
+    const path = joinPath(directory, "db");
+    const { warnings } = await buildDatabase(environment, archive, plan, path, {
+      skipCompactions: !appliesCompactions,
+      onProgress: onReplay,
+    });
+    return await DatabaseSource.open(environment, path, { kind: "archive", warnings, onProgress });
+  });
+}

@@ -1,0 +1,145 @@
+/** A live cluster as a source. It uses only etcd's own API, with the permissions of the client's user. */
+import { X509Certificate } from "node:crypto";
+import { equalBytes, keyAfter } from "../../base/bytes.ts";
+import { EtcdError } from "../../client/errors.ts";
+import type { EtcdClient, EtcdClientOptions } from "../../client/etcd-client.ts";
+import type { KeySelector } from "../../client/kv/key-range.ts";
+import type { KeyValue } from "../../client/kv/key-value.ts";
+import { coveredParts, type KeySpan, requestSpan } from "./key-span.ts";
+import { unless } from "./scan.ts";
+import type {
+  AccessInfo,
+  Cancellable,
+  EntriesOptions,
+  Entry,
+  KeySize,
+  LeaseInfo,
+  ReadOptions,
+  Retention,
+  Source,
+  SourceView,
+} from "./source.ts";
+
+/** The client's own options fit: `auth` or the certificate names the user, whose roles tell what may be read. */
+export interface ClusterSourceOptions extends Pick<EtcdClientOptions, "auth" | "tls"> {
+  /** Reads from one member's own data, which works without a quorum. */
+  readonly serializable?: boolean | undefined;
+}
+
+/** Without RangeStream (before 3.7), etcd counts the rest of the range for each page. Large pages make that rare. */
+const PAGE_KEYS = 1000;
+const KEYS_ONLY_PAGE_KEYS = 10_000;
+
+export class ClusterSource implements Source {
+  readonly kind = "cluster";
+  readonly warnings: readonly string[] = [];
+  readonly client: EtcdClient;
+  readonly #options: ClusterSourceOptions;
+
+  /** The caller keeps the client, and closes it. */
+  constructor(client: EtcdClient, options: ClusterSourceOptions = {}) {
+    this.client = client;
+    this.#options = options;
+  }
+
+  async view(span: KeySpan, { signal }: Cancellable = {}): Promise<SourceView> {
+    const probe = { ...this.#read({ signal }), limit: 1, keysOnly: true };
+    const revisionOf = async (part: KeySpan): Promise<number> =>
+      (await this.client.range(selectorOf(part), probe)).header.revision;
+    try {
+      return { revision: await revisionOf(span), spans: [span], isPartial: false };
+    } catch (error) {
+      if (!(error instanceof EtcdError) || error.kind !== "PermissionDenied") throw error;
+      const spans = coveredParts(span, await this.#readableSpans({ signal }));
+      if (spans.length === 0) throw error;
+      return { revision: await revisionOf(spans[0]!), spans, isPartial: true };
+    }
+  }
+
+  async *entries(span: KeySpan, options: EntriesOptions = {}): AsyncIterable<Entry> {
+    for await (const kv of this.#keyValues(span, options)) yield entryOf(kv);
+  }
+
+  count(span: KeySpan, options: ReadOptions = {}): Promise<number> {
+    return this.client.count(selectorOf(span), this.#read(options));
+  }
+
+  async *sizes(span: KeySpan, options: ReadOptions = {}): AsyncIterable<KeySize> {
+    for await (const { keyBytes, valueBytes } of this.#keyValues(span, options))
+      yield { key: keyBytes, bytes: keyBytes.length + valueBytes.length, historyBytes: 0 };
+  }
+
+  async changes(span: KeySpan, options: ReadOptions, visit: (change: Entry) => void): Promise<Retention> {
+    // A watch would wait for a future revision; a read refuses it.
+    const { header } = await this.client.range(selectorOf(span), { ...this.#read(options), limit: 1, keysOnly: true });
+    const { revision = header.revision, signal } = options;
+    const compactRevision = await this.client.replay(selectorOf(span), {
+      revision,
+      signal,
+      visit: ({ kv }) => visit(entryOf(kv)),
+    });
+    return { compactRevision };
+  }
+
+  leaseIds(options: Cancellable = {}): Promise<readonly bigint[]> {
+    return this.client.leases.list(options);
+  }
+
+  async lease(id: bigint, { signal }: Cancellable = {}): Promise<LeaseInfo | undefined> {
+    const lease = await this.client.leases.timeToLive(id, { signal, keys: true });
+    return lease.ttlSeconds < 0 ? undefined : lease;
+  }
+
+  async access(options: Cancellable = {}): Promise<AccessInfo> {
+    const { auth } = this.client;
+    const [status, users, roles] = await Promise.all([auth.status(options), auth.users(options), auth.roles(options)]);
+    return {
+      isEnabled: status.enabled,
+      users: await Promise.all(users.map(async (name) => ({ name, roles: await auth.rolesOfUser(name, options) }))),
+      roles: await Promise.all(
+        roles.map(async (name) => ({ name, permissions: await auth.permissionsOfRole(name, options) })),
+      ),
+    };
+  }
+
+  async close(): Promise<void> {}
+
+  #read({ revision, signal }: ReadOptions): ReadOptions & Pick<ClusterSourceOptions, "serializable"> {
+    return { revision, signal, serializable: this.#options.serializable };
+  }
+
+  #keyValues(span: KeySpan, options: EntriesOptions): AsyncIterable<KeyValue> {
+    const { limit = 0, keysOnly } = options;
+    const pageSize = keysOnly ? KEYS_ONLY_PAGE_KEYS : PAGE_KEYS;
+    const by = limit > 0 && limit <= pageSize ? "page" : "auto";
+    return this.client.entries(selectorOf(span), { ...this.#read(options), limit, keysOnly, pageSize, by });
+  }
+
+  /** etcd lets every user read their own roles. */
+  async #readableSpans(options: Cancellable): Promise<KeySpan[]> {
+    const { auth } = this.client;
+    const user = userOf(this.#options);
+    const roles = user === undefined ? [] : await unless("UserNotFound", auth.rolesOfUser(user, options));
+    const permissions = await Promise.all((roles ?? []).map((role) => auth.permissionsOfRole(role, options)));
+    return permissions
+      .flat()
+      .filter(({ access }) => access !== "write")
+      .map(({ keyBytes, rangeEndBytes }) => requestSpan({ key: keyBytes, rangeEnd: rangeEndBytes }));
+  }
+}
+
+function entryOf(kv: KeyValue): Entry {
+  const { keyBytes: key, valueBytes: value, createRevision, modRevision, version, lease } = kv;
+  return { key, value, createRevision, modRevision, version, lease };
+}
+
+/** One key is read without a range: that is cheaper, and needs no stream. */
+function selectorOf(span: KeySpan): KeySelector {
+  return span.to !== undefined && equalBytes(span.to, keyAfter(span.from)) ? span.from : span;
+}
+
+function userOf({ auth, tls }: ClusterSourceOptions): string | undefined {
+  if (auth !== undefined) return auth.username;
+  const [certificate] = [tls?.cert].flat();
+  return certificate === undefined ? undefined : /^CN=(.*)$/m.exec(new X509Certificate(certificate).subject)?.[1];
+}

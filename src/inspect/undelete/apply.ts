@@ -1,0 +1,91 @@
+/** Writes a plan: the original bytes to the original keys, each only if it is still absent. */
+import { ToolError } from "../../backup/tool-environment.ts";
+import { ExitCode } from "../../base/errors/exit-code.ts";
+import { EtcdError } from "../../client/errors.ts";
+import type { EtcdClient } from "../../client/etcd-client.ts";
+import { op } from "../../client/kv/operation.ts";
+import { compare } from "../../client/kv/transaction.ts";
+import type { Cancellable, Entry } from "../source/source.ts";
+import type { UndeletePlan } from "./plan.ts";
+
+export interface ApplyOptions extends Cancellable {
+  /** Writes the rest of a plan that has refusals. By default, such a plan is not written at all. */
+  readonly skipRefused?: boolean | undefined;
+}
+
+export interface UndeleteResult {
+  restored: number;
+  /** Keys that somebody else created after the plan was made. They were left alone. */
+  readonly appeared: Uint8Array[];
+  transactions: number;
+}
+
+/** etcd's default limits, less some space for the request's header. */
+const TXN_OPERATIONS_MAX = 128;
+const TXN_BYTES_MAX = 1.5 * (1 << 20) - 4096;
+const OPERATION_OVERHEAD_BYTES = 48;
+
+/** The checks are as old as the plan, so make the plan right before. Throws ToolError. */
+export async function applyUndelete(
+  client: EtcdClient,
+  plan: UndeletePlan,
+  options: ApplyOptions = {},
+): Promise<UndeleteResult> {
+  const refused = plan.items.filter(({ action }) => action === "refuse").length;
+  if (refused > 0 && !options.skipRefused)
+    throw new ToolError(`${refused} key(s) were refused, so nothing was written`);
+  const entries = plan.items.filter(({ action }) => action === "restore").map(({ object }) => object.entry);
+  const result: UndeleteResult = { restored: 0, appeared: [], transactions: 0 };
+  try {
+    for (const batch of batches(entries)) await write(client, batch, result, options);
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+    const state = `${result.restored} of ${entries.length} keys are confirmed written`;
+    throw new ToolError(
+      `${error.message}; ${state}. Repeat the undelete from revision ${plan.revision} for the rest`,
+      ExitCode.Error,
+      error,
+    );
+  }
+  return result;
+}
+
+function* batches(entries: readonly Entry[]): Iterable<Entry[]> {
+  let batch: Entry[] = [];
+  let bytes = 0;
+  for (const entry of entries) {
+    // The key is in the condition and in both branches.
+    const size = 3 * entry.key.length + entry.value.length + OPERATION_OVERHEAD_BYTES;
+    if (batch.length === TXN_OPERATIONS_MAX || bytes + size > TXN_BYTES_MAX) {
+      yield batch;
+      batch = [];
+      bytes = 0;
+    }
+    batch.push(entry);
+    bytes += size;
+  }
+  yield batch;
+}
+
+async function write(
+  client: EtcdClient,
+  batch: readonly Entry[],
+  result: UndeleteResult,
+  { signal }: Cancellable,
+): Promise<void> {
+  for (let absent = batch; absent.length > 0; ) {
+    const response = await client
+      .txn()
+      .if(...absent.map(({ key }) => compare.missing(key)))
+      .then(...absent.map(({ key, value }) => op.put(key, value)))
+      .else(...absent.map(({ key }) => op.get(key, { keysOnly: true })))
+      .commit({ signal });
+    if (response.succeeded) {
+      result.restored += absent.length;
+      result.transactions++;
+      return;
+    }
+    for (const found of response.results) if (found !== undefined) result.appeared.push(found.keyBytes);
+    absent = absent.filter((_, i) => response.results[i] === undefined);
+  }
+}

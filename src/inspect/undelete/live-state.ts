@@ -1,0 +1,74 @@
+/** Reads what the rules need to know of the live cluster. A denied read fails the whole plan. */
+import { rawBytes, rawText } from "../../base/text/raw-text.ts";
+import { encryptionOf } from "../../kubernetes/decode.ts";
+import { parseObjectKey, rootsOfCluster } from "../../kubernetes/object-key.ts";
+import { prefixSpan } from "../source/key-span.ts";
+import { readKey, type ScanOptions, scan } from "../source/scan.ts";
+import type { Source } from "../source/source.ts";
+import type { LiveState } from "./rules.ts";
+import { containersOf, encryptionId, type StoredObject, skipReason, storedObject } from "./stored-object.ts";
+
+export interface LiveOptions extends ScanOptions {
+  readonly roots: readonly string[];
+}
+
+export async function readLiveState(
+  cluster: Source,
+  candidates: readonly StoredObject[],
+  options: LiveOptions,
+): Promise<LiveState> {
+  const { roots } = options;
+  const wanted = candidates.filter((each) => each.path && skipReason(each) === undefined);
+  const containers = wanted.flatMap((object) => [...containersOf(object).values()]);
+  const objects = new Map<string, StoredObject>();
+  for (const key of new Set([...containers, ...(await possibleOwners(cluster, wanted, options))])) {
+    const entry = await readKey(cluster, rawBytes(key), options);
+    if (entry !== undefined) objects.set(key, storedObject(entry, roots));
+  }
+  const services: StoredObject[] = [];
+  const prefixes = resourcePrefixes(wanted.filter(({ path }) => path!.resource === "services"));
+  for await (const entry of scan(cluster, prefixes.map(prefixSpan), options)) services.push(storedObject(entry, roots));
+  return { objects, services, encryptions: await encryptionsInUse(cluster, wanted, options) };
+}
+
+/** An owner reference has a kind, not a resource. So this finds the keys with its name, and the UID decides later. */
+async function possibleOwners(
+  cluster: Source,
+  objects: readonly StoredObject[],
+  options: LiveOptions,
+): Promise<string[]> {
+  const planned = new Set(objects.map(({ uid }) => uid));
+  const names = new Set<string>();
+  for (const { owners, path } of objects) {
+    for (const { name, uid } of owners)
+      if (!planned.has(uid)) names.add(`/${name}`).add(`${path!.namespace ?? ""}/${name}`);
+  }
+  if (names.size === 0) return [];
+  const spans = [...new Set(objects.flatMap(({ path }) => rootsOfCluster(path!.root)))].map(prefixSpan);
+  const keys: string[] = [];
+  for await (const entry of scan(cluster, spans, { ...options, keysOnly: true })) {
+    const key = rawText(entry.key);
+    const path = parseObjectKey(key, options.roots);
+    if (path !== undefined && names.has(`${path.namespace ?? ""}/${path.name}`)) keys.push(key);
+  }
+  return keys;
+}
+
+async function encryptionsInUse(
+  cluster: Source,
+  objects: readonly StoredObject[],
+  options: ScanOptions,
+): Promise<Set<string>> {
+  const used = new Set<string>();
+  for (const prefix of resourcePrefixes(objects.filter(({ encryption }) => encryption !== undefined))) {
+    for await (const { value } of scan(cluster, [prefixSpan(prefix)], options)) {
+      const encryption = encryptionOf(value);
+      if (encryption !== undefined) used.add(encryptionId(prefix, encryption));
+    }
+  }
+  return used;
+}
+
+function resourcePrefixes(objects: readonly StoredObject[]): string[] {
+  return [...new Set(objects.map(({ path }) => path!.resourcePrefix))];
+}

@@ -1,0 +1,88 @@
+/** A plan as objects for `kubectl apply`. They get new UIDs there, so whatever refers to the old ones is removed. */
+import { decodeValue } from "../../kubernetes/decode.ts";
+import { type Document, valueAt, without } from "../../kubernetes/document.ts";
+import type { UndeletePlan } from "./plan.ts";
+import { ADMISSION_WARNING, type PlanItem } from "./rules.ts";
+
+export interface Manifests {
+  readonly objects: readonly Document[];
+  readonly warnings: readonly string[];
+  /** Keys that would be needed but have no such form. */
+  readonly failures: readonly { readonly key: string; readonly reason: string }[];
+}
+
+type Paths = readonly (readonly string[])[];
+
+const below = (parent: string, names: readonly string[]): Paths => names.map((name) => [...parent.split("."), name]);
+
+const SERVER_FIELDS: Paths = [
+  ["status"],
+  ...below("metadata", ["uid", "resourceVersion", "selfLink", "generation", "managedFields", "ownerReferences"]),
+  ...below("metadata", ["creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds"]),
+];
+const ALLOCATIONS: Paths = [
+  ...below("spec", ["clusterIP", "clusterIPs", "healthCheckNodePort"]),
+  ["spec", "ports", "nodePort"],
+];
+const JOB_LABELS = ["controller-uid", "batch.kubernetes.io/controller-uid"];
+const UID_REFERENCES: ReadonlyMap<string | undefined, Paths> = new Map([
+  [
+    "jobs",
+    ["metadata.labels", "spec.selector.matchLabels", "spec.template.metadata.labels"].flatMap((at) =>
+      below(at, JOB_LABELS),
+    ),
+  ],
+  ["persistentvolumes", below("spec.claimRef", ["uid", "resourceVersion"])],
+  [
+    "persistentvolumeclaims",
+    below("metadata.annotations", ["pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller"]),
+  ],
+]);
+
+/** Refused keys are included: the API server checks them. Objects that controllers create again are not. */
+export function manifestsOf(plan: UndeletePlan): Manifests {
+  const items = plan.items.filter(({ action }) => action !== "skip");
+  const uids = new Set(items.map(({ object }) => object.uid));
+  const objects: Document[] = [];
+  const failures: { key: string; reason: string }[] = [];
+  for (const item of items) {
+    const { key, isReadable, encryption, damage, owners } = item.object;
+    if (!isReadable)
+      failures.push({
+        key,
+        reason: encryption ? "it is encrypted" : (damage ?? "it is not a known Kubernetes object"),
+      });
+    else if (!owners.some(({ uid, isController }) => isController && uids.has(uid))) objects.push(manifestOf(item));
+  }
+  const warnings = plan.warnings.filter((warning) => warning !== ADMISSION_WARNING);
+  for (const { object } of items.filter(({ hasTakenAllocation }) => hasTakenAllocation))
+    warnings.push(`${object.key} gets a new cluster IP and new node ports, because one of them is taken`);
+  return { objects: objects.filter((object) => !isGenerated(object)), failures, warnings };
+}
+
+function manifestOf({ object, hasTakenAllocation }: PlanItem): Document {
+  const paths = [
+    ...SERVER_FIELDS,
+    ...(UID_REFERENCES.get(object.path?.resource) ?? []),
+    ...(hasTakenAllocation ? ALLOCATIONS : []),
+  ];
+  return paths.reduce<Document>(without, decodeValue(object.entry.value).object!);
+}
+
+/** Controllers create these without an owner reference, and kubectl would race with them. */
+function isGenerated(object: Document): boolean {
+  const name = valueAt(object, "metadata", "name");
+  switch (valueAt(object, "kind")) {
+    case "ConfigMap":
+      return name === "kube-root-ca.crt";
+    case "Endpoints":
+      return valueAt(object, "metadata", "labels", "endpoints.kubernetes.io/managed-by") !== undefined;
+    case "ServiceAccount": {
+      // Unless it was customised: an untouched one has only apiVersion, kind, a name and a namespace.
+      const fields = Object.keys(object!).length + Object.keys(valueAt(object, "metadata")!).length;
+      return name === "default" && fields === 5;
+    }
+    default:
+      return false;
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * Chooses the one revision to restore from: the last one before the most recent deletion began. Kubernetes begins a
+ * deletion by setting `deletionTimestamp`, so an object's last version is often the wrong one.
+ */
+import { ToolError } from "../../backup/tool-environment.ts";
+import { rawBytes, rawText } from "../../base/text/raw-text.ts";
+import type { KeySpan } from "../source/key-span.ts";
+import { progressCounter, readKey, type ScanOptions, scan, unless } from "../source/scan.ts";
+import type { Source } from "../source/source.ts";
+import { type StoredObject, skipReason, storedObject } from "./stored-object.ts";
+
+export interface RestorePoint {
+  readonly revision: number;
+  readonly warnings: readonly string[];
+}
+
+export interface SearchOptions extends ScanOptions {
+  readonly revision: number;
+  readonly roots: readonly string[];
+  /** Whether the cluster lacks this key. */
+  readonly isAbsent: (key: string) => boolean;
+  /** Also finds the deletion of a key that exists again. */
+  readonly includesRecreated?: boolean;
+}
+
+/** Whether an absent key is intact at the revision, as in a snapshot from before the deletion. */
+export async function hasIntactKey(source: Source, span: KeySpan, options: SearchOptions): Promise<boolean> {
+  for await (const entry of scan(source, [span], options)) {
+    if (!options.isAbsent(rawText(entry.key))) continue;
+    const object = storedObject(entry, options.roots);
+    requireVisibleDeletion(object);
+    if (!object.isTerminating && skipReason(object) === undefined) return true;
+  }
+  return false;
+}
+
+/** Undefined if the source retains no such revision. Throws ToolError if it cannot be told. */
+export async function beforeLastDeletion(
+  source: Source,
+  span: KeySpan,
+  options: SearchOptions,
+): Promise<RestorePoint | undefined> {
+  // If nothing can be restored, the plan at least says why.
+  let fallback: RestorePoint | undefined;
+  for (let end: number | undefined = options.revision; end !== undefined; ) {
+    const { deletions, earlierRevision } = await deletionStarts(source, span, { ...options, revision: end });
+    for (const [key, { start }] of deletions.toSorted(([, a], [, b]) => b.start - a.start)) {
+      const revision = start - 1;
+      const entry = await unless("Compacted", readKey(source, rawBytes(key), { ...options, revision }));
+      if (entry === undefined) continue;
+      const object = storedObject(entry, options.roots);
+      requireVisibleDeletion(object);
+      if (!object.isTerminating && skipReason(object) === undefined)
+        return pointBefore(
+          start,
+          deletions.map(([, each]) => each),
+        );
+      fallback ??= { revision, warnings: [] };
+    }
+    end = earlierRevision;
+    // The deletion itself may lie in a gap, as between two scheduled snapshots.
+    if (end !== undefined && (await hasIntactKey(source, span, { ...options, revision: end })))
+      return { revision: end, warnings: [] };
+  }
+  return fallback;
+}
+
+/** The revisions of a deletion's first and last change. */
+interface Deletion {
+  readonly start: number;
+  readonly end: number;
+}
+
+/** Moves back over the deletions that were still under way, such as that of the namespace around a key. */
+function pointBefore(lastStart: number, deletions: readonly Deletion[]): RestorePoint {
+  let first = lastStart;
+  for (const { start, end } of deletions.toSorted((a, b) => b.end - a.end))
+    if (end >= first) first = Math.min(first, start);
+  const earlier = deletions.filter(({ start }) => start < first);
+  if (earlier.length === 0) return { revision: first - 1, warnings: [] };
+  const oldest = earlier.reduce((min, { start }) => Math.min(min, start), first) - 1;
+  const warning = `${earlier.length} key(s) were deleted earlier and are left out; the first of them still existed at revision ${oldest}`;
+  return { revision: first - 1, warnings: [warning] };
+}
+
+async function deletionStarts(
+  source: Source,
+  span: KeySpan,
+  options: SearchOptions,
+): Promise<{ deletions: [string, Deletion][]; earlierRevision: number | undefined }> {
+  const deletions = new Map<string, Deletion>();
+  const terminating = new Set<string>();
+  const count = progressCounter(options);
+  const { earlierRevision } = await source.changes(span, options, (change) => {
+    count();
+    const key = rawText(change.key);
+    if (!options.includesRecreated && !options.isAbsent(key)) return;
+    const wasTerminating = terminating.delete(key);
+    if (change.version !== 0) {
+      if (!storedObject(change, options.roots).isTerminating) return;
+      terminating.add(key);
+    }
+    deletions.set(key, {
+      start: wasTerminating ? deletions.get(key)!.start : change.modRevision,
+      end: change.modRevision,
+    });
+  });
+  return { deletions: [...deletions], earlierRevision };
+}
+
+/** The last version of a namespace is always terminating, and would take its contents with it again. */
+function requireVisibleDeletion({ path, encryption }: StoredObject): void {
+  if (path?.resource === "namespaces" && encryption !== undefined)
+    throw new ToolError(
+      `namespace ${path.name} is encrypted, so the start of its deletion cannot be found; choose a revision or a time`,
+    );
+}

@@ -1,0 +1,110 @@
+/** The facts about one stored key that decide whether it can be written back. */
+import { rawText } from "../../base/text/raw-text.ts";
+import { decodeValue, type Encryption, isKubernetesObject } from "../../kubernetes/decode.ts";
+import { type Document, listAt, textAt, valueAt } from "../../kubernetes/document.ts";
+import { type ObjectKey, parseObjectKey, rootsOfCluster } from "../../kubernetes/object-key.ts";
+import type { Entry } from "../source/source.ts";
+
+export interface Owner {
+  readonly kind: string;
+  readonly name: string;
+  readonly uid: string;
+  readonly isController: boolean;
+}
+
+export interface StoredObject {
+  readonly entry: Entry;
+  readonly key: string;
+  /** Undefined for a key that does not belong to Kubernetes. */
+  readonly path: ObjectKey | undefined;
+  readonly encryption: Encryption | undefined;
+  /** The value is a Kubernetes object of a known kind. Otherwise the fields below are empty. */
+  readonly isReadable: boolean;
+  /** Why decoding failed; undefined if it did not. */
+  readonly damage: string | undefined;
+  readonly uid: string;
+  readonly isTerminating: boolean;
+  readonly owners: readonly Owner[];
+  /** What a Service holds exclusively, such as `cluster IP 10.0.0.7` and `node port 30080`. */
+  readonly allocations: readonly string[];
+  readonly isLoadBalancer: boolean;
+}
+
+const ALLOCATOR_RESOURCES: ReadonlySet<string> = new Set(["ranges", "ipaddresses", "rangeallocations"]);
+
+export function storedObject(entry: Entry, roots: readonly string[]): StoredObject {
+  const key = rawText(entry.key);
+  const value = decodeValue(entry.value);
+  const isReadable = isKubernetesObject(value.object);
+  const damage = value.object === undefined ? value.notes[0] : undefined;
+  // Other programs use /registry too. Their plain text and JSON need no checks.
+  const isForeign = !isReadable && damage === undefined && value.format !== "protobuf" && value.format !== "encrypted";
+  const path = isForeign ? undefined : parseObjectKey(key, roots);
+  const metadata = isReadable ? valueAt(value.object, "metadata") : undefined;
+  const service = path?.resource === "services" ? valueAt(value.object, "spec") : undefined;
+  return {
+    entry,
+    key,
+    path,
+    encryption: value.format === "encrypted" ? value : undefined,
+    isReadable,
+    damage,
+    uid: textAt(metadata, "uid"),
+    isTerminating: textAt(metadata, "deletionTimestamp") !== "",
+    owners: listAt(metadata, "ownerReferences").map(ownerOf),
+    allocations: allocationsOf(service),
+    isLoadBalancer: textAt(service, "type") === "LoadBalancer",
+  };
+}
+
+/** Why a key is never restored, whatever the state of the cluster. */
+export function skipReason({ entry, key, path, owners }: StoredObject): string | undefined {
+  if (key === "compact_rev_key") return "it belongs to the API server's compactor";
+  if (path?.resource === "events") return "Events are not restored";
+  if (entry.lease !== 0n) return "it was attached to a lease";
+  if (ALLOCATOR_RESOURCES.has(path?.resource ?? "")) return "the API server rebuilds allocator records";
+  if (path?.resource === "pods" && owners.some(({ isController }) => isController))
+    return "its controller creates a new Pod";
+  return undefined;
+}
+
+/** The keys of the Namespace and the CustomResourceDefinition that must exist for an object, by their description. */
+export function containersOf({ path }: StoredObject): ReadonlyMap<string, string> {
+  const containers = new Map<string, string>();
+  if (path === undefined) return containers;
+  const { resource, namespace } = path;
+  const [root] = rootsOfCluster(path.root);
+  if (namespace !== undefined) containers.set(`namespace ${namespace}`, `${root}namespaces/${namespace}`);
+  if (resource.includes(".") && !/\.(apiextensions|apiregistration)\.k8s\.io$/.test(resource))
+    containers.set(
+      `CustomResourceDefinition ${resource}`,
+      `${root}apiextensions.k8s.io/customresourcedefinitions/${resource}`,
+    );
+  return containers;
+}
+
+/** The API server's encryption keys are configured for each resource, so a key in use elsewhere proves nothing. */
+export function encryptionId(resourcePrefix: string, { provider, keyName }: Encryption): string {
+  return `${resourcePrefix} ${provider}:${keyName}`;
+}
+
+function ownerOf(reference: Document): Owner {
+  return {
+    kind: textAt(reference, "kind"),
+    name: textAt(reference, "name"),
+    uid: textAt(reference, "uid"),
+    isController: valueAt(reference, "controller") === true,
+  };
+}
+
+function allocationsOf(spec: Document | undefined): string[] {
+  const addresses = [valueAt(spec, "clusterIP"), ...listAt(spec, "clusterIPs")];
+  const ports = [
+    valueAt(spec, "healthCheckNodePort"),
+    ...listAt(spec, "ports").map((port) => valueAt(port, "nodePort")),
+  ];
+  return [
+    ...addresses.flatMap((ip) => (typeof ip === "string" && ip !== "" && ip !== "None" ? `cluster IP ${ip}` : [])),
+    ...ports.flatMap((port) => (typeof port === "number" && port > 0 ? `node port ${port}` : [])),
+  ];
+}

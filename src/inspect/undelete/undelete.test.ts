@@ -1,0 +1,197 @@
+import assert from "node:assert/strict";
+import { beforeEach, test } from "node:test";
+import { jsonValue, ownedBy, TERMINATING } from "../../../test/support/kubernetes-values.ts";
+import { servedClient } from "../../../test/support/served-client.ts";
+import { utf8, utf8Text } from "../../base/bytes.ts";
+import { op } from "../../client/kv/operation.ts";
+import { ClusterSource } from "../source/cluster-source.ts";
+import { applyUndelete } from "./apply.ts";
+import { manifestsOf } from "./manifests.ts";
+import { planUndelete, type Selection, type UndeletePlan } from "./plan.ts";
+
+const { client } = await servedClient();
+const cluster = new ClusterSource(client);
+const plan = (selection: Selection, revision?: number): Promise<UndeletePlan> =>
+  planUndelete({ source: cluster, cluster, selection, revision });
+const actions = ({ items }: UndeletePlan): string[] =>
+  items.map(({ action, object }) => `${action} ${object.key.replace("/registry/", "")}`);
+const service = (spec: object): string => jsonValue("Service/web", {}, { spec });
+
+type Values = Readonly<Record<string, string>>;
+
+async function put(values: Values, root = "/registry/"): Promise<number> {
+  const puts = Object.entries(values).map(([key, value]) => op.put(root + key, value));
+  return (
+    await client
+      .txn()
+      .then(...puts)
+      .commit()
+  ).header.revision;
+}
+
+async function remove(values: Values): Promise<void> {
+  for (const key of Object.keys(values)) await client.delete(`/registry/${key}`);
+}
+
+beforeEach(async () => {
+  await client.delete({ prefix: "" });
+  await client.compact(await put({ "namespaces/shop": jsonValue("Namespace/shop") }));
+});
+
+test("a namespace returns from before its deletion began, owners first, in one transaction", async () => {
+  const objects = {
+    "configmaps/shop/owned": jsonValue("ConfigMap/owned", ownedBy("ReplicaSet/web-1")),
+    "replicasets/shop/web-1": jsonValue("ReplicaSet/web-1", ownedBy("Deployment/web")),
+    "deployments/shop/web": jsonValue("Deployment/web", { finalizers: ["keep"] }, { status: { replicas: 1 } }),
+    "pods/shop/web-1-a": jsonValue("Pod/web-1-a", ownedBy("ReplicaSet/web-1")),
+    "events/shop/e": jsonValue("Event/e"),
+    "configmaps/shop2/other": jsonValue("ConfigMap/other"),
+  };
+  const revision = await put(objects);
+  await put({ "namespaces/shop": jsonValue("Namespace/shop", TERMINATING) });
+  await remove(objects);
+  await put({ "namespaces/shop": jsonValue("Namespace/shop", TERMINATING) });
+  await client.delete("/registry/namespaces/shop");
+  const planned = await plan({ namespace: "shop" });
+  assert.equal(planned.revision, revision);
+  assert.deepEqual(actions(planned), [
+    "restore namespaces/shop",
+    "restore deployments/shop/web",
+    "restore replicasets/shop/web-1",
+    "restore configmaps/shop/owned",
+    "skip events/shop/e",
+    "skip pods/shop/web-1-a",
+  ]);
+  assert.equal((await plan({ prefix: utf8("/registry/") })).revision, revision);
+  assert.deepEqual(manifestsOf(planned).objects, [
+    { apiVersion: "v1", kind: "Namespace", metadata: { name: "shop" } },
+    { apiVersion: "v1", kind: "Deployment", metadata: { name: "web", finalizers: ["keep"] } },
+  ]);
+  assert.deepEqual(await applyUndelete(client, planned), { restored: 4, transactions: 1, appeared: [] });
+  assert.equal((await client.get("/registry/deployments/shop/web"))?.value, objects["deployments/shop/web"]);
+  assert.equal((await plan({ namespace: "shop" })).existing, 4);
+});
+
+const CHILD = { "replicasets/shop/a": jsonValue("ReplicaSet/a", ownedBy("Deployment/web")) };
+const SECRET = { "secrets/shop/a": "k8s:enc:aesgcm:v1:old:x" };
+const SERVICE = {
+  "services/specs/shop/web": service({ clusterIP: "10.0.0.7", ports: [{ port: 80, nodePort: 30080 }] }),
+};
+/** What was deleted, what the cluster has now, and the reason for the refusal. */
+const CASES: Record<string, [Values, Values, RegExp?]> = {
+  "a terminating namespace": [{ "namespaces/old": jsonValue("Namespace/old", TERMINATING) }, {}, /deletionTimestamp/],
+  "an object without its namespace": [
+    { "configmaps/gone/a": jsonValue("ConfigMap/a") },
+    {},
+    /namespace gone is missing/,
+  ],
+  "an object in a terminating namespace": [
+    SERVICE,
+    { "namespaces/shop": jsonValue("Namespace/shop", TERMINATING) },
+    /being deleted/,
+  ],
+  "a custom resource without its definition": [
+    { "example.com/cakes/shop/a": jsonValue("Cake/a") },
+    {},
+    /cakes.example.com is missing/,
+  ],
+  "an object without its owner": [CHILD, {}, /owner Deployment web .* is missing/],
+  "an object whose owner was replaced": [
+    CHILD,
+    { "deployments/shop/web": jsonValue("Deployment/web", { uid: "new" }) },
+    /is missing/,
+  ],
+  "an object whose owner exists": [CHILD, { "deployments/shop/web": jsonValue("Deployment/web") }],
+  "an object that owns itself": [
+    { "configmaps/shop/a": jsonValue("ConfigMap/a", ownedBy("ConfigMap/a")) },
+    {},
+    /not restored/,
+  ],
+  "a taken cluster IP": [
+    SERVICE,
+    { "services/specs/x/y": service({ clusterIPs: ["10.0.0.7"] }) },
+    /IP 10.0.0.7 is taken by Service x\/y/,
+  ],
+  "a taken node port": [
+    SERVICE,
+    { "services/specs/x/y": service({ healthCheckNodePort: 30080 }) },
+    /node port 30080 is taken/,
+  ],
+  "a Service beside encrypted ones": [SERVICE, { "services/specs/x/y": "k8s:enc:kms:v2:a:x" }, /cannot be checked/],
+  "a second headless Service": [
+    { "services/specs/shop/a": service({ clusterIP: "None" }) },
+    { "services/specs/x/y": service({ clusterIP: "None" }) },
+  ],
+  "a retired encryption key": [
+    SECRET,
+    { "secrets/x/y": "k8s:enc:aesgcm:v1:new:x", "configmaps/x/y": "k8s:enc:aesgcm:v1:old:x" },
+    /encryption key old/,
+  ],
+  "an encryption key in use": [SECRET, { "secrets/x/y": "k8s:enc:aesgcm:v1:old:y" }],
+  "a damaged value": [{ "pods/shop/a": "k8s\0\n\x7f" }, {}, /could break listing pods/],
+};
+for (const [name, [deleted, live, reason]] of Object.entries(CASES)) {
+  test(`${name} is ${reason ? "refused" : "restored"}`, async () => {
+    const revision = await put(deleted);
+    await remove(deleted);
+    await put(live);
+    const key = `/registry/${Object.keys(deleted)[0]}`;
+    const planned = await plan({ key: utf8(key) }, revision);
+    assert.match(planned.items[0]!.reason ?? "", reason ?? /^$/);
+    if (reason) await assert.rejects(applyUndelete(client, planned), /nothing was written/);
+    await applyUndelete(client, planned, { skipRefused: true });
+    assert.equal(await client.count(key), reason ? 0 : 1);
+  });
+}
+
+test("an export gives up a taken cluster IP, and names what it cannot export", async () => {
+  const revision = await put({ ...SERVICE, ...SECRET });
+  await remove({ ...SERVICE, ...SECRET });
+  await put({ "services/specs/x/y": service({ clusterIP: "10.0.0.7" }) });
+  const { objects, failures } = manifestsOf(await plan({ namespace: "shop" }, revision));
+  assert.deepEqual(objects, [
+    { apiVersion: "v1", kind: "Service", metadata: { name: "web" }, spec: { ports: [{ port: 80 }] } },
+  ]);
+  assert.deepEqual(failures, [{ key: "/registry/secrets/shop/a", reason: "it is encrypted" }]);
+});
+
+test("leased keys and allocator records are skipped, and volumes, load balancers and Jobs get warnings", async () => {
+  await client.put("lock", "", { lease: await client.lease(600) });
+  await client.put("compact_rev_key", "1");
+  await put({
+    "ranges/serviceips": jsonValue("RangeAllocation/a"),
+    "jobs/shop/a": jsonValue("Job/a"),
+    "persistentvolumeclaims/shop/a": jsonValue("PersistentVolumeClaim/a"),
+    "services/specs/shop/web": service({ type: "LoadBalancer" }),
+  });
+  await client.delete({ prefix: "" });
+  const planned = await plan({ prefix: utf8("") });
+  assert.deepEqual(
+    actions(planned).filter((line) => !line.startsWith("restore")),
+    ["skip ranges/serviceips", "skip compact_rev_key", "skip lock"],
+  );
+  assert.match(planned.warnings.join(), /admission.*volumes.*load balancers.*Jobs/);
+});
+
+test("a large prefix takes several transactions, and leaves earlier deletions and newer keys alone", async () => {
+  await Promise.all(Array.from({ length: 200 }, (_, i) => client.put(`app/${i}`, "x".repeat(15_000))));
+  await client.delete("app/0");
+  await client.delete({ prefix: "app/" });
+  const planned = await plan({ prefix: utf8("app/") });
+  assert.match(planned.warnings.join(), /1 key\(s\) were deleted earlier/);
+  await client.put("app/7", "newer");
+  const { restored, transactions, appeared } = await applyUndelete(client, planned);
+  assert.deepEqual([restored, transactions, appeared.map(utf8Text)], [198, 2, ["app/7"]]);
+  assert.equal((await client.get("app/7"))?.value, "newer");
+});
+
+test("another --etcd-prefix is detected, and an encrypted namespace needs a revision", async () => {
+  await client.delete({ prefix: "" });
+  const revision = await put(
+    { "namespaces/kube-system": "k8s:enc:kms:v2:a:x", "namespaces/shop": "k8s:enc:kms:v2:a:y" },
+    "/tenant/",
+  );
+  await client.delete("/tenant/namespaces/shop");
+  await assert.rejects(plan({ namespace: "shop" }), /is encrypted/);
+  assert.deepEqual(actions(await plan({ namespace: "shop" }, revision)), ["restore /tenant/namespaces/shop"]);
+});

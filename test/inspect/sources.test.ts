@@ -1,0 +1,118 @@
+import assert from "node:assert/strict";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { gzipSync } from "node:zlib";
+import { utf8 } from "../../src/base/bytes.ts";
+import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { EtcdClient } from "../../src/client/etcd-client.ts";
+import { keyHistory } from "../../src/inspect/history.ts";
+import { ClusterSource } from "../../src/inspect/source/cluster-source.ts";
+import { ALL_KEYS } from "../../src/inspect/source/key-span.ts";
+import { type OpenOptions, openSource } from "../../src/inspect/source/open-source.ts";
+import type { Source } from "../../src/inspect/source/source.ts";
+import { spaceUsage } from "../../src/inspect/space-usage.ts";
+import { planUndelete } from "../../src/inspect/undelete/plan.ts";
+import { withClosing } from "../../src/io/closing.ts";
+import { SILENT_LOGGER } from "../../src/io/logger.ts";
+import { startEtcd } from "../../src/server/index.ts";
+import { untilArchived } from "../support/archived-revision.ts";
+import { checkSource, collect, writeHistory } from "../support/source-contract.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "sources-"));
+const dataDir = join(folder, "data");
+const backupUrl = `file://${folder}/backup`;
+const etcd = await startEtcd({ dataDir, config: { backupUrl, walSegmentBytes: 1 << 20 } });
+const client = new EtcdClient({ endpoints: etcd.clientUrl });
+after(async () => {
+  await client.close();
+  await etcd.close();
+  rmSync(folder, { recursive: true });
+});
+await untilArchived(backupUrl, 1);
+const emptyDatabase = Buffer.concat(await collect(client.maintenance.snapshot())).subarray(0, -32);
+const history = await writeHistory(client);
+const snapshot = Buffer.concat(await collect(client.maintenance.snapshot()));
+
+async function withSource(
+  location: string,
+  use: (source: Source) => Promise<unknown>,
+  options?: OpenOptions,
+): Promise<void> {
+  const source = await openSource({ ...processSurroundings().environment, logger: SILENT_LOGGER }, location, options);
+  await withClosing(source, () => use(source));
+}
+
+function saved(name: string, bytes: Uint8Array): string {
+  writeFileSync(join(folder, name), bytes);
+  return join(folder, name);
+}
+
+test("a live cluster is a source", () => checkSource(new ClusterSource(client), history));
+
+test("a snapshot is a source, also compressed", async () => {
+  for (const bytes of [snapshot, gzipSync(snapshot)]) {
+    await withSource(saved("snapshot", bytes), (source) => checkSource(source, history));
+    assert.deepEqual(readFileSync(join(folder, "snapshot")), bytes);
+  }
+});
+
+test("a snapshot with a wrong checksum can be read, but not written back", async () => {
+  const damaged = Buffer.concat([snapshot.subarray(0, -32), Buffer.alloc(32)]);
+  await withSource(saved("damaged", damaged), async (source) => {
+    assert.match(source.warnings.join(), /checksum/);
+    const { items } = await planUndelete({ source, cluster: undefined, selection: { prefix: utf8("/") } });
+    assert.deepEqual(new Set(items.map(({ action }) => action)), new Set(["refuse"]));
+  });
+});
+
+test("an archive is a source that has times and the compacted history", async () => {
+  const { key, revision } = history.changes[0]!;
+  await untilArchived(backupUrl, history.changes.at(-1)!.revision);
+  await withSource(backupUrl, async (source) => {
+    await checkSource(source, { ...history, compactRevision: 0 });
+    const { timeMs } = (await keyHistory(source, Buffer.from(key, "latin1"))).versions[0]!;
+    assert.ok(timeMs !== undefined);
+    await withSource(backupUrl, async (then) => assert.ok((await then.view(ALL_KEYS)).revision >= revision), {
+      timeMs,
+    });
+    await withSource(backupUrl, async (then) => assert.ok((await then.view(ALL_KEYS)).revision < revision), {
+      timeMs: timeMs - 1,
+    });
+  });
+});
+
+test("a stopped data directory is a source, with the writes that only its WAL has, and stays unchanged", async () => {
+  await assert.rejects(withSource(dataDir, spaceUsage), /is in use/);
+  await etcd.close();
+  await withSource(dataDir, (source) => checkSource(source, history));
+  const crashed = join(folder, "crashed");
+  cpSync(dataDir, crashed, { recursive: true });
+  writeFileSync(join(crashed, "member/snap/db"), emptyDatabase);
+  const listing = (): unknown =>
+    readdirSync(crashed, { recursive: true }).map((name) => [name, statSync(`${crashed}/${name}`).mtimeMs]);
+  const before = listing();
+  await withSource(crashed, (source) => checkSource(source, history));
+  assert.deepEqual(listing(), before);
+});
+
+test("du stays exact with more groups than it keeps open", async () => {
+  const keys = ["/0", ...Array.from({ length: 25_000 }, (_, i) => [`/g${i}/a`, `/g${i}/b`]).flat(), "/z"].sort();
+  const source: Pick<Source, "view" | "sizes"> = {
+    view: async (span) => ({ revision: 1, spans: [span], isPartial: false }),
+    async *sizes() {
+      for (const key of keys)
+        yield { key: utf8(key), bytes: Number(/g(\d+)/.exec(key)?.[1] ?? 30_000) + 1, historyBytes: 0 };
+    },
+  };
+  const { groups, others } = await spaceUsage(source as Source, { groupsMax: 2 });
+  assert.deepEqual(
+    groups.map(({ name, bytes }) => [name, bytes]),
+    [
+      ["/", 60_002],
+      ["/g24999/", 50_000],
+    ],
+  );
+  assert.equal(others.keys, keys.length - 4);
+});
