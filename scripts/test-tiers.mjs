@@ -33,6 +33,7 @@ export const LONG = [
   "test/cluster/promotion.test.ts",
   "test/cluster/silent-dns.test.ts",
   "test/http/gateway-lists.test.ts",
+  "test/inspect/commands.test.ts",
   "test/memory/",
   "test/process/descriptor-limit.test.ts",
   "test/process/signals.test.ts",

@@ -3,10 +3,12 @@ import { ETCDCTL_BACKUP } from "../backup/backup-commands.ts";
 import type { Extension } from "../cobra/extension.ts";
 import { snapshotFileCommands } from "./commands/cluster/snapshot-file-commands.ts";
 import { DOCTOR } from "./commands/doctor/doctor-command.ts";
+import { INSPECTION } from "./commands/inspect/inspect-commands.ts";
 
 export const ETCDCTL_EXTENSIONS: readonly Extension[] = [
   // A spec file holds only data, and imports its code inside `run`.
   snapshotFileCommands(),
   DOCTOR,
   ETCDCTL_BACKUP,
+  ...INSPECTION,
 ];

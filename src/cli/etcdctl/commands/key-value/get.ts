@@ -10,6 +10,8 @@ import {
 } from "../../../../proto/generated/rpc.ts";
 import type { Init } from "../../../../proto/message-codec.ts";
 import type { Invocation } from "../../../cobra/command.ts";
+import type { FlagSet } from "../../../cobra/flag-set.ts";
+import type { Printer } from "../../../print/printer.ts";
 import { rangeRequest } from "../../arguments/operations.ts";
 import { clientError } from "../../connection/client-error.ts";
 import { badArgs, type Session, withSession } from "../../connection/session.ts";
@@ -22,12 +24,16 @@ export async function runGet(invocation: Invocation): Promise<void> {
     const reply = flags.bool("stream")
       ? await rangeByStream(session, request)
       : await connection.call(KVRangeMethod, request, deadline);
-    if (flags.bool("count-only") && printer.format !== "fields")
-      throw badArgs("--count-only is only for `--write-out=fields`");
-    const valueOnly = flags.bool("print-value-only");
-    if (valueOnly && printer.format !== "simple") throw badArgs("print-value-only is only for `--write-out=simple`");
-    printer.get(reply, valueOnly);
+    printRange(printer, flags, reply);
   });
+}
+
+export function printRange(printer: Printer, flags: FlagSet, reply: RangeResponse): void {
+  if (flags.bool("count-only") && printer.format !== "fields")
+    throw badArgs("--count-only is only for `--write-out=fields`");
+  const valueOnly = flags.bool("print-value-only");
+  if (valueOnly && printer.format !== "simple") throw badArgs("print-value-only is only for `--write-out=simple`");
+  printer.get(reply, valueOnly);
 }
 
 /** The parts of a RangeStream put together: keys of all, header, count and more of those that carry them. */

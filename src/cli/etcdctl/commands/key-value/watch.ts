@@ -20,7 +20,10 @@ import { processFailure, runToEnd } from "../../terminal/process-failure.ts";
 import { arrivingLines } from "../../terminal/stdin.ts";
 import { type WatchArguments, watchArguments } from "./watch-arguments.ts";
 
-export async function runWatch(invocation: Invocation): Promise<void> {
+type WatchPrinter = Pick<Printer, "watch">;
+
+/** `ownPrinter` replaces the printer of `--write-out`. */
+export async function runWatch(invocation: Invocation, ownPrinter?: WatchPrinter): Promise<void> {
   const envKey = environmentVariable("ETCDCTL_WATCH_KEY") ?? "";
   const envRangeEnd = environmentVariable("ETCDCTL_WATCH_RANGE_END") ?? "";
   if (envKey === "" && envRangeEnd !== "")
@@ -28,7 +31,7 @@ export async function runWatch(invocation: Invocation): Promise<void> {
   const parse = (args: readonly string[], interactive: boolean): WatchArguments =>
     watchArguments({ processArgs: process.argv.slice(1), args, envKey, envRangeEnd, interactive });
   if (invocation.flags.bool("interactive")) {
-    await runInteractive(invocation, envKey, parse);
+    await runInteractive(invocation, envKey, parse, ownPrinter);
     return;
   }
   const parsed = parse(invocation.args, false);
@@ -43,7 +46,9 @@ export async function runWatch(invocation: Invocation): Promise<void> {
   const { promise, resolve, reject } = settlement<void>();
   stream.watch(
     request,
-    new PrintingListener(printer, parsed.command, (error) => (error === undefined ? resolve() : reject(error))),
+    new PrintingListener(ownPrinter ?? printer, parsed.command, (error) =>
+      error === undefined ? resolve() : reject(error),
+    ),
   );
   await promise;
   throw new CommandExit(ExitCode.Interrupted, "watch is canceled by the server");
@@ -53,6 +58,7 @@ async function runInteractive(
   invocation: Invocation,
   envKey: string,
   parse: (args: readonly string[], interactive: boolean) => WatchArguments,
+  ownPrinter: WatchPrinter | undefined,
 ): Promise<void> {
   const { connection, printer } = await openSession(invocation);
   const stream = new WatchStream(connection, { endsWithoutLeader: true });
@@ -69,7 +75,7 @@ async function runInteractive(
       if (!parsed.ok) throw badArgs(parsed.reason);
       const request = watchRequest(parsed.flags!, parsed.keys);
       if (typeof request === "string") writeError(`Invalid command ${line} (${request})\n`);
-      else stream.watch(request, new PrintingListener(printer, parsed.command, endBy));
+      else stream.watch(request, new PrintingListener(ownPrinter ?? printer, parsed.command, endBy));
     }
   }
   throw new CommandExit(
@@ -102,14 +108,14 @@ function watchRequest(flags: FlagSet, keys: readonly string[]): Init<WatchCreate
 
 /** Prints what comes; the end is told before the watch's last result, as etcdctl does. */
 class PrintingListener {
-  readonly #printer: Printer;
+  readonly #printer: WatchPrinter;
   readonly #command: readonly string[];
   readonly #onOver: (error: Error | undefined) => void;
   #last: WatchResult | undefined;
   /** Settles when the program has run for all that came so far. */
   #runs: Promise<void>;
 
-  constructor(printer: Printer, command: readonly string[], onOver: (error: Error | undefined) => void) {
+  constructor(printer: WatchPrinter, command: readonly string[], onOver: (error: Error | undefined) => void) {
     this.#printer = printer;
     this.#command = command;
     this.#onOver = onOver;

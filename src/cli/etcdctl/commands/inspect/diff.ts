@@ -1,0 +1,55 @@
+/** `etcdctl diff`. */
+import { rawText } from "../../../../base/text/raw-text.ts";
+import { terminalText } from "../../../../base/text/terminal-text.ts";
+import { type DiffSide, diffKeys, type KeyDifference } from "../../../../inspect/diff.ts";
+import { prefixSpan } from "../../../../inspect/source/key-span.ts";
+import type { Invocation } from "../../../cobra/command.ts";
+import type { FlagSet } from "../../../cobra/flag-set.ts";
+import { badArgs } from "../../connection/session.ts";
+import { changeText, entryJson } from "./entry-text.ts";
+import { outputFormat, revisionFlag, soleArgument } from "./inspect-arguments.ts";
+import { Inspection } from "./inspection.ts";
+import { jsonLine } from "./report-text.ts";
+
+export async function runDiff(invocation: Invocation): Promise<void> {
+  const { flags } = invocation;
+  const span = prefixSpan(soleArgument(invocation, "prefix"));
+  const format = outputFormat(flags, ["simple", "json"]);
+  const revision = revisionFlag(flags);
+  if (revision === undefined && !["from", "at", "to"].some((name) => flags.changed(name)))
+    throw badArgs("diff needs an older state to compare with: give --rev or --from");
+  await Inspection.run(invocation, async (inspection) => {
+    const before = { source: await inspection.source({ revision }), revision };
+    const diff = await diffKeys({ before, after: await newerSide(inspection, flags) }, span, {
+      onProgress: inspection.onProgress,
+    });
+    inspection.warnIfPartial(diff);
+    const counts = { added: 0, changed: 0, removed: 0 };
+    for await (const difference of diff.differences) {
+      counts[difference.type]++;
+      inspection.print((format === "json" ? differenceJson : differenceText)(difference, flags));
+    }
+    const summary = Object.entries(counts).map(([type, count]) => `${count} ${type}`);
+    if (format !== "json")
+      inspection.print(`${summary.join(", ")} from revision ${diff.beforeRevision} to ${diff.afterRevision}\n`);
+  });
+}
+
+async function newerSide(inspection: Inspection, flags: FlagSet): Promise<DiffSide> {
+  const revision = revisionFlag(flags, "to-rev");
+  const isSameSource = !flags.changed("to") && (flags.changed("to-rev") || flags.changed("to-at"));
+  return {
+    source: await inspection.source({ locationFlag: isSameSource ? "from" : "to", timeFlag: "to-at", revision }),
+    revision,
+  };
+}
+
+function differenceText(difference: KeyDifference, flags: FlagSet): string {
+  const line = `${difference.type.padEnd(7)} ${terminalText(difference.key)}\n`;
+  return flags.bool("keys-only") ? line : `${line}${changeText(difference, flags)}\n`;
+}
+
+function differenceJson({ type, key, before, after }: KeyDifference, flags: FlagSet): string {
+  const keysOnly = flags.bool("keys-only");
+  return jsonLine({ type, key: rawText(key), before: entryJson(before, keysOnly), after: entryJson(after, keysOnly) });
+}

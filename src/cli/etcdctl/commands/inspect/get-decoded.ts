@@ -1,0 +1,130 @@
+/** `etcdctl get` with `--decode`, `--from` or both. */
+import { isatty } from "node:tty";
+import { utf8 } from "../../../../base/bytes.ts";
+import { rawText } from "../../../../base/text/raw-text.ts";
+import { terminalLines, terminalText } from "../../../../base/text/terminal-text.ts";
+import { queryRange } from "../../../../inspect/range-query.ts";
+import { requestSpan } from "../../../../inspect/source/key-span.ts";
+import type { Entry, Source } from "../../../../inspect/source/source.ts";
+import { decodeValue } from "../../../../kubernetes/decode.ts";
+import { toJson } from "../../../../kubernetes/render.ts";
+import { RangeRequest } from "../../../../proto/generated/rpc.ts";
+import type { Invocation } from "../../../cobra/command.ts";
+import type { FlagSet } from "../../../cobra/flag-set.ts";
+import { createPrinter } from "../../../print/create-printer.ts";
+import { rangeRequest } from "../../arguments/operations.ts";
+import { badArgs } from "../../connection/session.ts";
+import { printRange, runGet } from "../key-value/get.ts";
+import { decodedText, entryJson, heading, valueJson } from "./entry-text.ts";
+import { outputFormat } from "./inspect-arguments.ts";
+import { Inspection } from "./inspection.ts";
+import { jsonLine } from "./report-text.ts";
+
+interface Query {
+  readonly inspection: Inspection;
+  readonly flags: FlagSet;
+  readonly source: Source;
+  readonly request: RangeRequest;
+  /** The source's newest revision, and the one that is read. */
+  readonly newest: number;
+  readonly revision: number;
+}
+
+export async function runDecodedGet(invocation: Invocation): Promise<void> {
+  const { flags, args } = invocation;
+  const decodes = flags.bool("decode");
+  if (!decodes && !flags.changed("from") && !flags.changed("at")) return runGet(invocation);
+  const request = RangeRequest.create(rangeRequest(flags, args));
+  if (request.key.length === 0) throw badArgs("the key is empty; add --prefix to get all keys");
+  if (decodes && request.countOnly) throw badArgs("--count-only has no values to decode");
+  const format = outputFormat(flags, decodes ? ["simple", "yaml", "json"] : ["simple", "json", "fields", "protobuf"]);
+  await Inspection.run(invocation, async (inspection) => {
+    const source = await inspection.source({
+      revision: request.revision || undefined,
+      serializable: request.serializable,
+    });
+    const { revision: newest } = await source.view(requestSpan(request));
+    const query = { inspection, flags, source, request, newest, revision: request.revision || newest };
+    if (!decodes) await printUndecoded(query, format);
+    else if (format !== "json") await printYaml(query);
+    else if (flags.bool("print-value-only")) await printAsKubectl(query);
+    else await printJson(query);
+  });
+}
+
+function entriesOf({ source, request, revision, inspection }: Query): AsyncIterable<Entry> {
+  return queryRange(source, request, { revision, onProgress: inspection.onProgress });
+}
+
+/** Visits the result, and resolves to the other fields of a Range response. */
+async function visitRange(
+  query: Query,
+  visit: (entry: Entry, index: number) => void,
+): Promise<{ count: number; more: boolean }> {
+  const { source, request, revision } = query;
+  const count = await source.count(requestSpan(request), { revision });
+  if (request.countOnly) return { count, more: false };
+  const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
+  let index = 0;
+  for await (const entry of entriesOf({ ...query, request: { ...request, limit: limit + 1 } })) {
+    if (index === limit) return { count, more: true };
+    visit(entry, index++);
+  }
+  return { count, more: false };
+}
+
+/** As `get` prints a cluster's response. A file or a pipe gets the exact bytes. */
+async function printUndecoded(query: Query, format: string): Promise<void> {
+  const isHex = query.flags.bool("hex");
+  const escapes = format === "simple" && !isHex && isatty(1);
+  const kvs: Entry[] = [];
+  const totals = await visitRange(query, (entry) => {
+    kvs.push(
+      escapes
+        ? { ...entry, key: utf8(terminalText(entry.key)), value: utf8(terminalLines(rawText(entry.value))) }
+        : entry,
+    );
+  });
+  const header = { clusterId: 0n, memberId: 0n, revision: query.newest, raftTerm: 0 };
+  query.inspection.endProgress();
+  printRange((await createPrinter(format, isHex))!, query.flags, { header, kvs, ...totals });
+}
+
+async function printYaml(query: Query): Promise<void> {
+  const { inspection, flags, request } = query;
+  let separator = "";
+  for await (const entry of entriesOf(query)) {
+    const head = separator + (flags.bool("print-value-only") ? "" : heading(entry));
+    inspection.print(
+      request.keysOnly ? `${terminalText(entry.key)}\n` : head + decodedText(decodeValue(entry.value, entry), flags),
+    );
+    separator = "---\n";
+  }
+}
+
+async function printJson(query: Query): Promise<void> {
+  const { inspection, request, newest } = query;
+  let unwritten = `{"header":{"revision":${newest}},"kvs":[`;
+  const { count, more } = await visitRange(query, (entry, index) => {
+    inspection.print((index === 0 ? unwritten : ",") + jsonLine(entryJson(entry, request.keysOnly)!).trimEnd());
+    unwritten = "";
+  });
+  inspection.print(`${unwritten}],"more":${more},"count":${count}}\n`);
+}
+
+/** One key as its object and a range as a List, written item by item. Notes go to stderr. */
+async function printAsKubectl(query: Query): Promise<void> {
+  const { inspection, request } = query;
+  const isList = request.rangeEnd.length > 0;
+  const emptyList = toJson({ apiVersion: "v1", items: [], kind: "List", metadata: { resourceVersion: "" } });
+  const [start, end] = emptyList.split("[]");
+  let isFirst = true;
+  for await (const entry of entriesOf(query)) {
+    const value = decodeValue(entry.value, entry);
+    for (const note of value.notes) inspection.warn(`${rawText(entry.key)}: ${note}`);
+    const text = toJson(valueJson(value));
+    inspection.print(isList ? `${isFirst ? `${start}[` : ","}\n${text.trimEnd().replace(/^/gm, "        ")}` : text);
+    isFirst = false;
+  }
+  if (isList) inspection.print(isFirst ? emptyList : `\n    ]${end}`);
+}

@@ -1,0 +1,126 @@
+/** The inspection commands, and the flags that they add to `get` and `watch`, as data. */
+import { ARCHIVE_FLAGS } from "../../../backup/archive-flags.ts";
+import type { CommandSpec } from "../../../cobra/command.ts";
+import type { Extension } from "../../../cobra/extension.ts";
+import type { FlagSpec } from "../../../cobra/flag-set.ts";
+import { bool, int64 } from "../key-value/flag-specs.ts";
+
+const text = (name: string, usage: string): FlagSpec => ({ name, kind: "string", default: "", usage });
+const count = (name: string, value: number, usage: string): FlagSpec => ({
+  name,
+  kind: "uint32",
+  default: String(value),
+  usage,
+});
+
+export const SOURCE_FLAGS: readonly FlagSpec[] = [
+  text("from", "Read a snapshot file, a stopped data directory or a backup URL instead of the cluster"),
+  text("at", "With a backup URL: the moment to read (default: the newest)"),
+  text("wal-dir", "With a data directory: the member's --wal-dir, if it had one"),
+  ...ARCHIVE_FLAGS,
+];
+const DECODE = bool("decode", "Show values as kubectl does: YAML, or JSON with -w json");
+const MANAGED_FIELDS = bool("show-managed-fields", "Keep metadata.managedFields in YAML; JSON always has them");
+const KUBERNETES_PREFIX = text("kubernetes-prefix", "The API server's --etcd-prefix (default: detected)");
+const GROUP_FLAGS: readonly FlagSpec[] = [
+  {
+    ...text("by", 'Group keys by "prefix", "resource", "namespace" or "resource,namespace"'),
+    default: "prefix",
+    choices: ["prefix", "resource", "namespace", "resource,namespace"],
+  },
+  count("depth", 0, "Path segments after the prefix that name a group (default: 1, or 2 without a prefix)"),
+  KUBERNETES_PREFIX,
+];
+
+const HISTORY: CommandSpec = {
+  use: "history [options] <key>",
+  short: "Shows the versions and deletions of a key as diffs",
+  example: "etcdctl history /registry/deployments/shop/web --from s3://backups/etcd",
+  flags: [
+    count("limit", 100, "Show only the newest so many versions; 0 shows all"),
+    int64("rev", "End at this revision"),
+    MANAGED_FIELDS,
+    ...SOURCE_FLAGS,
+  ],
+  run: async (invocation) => (await import("./history.ts")).runHistory(invocation),
+};
+
+const DIFF: CommandSpec = {
+  use: "diff [options] <prefix>",
+  short: "Shows what was added, changed and removed between two revisions, moments or sources",
+  long: `Shows what was added, changed and removed between two states.
+
+--from, --at and --rev name the older state; --to, --to-at and --to-rev name the newer one.
+Without any of the latter, the newer state is the cluster as it is now.`,
+  example: "etcdctl diff /registry/ --rev 1200\netcdctl diff /registry/ --from monday.db --to tuesday.db --keys-only",
+  flags: [
+    int64("rev", "Revision of the older state"),
+    text("to", "Source of the newer state (default with --to-rev or --to-at: that of the older state)"),
+    text("to-at", "Moment of the newer state"),
+    int64("to-rev", "Revision of the newer state"),
+    bool("keys-only", "List the keys without their values"),
+    MANAGED_FIELDS,
+    ...SOURCE_FLAGS,
+  ],
+  run: async (invocation) => (await import("./diff.ts")).runDiff(invocation),
+};
+
+const DU: CommandSpec = {
+  use: "du [options] [prefix]",
+  short: "Shows keys and bytes by prefix, or by Kubernetes resource and namespace",
+  example: "etcdctl du --by resource,namespace\netcdctl du /registry/ --from snapshot.db",
+  flags: [
+    ...GROUP_FLAGS,
+    count("limit", 20, "Groups to show; 0 shows all"),
+    count("largest", 10, "Largest keys to show"),
+    int64("rev", "Revision to measure"),
+    ...SOURCE_FLAGS,
+  ],
+  run: async (invocation) => (await import("./du.ts")).runDu(invocation),
+};
+
+const TOP: CommandSpec = {
+  use: "top [options] [prefix]",
+  short: "Shows live writes and bytes per second by prefix, and the hottest keys",
+  flags: [
+    ...GROUP_FLAGS,
+    { name: "interval", kind: "duration", default: "2s", usage: "Time between reports" },
+    count("count", 0, "Exit after so many reports (default: run until interrupted)"),
+    count("limit", 10, "Groups and keys to show; 0 shows all"),
+  ],
+  run: async (invocation) => (await import("./top.ts")).runTop(invocation),
+};
+
+const UNDELETE: CommandSpec = {
+  use: "undelete [options] (<key> | --prefix <prefix> | --namespace <name>)",
+  short: "Brings back deleted keys or a Kubernetes namespace",
+  long: `Brings back deleted keys from the cluster's history, or from the source that --from names.
+
+By default it only shows a plan. -w yaml exports the objects for kubectl.
+--yes writes the original bytes to the cluster. A key that exists is never changed.`,
+  example: "etcdctl undelete --namespace shop --from s3://backups/etcd\netcdctl undelete --prefix /config/ --yes",
+  flags: [
+    bool("prefix", "Select all keys with this prefix"),
+    text("namespace", "Select a Kubernetes namespace and its objects"),
+    int64("rev", "Revision to restore from (default: the last before the most recent deletion began)"),
+    bool("yes", "Write the plan to the cluster"),
+    bool("skip-refused", "Go on without the keys that are unsafe to restore"),
+    KUBERNETES_PREFIX,
+    ...SOURCE_FLAGS,
+  ],
+  run: async (invocation) => (await import("./undelete.ts")).runUndelete(invocation),
+};
+
+export const INSPECTION: readonly Extension[] = [
+  { commands: [HISTORY, DIFF, DU, TOP, UNDELETE] },
+  {
+    under: "get",
+    flags: [DECODE, MANAGED_FIELDS, ...SOURCE_FLAGS],
+    run: async (invocation) => (await import("./get-decoded.ts")).runDecodedGet(invocation),
+  },
+  {
+    under: "watch",
+    flags: [DECODE, MANAGED_FIELDS],
+    run: async (invocation) => (await import("./watch-decoded.ts")).runDecodedWatch(invocation),
+  },
+];

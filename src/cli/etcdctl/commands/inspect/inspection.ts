@@ -1,0 +1,118 @@
+/** What the inspection commands share: sources from flags, output beside a progress line, and errors as exits. */
+import { parseMoment } from "../../../../backup/moment.ts";
+import { terminalText } from "../../../../base/text/terminal-text.ts";
+import { EtcdError } from "../../../../client/errors.ts";
+import { EtcdClient } from "../../../../client/etcd-client.ts";
+import { ClusterSource } from "../../../../inspect/source/cluster-source.ts";
+import type { OpenOptions } from "../../../../inspect/source/open-source.ts";
+import type { Source } from "../../../../inspect/source/source.ts";
+import { SILENT_LOGGER } from "../../../../io/logger.ts";
+import { historyOf } from "../../../backup/archive-flags.ts";
+import type { Invocation } from "../../../cobra/command.ts";
+import { CommandExit, ExitCode } from "../../../cobra/program.ts";
+import { processSurroundings } from "../../../etcdutl/process-surroundings.ts";
+import { toolExit } from "../../../etcdutl/tool-exit.ts";
+import { writeError, writeOut } from "../../../print/output.ts";
+import { clientOptions } from "../../connection/flag-client.ts";
+import { badArgs, clock } from "../../connection/session.ts";
+import { Progress } from "../../terminal/progress.ts";
+
+export interface SourceChoice extends Pick<OpenOptions, "revision" | "appliesCompactions"> {
+  /** The flags that name the source and its moment. Default: `from` and `at`. */
+  readonly locationFlag?: string;
+  readonly timeFlag?: string;
+  readonly serializable?: boolean | undefined;
+}
+
+const HINTS: Partial<Record<EtcdError["kind"], string>> = {
+  Compacted: "older revisions may still be in a snapshot or a backup: give it with --from.",
+  CallTimeout: "check --endpoints, or raise --command-timeout. --from reads a snapshot or a backup without a cluster.",
+};
+
+export class Inspection {
+  readonly #invocation: Invocation;
+  readonly #progress = new Progress(clock);
+  readonly #opened: { close(): Promise<void> }[] = [];
+  #cluster: ClusterSource | undefined;
+
+  private constructor(invocation: Invocation) {
+    this.#invocation = invocation;
+  }
+
+  /** Runs a command, and closes the sources that it opened. */
+  static async run(invocation: Invocation, work: (inspection: Inspection) => Promise<void>): Promise<void> {
+    const inspection = new Inspection(invocation);
+    try {
+      await work(inspection);
+    } catch (error) {
+      throw exitFor(error);
+    } finally {
+      inspection.#progress.end();
+      for (const opened of inspection.#opened) await opened.close();
+    }
+  }
+
+  readonly onProgress = (keys: number): void => this.#progress.show(`read ${keys} keys`);
+
+  endProgress(): void {
+    this.#progress.end();
+  }
+
+  print(text: string): void {
+    this.#progress.end();
+    writeOut(text);
+  }
+
+  warn(text: string): void {
+    this.#progress.end();
+    writeError(`Warning: ${terminalText(text)}\n`);
+  }
+
+  warnIfPartial({ isPartial }: { readonly isPartial: boolean }): void {
+    if (isPartial) this.warn("this covers only the keys that you may read");
+  }
+
+  async cluster({ serializable }: SourceChoice = {}): Promise<ClusterSource> {
+    if (this.#cluster === undefined) {
+      const options = await clientOptions(this.#invocation);
+      this.#cluster = new ClusterSource(new EtcdClient(options), { ...options, serializable });
+      this.#opened.push(this.#cluster.client);
+    }
+    return this.#cluster;
+  }
+
+  /** The source that the flags name, or else the cluster. */
+  async source(choice: SourceChoice = {}): Promise<Source> {
+    const { locationFlag = "from", timeFlag = "at" } = choice;
+    const { flags } = this.#invocation;
+    const timeMs = flags.changed(timeFlag) ? parseMoment(flags.text(timeFlag), clock.wallNow()) : undefined;
+    if (timeMs !== undefined && choice.revision !== undefined)
+      throw badArgs(`give --${timeFlag} or a revision, not both`);
+    if (!flags.changed(locationFlag)) {
+      if (timeMs !== undefined)
+        throw badArgs(`--${timeFlag} needs --from with a backup URL: a cluster records no times`);
+      return this.cluster(choice);
+    }
+    if (flags.text(locationFlag) === "") throw badArgs(`--${locationFlag} is empty`);
+    const { openSource } = await import("../../../../inspect/source/open-source.ts");
+    const environment = { ...processSurroundings().environment, logger: SILENT_LOGGER };
+    const source = await openSource(environment, flags.text(locationFlag), {
+      ...choice,
+      timeMs,
+      walDir: locationFlag === "from" ? flags.text("wal-dir") : undefined,
+      identityFiles: flags.list("identity"),
+      history: historyOf(flags),
+      onProgress: this.onProgress,
+      onReplay: (text) => this.#progress.show(text),
+    });
+    this.#opened.push(source);
+    for (const warning of source.warnings) this.warn(warning);
+    return source;
+  }
+}
+
+function exitFor(error: unknown): unknown {
+  if (!(error instanceof EtcdError)) return toolExit(error, SILENT_LOGGER);
+  const cause = error.cause instanceof EtcdError ? `: ${error.cause.message}` : "";
+  return new CommandExit(ExitCode.Error, terminalText(error.message + cause), HINTS[error.kind]);
+}

@@ -1,0 +1,25 @@
+/** Columns and JSON lines that are safe for a terminal. */
+import { escapeControls, terminalText } from "../../../../base/text/terminal-text.ts";
+import { renderTable } from "../../../print/table.ts";
+
+/** Numbers aligned to the right, then a name of any length. The first row is the header. */
+export function columns(format: string, rows: readonly (readonly string[])[]): string {
+  const safe = rows.map((row) => row.map((cell) => terminalText(cell || "(no prefix)")));
+  if (format === "table") return renderTable(safe[0]!, safe.slice(1));
+  const widths = safe[0]!.slice(0, -1).map((_, i) => safe.reduce((max, row) => Math.max(max, row[i]!.length), 0));
+  return safe.map((row) => `${row.map((cell, i) => cell.padStart(widths[i] ?? 0)).join("  ")}\n`).join("");
+}
+
+/** One line of JSON. A byte that is not UTF-8 stays an escape from `\udc80` to `\udcff`, so keys stay distinct. */
+export function jsonLine(value: object): string {
+  return `${escapeControls(jsonText(value))}\n`;
+}
+
+/** As JSON.stringify, which refuses bigints. */
+function jsonText(value: unknown): string {
+  if (typeof value === "bigint") return String(value);
+  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  if (Array.isArray(value)) return `[${value.map(jsonText).join(",")}]`;
+  const fields = Object.entries(value).filter(([, field]) => field !== undefined);
+  return `{${fields.map(([name, field]) => `${JSON.stringify(name)}:${jsonText(field)}`).join(",")}}`;
+}

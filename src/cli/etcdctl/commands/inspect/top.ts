@@ -1,0 +1,73 @@
+/** `etcdctl top`. */
+import { setTimeout as delay } from "node:timers/promises";
+import { isatty } from "node:tty";
+import { humanBytes } from "../../../../base/text/human-bytes.ts";
+import { type Activity, ActivityMeter, followChanges, type Rate } from "../../../../inspect/activity.ts";
+import { groupingOf } from "../../../../inspect/grouping.ts";
+import { prefixSpan } from "../../../../inspect/source/key-span.ts";
+import type { Invocation } from "../../../cobra/command.ts";
+import { badArgs, clock } from "../../connection/session.ts";
+import { groupOptions, outputFormat } from "./inspect-arguments.ts";
+import { Inspection } from "./inspection.ts";
+import { columns, jsonLine } from "./report-text.ts";
+
+const CLEAR_SCREEN = "\x1b[H\x1b[2J";
+const INTERVAL_MIN_MS = 100;
+const INTERVAL_MAX_MS = 24 * 3_600_000;
+
+interface Report extends Activity {
+  readonly time: string;
+  readonly isConnected: boolean;
+  readonly isPartial: boolean;
+}
+
+export async function runTop(invocation: Invocation): Promise<void> {
+  const { flags } = invocation;
+  const groups = groupOptions(invocation);
+  const format = outputFormat(flags, ["simple", "table", "json"]);
+  const intervalMs = flags.durationMs("interval");
+  if (intervalMs < INTERVAL_MIN_MS || intervalMs > INTERVAL_MAX_MS)
+    throw badArgs("--interval must be between 100ms and 24h");
+  const limit = flags.number("limit") || Number.POSITIVE_INFINITY;
+  await Inspection.run(invocation, async (inspection) => {
+    const source = await inspection.cluster();
+    const meter = new ActivityMeter(await groupingOf(source, groups));
+    const view = await source.view(prefixSpan(groups.prefix ?? ""));
+    const stop = new AbortController();
+    const { signal } = stop;
+    let isConnected = true;
+    const printReports = async (): Promise<void> => {
+      for (let left = flags.number("count") || Number.POSITIVE_INFINITY; left > 0; left--) {
+        const startMs = clock.now();
+        await delay(intervalMs, undefined, { signal });
+        const activity = meter.take({ seconds: (clock.now() - startMs) / 1000, limit });
+        const report = {
+          time: new Date(clock.wallNow()).toISOString(),
+          isConnected,
+          isPartial: view.isPartial,
+          ...activity,
+        };
+        inspection.print(format === "json" ? jsonLine(report) : reportText(report, { format, by: groups.by }));
+      }
+    };
+    const following = followChanges(source, view, {
+      signal,
+      onEvent: (event) => meter.add(event),
+      onConnection: (error) => (isConnected = error === undefined),
+    });
+    await Promise.race([following, printReports()]).finally(() => stop.abort());
+  });
+}
+
+function reportText(report: Report, { format, by }: Record<"format" | "by", string>): string {
+  const table = (title: string, rates: readonly Rate[]): string =>
+    columns(format, [["WRITES/S", "DELETES/S", "BYTES/S", title], ...rates.map(cells)]);
+  const scope = report.isPartial ? "  only the keys that you may read" : "";
+  const state = report.isConnected ? "" : "  DISCONNECTED: writes are not seen";
+  const tables = `${table(by.toUpperCase(), [...report.groups, report.total])}\n${table("HOTTEST KEYS", report.hottestKeys)}`;
+  return `${isatty(1) ? CLEAR_SCREEN : ""}${report.time}${scope}${state}\n${tables}\n`;
+}
+
+function cells({ writesPerSecond, deletesPerSecond, bytesPerSecond, name }: Rate): string[] {
+  return [writesPerSecond.toFixed(1), deletesPerSecond.toFixed(1), humanBytes(Math.round(bytesPerSecond)), name];
+}

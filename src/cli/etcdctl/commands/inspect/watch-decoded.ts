@@ -1,0 +1,37 @@
+/** `etcdctl watch --decode`: the ordinary watch with another printer. */
+import { decodeValue } from "../../../../kubernetes/decode.ts";
+import { type Event, EventType, type KeyValue } from "../../../../proto/generated/kv.ts";
+import type { Invocation } from "../../../cobra/command.ts";
+import type { FlagSet } from "../../../cobra/flag-set.ts";
+import { writeOut } from "../../../print/output.ts";
+import { runWatch } from "../key-value/watch.ts";
+import { decodedText, entryJson, heading } from "./entry-text.ts";
+import { outputFormat } from "./inspect-arguments.ts";
+import { jsonLine } from "./report-text.ts";
+
+export function runDecodedWatch(invocation: Invocation): Promise<void> {
+  const { flags } = invocation;
+  if (!flags.bool("decode")) return runWatch(invocation);
+  const isJson = outputFormat(flags, ["simple", "yaml", "json"]) === "json";
+  return runWatch(invocation, {
+    watch({ events }) {
+      for (const event of events) writeOut(isJson ? eventJson(event) : eventYaml(event, flags));
+    },
+  });
+}
+
+function typeOf({ type }: Event): string {
+  return type === EventType.DELETE ? "DELETE" : "PUT";
+}
+
+function eventJson(event: Event): string {
+  return jsonLine({ type: typeOf(event), kv: entryJson(event.kv), prev_kv: entryJson(event.prevKv) });
+}
+
+function eventYaml(event: Event, flags: FlagSet): string {
+  const document = (label: string, kv: KeyValue | undefined): string =>
+    kv === undefined
+      ? ""
+      : `---\n${heading(kv, `${label} `)}${kv.version === 0 ? "" : decodedText(decodeValue(kv.value, kv), flags)}`;
+  return document("PREVIOUS", event.prevKv) + document(typeOf(event), event.kv);
+}

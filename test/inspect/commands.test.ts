@@ -1,0 +1,151 @@
+/** The inspection commands of the built etcdctl, and the package's `kubernetes` export. */
+import assert from "node:assert/strict";
+import { execFile, spawn } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { message, protobufValue } from "../support/kubernetes-values.ts";
+import { repository } from "../support/repository.ts";
+import { servedClient } from "../support/served-client.ts";
+
+const { etcd, client } = await servedClient();
+const folder = mkdtempSync(join(tmpdir(), "inspect-"));
+after(() => rmSync(folder, { recursive: true }));
+const ETCDCTL = join(repository, "dist/cli/etcdctl.js");
+const KEY = "/registry/configmaps/shop/colors";
+const SNAPSHOT = join(folder, "snapshot.db");
+
+/** Resolves to stdout and stderr, and expects this exit code. */
+async function etcdctl(line: string, code = 0, endpoint = etcd.clientUrl): Promise<string> {
+  const [status, output] = await new Promise<[unknown, string]>((resolve) => {
+    const args = [ETCDCTL, `--endpoints=${endpoint}`, "--command-timeout=60s", ...line.split(" ")];
+    execFile(process.execPath, args, (error, stdout, stderr) => resolve([error?.code ?? 0, stdout + stderr]));
+  });
+  assert.equal(status, code, `${line}: ${output}`);
+  return output;
+}
+
+function configMap(color: string): Buffer {
+  const metadata = message({ 1: "colors", 3: "shop", 17: message({ 1: "kubectl" }) });
+  return protobufValue(
+    { apiVersion: "v1", kind: "ConfigMap" },
+    message({ 1: metadata, 2: message({ 1: "sky", 2: color }) }),
+  );
+}
+
+await client.put(KEY, configMap("blue"));
+await client.put(KEY, configMap("grey"));
+await client.put("/odd/\x1b[2J\u009b/a", "\x1b]0;title\x07");
+await client.put("/odd/cut", configMap("x").subarray(0, 30));
+await client.put("/odd/json", '{"\\u001b":"\u009b\u202e"}');
+await client.put("/odd/secret", "k8s:enc:aescbc:v1:key\x1b:x");
+await etcdctl(`snapshot save ${SNAPSHOT}`);
+
+test("get --decode prints YAML or JSON, from the cluster and from a snapshot", async () => {
+  const yaml = `# ${KEY} (revision 3)\napiVersion: v1\ndata:\n  sky: grey\nkind: ConfigMap\nmetadata:\n  name: colors\n  namespace: shop\n  resourceVersion: "3"\n`;
+  assert.equal(await etcdctl(`get ${KEY} --decode -w yaml`), yaml);
+  assert.equal(await etcdctl(`get ${KEY} --decode --from ${SNAPSHOT}`), yaml);
+  const { items } = JSON.parse(await etcdctl("get /registry --prefix --rev 2 --decode -w json --print-value-only"));
+  assert.deepEqual([items[0].data.sky, items[0].metadata.managedFields], ["blue", [{ manager: "kubectl" }]]);
+  const { kvs, more, count } = JSON.parse(await etcdctl("get /odd --prefix --limit 3 --decode -w json"));
+  assert.deepEqual([kvs.map((kv: any) => kv.format), more, count], [["text", "binary", "json"], true, 4]);
+  assert.match(kvs[1].notes[0], /invalid protobuf/);
+});
+
+test("get --from prints what get prints", async () => {
+  for (const flags of ["--prefix", "--from-key --sort-by MODIFY --order DESCEND --limit 2 --max-mod-rev 6 --keys-only"])
+    assert.equal(await etcdctl(`get / ${flags} --from ${SNAPSHOT}`), await etcdctl(`get / ${flags}`));
+});
+
+test("history and diff show changes of the decoded value", async () => {
+  assert.match(
+    await etcdctl(`history ${KEY}`),
+    /^revision 2: created\n\+apiVersion.*revision 3: changed\n.*\n- {2}sky: blue\n\+ {2}sky: grey\n/s,
+  );
+  assert.match(
+    await etcdctl(`diff / --from ${SNAPSHOT} --rev 2 --to-rev 4`),
+    /\+ {2}sky: grey.*1 added, 1 changed, 0 removed from revision 2 to 4\n$/s,
+  );
+});
+
+test("du groups by resource and namespace, with history from a snapshot", async () => {
+  const { groups } = JSON.parse(await etcdctl(`du /registry --by resource,namespace --from ${SNAPSHOT} -w json`));
+  const bytes = KEY.length + configMap("blue").length;
+  assert.deepEqual(groups, [{ name: "configmaps/shop", keys: 1, bytes, historyBytes: bytes }]);
+});
+
+test("control characters are escaped, and undelete writes only with --yes", async () => {
+  const original = await etcdctl("get /odd --prefix --hex");
+  const outputs = [
+    await etcdctl("get /odd --prefix --decode"),
+    await etcdctl("du"),
+    await etcdctl("history /odd/json"),
+  ];
+  await client.delete({ prefix: "/odd" });
+  for (const line of ["diff /odd --rev 7", "diff /odd --rev 7 -w json", "undelete /odd --prefix --skip-refused"])
+    outputs.push(await etcdctl(line));
+  for (const output of outputs) {
+    assert.match(output, /\\(x|u00)1b/);
+    assert.doesNotMatch(output, /(?!\n)[\p{Cc}\u202e]/u);
+  }
+  assert.match(await etcdctl("undelete /odd --prefix --yes", 1), /refuse +\/odd\/secret.*nothing was written/s);
+  assert.equal(await client.count({ prefix: "/odd" }), 0);
+  assert.match(await etcdctl("undelete /odd --prefix --yes --skip-refused"), /Restored 3 key/);
+  assert.ok(original.startsWith(await etcdctl("get /odd --prefix --hex")));
+});
+
+test("undelete exports from a snapshot without a cluster", async () => {
+  const output = await etcdctl(
+    `undelete --namespace shop --from ${SNAPSHOT} -w yaml --command-timeout=100ms`,
+    0,
+    `unix://${folder}/none`,
+  );
+  assert.match(output, /sky: grey.*namespace: shop\nWarning: the cluster does not respond/s);
+});
+
+test("watch --decode and top follow changes", { timeout: 120_000 }, async (t) => {
+  const expected: [string, RegExp][] = [
+    ["watch --prefix /hot --decode --prev-kv", /# PREVIOUS \/hot\/\\x1b .*# PUT .*sky: red/s],
+    ["top --interval 100ms", /B {2}\/hot\/\n.*HOTTEST KEYS\n.*\/hot\/\\x1b\n/s],
+  ];
+  for (const [line, pattern] of expected) {
+    const child = spawn(process.execPath, [ETCDCTL, `--endpoints=${etcd.clientUrl}`, ...line.split(" ")]);
+    t.after(() => child.kill());
+    let output = "";
+    child.stdout.on("data", (data) => (output += data));
+    while (!pattern.test(output) && child.exitCode === null)
+      await Promise.all([client.put("/hot/\x1b", configMap("red")), delay(50)]);
+    assert.match(output, pattern);
+  }
+});
+
+test("history and undelete search the older snapshots of an archive", async () => {
+  const url = `file://${folder}/archive`;
+  for (const value of ["first", "second", undefined]) {
+    await (value === undefined ? client.delete("/old") : client.put("/old", value));
+    await client.compact((await client.put("/tick", "")).header.revision, { physical: true });
+    await etcdctl(`backup run ${url} --every 0`);
+  }
+  assert.match(await etcdctl("undelete /old", 1), /found nothing.*--from/s);
+  assert.match(await etcdctl(`history /old --from ${url}`), /\+first\n.*-first\n\+second\n/s);
+  await etcdctl(`undelete /old --from ${url} --yes`);
+  assert.equal((await client.get("/old"))?.value, "second");
+});
+
+test("bad arguments are named", async () => {
+  assert.match(await etcdctl("du --from=", 128), /--from is empty/);
+  assert.match(await etcdctl("du --at 2026-01-01T00:00:00Z", 128), /needs --from/);
+  assert.match(await etcdctl(`du --from ${ETCDCTL}`, 1), /invalid database/);
+  assert.match(await etcdctl("diff / --rev 2", 1), /compacted\nHint: /);
+});
+
+test("etcd-ts/kubernetes exports the decoder", () => {
+  const require = createRequire(join(repository, "package.json"));
+  for (const name of ["etcd-ts/kubernetes", "./dist/kubernetes/index.js"]) {
+    const { decodeValue, toYaml } = require(name);
+    assert.equal(toYaml(decodeValue(Buffer.from("d9d9f7a1416101", "hex")).object), "a: 1\n");
+  }
+});

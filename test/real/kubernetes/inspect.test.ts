@@ -1,0 +1,201 @@
+/** `get --decode` and `undelete` under a real API server and its controllers. The steps share one control plane. */
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { parse } from "yaml";
+import { EtcdClient } from "../../../src/client/etcd-client.ts";
+import { parseObjectKey } from "../../../src/kubernetes/index.ts";
+import { untilArchived } from "../../support/archived-revision.ts";
+import { absent, OUR_ETCD, repository, run, startMember, temporaryFolder } from "../reference.ts";
+import { ControlPlane } from "./control-plane.ts";
+
+const skip = absent("kube-apiserver", "kube-controller-manager", "kubectl");
+
+const TEMPLATE = `{metadata: {labels: {app: web}}, spec: {volumes: [{name: v, configMap: {name: settings}}], containers: [
+  {name: web, image: nginx, resources: {limits: {cpu: 500m}}, readinessProbe: {httpGet: {port: http}}}]}}`;
+const DEFINITION = `
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: cakes.example.com}
+spec: {group: example.com, names: {kind: Cake, plural: cakes}, scope: Namespaced, versions: [{name: v1, served: true,
+  storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}`;
+const OBJECTS = [
+  "v1, kind: Namespace, metadata: {name: shop}",
+  `v1, kind: ConfigMap, metadata: {name: settings, namespace: shop}, data: {a: "on", b: "<é>&\\n"}, binaryData: {c: AP8=}`,
+  "v1, kind: Secret, metadata: {name: token, namespace: shop}, stringData: {a: b}",
+  "v1, kind: Service, metadata: {name: web, namespace: shop}, spec: {type: NodePort, selector: {app: web}, ports: [{port: 80}]}",
+  `apps/v1, kind: Deployment, metadata: {name: web, namespace: shop}, spec: {selector: {matchLabels: {app: web}}, template: ${TEMPLATE}}`,
+  "example.com/v1, kind: Cake, metadata: {name: plum, namespace: shop}, spec: {weight: 1.5, layers: [1, é, true]}",
+  "batch/v1, kind: Job, metadata: {name: once, namespace: shop}, spec: {template: {spec: {restartPolicy: Never, containers: [{name: a, image: a}]}}}",
+  "v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}",
+  `apps/v1, kind: StatefulSet, metadata: {name: db}, spec: {replicas: 0, selector: {matchLabels: {app: web}}, template: ${TEMPLATE},
+    volumeClaimTemplates: [{metadata: {name: d}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}]}`,
+  "v1, kind: Secret, metadata: {name: other}, stringData: {a: b}",
+  "v1, kind: Node, metadata: {name: node-1}",
+].map((fields) => `---\n{apiVersion: ${fields}}\n`);
+const SHOP = ["-n", "shop", "deployment/web", "service/web", "configmap/settings", "secret/token", "cake/plum"];
+/** Stored, but not served by the API. */
+const INTERNAL = ["ranges", "masterleases", "peerserverleases"];
+
+interface Setup {
+  readonly plane: ControlPlane;
+  readonly client: EtcdClient;
+  readonly url: string;
+  /** Returns stdout, and expects this exit code. */
+  readonly etcdctl: (line: string, code?: number) => string;
+}
+
+test("inspection under a real control plane", { skip, timeout: 600_000 }, async (t) => {
+  const folder = temporaryFolder("inspect");
+  const url = `file://${folder.path}/backup`;
+  const member = await startMember({
+    command: OUR_ETCD,
+    dataDir: join(folder.path, "data"),
+    args: ["--backup-url", url],
+  });
+  const client = new EtcdClient({ endpoints: member.endpoint });
+  let plane: ControlPlane | undefined;
+  t.after(async () => {
+    await plane?.close();
+    await client.close();
+    await member.stop("SIGKILL");
+    folder.remove();
+  });
+  const args = [
+    `--encryption-provider-config=${encryptionConfig(folder.path)}`,
+    "--feature-gates=CBORServingAndStorage=true",
+  ];
+  plane = await ControlPlane.start({
+    folder: join(folder.path, "plane"),
+    etcdServers: [`http://${member.endpoint}`],
+    args,
+  });
+  const etcdctl = (line: string, code = 0): string => {
+    const program = [process.execPath, join(repository, "dist/cli/etcdctl.js")];
+    const result = run([...program, `--endpoints=${member.endpoint}`, "--command-timeout=60s", ...line.split(" ")]);
+    assert.equal(result.code, code, result.stdout + result.stderr);
+    return result.stdout;
+  };
+  plane.must(["create", "-f", "-"], DEFINITION);
+  await plane.until("the definition is served", ["get", "cakes"], () => true);
+  plane.must(["create", "--validate=false", "-f", "-"], OBJECTS.join(""));
+  await untilWebPod(plane);
+  const setup = { plane, client, url, etcdctl };
+  await t.test("every stored object equals kubectl's view", () => compareAll(setup));
+  await t.test("a deleted and compacted namespace returns from the backup", () => undeleteNamespace(setup));
+  await t.test("unsafe cases are refused, and kubectl takes the export", () => refuseAndExport(setup));
+});
+
+function encryptionConfig(folder: string): string {
+  const providers = [{ aesgcm: { keys: [{ name: "key1", secret: randomBytes(32).toString("base64") }] } }];
+  const config = {
+    apiVersion: "apiserver.config.k8s.io/v1",
+    kind: "EncryptionConfiguration",
+    resources: [{ resources: ["secrets"], providers }],
+  };
+  writeFileSync(join(folder, "encryption.json"), JSON.stringify(config));
+  return join(folder, "encryption.json");
+}
+
+function untilWebPod(plane: ControlPlane): Promise<string> {
+  return plane.until("the Deployment has a Pod", ["get", "pods", "-n", "shop", "-o", "name"], (text) =>
+    text.includes("web-"),
+  );
+}
+
+/** The differences that docs/guide/inspect.md lists. */
+function asRead(stored: any): unknown {
+  if (stored.kind === "StatefulSet")
+    for (const claim of stored.spec.volumeClaimTemplates)
+      Object.assign(claim, { apiVersion: "v1", kind: "PersistentVolumeClaim" });
+  return stored;
+}
+
+function compareAll({ plane, etcdctl }: Setup): void {
+  const { kvs } = JSON.parse(etcdctl("get /registry/ --prefix --decode -w json"));
+  assert.deepEqual(new Set(kvs.map((kv: any) => kv.format)), new Set(["protobuf", "json", "cbor", "encrypted"]));
+  assert.deepEqual(
+    kvs.filter((kv: any) => kv.notes),
+    [],
+  );
+  const served = kvs.filter(
+    (kv: any) => kv.format !== "encrypted" && !INTERNAL.includes(parseObjectKey(kv.key)!.resource),
+  );
+  const resources = [...new Set(served.map((kv: any) => parseObjectKey(kv.key)!.resource))].join();
+  const { items } = JSON.parse(plane.must(["get", resources, "-A", "-o", "json", "--show-managed-fields"]));
+  assert.ok(served.length > 200);
+  for (const { key, value } of served) {
+    const expected = items.find((item: any) => item.metadata.uid === value.metadata.uid);
+    assert.ok(expected !== undefined, key);
+    // Leases and statuses change between the two reads.
+    const revision = expected.metadata.resourceVersion;
+    const isSame = revision === value.metadata.resourceVersion;
+    assert.deepEqual(
+      asRead(isSame ? value : JSON.parse(etcdctl(`get ${key} --rev ${revision} --decode -w json --print-value-only`))),
+      expected,
+    );
+  }
+  for (const [keys, objects] of [
+    ["configmaps/shop/settings", "configmap/settings"],
+    ["example.com/cakes/shop/plum", "cake/plum"],
+    ["services/specs/shop/ --prefix", "services"],
+  ] as const) {
+    const json = plane.must(["get", "-n", "shop", objects, "-o", "json", "--show-managed-fields"]);
+    assert.equal(etcdctl(`get /registry/${keys} --decode -w json --print-value-only`), json);
+  }
+  const yaml = plane.must(["get", "-n", "shop", "service/web", "-o", "yaml"]);
+  assert.deepEqual(parse(etcdctl("get /registry/services/specs/shop/web --decode")), parse(yaml));
+  assert.match(etcdctl("get /registry/secrets/shop/token --decode"), /encrypted with provider aesgcm:v1, key key1/);
+}
+
+async function deleteShop(plane: ControlPlane): Promise<void> {
+  plane.must(["delete", "namespace", "shop", "--wait=false"]);
+  await plane.until("the namespace is gone", ["get", "namespace", "shop", "--ignore-not-found"], (text) => text === "");
+}
+
+async function undeleteNamespace({ plane, client, url, etcdctl }: Setup): Promise<void> {
+  const read = ["get", ...SHOP, "-o", "jsonpath={range .items[*]}{.metadata.uid}{.spec}{.data}{end}"];
+  const before = plane.must(read);
+  await deleteShop(plane);
+  plane.must(["create", "configmap", "later", "--from-literal=a=kept"]);
+  plane.must(["label", "secret", "other", "later=kept"]);
+  const { revision } = (await client.range("x")).header;
+  await client.compact(revision, { physical: true });
+  await untilArchived(url, revision);
+  etcdctl("undelete --namespace shop", 1);
+  const output = etcdctl(`undelete --namespace shop --from ${url} --yes`);
+  assert.match(output, /skip +\/registry\/events\/.*skip +\/registry\/pods\/.*in 1 transaction/s);
+  await untilWebPod(plane);
+  assert.equal(plane.must(read), before);
+  assert.equal(plane.must(["get", "namespace", "shop", "-o", "jsonpath={.status.phase}"]), "Active");
+  assert.equal(plane.must(["get", "configmap", "later", "-o", "jsonpath={.data.a}"]), "kept");
+  assert.equal(plane.must(["get", "secrets", "-A", "-l", "later=kept", "-o", "name"]), "secret/other\n");
+  assert.match(etcdctl(`history /registry/namespaces/shop --from ${url}`), /\+ {2}deletionTimestamp.*: deleted at 2/s);
+}
+
+async function refuseAndExport({ plane, client, etcdctl }: Setup): Promise<void> {
+  const { clusterIP, ports } = JSON.parse(plane.must(["get", "-n", "shop", "service/web", "-o", "json"])).spec;
+  const { revision } = (await client.range("x")).header;
+  await deleteShop(plane);
+  const terminating = JSON.parse(etcdctl("history /registry/namespaces/shop --limit 1 -w json")).kv.mod_revision - 1;
+  assert.match(etcdctl(`undelete --namespace shop --rev ${terminating} --yes`, 1), /refuse .*deletionTimestamp/);
+  plane.must(["create", "service", "nodeport", "port", "--tcp=80", `--node-port=${ports[0].nodePort}`]);
+  assert.match(etcdctl("undelete --namespace shop --yes", 1), /is taken by Service default\/port/);
+  plane.must(["delete", "service/port", "secret/other"]);
+  plane.must(["create", "service", "clusterip", "address", "--tcp=80", `--clusterip=${clusterIP}`]);
+  assert.match(
+    etcdctl("undelete --namespace shop --yes", 1),
+    /encryption key key1.*cluster IP \S+ is taken by Service default\/address/s,
+  );
+  assert.equal(await client.count("/registry/namespaces/shop"), 0);
+  // The exit code reports the encrypted Secret.
+  plane.must(["create", "--validate=false", "-f", "-"], etcdctl("undelete --namespace shop -w yaml", 1));
+  await untilWebPod(plane);
+  // The new Service has another UID.
+  assert.match(
+    etcdctl(`undelete --prefix /registry/endpointslices/shop/ --rev ${revision} --yes`, 1),
+    /owner Service web .* is missing/,
+  );
+}
