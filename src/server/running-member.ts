@@ -7,6 +7,7 @@ import { readFile } from "node:fs/promises";
 import { closeAfterFailure } from "../io/closing.ts";
 import type { Tracer } from "../net/tracing/tracer.ts";
 import { dataDir } from "../storage/data-dir.ts";
+import type { WithSecondOpinionPolicy } from "../tls/second-opinion-policy.ts";
 import { whenApplied } from "./apply/when-applied.ts";
 import type { AuditLog } from "./audit/audit-log.ts";
 import { tokenKeeper } from "./auth/authenticator.ts";
@@ -27,7 +28,7 @@ import { maintenanceJobs } from "./upkeep/auto-maintenance.ts";
 import { DataDirWatch } from "./upkeep/data-dir-watch.ts";
 import { QuotaAlarm } from "./upkeep/space/quota-alarm.ts";
 
-export interface RunningMember extends MemberServices {
+export interface RunningMember extends MemberServices, WithSecondOpinionPolicy {
   readonly member: Member;
   /** It had a log: what it holds can be compared with what its peers hold. */
   readonly isRestarted: boolean;
@@ -109,6 +110,7 @@ export async function runMember(
     backup: backup?.attach(member),
     member,
     isRestarted,
+    secondOpinions: machine.secondOpinions,
     stop: async () => {
       gate.stop();
       endStreams();

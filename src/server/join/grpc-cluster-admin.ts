@@ -11,6 +11,7 @@ import type { DialTls } from "../../net/transport/socket/second-opinion.ts";
 import * as rpc from "../../proto/generated/rpc.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { clientTls } from "../../tls/client-tls.ts";
+import type { SecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import { TlsSettingsError } from "../../tls/tls-settings.ts";
 import { type MemberConfig, requestTimeoutMs } from "../member-config.ts";
 import type { ClusterAdmin } from "./join-environment.ts";
@@ -21,10 +22,14 @@ const CREDENTIAL_ERRORS: readonly string[] = (
   ["AuthFailed", "PermissionDenied", "UserEmpty", "UserNotFound"] as const
 ).map((name) => ETCD_ERRORS[name].message);
 
-export function grpcClusterAdmin(config: MemberConfig, clock: Clock): ClusterAdmin {
+export function grpcClusterAdmin(
+  config: MemberConfig,
+  clock: Clock,
+  secondOpinions?: SecondOpinionPolicy,
+): ClusterAdmin {
   const { memberList, memberAdd, memberRemove, memberPromote } = rpc.ClusterService;
   const call = async (endpoint: string, path: string, request: Uint8Array): Promise<Uint8Array> => {
-    const channel = await dial(endpoint, config, clock);
+    const channel = await dial(endpoint, config, clock, secondOpinions);
     try {
       await logIn(channel, config);
       return await channel.unary(path, request, {
@@ -53,18 +58,23 @@ export function grpcClusterAdmin(config: MemberConfig, clock: Clock): ClusterAdm
   };
 }
 
-function dial(endpoint: string, config: MemberConfig, clock: Clock): Promise<GrpcChannel> {
+function dial(
+  endpoint: string,
+  config: MemberConfig,
+  clock: Clock,
+  secondOpinions?: SecondOpinionPolicy,
+): Promise<GrpcChannel> {
   const { target, tls } = endpointAddress(endpoint.trim(), 2379);
   if (target === undefined) throw new Error("not a host and a port");
   return GrpcChannel.dial({
     clock,
     address: target,
-    tls: tls === "always" ? dialTls(config, clock) : undefined,
+    tls: tls === "always" ? dialTls(config, clock, secondOpinions) : undefined,
     dialTimeoutMs: DIAL_TIMEOUT_MS,
   });
 }
 
-function dialTls(config: MemberConfig, clock: Clock): DialTls {
+function dialTls(config: MemberConfig, clock: Clock, secondOpinions?: SecondOpinionPolicy): DialTls {
   const own = config.clientTls;
   const pairs = [
     { cert: config.joinCert, key: config.joinKey },
@@ -73,7 +83,11 @@ function dialTls(config: MemberConfig, clock: Clock): DialTls {
   const pair = pairs.find(({ cert }) => cert !== "") ?? { cert: own.certFile, key: own.keyFile };
   const cacert = config.joinCacert || own.trustedCaFile;
   try {
-    return clientTls({ ...pair, cacert, serverName: "", insecureSkipVerify: config.joinInsecureSkipTlsVerify }, clock);
+    return clientTls(
+      { ...pair, cacert, serverName: "", insecureSkipVerify: config.joinInsecureSkipTlsVerify },
+      clock,
+      secondOpinions,
+    );
   } catch (error) {
     if (!(error instanceof TlsSettingsError)) throw error;
     throw new BootstrapError(`cannot join: ${error.message}`, { cause: error });

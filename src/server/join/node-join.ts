@@ -10,7 +10,7 @@ export function planNodeJoin(config: MemberConfig, outside: Outside, tls: Server
   return planJoin({
     ...outside,
     config,
-    admin: grpcClusterAdmin(config, outside.clock),
+    admin: grpcClusterAdmin(config, outside.clock, outside.secondOpinions),
     peers: httpJoinPeers(config, outside, tls),
     archive: undefined,
   });

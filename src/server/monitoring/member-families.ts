@@ -11,7 +11,7 @@ import type { FeatureName } from "../config.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { RunningMember } from "../running-member.ts";
 import { maintenanceFamilies } from "./maintenance-metrics.ts";
-import { grpcFamilies, peerFamilies } from "./network-families.ts";
+import { grpcFamilies, peerFamilies, tlsFamilies } from "./network-families.ts";
 import { processFamilies } from "./process-metrics.ts";
 import { raftFamilies, requestFamilies, stateFamilies, versionFamilies } from "./server-families.ts";
 import { diskFamilies, storeFamilies } from "./store-families.ts";
@@ -39,6 +39,7 @@ export function memberMetricFamilies(running: RunningMember, sources: MetricSour
   v2Families(families);
   grpcFamilies(families, sources.transport);
   peerFamilies(families, running.member, sources.peers);
+  tlsFamilies(families, running);
   healthFamilies(families, sources.health);
   scrapeFamilies(families, sources.scrapes);
   processFamilies(families);
