@@ -79,7 +79,9 @@ export interface ServerConfig extends Partial<OwnSettings> {
   readonly advertiseClientUrls: readonly GoUrl[];
   /** `name=url,name=url`; empty when members come from discovery. */
   readonly initialCluster: string;
-  readonly initialClusterState: "new" | "existing" | "auto";
+  readonly initialClusterState: "new" | "existing";
+  /** `--initial-cluster-state=auto`; overrides `initialClusterState`. */
+  readonly autoBootstrap?: boolean;
   readonly initialClusterToken: string;
   readonly discovery: DiscoveryConfig;
   /** DNS domain; empty: none. */

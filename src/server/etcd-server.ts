@@ -19,6 +19,7 @@ import type { ServerConfig } from "./config.ts";
 import { planInitialCluster } from "./discovery/initial-cluster.ts";
 import { MACHINE_RESOLVER } from "./discovery/name-resolver.ts";
 import type { JoinPlan } from "./join/join-plan.ts";
+import { planNodeJoin } from "./join/node-join.ts";
 import {
   clientConnectionsMax,
   closePorts,
@@ -61,12 +62,11 @@ export async function startEtcdServer(settings: ServerConfig, machine: Outside):
   try {
     const config = await configAtStart(settings, hasData, outside);
     let join: JoinPlan | undefined;
-    if (config.join.length > 0 || config.initialClusterState === "auto") {
-      const { planNodeJoin } = await import("./join/node-join.ts");
+    if (config.join.length > 0 || config.autoBootstrap === true) {
       // The search has listeners of its own, and may take long: refused clients go on to other members.
-      if (!hasData) closePorts(ports);
+      closePorts(ports);
       join = await planNodeJoin(config, outside, tls);
-      if (!hasData) ports = await reservePorts(settings, connectionsMax, logger);
+      ports = await reservePorts(settings, connectionsMax, logger);
     }
     return await startOnPorts(join?.config ?? config, outside, { ports, tls, connectionsMax, join });
   } catch (error) {

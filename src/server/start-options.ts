@@ -33,11 +33,11 @@ const OPTION_NAMES: readonly string[] = [
   "config",
 ] satisfies (keyof StartEtcdOptions)[];
 /** Each setting with a value of its type. */
-const SETTINGS: ServerConfig = { ...DEFAULT_SERVER_CONFIG, walSegmentBytes: 0 };
+const SETTINGS: ServerConfig = { ...DEFAULT_SERVER_CONFIG, walSegmentBytes: 0, autoBootstrap: false };
 /** Of the settings that take one of a few words. */
 const WORDS: Readonly<Record<string, readonly string[]>> = {
   "config.backendFreelistType": ["array", "map"],
-  "config.initialClusterState": ["new", "existing", "auto"],
+  "config.initialClusterState": ["new", "existing"],
   "config.autoCompaction.mode": ["periodic", "revision"],
   "config.tlsMinVersion": TLS_VERSIONS,
   "config.tlsMaxVersion": TLS_VERSIONS,

@@ -1,10 +1,14 @@
 /** The program with --initial-cluster-state=auto, through the life of a StatefulSet. */
+
 import assert from "node:assert/strict";
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
 import { EtcdClient } from "../../src/client/index.ts";
 import { ProcessCluster, type ProcessMember } from "../real/process-cluster.ts";
+import { temporaryFolder } from "../real/reference.ts";
 import { freePort } from "../support/free-port.ts";
 import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
 import { until } from "../support/until.ts";
@@ -15,12 +19,15 @@ async function threeMembers(
   t: TestContext,
   flagsOf: (at: number) => string[],
 ): Promise<{ cluster: ProcessCluster; client: EtcdClient }> {
-  const cluster = await ProcessCluster.start(["ours", "ours", "ours"], {
+  const cluster = ProcessCluster.empty({
     flags: ["--initial-cluster-state=auto"],
     flagsOf,
   });
+  for (let i = 0; i < 3; i++) await cluster.plan("ours");
+  for (const member of cluster.members) cluster.spawn(member, "new");
   const client = new EtcdClient({ endpoints: cluster.endpoints, timeoutMs: LIMIT_MS });
   t.after(() => Promise.all([client.close(), cluster.close()]));
+  await cluster.ready(LIMIT_MS);
   await client.put("key", "value");
   return { cluster, client };
 }
@@ -32,7 +39,10 @@ async function restart(
 ): Promise<void> {
   await Promise.all(members.map((member) => cluster.stop(member, "SIGKILL")));
   for (const member of members) {
-    if (data === "wiped") rmSync(member.dataDir, { recursive: true });
+    if (data === "wiped") {
+      rmSync(member.dataDir, { recursive: true });
+      mkdirSync(join(member.dataDir, "lost+found"), { recursive: true });
+    }
     cluster.spawn(member, "new");
   }
 }
@@ -51,6 +61,45 @@ describe("--initial-cluster-state=auto", { concurrency: true, skip: SKIP_WITHOUT
     await restart(cluster, cluster.members, "kept");
     await cluster.ready(LIMIT_MS);
     assert.deepEqual((await client.cluster.list({ linearizable: true })).members, members);
+    assert.equal((await client.get("key"))?.value, "value");
+  });
+
+  test("empty members restore the backup only if asked to; one wiped member rejoins and never restores", async (t) => {
+    const archive = temporaryFolder("archive");
+    const flags = [`--backup-url=${pathToFileURL(archive.path)}`];
+    const { cluster, client } = await threeMembers(t, () => flags);
+    t.after(archive.remove);
+    const first = cluster.members[0]!;
+    const metrics = async ({ url }: ProcessMember): Promise<string> => (await fetch(`${url}/metrics`)).text();
+    const writtenSeconds = Date.now() / 1000;
+    await until(
+      async () => {
+        await delay(500);
+        await client.put("tick", "");
+        const pages = await Promise.all(cluster.members.map(metrics));
+        return pages.some(
+          (page) => Number(/^etcd_backup_restorable_timestamp_seconds (.*)$/m.exec(page)?.[1]) > writtenSeconds,
+        );
+      },
+      "the key is archived",
+      LIMIT_MS,
+    );
+
+    await restart(cluster, cluster.members, "wiped");
+    await until(() => first.unexpectedEnd === "1", "the first member refuses", LIMIT_MS);
+    assert.match(cluster.log(first), /add --initial-cluster-from-backup/);
+
+    flags.push("--initial-cluster-from-backup");
+    await restart(cluster, cluster.members, "kept");
+    await cluster.ready(LIMIT_MS);
+    const { revision, hashes } = await cluster.hashes();
+    assert.ok(revision > 1e9);
+    assert.equal(new Set(hashes).size, 1);
+    for (const member of cluster.members) assert.match(await metrics(member), /action="restore"} 1/);
+
+    await restart(cluster, [first], "wiped");
+    await cluster.ready(LIMIT_MS);
+    assert.match(await metrics(first), /action="restore"} 0/);
     assert.equal((await client.get("key"))?.value, "value");
   });
 

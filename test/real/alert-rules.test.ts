@@ -49,6 +49,12 @@ const CASES: Readonly<Record<string, Case>> = {
     etcd_mvcc_db_total_size_in_bytes: level(1e9),
   }),
   EtcdAlarmRaised: oneMember('etcd_debugging_server_alarms{alarm_type="NOSPACE"}', level(0), level(1)),
+  EtcdHashMismatch: oneMember("etcd_maintenance_hash_mismatch", level(0), level(1)),
+  EtcdMaintenanceFails: oneMember("etcd_maintenance_failures_total", level(9), perMinute(1)),
+  EtcdQuotaRescued: oneMember('etcd_maintenance_actions_total{action="disarm"}', level(9), perMinute(1)),
+  EtcdMemberReplaced: oneMember("process_start_time_seconds", level(-3600), perMinute(60), {
+    'etcd_maintenance_actions_total{action="replace"}': level(1),
+  }),
   EtcdSyncSlow: slowHistogram("etcd_disk_wal_fsync_duration_seconds"),
   EtcdCommitSlow: slowHistogram("etcd_disk_backend_commit_duration_seconds"),
   EtcdProposalsFail: oneMember("etcd_server_proposals_failed_total", level(9), perMinute(1)),

@@ -65,6 +65,11 @@ export class ProcessCluster {
     this.#planned = 0;
   }
 
+  /** Without members, for a test that plans and spawns them itself. */
+  static empty(options: ProcessClusterOptions): ProcessCluster {
+    return new ProcessCluster(options);
+  }
+
   static async start(kinds: readonly Kind[], options: ProcessClusterOptions = {}): Promise<ProcessCluster> {
     const cluster = new ProcessCluster(options);
     try {

@@ -26,14 +26,16 @@ export async function restoreMember(
   environment: ToolEnvironment,
   archive: Archive,
   plan: RestorePlan,
-  options: MemberOptions & ProgressOptions,
+  options: MemberOptions & ProgressOptions & { readonly keepsToken?: boolean },
 ): Promise<Reached> {
   const { fileSystem } = environment;
   const { dataDir, revisionBump } = options;
   const stop = plan.untilRevision === undefined ? `index ${plan.point.index}` : `revision ${plan.untilRevision}`;
   const restore = {
     ...options,
-    initialClusterToken: sha256(`${options.initialClusterToken} ${plan.history.id} ${stop} ${revisionBump}`),
+    initialClusterToken: options.keepsToken
+      ? options.initialClusterToken
+      : sha256(`${options.initialClusterToken} ${plan.history.id} ${stop} ${revisionBump}`),
     snapshotPath: plan.history.id,
     skipHashCheck: false,
     initialMemoryMapBytes: 0n,

@@ -10,7 +10,10 @@ export async function newestRestorePoint(archive: Archive): Promise<string> {
   return `${plan.history.id}/${plan.point.index}/${defaultRevisionBump(plan)}`;
 }
 
-/** The same point gives the same data, revision and cluster ID, even if the archive has grown since. */
+/**
+ * The same point gives the same data and revision, even if the archive has grown since. The token is used as it is,
+ * so the members must have agreed on a fresh one together with the point.
+ */
 export async function restorePoint(
   environment: ToolEnvironment,
   archive: Archive,
@@ -20,6 +23,10 @@ export async function restorePoint(
   const [, history, index, bump] = /^([\w-]+)\/(\d+)\/(\d+)$/.exec(point) ?? [];
   if (history === undefined) throw new ToolError(`invalid restore point ${JSON.stringify(point)}`);
   const plan = await planRestore(archive, { history, index: Number(index) });
-  const { warnings } = await restoreMember(environment, archive, plan, { ...options, revisionBump: Number(bump) });
+  const { warnings } = await restoreMember(environment, archive, plan, {
+    ...options,
+    revisionBump: Number(bump),
+    keepsToken: true,
+  });
   for (const warning of warnings) environment.logger.warn("restored the backup with a warning", { warning });
 }

@@ -32,7 +32,7 @@ export async function startWorkerWriter(settings: WriterSettings): Promise<Archi
   };
 }
 
-class WriterThread {
+export class WriterThread {
   readonly #settings: WriterSettings;
   readonly #calls: Map<number, (reply: WorkerReply) => void> = new Map();
   #worker: Worker | undefined;

@@ -1,8 +1,10 @@
 /** The entry point of the worker thread that compresses, encrypts and uploads for a member. */
+
 import { parentPort, workerData } from "node:worker_threads";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { loadEncrypter } from "../archive/encryption.ts";
 import { openStore } from "../open-archive.ts";
+import { type FirstStartRequest, serveFirstStart } from "../restore/first-start.ts";
 import { type ArchiveWriter, StoreWriter } from "./archive-writer.ts";
 
 export interface WriterSettings {
@@ -13,7 +15,7 @@ export interface WriterSettings {
 export interface WorkerCall {
   readonly id: number;
   /** `open` only checks the settings. */
-  readonly method: keyof ArchiveWriter | "open";
+  readonly method: keyof ArchiveWriter | "open" | "firstStart";
   readonly args: readonly unknown[];
 }
 
@@ -31,6 +33,8 @@ async function open({ url, recipients }: WriterSettings): Promise<ArchiveWriter>
 
 async function handle({ id, method, args }: WorkerCall): Promise<WorkerReply> {
   try {
+    if (method === "firstStart")
+      return { id, result: await serveFirstStart((workerData as WriterSettings).url, args[0] as FirstStartRequest) };
     opening ??= open(workerData as WriterSettings);
     const writer = await opening;
     return { id, result: method === "open" ? undefined : await Reflect.apply(writer[method], writer, args) };

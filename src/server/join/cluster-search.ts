@@ -46,7 +46,7 @@ export class ClusterSearch implements EmptyMember {
     this.#environment = environment;
     this.#instance = idHex(random.u64());
     this.enrollment = new Enrollment(environment, this.#instance);
-    this.#isInitialMember = config.initialClusterState === "auto" && config.initialCluster.has(config.name);
+    this.#isInitialMember = config.autoBootstrap === true && config.initialCluster.has(config.name);
     this.#accepted = accepted;
     this.#reported = undefined;
     this.#quietUntilMs = clock.now() + LISTEN_FIRST_MS;

@@ -89,7 +89,7 @@ export class Enrollment {
     return {
       name: config.name,
       peerUrls: this.#peerUrls,
-      mayReplace: config.joinReplace || config.initialClusterState === "auto",
+      mayReplace: config.joinReplace || config.autoBootstrap === true,
       learnersMax: config.maxLearners,
       hasRequestedAdd: this.#hasRequestedAdd,
       urlOwner: responses.length === 0 ? "unknown" : isSelf ? "self" : "other",

@@ -21,7 +21,7 @@ import type { JoinEnvironment } from "./join-environment.ts";
 import { type Learner, SelfPromotion } from "./self-promotion.ts";
 
 export interface JoinPlan {
-  /** With the state "new" or "existing". */
+  /** With the state and the token to start from. */
   readonly config: MemberConfig;
   /** Replaces the checks of a first start, which the search has made. */
   readonly network: Pick<MemberNetwork, "verifyFirstStart"> & Partial<Pick<MemberNetwork, "joinExisting">>;
@@ -40,11 +40,12 @@ export async function planJoin(environment: JoinEnvironment): Promise<JoinPlan> 
   const { config, fileSystem, archive } = environment;
   const dirs = dataDir(config.dataDir, config.walDir);
   const record = await loadRecord(environment);
-  if (await walExists(fileSystem, dirs.wal)) return planOf(environment, { proposal: record?.proposal, actions: [] });
-  requireUsableFlags(config);
   const accepted = record?.hasRun === false ? record.proposal : undefined;
+  // An interrupted restore may have left part of a log. The member has never run, so nothing is lost.
   if (accepted?.restorePoint && (await fileSystem.stat(`${dirs.root}/${RESTORE_MARK}`)) !== undefined)
     await archive?.discardRestore();
+  if (await walExists(fileSystem, dirs.wal)) return planOf(environment, { proposal: record?.proposal, actions: [] });
+  requireUsableFlags(config);
   await requireEmpty(environment, dirs);
   return planOf(environment, await findCluster(environment, accepted));
 }
@@ -52,7 +53,7 @@ export async function planJoin(environment: JoinEnvironment): Promise<JoinPlan> 
 function requireUsableFlags(config: MemberConfig): void {
   if (config.discoverySrv !== "" || config.discovery.endpoints.length > 0)
     throw new BootstrapError("--join and --initial-cluster-state=auto cannot be combined with discovery");
-  if (config.initialClusterState !== "auto") return;
+  if (config.autoBootstrap !== true) return;
   const planned = staticMembers(config.initialCluster, config.initialClusterToken);
   if (!planned.ok) throw new BootstrapError(`--initial-cluster has a duplicate URL: ${planned.reason}`);
   const listed = config.initialCluster.get(config.name);

@@ -1,10 +1,12 @@
-/** Plans a join over real sockets and a real archive. Loaded only for --join and --initial-cluster-state=auto. */
+/** Plans a join over real sockets and a real archive. */
+
 import type { ServerTls } from "../../tls/server-tls.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { Outside } from "../member-environment.ts";
 import { grpcClusterAdmin } from "./grpc-cluster-admin.ts";
 import { httpJoinPeers } from "./http-join-peers.ts";
 import { type JoinPlan, planJoin } from "./join-plan.ts";
+import { workerArchive } from "./worker-archive.ts";
 
 export function planNodeJoin(config: MemberConfig, outside: Outside, tls: ServerTls): Promise<JoinPlan> {
   return planJoin({
@@ -12,6 +14,6 @@ export function planNodeJoin(config: MemberConfig, outside: Outside, tls: Server
     config,
     admin: grpcClusterAdmin(config, outside.clock, outside.secondOpinions),
     peers: httpJoinPeers(config, outside, tls),
-    archive: undefined,
+    archive: config.backupUrl === "" ? undefined : workerArchive(config, outside),
   });
 }

@@ -3,7 +3,13 @@ import { parseUrls } from "../../core/membership/member-urls.ts";
 
 interface ClusterSettings {
   readonly initialClusterState: string;
-  readonly backupUrl?: string;
+  readonly autoBootstrap?: boolean;
+  readonly backupUrl: string;
+}
+
+/** By the flag, or by the field of `startEtcd()`. */
+function isAuto(settings: ClusterSettings): boolean {
+  return settings.initialClusterState === "auto" || settings.autoBootstrap === true;
 }
 
 export const REPAIR_OPTIONS = {
@@ -35,7 +41,7 @@ export const REPAIR_OPTIONS = {
     help: "Client URLs of a running cluster. A member without data adds itself as a learner, catches up and becomes a voter.",
     check: (urls: readonly string[], settings: ClusterSettings): string | undefined => {
       if (urls.length === 0) return undefined;
-      if (settings.initialClusterState === "auto")
+      if (isAuto(settings))
         return "cannot be combined with --initial-cluster-state=auto, which finds the cluster through --initial-cluster";
       const parsed = parseUrls(urls);
       return parsed.ok ? undefined : `must be client URLs such as http://10.0.0.1:2379 (${parsed.reason})`;
@@ -88,7 +94,7 @@ export const REPAIR_OPTIONS = {
     default: "false",
     help: "With --initial-cluster-state=auto: if all initial members are empty, restore the newest state of --backup-url.",
     check: (isOn: boolean, settings: ClusterSettings): string | undefined =>
-      isOn && (settings.initialClusterState !== "auto" || !settings.backupUrl)
+      isOn && (!isAuto(settings) || !settings.backupUrl)
         ? "requires --initial-cluster-state=auto and --backup-url"
         : undefined,
   },

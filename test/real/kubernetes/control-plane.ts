@@ -18,6 +18,8 @@ export interface ControlPlaneOptions {
   readonly etcdServers: readonly string[];
   /** Further flags of the API server. */
   readonly args?: readonly string[];
+  /** The controller manager exits when it cannot write for a while. */
+  readonly withoutControllers?: boolean;
 }
 
 export class ControlPlane {
@@ -59,6 +61,7 @@ export class ControlPlane {
       ...(options.args ?? []),
     ]);
     await plane.until("the API server is ready", ["get", "--raw", "/readyz"], (text) => text === "ok");
+    if (options.withoutControllers === true) return plane;
     const config = join(folder, "controllers.yaml");
     writeFileSync(
       config,

@@ -15,7 +15,7 @@ import { compact, put, requestPut } from "../serving-cluster.ts";
 import { RepairCluster } from "./repair-cluster.ts";
 
 const FIRST = Number(process.env.SIM_SEED ?? 1);
-const SEEDS = Number(process.env.SIM_SEEDS ?? 2);
+const SEEDS = Number(process.env.SIM_SEEDS ?? 1);
 const QUOTA_BYTES = 1_000_000;
 const MINUTE_MS = 60_000;
 

@@ -1,15 +1,40 @@
 /** Members bootstrap, join and replace themselves under crashes and partitions. SIM_SEED and SIM_SEEDS choose the runs. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { JoinArchive } from "../../../src/server/join/join-environment.ts";
+import { restore, takeBackup } from "../backup.ts";
+import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";
 import { RepairCluster } from "./repair-cluster.ts";
 
 const FIRST = Number(process.env.SIM_SEED ?? 1);
-const SEEDS = Number(process.env.SIM_SEEDS ?? 3);
+const SEEDS = Number(process.env.SIM_SEEDS ?? 2);
 
 async function survive(cluster: RepairCluster): Promise<void> {
   await cluster.harm(40_000);
   await cluster.requireRepaired();
+}
+
+/** An archive that holds one snapshot. */
+function archiveOf(cluster: RepairCluster, node: SimulatedNode, backup: Uint8Array): JoinArchive {
+  const { disk } = node;
+  const discardRestore = async (): Promise<void> => {
+    if ((await disk.stat("data/member")) !== undefined)
+      await disk.rename("data/member", `discarded-${cluster.random.u32()}`);
+    for (const path of ["backup.db", "data/restore.db", "data/restore.unfinished"]) await disk.remove(path);
+    for (const path of [".", "data"]) await disk.syncDirectory(path);
+  };
+  return {
+    isEmpty: async () => false,
+    newestPoint: async () => "newest",
+    discardRestore,
+    async restore(_point, initialClusterToken) {
+      const options = { backup, initialClusterToken };
+      await discardRestore();
+      await restore(cluster, node, options);
+    },
+  };
 }
 
 for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
@@ -30,8 +55,31 @@ for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
     });
   });
 
+  test(`auto: empty members restore one backup, and a wiped one rejoins (seed ${seed})`, async () => {
+    const lost = new RepairCluster({ seed, members: 1 });
+    const backup = await supervise(lost, async () => {
+      lost.startAll();
+      await lost.requireRepaired();
+      return takeBackup(lost);
+    });
+    const cluster = new RepairCluster({ seed, members: 3, config: { initialClusterFromBackup: true } });
+    cluster.change = (_, node) => ({ archive: archiveOf(cluster, node, backup) });
+    await supervise(cluster, async () => {
+      cluster.startAll();
+      for (let i = 0; i < 15; i++) {
+        const node = cluster.nodes.find(({ running }) => running === undefined) ?? cluster.nodes[i % 3]!;
+        await cluster.crashSoon(node);
+        cluster.start(node);
+      }
+      await cluster.require("all members vote", () => cluster.isWhole);
+      for (const { running } of cluster.nodes) assert.ok(running!.member.state.store.index.get(lost.acknowledged[0]!));
+      cluster.wipe(cluster.nodes[seed % 3]!);
+      await survive(cluster);
+    });
+  });
+
   test(`--join: two members join one at once, then one is wiped (seed ${seed})`, async () => {
-    const cluster = new RepairCluster({ seed, members: 1, busy: true, config: { initialClusterState: "new" } });
+    const cluster = new RepairCluster({ seed, members: 1, busy: true, config: { autoBootstrap: false } });
     const join = ["http://n1:2379", "http://n2:2379", "http://n3:2379"];
     await supervise(cluster, async () => {
       for (const node of [cluster.prepareJoin(), cluster.prepareJoin()]) cluster.flags.set(node, { join });

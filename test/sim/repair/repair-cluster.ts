@@ -36,7 +36,7 @@ export class RepairCluster extends SimulatedCluster {
 
   constructor(options: ClusterOptions) {
     const config = { heartbeatIntervalMs: 200, corruptCheckTimeMs: 0, compactHashCheckTimeMs: 20_000 };
-    super({ ...options, config: { ...config, initialClusterState: "auto", autoMaintenance: true, ...options.config } });
+    super({ ...options, config: { ...config, autoBootstrap: true, autoMaintenance: true, ...options.config } });
   }
 
   override start(node: SimulatedNode): void {
@@ -51,7 +51,7 @@ export class RepairCluster extends SimulatedCluster {
       };
       return planJoin({ ...environment, ...this.change?.(environment, node, this) });
     };
-    const joins = config.initialClusterState === "auto" || config.join.length > 0;
+    const joins = config.autoBootstrap === true || config.join.length > 0;
     node.start({ network: memberNetwork(this.network, node), config, planJoin: joins ? plan : undefined }).then(
       (running) => this.#started(node, running),
       (error: unknown) => this.findings.report(`${node.name} does not start: ${String(error)}`),
@@ -136,7 +136,7 @@ export class RepairCluster extends SimulatedCluster {
       const fault = random.integer(4);
       if (fault === 0) network.isolate(node);
       else if (fault === 1) network.block(node.name, any().name);
-      else await this.#crashSoon(node);
+      else await this.crashSoon(node);
       await this.run(random.integer(3000));
       if (fault > 1) this.start(node);
       network.rejoin(node);
@@ -147,7 +147,7 @@ export class RepairCluster extends SimulatedCluster {
     writer.cancel();
   }
 
-  async #crashSoon(node: SimulatedNode): Promise<void> {
+  async crashSoon(node: SimulatedNode): Promise<void> {
     const operation = node.disk.operations + this.random.integer(120);
     const endMs = this.world.now() + 3000;
     await this.world.runWhile(() => node.disk.operations < operation && this.world.now() < endMs);

@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type DefragmentationContext, defragmentationNeed } from "./space-policy.ts";
+
+const MIB = 2 ** 20;
+
+/** File size and size in use, in MiB of a quota of 1000; the context; the expected stagger. */
+const CASES: readonly [number, number, Partial<DefragmentationContext>, number | undefined][] = [
+  [99, 1, {}, undefined],
+  [100, 55, {}, 36_000],
+  [100, 56, {}, undefined],
+  [100, 1, { isHealthy: false }, undefined],
+  [800, 720, { isHealthy: false }, 10_000],
+  [800, 721, {}, undefined],
+  [950, 890, { isAlarmed: true }, 0],
+  [1000, 990, { isAlarmed: true }, undefined],
+  [1000, 990, { isAlarmed: true, isCompactedSinceLastRun: true }, 0],
+  [10, 1, { isAlarmed: true }, undefined],
+];
+
+test("defragmentation is due at the documented thresholds", () => {
+  for (const [size, inUse, context, staggerMs] of CASES) {
+    const usage = { sizeBytes: size * MIB, inUseBytes: inUse * MIB, quotaBytes: 1000 * MIB };
+    const need = defragmentationNeed(usage, {
+      isAlarmed: false,
+      isCompactedSinceLastRun: false,
+      isHealthy: true,
+      ...context,
+    });
+    assert.equal(need?.staggerMs, staggerMs, JSON.stringify([size, inUse, context]));
+  }
+});

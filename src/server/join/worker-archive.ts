@@ -1,0 +1,49 @@
+/** The archive at --backup-url, as a first start uses it. Each request has a backup worker of its own. */
+import { rm, rmdir } from "node:fs/promises";
+import type { FirstStartRequest, LoggedWarning } from "../../backup/restore/first-start.ts";
+import { WriterThread } from "../../backup/writer/worker-writer.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
+import { urlsMapText } from "../../core/membership/member-urls.ts";
+import { removeFilesNamed } from "../../io/discard.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { RESTORE_MARK } from "../../storage/data-dir.ts";
+import type { MemberConfig } from "../member-config.ts";
+import type { Outside } from "../member-environment.ts";
+import type { JoinArchive } from "./join-environment.ts";
+
+export function workerArchive(config: MemberConfig, { fileSystem, logger }: Outside): JoinArchive {
+  const { name, dataDir, walDir, backupIdentityFile } = config;
+  const request = async <T>(message: FirstStartRequest): Promise<T> => {
+    const thread = new WriterThread({ url: config.backupUrl, recipients: [] });
+    try {
+      return await thread.call<T>("firstStart", [message]);
+    } catch (error) {
+      throw new BootstrapError(`cannot start a new cluster: --backup-url: ${reasonOf(error)}`, { cause: error });
+    } finally {
+      await thread.close();
+    }
+  };
+  const discardRestore = async (): Promise<void> => {
+    if (walDir !== "" && (await fileSystem.stat(walDir)) !== undefined)
+      await removeFilesNamed(fileSystem, walDir, (file) => /\.(wal|tmp)$/.test(file));
+    // The mark goes last: until then, a crash leads here again.
+    for (const entry of ["member", "restore.db", RESTORE_MARK])
+      await rm(`${dataDir}/${entry}`, { recursive: true, force: true });
+  };
+  return {
+    isEmpty: () => request({ kind: "isEmpty" }),
+    newestPoint: () => request({ kind: "newestPoint" }),
+    discardRestore,
+    async restore(point, initialClusterToken) {
+      // The check for an empty member has created its directories, and a restore wants none. Whatever was put there
+      // during the wait stays, and the restore refuses it by name.
+      for (const entry of ["member/snap", "member"]) await rmdir(`${dataDir}/${entry}`).catch(() => undefined);
+      const cluster = { initialCluster: urlsMapText(config.initialCluster), initialClusterToken };
+      const member = { name, dataDir, walDir, peerURLs: urlTexts(config.advertisePeerUrls), ...cluster };
+      const identityFiles = backupIdentityFile === "" ? [] : [backupIdentityFile];
+      for (const warning of await request<LoggedWarning[]>({ kind: "restore", point, identityFiles, member }))
+        logger.warn(...warning);
+    },
+  };
+}
