@@ -5,7 +5,7 @@
  *   format-1/HISTORY/base/INDEX-TIME-WRITER.db.gz[.age]    a snapshot
  *   format-1/HISTORY/base/INDEX-TIME-WRITER.manifest       its description, written last
  *   format-1/HISTORY/base/INDEX-TIME.expired               everything that sorts before this is expired
- *   format-1/HISTORY/log/A/B/INDEX-TIME-AFTER-START-REVISION-ANCHOR-WRITER-(r|p).log
+ *   format-1/HISTORY/log/A/B/INDEX-TIME-AFTER-START-REVISION-ANCHOR-WRITER-(r|p).seg
  */
 import type { Random } from "../../io/random.ts";
 
@@ -40,7 +40,7 @@ export interface SegmentName extends Point {
 export type HistoryKind = "log" | "snapshots";
 
 const HISTORY = /^\d{8}T\d{6}Z-([0-9a-f]{1,16})-(log|snapshots)-[0-9a-f]{8}$/;
-const SEGMENT = /\/(\d{16})-(\d{13})-(\d+)-(\d+)-(\d+)-([0-9a-f]+)-([0-9a-f.]+)-([rp])\.log$/;
+const SEGMENT = /\/(\d{16})-(\d{13})-(\d+)-(\d+)-(\d+)-([0-9a-f]+)-([0-9a-f.]+)-([rp])\.seg$/;
 const BASE_FILE = /^(\d{16})-(\d{13})(?:-[0-9a-f.]+\.(?:manifest|db\.gz|db\.gz\.age)|\.expired)$/;
 
 /** History IDs sort by the time of their creation. */
@@ -103,7 +103,7 @@ export function segmentPrefix(history: string, position: Position): string {
 export function segmentKey(history: string, name: SegmentName): string {
   const { afterIndex, startIndex, revision, anchor, writer, isRestorable } = name;
   const fields = [afterIndex, startIndex, revision, anchor, writer, isRestorable ? "r" : "p"];
-  return `${segmentPrefix(history, name)}-${fields.join("-")}.log`;
+  return `${segmentPrefix(history, name)}-${fields.join("-")}.seg`;
 }
 
 /** Undefined for a foreign file. */
