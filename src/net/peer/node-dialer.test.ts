@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import { type AddressInfo, createServer, Socket } from "node:net";
-import { describe, it } from "node:test";
+import { describe, it, type TestContext } from "node:test";
 import { TLSSocket } from "node:tls";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { CA_CERTIFICATE, SERVER_CERTIFICATE, SERVER_KEY } from "../../../test/support/test-certificates.ts";
@@ -12,6 +12,7 @@ import { settlement } from "../../base/settlement.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { MACHINE_SOURCES } from "../transport/socket/host-lookup.ts";
+import type { DialTls } from "../transport/socket/second-opinion.ts";
 import type { DialError, Dialed } from "./dialer.ts";
 import { NodeDialer } from "./node-dialer.ts";
 import { PeerCounters } from "./peer-metrics.ts";
@@ -196,4 +197,31 @@ it("a connection over TLS sends small pieces at once, not when the last one is a
     const isDialed = (socket: unknown): boolean => socket instanceof TLSSocket && socket.authorized;
     assert.ok(calls.some((call) => isDialed(call.this) && call.arguments[0] === true));
   });
+});
+
+async function securePeer(t: TestContext, tls: () => DialTls) {
+  const onRequest = t.mock.fn((_, response) => response.end("x".repeat(100_000)));
+  const server = createSecureServer({ cert: SERVER_CERTIFICATE, key: SERVER_KEY }, onRequest);
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const dialer = new NodeDialer({ clock: new HandClock(), dialTimeoutMs: DIAL_TIMEOUT_MS, tls });
+  t.after(() => {
+    dialer.close();
+    server.close();
+  });
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/raft`;
+  const get = async (isStream: boolean) => {
+    const response = await dialer.dial({ method: "GET", url, headers: {}, body: undefined, isStream }).response;
+    return Buffer.from(await response.body(1 << 20)).toString();
+  };
+  return { get, onRequest };
+}
+
+it("requests over TLS share one handshake when the peer's identity has a custom check", async (t) => {
+  const material = { ca: CA_CERTIFICATE, checkServerIdentity: t.mock.fn(() => undefined) };
+  const { get } = await securePeer(t, () => material);
+  for (let i = 0; i < 3; i++) {
+    await get(false);
+    await new Promise(setImmediate);
+  }
+  assert.equal(material.checkServerIdentity.mock.callCount(), 1);
 });

@@ -138,7 +138,10 @@ export class NodeDialer implements PeerDialer {
       const before = this.#secure;
       this.#material = material;
       // As in etcd no session is resumed. It would show no certificates to a second opinion.
-      this.#secure = new HttpsAgent({ keepAlive: true, timeout: IDLE_CONNECTION_MS, maxCachedSessions: 0 });
+      const pooling = { keepAlive: true, timeout: IDLE_CONNECTION_MS, maxCachedSessions: 0 };
+      // Node 26 reuses a connection only if its identity check belongs to the agent, not to the request.
+      const { checkServerIdentity } = material;
+      this.#secure = new HttpsAgent({ ...pooling, ...(checkServerIdentity && { checkServerIdentity }) });
       if (before !== undefined)
         for (const sockets of Object.values(before.freeSockets)) for (const s of sockets ?? []) s.destroy();
     }
