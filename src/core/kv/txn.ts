@@ -164,7 +164,7 @@ export function planReadonlyTxn(
   };
 }
 
-function checkOps(store: Store, ops: readonly RequestOp[]): void {
+export function checkOps(store: Store, ops: readonly RequestOp[]): void {
   for (const op of ops) {
     if (op.requestRange !== undefined) checkRangeOp(store, op.requestRange);
     else if (op.requestPut !== undefined) checkPutOp(store, op.requestPut);

@@ -1,5 +1,6 @@
 /** The KV service's view of a member: proposals, reads, quotas, big ranges in slices. */
 
+import { wireError } from "../../api/grpc/call-gate.ts";
 import { DrainSignal } from "../../api/grpc/drain-signal.ts";
 import type { KvServer, TimedRead, WaitingCall } from "../../api/grpc/kv-server.ts";
 import { earlyIfCancelled } from "../../base/cancellation.ts";
@@ -22,10 +23,11 @@ import { LongJobs } from "../../io/long-jobs.ts";
 import { TurnBudget } from "../../io/turn-budget.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
-import { CompactionRequest, PutRequest, type RangeRequest, type TxnRequest } from "../../proto/generated/rpc.ts";
+import { CompactionRequest, PutRequest, type RangeRequest, TxnRequest } from "../../proto/generated/rpc.ts";
 import { fits, noSpaceRefusal } from "../apply/no-space-alarm.ts";
 import type { Member } from "../member.ts";
 import type { AskingCall } from "../raft/pending-requests.ts";
+import { mayDropRanges, needsPrecheck, precheck } from "./txn-precheck.ts";
 
 const COMPACTION_POLL_MS = 5;
 /** Quicker reads are not counted: for single keys the count would cost more than it brings. */
@@ -66,7 +68,24 @@ export class MemberKvServer implements KvServer {
   }
 
   propose(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined, waiting: WaitingCall): void {
-    this.#member.proposer.propose(field, canonicalRequest(field, request), identity, waiting);
+    const { proposer, state } = this.#member;
+    const canonical = canonicalRequest(field, request);
+    const isAtRisk = field === RequestField.Txn && mayDropRanges(state.cluster.version);
+    if (isAtRisk && needsPrecheck(this, identity, TxnRequest.decode(canonical)))
+      this.#proposeAfterPrecheck(new Uint8Array(canonical), identity, waiting);
+    else proposer.propose(field, canonical, identity, waiting);
+  }
+
+  #proposeAfterPrecheck(txn: Uint8Array, identity: AuthInfo | undefined, waiting: WaitingCall): void {
+    this.#member.reads.add((error) => {
+      try {
+        if (error !== undefined) throw error;
+        precheck(this, identity, TxnRequest.decode(txn));
+        this.#member.proposer.propose(RequestField.Txn, txn, identity, waiting);
+      } catch (thrown) {
+        waiting.settle(undefined, wireError(thrown));
+      }
+    }, waiting.call);
   }
 
   waitRead(waiter: (error: EtcdError | undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void {

@@ -1,0 +1,42 @@
+/**
+ * Before 3.7, a member of etcd drops the top-level ranges of a transaction that another member proposed
+ * (etcdserver/server.go, removeNeedlessRangeReqs). If such a range fails the transaction, by its revision or for lack
+ * of permission, those members still apply its writes.
+ *
+ * DIVERGES: while the cluster may have such members, these transactions fail after a linearizable read and never reach
+ * the log. A change that is committed between that read and the proposal can still make a range fail.
+ */
+
+import type { KvServer } from "../../api/grpc/kv-server.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
+import { compareVersions, type Version } from "../../base/text/semver.ts";
+import type { AuthInfo } from "../../core/auth/auth-info.ts";
+import { checkOps } from "../../core/kv/txn.ts";
+import { flatOps, pathOf } from "../../core/kv/txn-path.ts";
+import { V3_6 } from "../../core/version/server-version.ts";
+import type { TxnRequest } from "../../proto/generated/rpc.ts";
+
+type Checker = Pick<KvServer, "store" | "checkTxn">;
+
+export function mayDropRanges(clusterVersion: Version | undefined): boolean {
+  return clusterVersion === undefined || compareVersions(clusterVersion, V3_6) <= 0;
+}
+
+export function needsPrecheck(server: Checker, identity: AuthInfo | undefined, txn: TxnRequest): boolean {
+  const ranges = [...txn.success, ...txn.failure].flatMap((op) => op.requestRange ?? []);
+  if (ranges.length === 0) return false;
+  if (ranges.some(({ revision }) => revision !== 0)) return true;
+  try {
+    server.checkTxn(identity, txn);
+    return false;
+  } catch (error) {
+    if (error instanceof EtcdError) return true;
+    throw error;
+  }
+}
+
+/** Throws the EtcdError that applying the transaction now would give. */
+export function precheck(server: Checker, identity: AuthInfo | undefined, txn: TxnRequest): void {
+  server.checkTxn(identity, txn);
+  checkOps(server.store, flatOps(txn, pathOf(server.store, txn)));
+}
