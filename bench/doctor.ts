@@ -1,5 +1,5 @@
 /**
- * How long `etcdctl doctor` takes on three members: all healthy, one frozen, one killed. Target: 5 s with a member down.
+ * How long `etcdctl doctor` takes on three members: healthy, one frozen, one killed. Target: 5 s with a member down.
  *
  *     npm run bench -- doctor [--megabytes 100] [--rounds 3] [--stock]
  *

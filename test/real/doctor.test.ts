@@ -170,7 +170,8 @@ for (const kind of ["ours", "real"] as const) {
   });
 
   test(`doctor's commands make a full database writable again (${kind})`, { skip }, async (t) => {
-    const { client, url } = await start(t, [kind], { flags: ["--quota-backend-bytes=2000000"] });
+    const flags = ["--quota-backend-bytes=2000000", ...(kind === "ours" ? ["--auto-maintenance=false"] : [])];
+    const { client, url } = await start(t, [kind], { flags });
     const fill = async (): Promise<never> => {
       for (;;) await client.put("key", "x".repeat(50_000));
     };

@@ -38,7 +38,7 @@ async function refusal(
   const own = identified.find(({ clusterId }) => clusterId === ownId);
   if (own !== undefined)
     return new ToolError(`the cluster still answers: member ${name} runs at ${goQuote(own.url)}`).withHint(
-      "if `etcdctl doctor` finds a quorum, no recovery is needed. Otherwise stop that member and add its data directory.",
+      "if `etcdctl doctor` finds a quorum, no recovery is needed. Otherwise stop that member and add its directory.",
     );
   // Another cluster has taken over the member's addresses.
   if (identified.length > 0) return undefined;

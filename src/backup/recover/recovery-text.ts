@@ -17,7 +17,8 @@ export function planText(plan: RecoveryPlan, member: NewMember): string {
       directory === undefined
         ? "Use the backup archive, which has the newest state."
         : `Use ${directory.dataDir}, which has the newest state. WAL entries to replay: ${chosen.entries.length}.`,
-      `Write member ${member.name} (${member.peerURLs.join(",")}) to ${member.dataDir}, as a cluster of one with a new ID.`,
+      `Write member ${member.name} (${member.peerURLs.join(",")}) to ${member.dataDir}, ` +
+        "as a cluster of one with a new ID.",
       `Raise the revision by ${member.revisionBump} and compact the history, so that watchers list again.`,
     ]),
     section("What may be lost", risks(plan)),
@@ -48,20 +49,22 @@ function risks({ archive, chosen, directories, absentVoters, isComplete }: Recov
   const items = [
     isComplete
       ? "No acknowledged write, unless these directories are older copies: every majority includes one of them."
-      : `Acknowledged writes after entry ${chosen.last.index}, if ${absent} committed any. Add every directory that is still readable.`,
+      : `Acknowledged writes after entry ${chosen.last.index}, if ${absent} committed any. ` +
+        "Add every directory that is still readable.",
     ...(archive?.warnings ?? []).map((warning) => `In the backup archive: ${warning}`),
   ];
   for (const { dataDir, logProblem, corruptIds, identity } of directories) {
     if (logProblem !== undefined)
       items.push(
-        `The last writes in ${dataDir}, because its WAL is unusable (${logProblem}). If the member had a --wal-dir, give it as --source-wal-dir.`,
+        `The last writes in ${dataDir}, because its WAL is unusable (${logProblem}). ` +
+          "If the member had a --wal-dir, give it as --source-wal-dir.",
       );
     if (identity !== undefined && corruptIds.includes(identity.memberId))
       items.push(`Any data in ${dataDir}: a CORRUPT alarm names its member. Leave it out if you have another source.`);
   }
   if (chosen.last.index > chosen.commitIndex)
     items.push(
-      `Entries after ${chosen.commitIndex} are kept but not known to be committed, so writes that timed out may appear.`,
+      `Entries after ${chosen.commitIndex} are kept but not known to be committed: writes that timed out may appear.`,
     );
   return [...items, "Whatever clients write to the old cluster from now on. Keep its members down."];
 }

@@ -54,7 +54,7 @@ function silentEndpoint(endpoint: EndpointSurvey, subject: string, etcdctl: Etcd
     return finding(
       "unresponsive",
       `${subject} accepts connections but does not respond`,
-      "It is frozen or overloaded, or it has had no quorum since it started. Read its log, and start any stopped members.",
+      "It is frozen or overloaded, or has had no quorum since it started. Read its log, and start stopped members.",
     );
   if (port.isOpen && statusFailure?.kind === "refused")
     return finding(
