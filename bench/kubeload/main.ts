@@ -1,0 +1,113 @@
+/**
+ * The traffic of Kubernetes API servers on three members with mutual TLS, beside etcd. main.go describes the load.
+ *
+ *     npm run bench -- kubeload [--pods 30000] [--rate 200] [--seconds 20] [--rounds 3] [--members 3]
+ *                               [--node PATH]... [--skip-cold] [--chart FILE.svg]
+ *
+ * etcd-ts runs on Node 26 and on the Node that runs this script, unless --node names others. The "just started" rows
+ * come from separate clusters with 600 pods, over 8 s. The chart shows the first Node. Takes about 15 minutes. Linux.
+ *
+ * Programs: etcd kubeload node-26
+ */
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { otherNodes, REFERENCE_FOLDER } from "../../test/real/programs.ts";
+import { repository } from "../../test/support/repository.ts";
+import { quantile } from "../figures.ts";
+import { ratioChart } from "./ratio-chart.ts";
+
+/** Figures in the chart, with their labels. */
+const CHARTED: Readonly<Record<string, string>> = {
+  "steady: CPU us per update": "CPU per update",
+  "steady: p50 ms": "latency, p50",
+  "steady: p99 ms": "latency, p99",
+  "steady: disk kB per update and member": "bytes written to disk",
+  "flat out: updates per s": "flat out: time per update",
+  "idle: millicores per member": "CPU when idle",
+  "compaction: CPU us per old revision": "CPU of a compaction",
+  "end: peak resident MiB per member": "peak resident memory",
+  "end: anonymous MiB per member": "anonymous memory",
+  "just started: CPU us per update": "just started: CPU per update",
+  "just started: p99 ms": "just started: latency, p99",
+};
+
+type Figures = Record<string, number>;
+
+interface Server {
+  readonly name: string;
+  readonly command: readonly string[];
+  readonly rounds: Figures[];
+}
+
+const { values: options } = parseArgs({
+  options: {
+    members: { type: "string", default: "3" },
+    pods: { type: "string", default: "30000" },
+    rate: { type: "string", default: "200" },
+    seconds: { type: "string", default: "20" },
+    rounds: { type: "string", default: "3" },
+    node: { type: "string", multiple: true, default: [...otherNodes().slice(-1), process.execPath] },
+    "skip-cold": { type: "boolean", default: false },
+    chart: { type: "string" },
+  },
+});
+
+function runLoad({ command }: Server, ...flags: string[]): Figures {
+  const args = [`-members=${options.members}`, `-rate=${options.rate}`, ...flags, ...command];
+  const output = execFileSync(join(REFERENCE_FOLDER, "kubeload"), args, { encoding: "utf8" });
+  return JSON.parse(output) as Figures;
+}
+
+function runRound(server: Server): Figures {
+  const warm = runLoad(server, `-pods=${options.pods}`, `-seconds=${options.seconds}`);
+  if (options["skip-cold"]) return warm;
+  const cold = runLoad(server, "-pods=600", "-seconds=8", "-steady-only");
+  return {
+    ...warm,
+    "just started: CPU us per update": cold["steady: CPU us per update"]!,
+    "just started: p99 ms": cold["steady: p99 ms"]!,
+  };
+}
+
+function medianOf({ rounds }: Server, figure: string): number {
+  const sorted = rounds.map((round) => round[figure]!).sort((a, b) => a - b);
+  return quantile(sorted, 0.5);
+}
+
+const etcd: Server = { name: "etcd", command: [join(REFERENCE_FOLDER, "etcd")], rounds: [] };
+const ours: Server[] = options.node.map((node) => ({
+  name: `Node ${execFileSync(node, ["--print", "process.versions.node"], { encoding: "utf8" }).trim()}`,
+  command: [node, join(repository, "dist/cli/etcd.js")],
+  rounds: [],
+}));
+const ratioOf = (server: Server, figure: string): number => medianOf(server, figure) / medianOf(etcd, figure);
+
+const order = [etcd, ...ours];
+for (let round = 1; round <= Number(options.rounds); round++) {
+  for (const server of order) {
+    console.error(`round ${round}: ${server.name}`);
+    server.rounds.push(runRound(server));
+  }
+  // Rotated, so that a drift in the machine's speed favours nobody.
+  order.push(order.shift()!);
+}
+
+const figures = Object.keys(etcd.rounds[0]!);
+console.log(`| figure | etcd |${ours.map(({ name }) => ` ${name} | ratio |`).join("")}`);
+console.log(`| --- | ---: |${" ---: | ---: |".repeat(ours.length)}`);
+for (const figure of figures) {
+  const cells = ours.flatMap((server) => [medianOf(server, figure).toFixed(1), ratioOf(server, figure).toFixed(2)]);
+  console.log(`| ${[figure, medianOf(etcd, figure).toFixed(1), ...cells].join(" | ")} |`);
+}
+
+if (options.chart !== undefined) {
+  const server = ours[0]!;
+  const costOf = (figure: string): number => ratioOf(server, figure) ** (figure.endsWith(" per s") ? -1 : 1);
+  const bars = Object.entries(CHARTED)
+    .filter(([figure]) => figures.includes(figure))
+    .map(([figure, label]) => ({ label, ratio: costOf(figure) }));
+  const title = `etcd-ts on ${server.name} / etcd: ${options.pods} pods, ${options.rate} updates/s. Lower is better.`;
+  writeFileSync(options.chart, ratioChart(title, bars));
+}

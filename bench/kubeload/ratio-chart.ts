@@ -1,0 +1,36 @@
+/** An SVG bar chart of costs relative to etcd's. It has its own background, so it is legible on dark pages too. */
+
+export interface Bar {
+  readonly label: string;
+  readonly ratio: number;
+}
+
+const WIDTH = 720;
+const LEFT = 210;
+const RIGHT = 56;
+const TOP = 60;
+const ROW = 26;
+
+export function ratioChart(title: string, bars: readonly Bar[]): string {
+  const unit = Math.floor((WIDTH - LEFT - RIGHT) / Math.max(1, ...bars.map(({ ratio }) => ratio)));
+  const bottom = TOP + bars.length * ROW;
+  const rows = bars.flatMap(({ label, ratio }, index) => {
+    const y = TOP + index * ROW;
+    const color = ratio <= 1 ? "#2a78c2" : "#d9822b";
+    return [
+      `<text x="${LEFT - 10}" y="${y + 14}" text-anchor="end">${label}</text>`,
+      `<rect x="${LEFT}" y="${y}" width="${Math.round(ratio * unit)}" height="18" fill="${color}"/>`,
+      `<text x="${WIDTH - 16}" y="${y + 14}" text-anchor="end">${ratio.toFixed(2)}</text>`,
+    ];
+  });
+  const size = `width="${WIDTH}" height="${bottom + 10}"`;
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" ${size} font-family="sans-serif" font-size="13" fill="#1f2328">`,
+    `<rect ${size} rx="6" fill="#fff"/>`,
+    `<text x="16" y="24" font-weight="bold">${title}</text>`,
+    ...rows,
+    `<path d="M${LEFT + unit} ${TOP - 6}V${bottom}" stroke="#1f2328" stroke-dasharray="4 3"/>`,
+    `<text x="${LEFT + unit}" y="${TOP - 11}" text-anchor="middle">etcd</text>`,
+    "</svg>\n",
+  ].join("\n");
+}
