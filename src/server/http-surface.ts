@@ -22,6 +22,7 @@ import type { ClientMemory } from "../net/transport/socket/client-memory.ts";
 import { memberMetricFamilies } from "./monitoring/member-families.ts";
 import { descriptorLimit, memoryStatistics } from "./monitoring/process-metrics.ts";
 import { NodeProfiler } from "./monitoring/profiler.ts";
+import { redactArguments } from "./options/secrets.ts";
 import type { RunningMember } from "./running-member.ts";
 import { healthSource } from "./services/health-source.ts";
 
@@ -66,7 +67,7 @@ export function httpSurface(
     router.on("/metrics", scrape);
   }
   client.on("/version", (exchange) => answerVersion(exchange, member.state.versions()));
-  const commandLine = [...process.argv];
+  const commandLine = redactArguments(process.argv);
   installDebugVars(client, {
     client_memory: () => {
       const { bytes, bytesMax, evictions } = outside.clientMemory;

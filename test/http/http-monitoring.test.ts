@@ -147,3 +147,14 @@ test("slow requests are logged with what they asked, never with values or passwo
     assert.equal(everything.includes(secret), false, secret);
   assert.ok((await metric(etcd, "etcd_server_slow_apply_total")) > 3);
 });
+
+test("the debug endpoints show no password from the command line", async (t) => {
+  process.argv.push("--discovery-password=hunter2");
+  t.after(() => process.argv.pop());
+  await using etcd = await startEtcd({ config: { enablePprof: true } });
+  for (const path of ["vars", "pprof/cmdline"]) {
+    const { body } = await http1(`${etcd.clientUrl}/debug/${path}`);
+    assert.match(body, /--discovery-password=REDACTED/);
+    assert.doesNotMatch(body, /hunter2/);
+  }
+});

@@ -8,10 +8,10 @@ import { memoryLimits } from "../../io/node/memory-usage.ts";
 import type { ServerConfig } from "../../server/config.ts";
 import { type MemberConfig, memberConfig } from "../../server/member-config.ts";
 import { OPTIONS, settingOf, type TableOption } from "../../server/options/option-table.ts";
+import { redactValue } from "../../server/options/secrets.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { ConfigDraft } from "./config-draft.ts";
 import { FILE_ONLY_OPTIONS } from "./config-file-keys.ts";
-import { redactValue } from "./secrets.ts";
 
 export interface ConfigReport {
   /** One line for each setting. */

@@ -1,5 +1,5 @@
-/** Keeps secret settings out of the log and out of `--check-config`. */
-import { OPTIONS } from "../../server/options/option-table.ts";
+/** Keeps secret settings out of the log, the debug endpoints and `--check-config`. */
+import { OPTIONS } from "./option-table.ts";
 
 const REDACTED = "REDACTED";
 
