@@ -5,6 +5,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { buildConsoleAssets } from "./console-assets.mjs";
 import { root, runOrExit } from "./repository.mjs";
 
 const dist = join(root, "dist");
@@ -36,7 +37,7 @@ const AS_COMMONJS = [
   '--banner:js="use strict"; const fileUrl = require("node:url").pathToFileURL(__filename).href;',
 ];
 bundle(
-  [...["etcd", "etcdutl", "proxy"].map((name) => `cli/${name}=src/cli/${name}.ts`), "cli/etcdctl=src/cli/etcdctl-core.ts", "cli/etcdctl-full=src/cli/etcdctl.ts"],
+  [...["etcd", "etcdutl", "proxy", "dev"].map((name) => `cli/${name}=src/cli/${name}.ts`), "cli/etcdctl=src/cli/etcdctl-core.ts", "cli/etcdctl-full=src/cli/etcdctl.ts"],
   [...AS_FUNCTION, "--minify-whitespace"],
 );
 bundle(
@@ -45,6 +46,7 @@ bundle(
 );
 for (const name of PROGRAMS) chmodSync(join(dist, `cli/${name}.js`), 0o755);
 bundle(["backup-worker=src/backup/writer/worker.ts"], AS_COMMONJS);
+buildConsoleAssets();
 // White space stays in what others import: traces of errors lead there.
 bundle(["server/index=src/server/index.ts"], AS_FUNCTION);
 const IMPORTED = ["server/index=src/server/library.ts", "client/index=src/client/index.ts", "core/raft/index=src/core/raft/index.ts", "kubernetes/index=src/kubernetes/index.ts"];

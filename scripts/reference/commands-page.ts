@@ -2,6 +2,7 @@
 import type { CommandSpec } from "../../src/cli/cobra/command.ts";
 import { withExtensions } from "../../src/cli/cobra/extension.ts";
 import type { FlagSpec } from "../../src/cli/cobra/flag-set.ts";
+import { DEV_PROGRAM } from "../../src/cli/dev/dev-command.ts";
 import { ETCDCTL } from "../../src/cli/etcdctl/etcdctl-program.ts";
 import { ETCDCTL_EXTENSIONS } from "../../src/cli/etcdctl/extensions.ts";
 import { etcdutlProgram } from "../../src/cli/etcdutl/commands.ts";
@@ -23,7 +24,11 @@ export function commandsPage(): string {
       etcdutlProgram(UNUSED),
       ETCDUTL_EXTENSIONS.flatMap((create) => create(UNUSED)),
     ),
-    { use: "etcd", short: "The server and its proxies.", commands: [gatewayCommand(UNUSED), grpcProxyCommand(UNUSED)] },
+    {
+      use: "etcd",
+      short: "The server and its proxies.",
+      commands: [...DEV_PROGRAM.commands!, gatewayCommand(UNUSED), grpcProxyCommand(UNUSED)],
+    },
   ];
   return page("Commands", [INTRODUCTION, ...programs.flatMap((program) => sections(program, ""))]);
 }

@@ -28,7 +28,9 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   doctor: ["base", "proto", "net", "client"],
   kubernetes: ["base", "proto"],
   inspect: [...FOUNDATION, "storage", "backup", "client", "kubernetes"],
+  console: ["base", "io/node", "backup", "client", "doctor", "kubernetes", "inspect"],
   cli: [
+    "console",
     "inspect",
     "kubernetes",
     "doctor",
@@ -77,7 +79,7 @@ function stripped(text: string): string {
 
 const sources: Source[] = readdirSync(join(root, "src"), { recursive: true })
   .map((name) => join("src", String(name)))
-  .filter((path) => path.endsWith(".ts"))
+  .filter((path) => /\.tsx?$/.test(path))
   .map((path) => {
     const text = readFileSync(join(root, path), "utf8");
     return { path, layer: layerOf(path), text, code: stripped(text), isTest: path.endsWith(".test.ts") };
@@ -223,6 +225,8 @@ test("no source file is dead: each is reached from an entry point or a test", ()
     "src/cli/etcd.ts",
     "src/cli/launch.ts",
     "src/cli/proxy.ts",
+    "src/cli/dev.ts",
+    "src/console/ui/main.tsx",
     "src/cli/etcdctl.ts",
     "src/cli/etcdctl-core.ts",
     "src/cli/etcdutl.ts",

@@ -2,6 +2,7 @@
 import { ETCDCTL_BACKUP } from "../backup/backup-commands.ts";
 import type { Extension } from "../cobra/extension.ts";
 import { snapshotFileCommands } from "./commands/cluster/snapshot-file-commands.ts";
+import { CONSOLE } from "./commands/console/console-command.ts";
 import { DOCTOR } from "./commands/doctor/doctor-command.ts";
 import { INSPECTION } from "./commands/inspect/inspect-commands.ts";
 
@@ -11,4 +12,5 @@ export const ETCDCTL_EXTENSIONS: readonly Extension[] = [
   DOCTOR,
   ETCDCTL_BACKUP,
   ...INSPECTION,
+  CONSOLE,
 ];

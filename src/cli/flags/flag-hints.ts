@@ -43,7 +43,7 @@ export function wordHint(args: readonly string[], index: number): string | undef
   if (before.endsWith(",")) return "Put quotes around a list that has spaces.";
   if (["start", "run", "serve", "server"].includes(word)) return "etcd starts a server without a subcommand.";
   const commands = new Map([
-    ...["gateway", "grpc-proxy"].map((name) => [name, `etcd ${name}`] as const),
+    ...["dev", "gateway", "grpc-proxy"].map((name) => [name, `etcd ${name}`] as const),
     ...["help", ...SERVER_FLAGS.filter(({ kind }) => kind !== "ignored").map(({ name }) => name)].map(
       (name) => [name, `etcd --${name}`] as const,
     ),

@@ -21,6 +21,9 @@ export const USAGE = `Usage:
   etcd --check-config [flags]
     Print the effective settings and exit, with status 1 if one is invalid or has no effect (etcd-ts only).
 
+  etcd dev [--members 3] [--demo]
+    Start a temporary local cluster with backups and a web console (etcd-ts only).
+
   etcd gateway
     Forward TCP connections to the members of a cluster.
 

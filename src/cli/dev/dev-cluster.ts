@@ -1,0 +1,121 @@
+/** The member processes of `etcd dev`. Each keeps one command line for life, so a wiped member rejoins by itself. */
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, openSync, readFileSync, rmSync } from "node:fs";
+import { createServer } from "node:net";
+import { basename, join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { ToolError } from "../../backup/tool-environment.ts";
+import type { MemberAction, MemberControl } from "../../console/backend.ts";
+import { Refusal } from "../../console/problem.ts";
+import type { MemberProcess } from "../../console/protocol.ts";
+
+interface DevMember extends MemberProcess {
+  readonly clientUrl: string;
+  readonly peerUrl: string;
+  child?: ChildProcess;
+}
+
+export class DevCluster implements MemberControl {
+  readonly endpoints: readonly string[];
+  readonly backupUrl: string;
+  readonly #directory: string;
+  readonly #members: readonly DevMember[];
+  #isClosed = false;
+
+  /** Takes two ports for each member, and starts none. */
+  constructor(directory: string, ports: readonly number[]) {
+    this.#directory = directory;
+    this.#members = Array.from({ length: ports.length / 2 }, (_, i) => ({
+      name: `dev-${i + 1}`,
+      clientUrl: `http://127.0.0.1:${ports[2 * i]}`,
+      peerUrl: `http://127.0.0.1:${ports[2 * i + 1]}`,
+      state: "stopped",
+      failure: undefined,
+    }));
+    this.endpoints = this.#members.map(({ clientUrl }) => clientUrl);
+    this.backupUrl = pathToFileURL(join(directory, "backup")).href;
+  }
+
+  processes(): MemberProcess[] {
+    return this.#members.map(({ name, state, failure }) => ({ name, state, failure }));
+  }
+
+  async control(name: string, action: MemberAction): Promise<void> {
+    const member = this.#members.find((each) => each.name === name);
+    if (member === undefined) throw new Refusal("invalid", `there is no member ${JSON.stringify(name)}`);
+    if (action === "start") return this.#start(member);
+    await kill(member);
+    if (action === "stop") return;
+    // Synchronous, so that no start comes in between.
+    rmSync(join(this.#directory, name), { recursive: true, force: true });
+    member.state = "wiped";
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all(this.#members.map(kill));
+  }
+
+  #start(member: DevMember): void {
+    if (member.state === "running" || this.#isClosed) return;
+    const logPath = join(this.#directory, `${member.name}.log`);
+    const log = openSync(logPath, "a");
+    // ETCD_ variables may describe a real member on this machine.
+    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_")));
+    const args = [process.argv[1]!, "dev", "member", ...this.#flags(member)];
+    // Detached, so that Ctrl-C reaches only the parent. The IPC channel ties the member's life to it (cli/dev.ts).
+    const child = spawn(process.execPath, args, { env, detached: true, stdio: ["ignore", log, log, "ipc"] });
+    closeSync(log);
+    Object.assign(member, { child, state: "running", failure: undefined });
+    const stopped = (failure: string | undefined): void => void Object.assign(member, { state: "stopped", failure });
+    child.once("error", (error) => stopped(error.message));
+    child.once("exit", (_, signal) => stopped(child.killed ? undefined : (signal ?? lastLine(logPath))));
+  }
+
+  #flags({ name, clientUrl, peerUrl }: DevMember): string[] {
+    return [
+      `--name=${name}`,
+      `--data-dir=${join(this.#directory, name)}`,
+      `--listen-client-urls=${clientUrl}`,
+      `--advertise-client-urls=${clientUrl}`,
+      `--listen-peer-urls=${peerUrl}`,
+      `--initial-advertise-peer-urls=${peerUrl}`,
+      `--initial-cluster=${this.#members.map((each) => `${each.name}=${each.peerUrl}`).join(",")}`,
+      `--initial-cluster-token=${basename(this.#directory)}`,
+      "--initial-cluster-state=auto",
+      "--initial-cluster-from-backup",
+      `--backup-url=${this.backupUrl}`,
+      "--auto-compaction-retention=1h",
+    ];
+  }
+}
+
+/** Like a crash: a leader that stops gracefully hands over without an election. */
+async function kill({ child, state }: DevMember): Promise<void> {
+  if (state === "running" && child?.kill("SIGKILL")) await once(child, "exit");
+}
+
+function lastLine(path: string): string | undefined {
+  return readFileSync(path, "utf8").trimEnd().split("\n").at(-1);
+}
+
+export async function freePorts({
+  first,
+  count,
+  except,
+}: Record<"first" | "count" | "except", number>): Promise<number[]> {
+  const ports: number[] = [];
+  for (let port = first; ports.length < count; port++) {
+    if (port > 65_535) throw new ToolError(`fewer than ${count} ports are free from ${first}: lower --base-port`);
+    if (port !== except && (await isFree(port))) ports.push(port);
+  }
+  return ports;
+}
+
+function isFree(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer().once("error", () => resolve(false));
+    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
+  });
+}

@@ -1,0 +1,53 @@
+/** Runs `etcdctl console`. */
+import { openArchive } from "../../../../backup/open-archive.ts";
+import { isArchiveUrl } from "../../../../backup/store/archive-url.ts";
+import type { BackendOptions } from "../../../../console/backend.ts";
+import { startConsole } from "../../../../console/start-console.ts";
+import { SILENT_LOGGER } from "../../../../io/logger.ts";
+import type { Invocation } from "../../../cobra/command.ts";
+import { consoleSettings, interruption } from "../../../console-flags.ts";
+import { processSurroundings } from "../../../etcdutl/process-surroundings.ts";
+import { clientOptions } from "../../connection/flag-client.ts";
+import { badArgs } from "../../connection/session.ts";
+import { pastedEtcdctl } from "../doctor/doctor.ts";
+import { Inspection } from "../inspect/inspection.ts";
+
+export async function runConsole(invocation: Invocation): Promise<void> {
+  const { args, flags } = invocation;
+  if (args.length > 0) throw badArgs("console takes no arguments: use --endpoints for a cluster, or --from for a file");
+  const settings = consoleSettings(flags);
+  if (settings.allowWrites && flags.changed("from"))
+    throw badArgs("--from is read-only: to undelete from a backup into the cluster, use --backup-url instead");
+  await Inspection.run(invocation, async (inspection) => {
+    const { url } = await startConsole({
+      ...settings,
+      environment: { ...processSurroundings().environment, logger: SILENT_LOGGER },
+      backup: await backupOf(invocation),
+      target: await targetOf(invocation, inspection),
+    });
+    const interrupted = interruption();
+    inspection.print(
+      `Console: ${url}\n${settings.allowWrites ? "Writes are allowed" : "It is read-only"}. Press Ctrl-C to stop.\n`,
+    );
+    await interrupted;
+    // Closing the sources would wait for a replay in progress. Temporary files are removed on exit.
+    process.exit(0);
+  });
+}
+
+async function targetOf(invocation: Invocation, inspection: Inspection): Promise<BackendOptions["target"]> {
+  const { flags } = invocation;
+  if (!flags.changed("from") && !flags.changed("at"))
+    return { cluster: await clientOptions(invocation), etcdctl: pastedEtcdctl(invocation) };
+  const label = flags.text("from") + (flags.changed("at") ? ` at ${flags.text("at")}` : "");
+  return { source: await inspection.source(), label };
+}
+
+async function backupOf({ flags }: Invocation): Promise<BackendOptions["backup"]> {
+  const url = flags.text("backup-url") || (isArchiveUrl(flags.text("from")) ? flags.text("from") : "");
+  if (url === "") return undefined;
+  const backup = { url, identityFiles: flags.list("identity") };
+  // A bad URL or key file fails now rather than in the page.
+  (await openArchive(url, backup)).close();
+  return backup;
+}

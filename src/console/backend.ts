@@ -1,0 +1,129 @@
+/** What one console is connected to: a live cluster or an offline source, and perhaps a backup archive. */
+import { listArchive } from "../backup/archive/catalog.ts";
+import { openArchive } from "../backup/open-archive.ts";
+import type { ToolEnvironment } from "../backup/tool-environment.ts";
+import { EtcdClient } from "../client/etcd-client.ts";
+import type { Etcdctl } from "../doctor/finding.ts";
+import type { SurveyorOptions } from "../doctor/surveyor.ts";
+import { ClusterSource } from "../inspect/source/cluster-source.ts";
+import { openSource } from "../inspect/source/open-source.ts";
+import type { Source } from "../inspect/source/source.ts";
+import { MomentCache } from "./data/moment-cache.ts";
+import { Monitor } from "./live/monitor.ts";
+import { Refusal } from "./problem.ts";
+import type { Backups, Health, MemberProcess, Moment, Overview, Session } from "./protocol.ts";
+
+export const MEMBER_ACTIONS = ["stop", "start", "wipe"] as const;
+export type MemberAction = (typeof MEMBER_ACTIONS)[number];
+
+/** The member processes of `etcd dev`. */
+export interface MemberControl {
+  processes(): readonly MemberProcess[];
+  control(name: string, action: MemberAction): Promise<void>;
+}
+
+export interface BackendOptions {
+  readonly environment: ToolEnvironment;
+  /** The caller closes an offline source. */
+  readonly target:
+    | { readonly cluster: SurveyorOptions; readonly etcdctl?: Etcdctl }
+    | { readonly source: Source; readonly label: string };
+  readonly backup?: { readonly url: string; readonly identityFiles: readonly string[] } | undefined;
+  readonly allowWrites: boolean;
+  readonly members?: MemberControl;
+  readonly isDemo?: boolean;
+}
+
+interface Connection {
+  readonly options: SurveyorOptions;
+  readonly client: EtcdClient;
+  readonly monitor: Monitor;
+}
+
+export class Backend {
+  readonly #options: BackendOptions;
+  readonly #moments: MomentCache;
+  readonly #connection: Connection | undefined;
+
+  constructor(options: BackendOptions) {
+    const { target, environment } = options;
+    this.#options = options;
+    this.#moments = new MomentCache((moment) => {
+      const { url, identityFiles } = this.#backup();
+      return openSource(environment, url, { ...moment, identityFiles });
+    });
+    if ("source" in target) return;
+    const { cluster, etcdctl } = target;
+    this.#connection = { options: cluster, client: new EtcdClient(cluster), monitor: new Monitor(cluster, etcdctl) };
+  }
+
+  session(): Session {
+    const { target, backup, allowWrites, isDemo = false } = this.#options;
+    const { kind, warnings } = this.newest();
+    const label = "source" in target ? target.label : target.cluster.endpoints.join(", ");
+    return { kind, label, warnings, backupUrl: backup?.url, allowWrites, isDemo };
+  }
+
+  /** Without a quorum, reads come from one member's own data. */
+  cluster(): ClusterSource {
+    const { client, options, monitor } = this.#live();
+    return new ClusterSource(client, { ...options, serializable: monitor.lacksQuorum });
+  }
+
+  /** Every write takes its client from here. */
+  writer(): EtcdClient {
+    if (!this.#options.allowWrites)
+      throw new Refusal("forbidden", "the console is read-only; start it with --allow-writes");
+    const { client, monitor } = this.#live();
+    if (monitor.lacksQuorum) throw new Refusal("no-quorum", "the cluster has no leader; nothing was written");
+    return client;
+  }
+
+  newest(): Source {
+    const { target } = this.#options;
+    return "source" in target ? target.source : this.cluster();
+  }
+
+  at<T>({ timeMs, history }: Moment, read: (source: Source) => Promise<T>): Promise<T> {
+    return timeMs === undefined ? read(this.newest()) : this.#moments.use({ timeMs, history }, read);
+  }
+
+  async overview(): Promise<Overview> {
+    return { ...(await this.#live().monitor.status()), processes: this.#options.members?.processes() };
+  }
+
+  fullCheck(): Promise<Health> {
+    return this.#live().monitor.fullCheck();
+  }
+
+  async backups(): Promise<Backups> {
+    const { url, identityFiles } = this.#backup();
+    const archive = await openArchive(url);
+    const { histories, problems } = await listArchive(archive).finally(() => archive.close());
+    const restoreCommand = ["etcdutl", "backup", "restore", url, ...identityFiles.map((file) => `--identity=${file}`)];
+    return { histories, problems, restoreCommand };
+  }
+
+  async controlMember(name: string, action: MemberAction): Promise<null> {
+    const { members } = this.#options;
+    if (members === undefined) throw new Refusal("forbidden", "only the console of etcd dev controls members");
+    await members.control(name, action);
+    return null;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#moments.close(), this.#connection?.client.close(), this.#connection?.monitor.close()]);
+  }
+
+  #live(): Connection {
+    if (this.#connection === undefined)
+      throw new Refusal("invalid", "this needs a live cluster, and --from reads none");
+    return this.#connection;
+  }
+
+  #backup(): NonNullable<BackendOptions["backup"]> {
+    if (this.#options.backup === undefined)
+      throw new Refusal("invalid", "start the console with --backup-url to read backups");
+    return this.#options.backup;
+  }
+}

@@ -1,0 +1,35 @@
+/** Masks secrets before they leave the process. */
+import { isDeepStrictEqual } from "node:util";
+import { isJsonObject } from "../../base/text/big-json.ts";
+import { type DecodedValue, isKubernetesObject } from "../../kubernetes/decode.ts";
+import { type Document, textAt, valueAt } from "../../kubernetes/document.ts";
+
+const MASK = "••••••••";
+const SECRET_KEY = /secret|passw(or)?d|token|credential|(private|api)[-_.]?key/i;
+/** The fields of a Secret that stay visible. Annotations do not: `kubectl apply` copies the data into one. */
+const PUBLIC_FIELD = /^(apiVersion|kind|type|immutable|metadata\.(?!annotations$)[a-zA-Z]+)$/;
+
+/** A Kubernetes object is judged by its kind. Any other value, such as a damaged Secret, is judged by its key. */
+export function isSecret(key: string, { format, object }: DecodedValue): boolean {
+  if (format === "encrypted") return false;
+  return textAt(object, "kind") === "Secret" || (!isKubernetesObject(object) && SECRET_KEY.test(key));
+}
+
+/** With the previous version, masks say which values changed, so that a diff still shows them. */
+export function masked(value: DecodedValue, previous?: DecodedValue): DecodedValue {
+  if (value.object === undefined || !isKubernetesObject(value.object))
+    return { format: "text", text: mask(value, previous), notes: [] };
+  return { ...value, object: maskedFields(value.object, previous?.object, []), notes: [] };
+}
+
+function maskedFields(value: Document, previous: Document | undefined, path: readonly string[]): Document {
+  if (PUBLIC_FIELD.test(path.join("."))) return value;
+  if (!isJsonObject(value)) return mask(value, previous);
+  return Object.fromEntries(
+    Object.entries(value).map(([name, field]) => [name, maskedFields(field, valueAt(previous, name), [...path, name])]),
+  );
+}
+
+function mask(value: unknown, previous: unknown): string {
+  return previous === undefined || isDeepStrictEqual(value, previous) ? MASK : `${MASK} (changed)`;
+}

@@ -1,0 +1,91 @@
+/** Edits, deletions and undeletes. Each is conditional on the state that the user saw. */
+import { rawBytes } from "../../base/text/raw-text.ts";
+import type { EtcdClient } from "../../client/etcd-client.ts";
+import { op } from "../../client/kv/operation.ts";
+import { compare } from "../../client/kv/transaction.ts";
+import { keySpan, prefixSpan } from "../../inspect/source/key-span.ts";
+import type { Cancellable, Source } from "../../inspect/source/source.ts";
+import { applyUndelete } from "../../inspect/undelete/apply.ts";
+import type { UndeletePlan, Selection as UndeleteSelection } from "../../inspect/undelete/plan.ts";
+import { Refusal } from "../problem.ts";
+import type { ParamsOf, ResultOf, Selection, UndeletePreview } from "../protocol.ts";
+import { capped } from "./listings.ts";
+import { editableText } from "./values.ts";
+
+const PLAN_ITEMS_MAX = 500;
+
+/** The key keeps its lease. */
+export async function putKey(client: EtcdClient, params: ParamsOf<"put">): Promise<null> {
+  const { revision } = params;
+  const key = rawBytes(params.key);
+  const conflict = new Refusal(
+    "conflict",
+    `the key ${revision === 0 ? "already exists" : `changed after revision ${revision}`}; nothing was written`,
+  );
+  const current = await client.get(key);
+  if ((current?.modRevision ?? 0) !== revision) throw conflict;
+  if (current !== undefined && editableText(current.valueBytes) === undefined)
+    throw new Refusal("forbidden", "protobuf, encrypted and other binary values cannot be edited");
+  const put = op.put(key, rawBytes(params.value), { ignoreLease: current !== undefined });
+  const { succeeded } = await client
+    .txn()
+    .if(compare.modRevision(key, "=", revision))
+    .then(put)
+    .commit();
+  if (!succeeded) throw conflict;
+  return null;
+}
+
+export async function countSelection(
+  source: Source,
+  { key, prefix = "" }: ParamsOf<"count">,
+  { signal }: Cancellable,
+): Promise<ResultOf<"count">> {
+  const span = key === undefined ? prefixSpan(prefix) : keySpan(rawBytes(key));
+  const { revision } = await source.view(span, { signal });
+  return { count: await source.count(span, { revision, signal }), revision };
+}
+
+/** Refuses if the key changed after the count, or if the prefix gained a key. */
+export async function deleteSelection(
+  client: EtcdClient,
+  { key, prefix, revision }: ParamsOf<"delete">,
+): Promise<null> {
+  if (key === undefined && !prefix)
+    throw new Refusal("invalid", "a deletion needs a key or a prefix that is not empty");
+  const selector = key === undefined ? { prefix: rawBytes(prefix!) } : rawBytes(key);
+  const guard = key === undefined ? compare.createRevision : compare.modRevision;
+  const { succeeded } = await client
+    .txn()
+    .if(guard(selector, "<", revision + 1))
+    .then(op.delete(selector))
+    .commit();
+  if (!succeeded) throw new Refusal("conflict", "the keys changed after they were counted; nothing was deleted");
+  return null;
+}
+
+export function undeleteSelection({ key, prefix = "", namespace }: Selection): UndeleteSelection {
+  if (namespace !== undefined) return { namespace };
+  return key === undefined ? { prefix: rawBytes(prefix) } : { key: rawBytes(key) };
+}
+
+/** Refusals come first, so that the cap never hides them behind routine items. */
+export function previewOf({ items, revision, existing, warnings }: UndeletePlan): UndeletePreview {
+  const rows = items.map(({ object, action, reason }) => ({ key: object.key, action, reason }));
+  const only = (wanted: (typeof rows)[number]["action"]): typeof rows => rows.filter(({ action }) => action === wanted);
+  const [refused, restorable] = [only("refuse"), only("restore")];
+  const shown = capped([...refused, ...restorable, ...only("skip")], PLAN_ITEMS_MAX);
+  return { ...shown, revision, existing, warnings, restorable: restorable.length, refused: refused.length };
+}
+
+/** Takes a fresh plan. It is not cancelled with the request: a closed tab must not leave half a namespace. */
+export async function undelete(
+  client: EtcdClient,
+  plan: UndeletePlan,
+  confirmedCount: number,
+): Promise<ResultOf<"undelete">> {
+  if (previewOf(plan).restorable !== confirmedCount)
+    throw new Refusal("conflict", "the cluster changed after the plan was made; nothing was written");
+  const { restored } = await applyUndelete(client, plan);
+  return { restored };
+}

@@ -1,0 +1,60 @@
+/** Doctor's surveys for the overview. All open pages share them, and without a page the cluster gets no requests. */
+import type { Etcdctl } from "../../doctor/finding.ts";
+import { diagnose } from "../../doctor/report.ts";
+import type { Survey } from "../../doctor/survey.ts";
+import { Surveyor, type SurveyorOptions } from "../../doctor/surveyor.ts";
+import type { Health, Overview, Sample } from "../protocol.ts";
+import { sampleOf } from "./samples.ts";
+
+type Status = Omit<Overview, "processes">;
+
+const REUSE_MS = 1500;
+const CHART_MS = 10 * 60_000;
+
+export class Monitor {
+  readonly #surveyor: Surveyor;
+  readonly #etcdctl: Etcdctl | undefined;
+  #last: { readonly survey: Survey; readonly status: Status } | undefined;
+  #current: Promise<Status> | undefined;
+
+  constructor(options: SurveyorOptions, etcdctl: Etcdctl | undefined) {
+    this.#surveyor = new Surveyor(options);
+    this.#etcdctl = etcdctl;
+  }
+
+  /** As of the last survey. */
+  get lacksQuorum(): boolean {
+    return this.#last?.status.availability === "no-quorum";
+  }
+
+  status(): Promise<Status> {
+    this.#current ??= this.#poll().finally(() => setTimeout(() => (this.#current = undefined), REUSE_MS).unref());
+    return this.#current;
+  }
+
+  /** With the checks that cost too much for polling. */
+  async fullCheck(): Promise<Health> {
+    return diagnose(await this.#surveyor.survey(), this.#etcdctl);
+  }
+
+  close(): Promise<void> {
+    return this.#surveyor.close();
+  }
+
+  async #poll(): Promise<Status> {
+    const survey = await this.#surveyor.survey({ skipHashes: true, skipPeerPorts: true });
+    const health = diagnose(survey, this.#etcdctl);
+    const isRecent = ({ timeMs }: Sample): boolean => timeMs > survey.atMs - CHART_MS && timeMs < survey.atMs;
+    const samples = this.#last?.status.samples.filter(isRecent) ?? [];
+    samples.push(sampleOf({ before: this.#last?.survey ?? survey, after: survey }));
+    this.#last = { survey, status: { health, availability: availabilityOf(survey), samples } };
+    return this.#last.status;
+  }
+}
+
+/** Members that this machine cannot reach may still form a quorum, so only the word of those that respond counts. */
+function availabilityOf({ endpoints, members }: Survey): Overview["availability"] {
+  if (members.some(({ state }) => state?.hasLeader)) return "available";
+  if (members.some(({ state }) => state !== undefined)) return "no-quorum";
+  return endpoints.some(({ statusFailure }) => statusFailure?.kind === "denied") ? "available" : "unreachable";
+}

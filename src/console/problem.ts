@@ -1,0 +1,37 @@
+/** Sorts failures into the states that the page shows. */
+import { ToolError } from "../backup/tool-environment.ts";
+import { reasonOf } from "../base/errors/failure-reason.ts";
+import { type ErrorKind, EtcdError } from "../client/errors.ts";
+import type { Problem } from "./protocol.ts";
+
+/** A request that the console itself refuses. */
+export class Refusal extends Error {
+  readonly kind: Problem["kind"];
+
+  constructor(kind: Problem["kind"], message: string) {
+    super(message);
+    this.kind = kind;
+  }
+}
+
+const KINDS: Readonly<Partial<Record<ErrorKind, Problem["kind"]>>> = {
+  PermissionDenied: "denied",
+  UserEmpty: "denied",
+  AuthFailed: "denied",
+  InvalidAuthToken: "denied",
+  Compacted: "compacted",
+  FutureRev: "invalid",
+  NoLeader: "no-quorum",
+  LeaderChanged: "no-quorum",
+  Timeout: "unreachable",
+  CallTimeout: "unreachable",
+  NotConnected: "unreachable",
+  ConnectionLost: "unreachable",
+};
+
+export function problemOf(error: unknown): Problem {
+  if (error instanceof Refusal) return { kind: error.kind, message: error.message };
+  if (error instanceof EtcdError) return { kind: KINDS[error.kind] ?? "failed", message: error.message };
+  const hint = error instanceof ToolError && error.hint !== undefined ? `\n${error.hint}` : "";
+  return { kind: "failed", message: reasonOf(error) + hint };
+}

@@ -1,0 +1,163 @@
+/** Backups: what the archive can restore, and what to do with a chosen moment. */
+import { Archive, FolderOpen, GitCompare } from "lucide-preact";
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { terminalText } from "../../../base/text/terminal-text.ts";
+import type { BackupHistory, Backups } from "../../protocol.ts";
+import { Button, Command } from "../components/controls.tsx";
+import { Card, Notice, Stat } from "../components/layout.tsx";
+import { Empty, Loaded } from "../components/states.tsx";
+import { bytesText, counted, dateTimeText, durationText, timeText } from "../format.ts";
+import { UndeleteButton } from "../keys/undelete.tsx";
+import { useRead, useSession } from "../state/calls.ts";
+import { href } from "../state/route.ts";
+import { Store, useStore } from "../state/store.ts";
+import { ComparisonCard } from "./comparison.tsx";
+import { isRestorable, Timeline } from "./timeline.tsx";
+
+/** It outlives the view, so that the user can browse a moment and come back to it. */
+const choice = new Store<{ history?: string; timeMs?: number }>({});
+
+export function BackupsView(): VNode {
+  const { backupUrl } = useSession();
+  const load = useRead("backups", backupUrl === undefined ? undefined : {});
+  if (backupUrl !== undefined) return <Loaded load={load}>{(backups) => <Catalog {...backups} />}</Loaded>;
+  return (
+    <div class="card fill">
+      <Empty icon={Archive} title="No backup archive">
+        Start the console with the cluster's backup URL to browse, compare and undelete from any moment.
+        <Command words={["etcdctl", "console", "--backup-url=s3://BUCKET/PREFIX"]} />
+      </Empty>
+    </div>
+  );
+}
+
+function Catalog(backups: Backups): VNode {
+  const chosen = useStore(choice);
+  const histories = backups.histories.filter(({ periods }) => periods.length > 0);
+  const history = histories.find(({ id }) => id === chosen.history) ?? histories.at(-1);
+  const problems = [backups, ...backups.histories]
+    .flatMap((each) => each.problems)
+    .map((text) => (
+      <Notice key={text} tone="bad">
+        {terminalText(text)}
+      </Notice>
+    ));
+  if (history === undefined)
+    return (
+      <>
+        {problems}
+        <div class="card fill">
+          <Empty icon={Archive} title="Nothing to restore yet">
+            The archive has no complete backup. Refresh to look again.
+          </Empty>
+        </div>
+      </>
+    );
+  const timeMs = chosen.timeMs ?? history.periods.at(-1)!.to.timeMs;
+  const picker = histories.length > 1 && (
+    <select
+      aria-label="History"
+      value={history.id}
+      onChange={(event) => choice.set({ history: event.currentTarget.value })}
+    >
+      {histories.map(({ id }) => (
+        <option key={id}>{id}</option>
+      ))}
+    </select>
+  );
+  return (
+    <>
+      {problems}
+      <Summary {...history} />
+      <Card
+        title="Timeline"
+        note={`Times are in ${new Intl.DateTimeFormat().resolvedOptions().timeZone}`}
+        actions={picker}
+      >
+        <Timeline
+          history={history}
+          timeMs={timeMs}
+          onPick={(picked) => choice.set({ history: history.id, timeMs: picked })}
+        />
+      </Card>
+      {isRestorable(history, timeMs) ? (
+        <MomentActions
+          key={JSON.stringify(chosen)}
+          moment={{ history: history.id, timeMs }}
+          restoreCommand={backups.restoreCommand}
+        />
+      ) : (
+        <Notice tone="warn">{dateTimeText(timeMs)} is not in a restorable period.</Notice>
+      )}
+    </>
+  );
+}
+
+function Summary({ periods, gaps, bytes, bases }: BackupHistory): VNode {
+  const newest = periods.at(-1)!.to;
+  const lengthOf = (parts: typeof periods): string =>
+    durationText(parts.reduce((sum, { from, to }) => sum + to.timeMs - from.timeMs, 0) / 1000);
+  return (
+    <div class="stats">
+      <Stat label="Newest moment" value={timeText(newest.timeMs)}>
+        {durationText(Math.max(0, Date.now() - newest.timeMs) / 1000)} ago, revision {newest.revision}
+      </Stat>
+      <Stat label="Restorable" value={lengthOf(periods)}>
+        in {counted(periods.length, "period")}
+      </Stat>
+      <Stat
+        label="Gaps"
+        value={gaps.length === 0 ? "None" : String(gaps.length)}
+        tone={gaps.length === 0 ? "good" : "bad"}
+      >
+        {gaps.length === 0 ? "Continuous history" : `${lengthOf(gaps)} in total`}
+      </Stat>
+      <Stat label="Archive size" value={bytesText(bytes)}>
+        {counted(bases.length, "base")} and the log
+      </Stat>
+    </div>
+  );
+}
+
+function MomentActions({
+  moment,
+  restoreCommand,
+}: {
+  moment: { history: string; timeMs: number };
+  restoreCommand: readonly string[];
+}): VNode {
+  const [isComparing, setComparing] = useState(false);
+  const compareTitle = useSession().kind === "cluster" ? "Compare with now" : "Compare with the source";
+  const compare = (): void => setComparing(true);
+  const actions = (
+    <>
+      <a class="button" href={href("keys", moment)}>
+        <FolderOpen size={15} />
+        Browse
+      </a>
+      <UndeleteButton moment={moment} selection={{}} />
+      <Button icon={GitCompare} kind="primary" onClick={compare}>
+        {compareTitle}
+      </Button>
+    </>
+  );
+  return (
+    <>
+      <Card title="Selected moment" note={dateTimeText(moment.timeMs)} actions={actions}>
+        <div class="padded step">
+          <span class="muted">To restore the whole store as it was then, into a new data directory:</span>
+          <Command
+            words={[
+              ...restoreCommand,
+              `--history=${moment.history}`,
+              `--to-time=${new Date(moment.timeMs).toISOString()}`,
+              "--data-dir=restored.etcd",
+            ]}
+          />
+        </div>
+      </Card>
+      {isComparing && <ComparisonCard moment={moment} />}
+    </>
+  );
+}

@@ -1,0 +1,93 @@
+/** The restorable periods and gaps of one history, with a slider and a field to pick a moment. */
+import type { VNode } from "preact";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import type { BackupHistory, Period } from "../../protocol.ts";
+import { dateTimeText } from "../format.ts";
+
+interface Picker {
+  timeMs: number;
+  onPick: (timeMs: number) => void;
+}
+
+export function isRestorable({ periods }: BackupHistory, timeMs: number): boolean {
+  return periods.some(({ from, to }) => from.timeMs <= timeMs && timeMs <= to.timeMs);
+}
+
+export function Timeline({
+  history: { periods, gaps, bases },
+  timeMs,
+  onPick,
+}: Picker & { history: BackupHistory }): VNode {
+  const startMs = periods[0]!.from.timeMs;
+  const endMs = Math.max(...[...periods, ...gaps].map(({ to }) => to.timeMs));
+  const percent = (ms: number): string => `${(100 * ms) / Math.max(1, endMs - startMs)}%`;
+  const stretch = (kind: string, { from, to }: Period): VNode => (
+    <span class={kind} style={{ left: percent(from.timeMs - startMs), right: percent(endMs - to.timeMs) }} />
+  );
+  return (
+    <div class="stack padded">
+      <div class="timeline">
+        {periods.map((period) => stretch("period", period))}
+        {gaps.map((gap) => stretch("gap", gap))}
+        {bases.map((base) => (
+          <span key={base.timeMs} class="base" style={{ left: percent(Math.max(0, base.timeMs - startMs)) }} />
+        ))}
+        <input
+          type="range"
+          aria-label="Moment"
+          aria-valuetext={dateTimeText(timeMs)}
+          min={0}
+          max={endMs - startMs}
+          step="any"
+          value={timeMs - startMs}
+          onInput={(event) => onPick(startMs + Math.round(event.currentTarget.valueAsNumber))}
+        />
+      </div>
+      <div class="ticks">
+        {[0, 1, 2, 3].map((i) => (
+          <small key={i}>{dateTimeText(startMs + (i * (endMs - startMs)) / 3)}</small>
+        ))}
+      </div>
+      <div class="toolbar">
+        <TimeField timeMs={timeMs} onPick={onPick} />
+        <small class="row">
+          <span class="swatch period" />
+          Restorable
+        </small>
+        <small class="row">
+          <span class="swatch gap" />
+          Gap
+        </small>
+        <small class="row">
+          <span class="base" />
+          Base snapshot
+        </small>
+      </div>
+      {gaps.map(({ from, to }) => (
+        <small key={from.timeMs}>
+          Gap from {dateTimeText(from.timeMs)} (revision {from.revision}) to {dateTimeText(to.timeMs)} (revision{" "}
+          {to.revision})
+        </small>
+      ))}
+    </div>
+  );
+}
+
+function TimeField({ timeMs, onPick }: Picker): VNode {
+  const ref = useRef<HTMLInputElement>(null);
+  // Setting the value while the user types would discard half-entered digits.
+  useLayoutEffect(() => {
+    if (document.activeElement !== ref.current) ref.current!.value = dateTimeText(timeMs);
+  }, [timeMs]);
+  return (
+    <label class="row muted grow">
+      Exact time
+      <input
+        ref={ref}
+        type="datetime-local"
+        step={1}
+        onInput={(event) => onPick(Date.parse(event.currentTarget.value) || timeMs)}
+      />
+    </label>
+  );
+}

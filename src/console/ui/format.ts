@@ -1,0 +1,38 @@
+/** Numbers, times and names for display. */
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import { terminalText } from "../../base/text/terminal-text.ts";
+import type { Member } from "../protocol.ts";
+
+const NUMBER = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
+
+export function numberText(value: number): string {
+  return NUMBER.format(value);
+}
+
+export function bytesText(bytes: number): string {
+  return humanBytes(Math.round(bytes));
+}
+
+export function counted(count: number, noun: string): string {
+  return `${numberText(count)} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** Local time, such as `2027-01-31 14:05:00`. */
+export function dateTimeText(timeMs: number): string {
+  const local = new Date(timeMs - new Date(timeMs).getTimezoneOffset() * 60_000);
+  return Number.isNaN(local.getTime()) ? "an invalid time" : local.toISOString().slice(0, 19).replace("T", " ");
+}
+
+export function timeText(timeMs: number): string {
+  return dateTimeText(timeMs).slice(11);
+}
+
+export function durationText(seconds: number): string {
+  if (seconds < 120) return `${Math.round(seconds)} s`;
+  if (seconds < 7200) return `${Math.round(seconds / 60)} min`;
+  return seconds < 172_800 ? `${numberText(seconds / 3600)} h` : `${numberText(seconds / 86_400)} days`;
+}
+
+export function memberName({ name, id }: Member): string {
+  return terminalText(name) || id;
+}

@@ -1,0 +1,139 @@
+/** One key: its metadata, its decoded value, and its history as diffs. */
+import { Clock, FileX, Link, Pencil } from "lucide-preact";
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { terminalText } from "../../../base/text/terminal-text.ts";
+import type { Display, KeyDetail, Moment } from "../../protocol.ts";
+import { Code } from "../components/code.tsx";
+import { Button, Choice, CopyButton } from "../components/controls.tsx";
+import { ChangeBadge } from "../components/layout.tsx";
+import { Empty, Loaded, Pending } from "../components/states.tsx";
+import { Diff, DisplayControls } from "../components/value-view.tsx";
+import { VirtualList } from "../components/virtual-list.tsx";
+import { bytesText, dateTimeText } from "../format.ts";
+import { useRead } from "../state/calls.ts";
+import { href, isPast, navigate, route } from "../state/route.ts";
+import { useStore } from "../state/store.ts";
+import { UndeleteButton } from "./undelete.tsx";
+import { DeleteButton, EditDialog } from "./write-dialogs.tsx";
+
+interface Props {
+  name: string;
+  moment: Moment;
+}
+
+export function KeyPanel({ name, moment, canWrite }: Props & { canWrite: boolean }): VNode {
+  const tab = useStore(route).query["tab"] === "history" ? "history" : "value";
+  const [display, setDisplay] = useState<Display>({});
+  const [edited, setEdited] = useState<KeyDetail>();
+  const load = useRead("value", { key: name, ...moment, ...display });
+  const detail = load.data ?? undefined;
+  return (
+    <section class="pane" aria-label="Selected key">
+      <div class="bar">
+        <h2 class="mono grow key-title">{terminalText(name)}</h2>
+        <CopyButton text={terminalText(name)} label="Copy key" />
+        <CopyButton
+          text={`${location.origin}/${href("keys", { key: name, ...moment })}`}
+          label="Copy link"
+          icon={Link}
+        />
+      </div>
+      <div class="bar">
+        <Choice
+          label="Key details"
+          options={{ value: "Value", history: "History" }}
+          value={tab}
+          onChange={(value) => navigate({ tab: value })}
+        />
+        <span class="grow" />
+        {tab === "value" && <DisplayControls values={[detail]} display={display} onChange={setDisplay} />}
+        {canWrite && detail?.editable !== undefined && (
+          <Button icon={Pencil} onClick={() => setEdited(detail)}>
+            Edit
+          </Button>
+        )}
+        {canWrite && detail && <DeleteButton selection={{ key: name }} />}
+        {(isPast(moment) ? detail : load.data === null) && <UndeleteButton moment={moment} selection={{ key: name }} />}
+      </div>
+      {tab === "history" ? (
+        <History name={name} moment={moment} />
+      ) : (
+        <Loaded load={load}>
+          {(value) =>
+            value === null ? (
+              <Empty icon={FileX} title="This key does not exist">
+                If it was deleted, its history may still have the last value.
+              </Empty>
+            ) : (
+              <Value {...value} />
+            )
+          }
+        </Loaded>
+      )}
+      {edited && <EditDialog name={name} current={edited} onClose={() => setEdited(undefined)} />}
+    </section>
+  );
+}
+
+function Value({ text, language, format, bytes, version, createRevision, modRevision, lease }: KeyDetail): VNode {
+  const facts = {
+    Format: format,
+    Size: bytesText(bytes),
+    Version: version,
+    Created: `rev ${createRevision}`,
+    Modified: `rev ${modRevision}`,
+    Lease: lease === undefined ? "none" : <a href={href("access", { lease })}>{lease}</a>,
+  };
+  return (
+    <>
+      <dl class="facts">
+        {Object.entries(facts).map(([term, value]) => (
+          <div key={term}>
+            <dt>{term}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
+      </dl>
+      <Code label="Value" text={text} language={language} />
+    </>
+  );
+}
+
+function History({ name, moment }: Props): VNode {
+  const load = useRead("versions", { key: name, ...moment });
+  const [chosen, choose] = useState<number>();
+  if (load.data === undefined) return <Pending load={load} />;
+  const { items, hasMore, compactRevision } = load.data;
+  const limit = hasMore
+    ? "For older versions, enter an earlier revision above."
+    : compactRevision > 1 && `History before revision ${compactRevision} was compacted.`;
+  if (items.length === 0)
+    return (
+      <Empty icon={Clock} title="No history">
+        {limit}
+      </Empty>
+    );
+  const selected = Math.max(
+    0,
+    items.findIndex((item) => item.revision === chosen),
+  );
+  const { revision } = items[selected]!;
+  return (
+    <>
+      <div class="versions">
+        <VirtualList label="Versions" items={items} selected={selected} onOpen={(item) => choose(item.revision)}>
+          {(item) => (
+            <>
+              <span class="grow">Revision {item.revision}</span>
+              {item.timeMs !== undefined && <small>{dateTimeText(item.timeMs)}</small>}
+              <ChangeBadge type={item.type} />
+            </>
+          )}
+        </VirtualList>
+        {limit && <p class="footnote">{limit}</p>}
+      </div>
+      <Diff key={revision} call="change" params={{ ...moment, key: name, revision }} />
+    </>
+  );
+}

@@ -1,0 +1,156 @@
+/** The lazy tree, or the results of a search. Each unread page is a row that loads when it scrolls into view. */
+import { ChevronDown, ChevronRight, FileText, Folder, FolderOpen, Inbox, SearchX } from "lucide-preact";
+import type { VNode } from "preact";
+import { useLayoutEffect, useState } from "preact/hooks";
+import { foldersOf } from "../../key-names.ts";
+import type { Child, Listing, Moment, Selection } from "../../protocol.ts";
+import { Name, PartialNote } from "../components/layout.tsx";
+import { Empty, Loading, Pending, PROBLEMS } from "../components/states.tsx";
+import { VirtualList } from "../components/virtual-list.tsx";
+import { numberText } from "../format.ts";
+import { refreshes, useRead } from "../state/calls.ts";
+import { navigate } from "../state/route.ts";
+import { useStore } from "../state/store.ts";
+
+interface Props {
+  moment: Moment;
+  search: string;
+  selection: Selection;
+}
+
+/** Without a child, it stands for the next page of its parent. */
+interface Row {
+  parent: string;
+  level: number;
+  child?: Child;
+  isOpen: boolean | undefined;
+}
+
+/** By prefix. Search results are the root's children. */
+type Listings = ReadonlyMap<string, Listing>;
+/** Whether a folder is open, if the user or a link said so. */
+type Toggles = ReadonlyMap<string, boolean>;
+
+/** Folders stay open across refreshes and revisions, but their contents are read again. */
+export function KeyTree(props: Props): VNode {
+  const { key, prefix = "" } = props.selection;
+  const [toggles, setToggles] = useState<Toggles>(new Map());
+  const setOpen = (folders: string[], isOpen: boolean): void =>
+    setToggles((old) => new Map([...old, ...folders.map((folder) => [folder, isOpen] as const)]));
+  useLayoutEffect(
+    () =>
+      setOpen(
+        foldersOf(key ?? prefix).filter((folder) => folder !== prefix || !toggles.has(folder)),
+        true,
+      ),
+    [key, prefix],
+  );
+  const onOpen = ({ child, isOpen }: Row): void => {
+    if (child === undefined) return;
+    if (isOpen !== undefined) setOpen([child.key], !isOpen);
+    navigate(isOpen === undefined ? { key: child.key, prefix: undefined } : { key: undefined, prefix: child.key });
+  };
+  return (
+    <Tree
+      key={JSON.stringify([props.moment, props.search, useStore(refreshes)])}
+      {...props}
+      toggles={toggles}
+      onOpen={onOpen}
+    />
+  );
+}
+
+function Tree({
+  moment,
+  search,
+  selection,
+  toggles,
+  onOpen,
+}: Props & { toggles: Toggles; onOpen: (row: Row) => void }): VNode {
+  const [listings, setListings] = useState<Listings>(new Map());
+  const nextPage = (prefix: string): VNode => {
+    const { next: cursor, children = [] } = listings.get(prefix) ?? {};
+    const onLoad = (page: Listing): void =>
+      setListings((old) => new Map(old).set(prefix, { ...page, children: [...children, ...page.children] }));
+    return <NextPage {...{ moment, search, prefix, cursor, onLoad }} />;
+  };
+  const root = listings.get("");
+  if (root === undefined) return nextPage("");
+  const rows = [...rowsOf(listings, toggles, "", 1)];
+  return (
+    <>
+      {rows.length === 0 ? (
+        <Empty icon={search === "" ? Inbox : SearchX} title={search === "" ? "The store is empty" : "No key matches"} />
+      ) : (
+        <VirtualList
+          label="Keys"
+          items={rows}
+          selected={selectedIndex(rows, selection)}
+          nodeOf={(row) => row}
+          onOpen={onOpen}
+        >
+          {(row) => (row.child === undefined ? nextPage(row.parent) : <ChildRow {...row} child={row.child} />)}
+        </VirtualList>
+      )}
+      <PartialNote of={root} />
+    </>
+  );
+}
+
+function* rowsOf(listings: Listings, toggles: Toggles, parent: string, level: number): Iterable<Row> {
+  const listing = listings.get(parent);
+  const isComplete = listing !== undefined && listing.next === undefined;
+  for (const child of listing?.children ?? []) {
+    const isOnlyChild = isComplete && listing.children.length === 1;
+    const isOpen = child.count === undefined ? undefined : (toggles.get(child.key) ?? isOnlyChild);
+    yield { parent, level, child, isOpen };
+    if (isOpen) yield* rowsOf(listings, toggles, child.key, level + 1);
+  }
+  if (!isComplete) yield { parent, level, isOpen: undefined };
+}
+
+/** The selected row, or else its nearest folder: scrolling there loads the next level. */
+function selectedIndex(rows: readonly Row[], { key, prefix = "" }: Selection): number {
+  return rows.findLastIndex(
+    ({ child, isOpen }) => child && (isOpen === undefined ? child.key === key : (key ?? prefix).startsWith(child.key)),
+  );
+}
+
+function ChildRow({ parent, child, isOpen }: Row & { child: Child }): VNode {
+  const name = <Name text={child.key.slice(parent.length) || child.key} />;
+  if (child.count === undefined)
+    return (
+      <>
+        <FileText size={15} class="leaf" />
+        {name}
+      </>
+    );
+  const [Chevron, Icon] = isOpen ? [ChevronDown, FolderOpen] : [ChevronRight, Folder];
+  return (
+    <>
+      <Chevron size={14} />
+      <Icon size={15} class="folder" />
+      {name}
+      <small>{numberText(child.count)}</small>
+    </>
+  );
+}
+
+function NextPage({
+  moment,
+  search,
+  prefix,
+  cursor,
+  onLoad,
+}: Omit<Props, "selection"> & { prefix: string; cursor: string | undefined; onLoad: (page: Listing) => void }): VNode {
+  const load = useRead(search === "" ? "folder" : "search", { ...moment, prefix, query: search, cursor });
+  useLayoutEffect(() => load.data && onLoad(load.data), [load.data]);
+  if (prefix === "" && cursor === undefined) return <Pending load={load} />;
+  return load.problem ? (
+    <span class="muted" title={load.problem.message}>
+      {PROBLEMS[load.problem.kind].title}
+    </span>
+  ) : (
+    <Loading {...load} />
+  );
+}

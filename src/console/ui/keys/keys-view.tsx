@@ -1,0 +1,157 @@
+/** Keys: the tree or the deleted keys on the left, and the selection on the right. */
+import { Folder, KeyRound, Plus, Trash } from "lucide-preact";
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { terminalText } from "../../../base/text/terminal-text.ts";
+import type { Moment } from "../../protocol.ts";
+import { Button, Choice, SearchBox } from "../components/controls.tsx";
+import { CapNote, Name, Notice } from "../components/layout.tsx";
+import { Empty, Loaded } from "../components/states.tsx";
+import { VirtualList } from "../components/virtual-list.tsx";
+import { dateTimeText } from "../format.ts";
+import { useRead, useSession } from "../state/calls.ts";
+import { href, isPast, momentOf, navigate, route } from "../state/route.ts";
+import { useStore } from "../state/store.ts";
+import { KeyPanel } from "./key-panel.tsx";
+import { KeyTree } from "./key-tree.tsx";
+import { UndeleteButton } from "./undelete.tsx";
+import { DeleteButton, EditDialog } from "./write-dialogs.tsx";
+
+export function KeysView(): VNode {
+  const { query } = useStore(route);
+  const { key, prefix, search = "", show } = query;
+  const moment = momentOf(query);
+  const [isCreating, setCreating] = useState(false);
+  const canWrite = useSession().allowWrites && !isPast(moment);
+  const isFlat = show === "deleted" || search !== "";
+  return (
+    <>
+      <div class="toolbar">
+        <SearchBox label="Search all keys" value={search} onChange={(text) => navigate({ search: text })} />
+        <Choice
+          label="Keys to list"
+          options={{ existing: "Existing", deleted: "Deleted" }}
+          value={show === "deleted" ? show : "existing"}
+          onChange={(value) => navigate({ show: value })}
+        />
+        <span class="grow" />
+        <label class="row muted">
+          At revision
+          <input
+            key={moment.revision}
+            class="revision"
+            type="number"
+            min={1}
+            placeholder="latest"
+            defaultValue={query["revision"]}
+            onChange={({ currentTarget }) =>
+              currentTarget.reportValidity() && navigate({ revision: currentTarget.value })
+            }
+          />
+        </label>
+        {canWrite && (
+          <Button icon={Plus} kind="primary" onClick={() => setCreating(true)}>
+            New key
+          </Button>
+        )}
+      </div>
+      {isPast(moment) && <PastNotice {...moment} />}
+      <div class={`card fill split ${isFlat ? "even" : ""}`}>
+        <div class="pane">
+          {show === "deleted" ? (
+            <DeletedKeys moment={moment} search={search} selected={key} />
+          ) : (
+            <KeyTree moment={moment} search={search} selection={{ key, prefix }} />
+          )}
+        </div>
+        {key === undefined ? (
+          <FolderPanel prefix={prefix} moment={moment} canWrite={canWrite} />
+        ) : (
+          <KeyPanel key={JSON.stringify([key, moment])} name={key} moment={moment} canWrite={canWrite} />
+        )}
+      </div>
+      {isCreating && <EditDialog name={prefix ?? ""} onClose={() => setCreating(false)} />}
+    </>
+  );
+}
+
+function PastNotice({ revision, timeMs }: Moment): VNode {
+  const leave = (): void => navigate({ revision: undefined, timeMs: undefined, history: undefined });
+  return (
+    <Notice actions={<Button onClick={leave}>Back to latest</Button>}>
+      Viewing {timeMs === undefined ? "the store" : `the backup of ${dateTimeText(timeMs)}`}
+      {revision !== undefined && ` at revision ${revision}`}.
+    </Notice>
+  );
+}
+
+function DeletedKeys({
+  moment,
+  search,
+  selected,
+}: {
+  moment: Moment;
+  search: string;
+  selected: string | undefined;
+}): VNode {
+  return (
+    <Loaded load={useRead("deleted", { ...moment, query: search })}>
+      {(deleted) =>
+        deleted.total === 0 ? (
+          <Empty icon={Trash} title="No deleted keys">
+            Deletions are listed until their revision is compacted.
+          </Empty>
+        ) : (
+          <>
+            <VirtualList
+              label="Deleted keys"
+              items={deleted.items}
+              selected={deleted.items.findIndex(({ key }) => key === selected)}
+              onOpen={({ key }) => navigate({ key, prefix: undefined, tab: "history" })}
+            >
+              {({ key, revision }) => (
+                <>
+                  <Trash size={14} />
+                  <Name text={key} />
+                  <small>rev {revision}</small>
+                </>
+              )}
+            </VirtualList>
+            <CapNote of={deleted} />
+          </>
+        )
+      }
+    </Loaded>
+  );
+}
+
+function FolderPanel({
+  prefix,
+  moment,
+  canWrite,
+}: {
+  prefix: string | undefined;
+  moment: Moment;
+  canWrite: boolean;
+}): VNode {
+  if (prefix === undefined)
+    return (
+      <Empty icon={KeyRound} title="Select a key">
+        Its decoded value and history appear here. Arrow keys and Enter work in the list.
+      </Empty>
+    );
+  return (
+    <Empty icon={Folder} title={terminalText(prefix)}>
+      Select a key, or act on all keys with this prefix.
+      <div class="row">
+        {!isPast(moment) && (
+          <a class="button" href={href("space", { prefix })}>
+            Analyze space
+          </a>
+        )}
+        <UndeleteButton moment={moment} selection={{ prefix }} />
+        {canWrite && <DeleteButton selection={{ prefix }} />}
+      </div>
+    </Empty>
+  );
+}

@@ -1,0 +1,144 @@
+/** The member table, and under `etcd dev` the controls of each process. */
+import { Eraser, Play, Square, Unplug } from "lucide-preact";
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { terminalText } from "../../../base/text/terminal-text.ts";
+import type { Member, MemberProcess, Overview } from "../../protocol.ts";
+import { Button, Dialog } from "../components/controls.tsx";
+import { Badge, Card, Name, Notice, Table, type Tone } from "../components/layout.tsx";
+import { Empty } from "../components/states.tsx";
+import { bytesText, memberName, numberText } from "../format.ts";
+import { useWrite } from "../state/calls.ts";
+
+interface Row {
+  name: string;
+  member?: Member | undefined;
+  process?: MemberProcess | undefined;
+}
+
+const TONES: Readonly<Record<string, Tone>> = {
+  leader: "info",
+  follower: "plain",
+  learner: "warn",
+  unstarted: "warn",
+  starting: "warn",
+};
+
+/** In the order of their colours. A process keeps its row while it is no member, so that it can be started again. */
+export function memberRows({ health, processes = [] }: Overview): Row[] {
+  const own = processes.map((process) => ({
+    name: process.name,
+    process,
+    member: health.members.find(({ name }) => name === process.name),
+  }));
+  const others = health.members
+    .filter((member) => !own.some((row) => row.member === member))
+    .map((member) => ({ name: memberName(member), member }));
+  return [...own, ...others.sort((a, b) => a.name.localeCompare(b.name))];
+}
+
+export function Members(overview: Overview): VNode {
+  const { health, processes } = overview;
+  const rows = memberRows(overview);
+  const control = useWrite("controlMember");
+  return (
+    <Card title="Members" note={health.clusterId && `Cluster ${health.clusterId}`}>
+      {rows.length === 0 ? (
+        <Empty icon={Unplug} title="No member list">
+          Doctor's findings below name the cause.
+        </Empty>
+      ) : (
+        <Table
+          rows={rows}
+          rowKey={({ process, member }) => process?.name ?? member!.id}
+          columns={[
+            {
+              title: "Name",
+              cell: ({ name, member }, i) => (
+                <span class="row member" title={member?.id}>
+                  <span class={`dot series-${i % 8}`} />
+                  <strong class="clip">{name}</strong>
+                </span>
+              ),
+            },
+            { title: "Role", cell: (row) => <Badge tone={TONES[roleOf(row)] ?? "bad"}>{roleOf(row)}</Badge> },
+            { title: "Endpoint", kind: "wide", cell: ({ member }) => <Name text={member?.endpoint ?? "–"} /> },
+            { title: "Version", cell: ({ member }) => terminalText(member?.state?.version ?? "–") },
+            {
+              title: "Lag",
+              kind: "number",
+              cell: ({ member }) => (member?.lagEntries === undefined ? "–" : numberText(member.lagEntries)),
+            },
+            {
+              title: "In use / size",
+              kind: "number",
+              cell: ({ member }) =>
+                member?.state
+                  ? `${bytesText(member.state.sizeInUseBytes)} / ${bytesText(member.state.sizeBytes)}`
+                  : "–",
+            },
+            processes !== undefined && {
+              title: "Process",
+              cell: ({ process }) =>
+                process && <Controls {...process} run={(action) => control.run({ id: process.name, action })} />,
+            },
+          ]}
+        />
+      )}
+      {control.problem && <Notice tone="bad">{control.problem.message}</Notice>}
+      {processes?.map(
+        ({ name, failure }) =>
+          failure && (
+            <Notice key={name} tone="bad">
+              {name} exited: {failure}
+            </Notice>
+          ),
+      )}
+    </Card>
+  );
+}
+
+function roleOf({ member, process }: Row): string {
+  if (process === undefined) return member!.role;
+  return process.state === "running" ? (member?.role ?? "starting") : process.state;
+}
+
+function Controls({ name, state, run }: MemberProcess & { run: (action: string) => void }): VNode {
+  const [isConfirming, setConfirming] = useState(false);
+  const verb = state === "running" ? "Stop" : "Start";
+  const wipe = (): void => {
+    setConfirming(false);
+    run("wipe");
+  };
+  return (
+    <span class="row">
+      <Button
+        icon={state === "running" ? Square : Play}
+        label={`${verb} ${name}`}
+        onClick={() => run(verb.toLowerCase())}
+      >
+        {verb}
+      </Button>
+      <Button icon={Eraser} label={`Wipe ${name}`} disabled={state === "wiped"} onClick={() => setConfirming(true)}>
+        Wipe
+      </Button>
+      {isConfirming && (
+        <Dialog
+          title={`Wipe ${name}?`}
+          onClose={() => setConfirming(false)}
+          action={
+            <Button kind="danger" onClick={wipe}>
+              Wipe member
+            </Button>
+          }
+        >
+          <p>
+            This kills the process and deletes its data directory. When you start it again, it rejoins as a learner,
+            catches up and becomes a voter.
+          </p>
+          <p>Rejoining needs a quorum. If a majority is lost, wipe and start all members: they restore the backup.</p>
+        </Dialog>
+      )}
+    </span>
+  );
+}

@@ -1,0 +1,118 @@
+/** Overview: the cluster's health at a glance, or the facts of an offline source. */
+import { HardDrive } from "lucide-preact";
+import type { VNode } from "preact";
+import type { Overview, Session } from "../../protocol.ts";
+import { Stat, type Tone } from "../components/layout.tsx";
+import { Empty, Loaded } from "../components/states.tsx";
+import { bytesText, counted, memberName, numberText } from "../format.ts";
+import { type Load, useRead, useSession } from "../state/calls.ts";
+import { href } from "../state/route.ts";
+import { Charts, quotaOf } from "./charts.tsx";
+import { Findings } from "./findings.tsx";
+import { Members } from "./members.tsx";
+
+export const SOURCE_NAMES: Readonly<Record<Session["kind"], string>> = {
+  cluster: "Live cluster",
+  snapshot: "Snapshot",
+  "data-dir": "Data directory",
+  archive: "Backup archive",
+};
+
+const VERDICTS = {
+  healthy: { tone: "good", text: "Healthy" },
+  warning: { tone: "warn", text: "Warning" },
+  critical: { tone: "bad", text: "Critical" },
+  "no-quorum": { tone: "bad", text: "No quorum" },
+  unreachable: { tone: "bad", text: "Unreachable" },
+} as const;
+
+export function verdictOf({ availability, health }: Overview): { tone: Tone; text: string } {
+  return VERDICTS[availability === "available" ? health.status : availability];
+}
+
+export function OverviewView({ overview }: { overview: Load<Overview> }): VNode {
+  if (useSession().kind !== "cluster") return <OfflineOverview />;
+  return (
+    <Loaded load={overview}>
+      {(data) => (
+        <>
+          <Summary {...data} />
+          <Members {...data} />
+          <Findings health={data.health} />
+          <Charts {...data} />
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function Summary(overview: Overview): VNode {
+  const { members, quorum, findings } = overview.health;
+  const { tone, text } = verdictOf(overview);
+  const leader = members.find(({ role }) => role === "leader");
+  const sizeBytes = Math.max(0, ...members.map(({ state }) => state?.sizeBytes ?? 0));
+  const quotaBytes = quotaOf(members);
+  return (
+    <div class="stats">
+      <Stat label="Status" value={text} tone={tone}>
+        {findings.length === 0 ? "No findings" : counted(findings.length, "finding")}
+      </Stat>
+      <Stat
+        label="Leader"
+        value={leader ? memberName(leader) : overview.availability === "no-quorum" ? "None" : "Unknown"}
+      >
+        {leader?.state ? `Revision ${leader.state.revision}` : "No leader responds"}
+      </Stat>
+      <Stat
+        label="Can still take"
+        value={quorum ? counted(Math.max(0, quorum.tolerance), "failure") : "Unknown"}
+        tone={quorum && quorum.tolerance < 1 && quorum.voters > 1 ? "bad" : "plain"}
+      >
+        {quorum
+          ? `${quorum.available} of ${counted(quorum.voters, "voter")} up, needs ${quorum.needed}`
+          : "No member list"}
+      </Stat>
+      <Stat label="Database" value={sizeBytes > 0 ? bytesText(sizeBytes) : "Unknown"}>
+        {quotaBytes
+          ? `${numberText((100 * sizeBytes) / quotaBytes)}% of the ${bytesText(quotaBytes)} quota`
+          : "No quota reported"}
+      </Stat>
+    </div>
+  );
+}
+
+function OfflineOverview(): VNode {
+  const { kind } = useSession();
+  return (
+    <Loaded load={useRead("count", {})}>
+      {({ count, revision }) => (
+        <>
+          <div class="stats">
+            <Stat label="Source" value={SOURCE_NAMES[kind]}>
+              Opened read-only
+            </Stat>
+            <Stat label="Revision" value={String(revision)}>
+              The newest in this source
+            </Stat>
+            <Stat label="Keys" value={numberText(count)}>
+              At that revision
+            </Stat>
+          </div>
+          <div class="card fill">
+            <Empty icon={HardDrive} title="Reading without a cluster">
+              Keys, their history, space, leases and users are available. Health and charts need a live cluster.
+              <div class="row">
+                <a class="button primary" href={href("keys")}>
+                  Browse keys
+                </a>
+                <a class="button" href={href("space")}>
+                  Analyze space
+                </a>
+              </div>
+            </Empty>
+          </div>
+        </>
+      )}
+    </Loaded>
+  );
+}

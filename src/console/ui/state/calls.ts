@@ -1,0 +1,88 @@
+/** Hooks for calls: reads that follow their parameters and reconnect, and writes that run once. */
+import { type Context, createContext } from "preact";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
+import type { CallName, EventOf, ParamsOf, Problem, ResultOf, Session } from "../../protocol.ts";
+import { call, isTransient } from "./api.ts";
+import { Store, useStore } from "./store.ts";
+
+export interface Load<T> {
+  /** The last result stays during a refresh and during a transient problem. */
+  readonly data?: T | undefined;
+  readonly problem?: Problem | undefined;
+  readonly keysRead?: number;
+}
+
+interface ReadOptions<Name extends CallName> {
+  readonly pollMs?: number;
+  readonly onEvent?: (event: EventOf<Name>) => void;
+}
+
+const RETRY_MS = 1500;
+
+export const refreshes: Store<number> = new Store(0);
+export const SessionContext: Context<Session | undefined> = createContext<Session | undefined>(undefined);
+
+export function useSession(): Session {
+  return useContext(SessionContext)!;
+}
+
+/** Repeats all reads on the page. */
+export function refresh(): void {
+  refreshes.set(refreshes.value + 1);
+}
+
+/** Without parameters, nothing is read. */
+export function useRead<Name extends CallName>(
+  name: Name,
+  params: ParamsOf<Name> | undefined,
+  options: ReadOptions<Name> = {},
+): Load<ResultOf<Name>> {
+  const id = JSON.stringify([name, params]);
+  const [state, setState] = useState<Load<ResultOf<Name>> & { id: string }>({ id });
+  const latest = useRef(options);
+  latest.current = options;
+  const refreshCount = useStore(refreshes);
+  useEffect(() => {
+    if (params === undefined) return undefined;
+    const controller = new AbortController();
+    const { signal } = controller;
+    const update = (changes: Load<ResultOf<Name>>): void =>
+      setState((old) => ({ ...(old.id === id && old), ...changes, id }));
+    const onEvent = (event: EventOf<Name>): void => {
+      if (signal.aborted) return;
+      update({ problem: undefined, keysRead: "keysRead" in event ? event.keysRead : 0 });
+      latest.current.onEvent?.(event);
+    };
+    const read = async (): Promise<void> => {
+      const outcome = await call(name, params, { signal, onEvent });
+      if (signal.aborted) return;
+      const retries = "problem" in outcome && isTransient(outcome.problem);
+      if ("result" in outcome) update({ data: outcome.result, problem: undefined });
+      else update(retries ? outcome : { ...outcome, data: undefined });
+      const pauseMs = retries ? RETRY_MS : latest.current.pollMs;
+      if (pauseMs !== undefined) setTimeout(read, pauseMs);
+    };
+    void read();
+    return () => controller.abort();
+  }, [id, refreshCount]);
+  return state.id === id ? state : {};
+}
+
+export interface Write<Name extends CallName> {
+  readonly isBusy: boolean;
+  readonly problem?: Problem | undefined;
+  readonly run: (params: ParamsOf<Name>) => void;
+}
+
+/** A write is never retried. The page refreshes after it, so that a conflict shows the new state too. */
+export function useWrite<Name extends CallName>(name: Name, onDone?: (result: ResultOf<Name>) => void): Write<Name> {
+  const [state, setState] = useState<Omit<Write<Name>, "run">>({ isBusy: false });
+  const write = async (params: ParamsOf<Name>): Promise<void> => {
+    setState({ isBusy: true });
+    const outcome = await call(name, params);
+    setState({ isBusy: false, problem: "problem" in outcome ? outcome.problem : undefined });
+    if ("result" in outcome) onDone?.(outcome.result);
+    refresh();
+  };
+  return { ...state, run: (params) => void write(params) };
+}

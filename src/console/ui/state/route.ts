@@ -1,0 +1,65 @@
+/** The page's location, such as `#/keys?key=/a/b&revision=7`. Keys are percent-encoded by byte, so any key has a link. */
+import { latin1, latin1Bytes } from "../../../base/bytes.ts";
+import { rawBytes, rawText } from "../../../base/text/raw-text.ts";
+import type { Moment } from "../../protocol.ts";
+import { Store } from "./store.ts";
+
+export interface Route {
+  readonly view: string;
+  readonly query: Readonly<Record<string, string | undefined>>;
+}
+
+type Query = Readonly<Record<string, string | number | undefined>>;
+
+takeToken();
+export const route: Store<Route> = new Store(currentRoute());
+addEventListener("hashchange", () => (takeToken() ? location.reload() : route.set(currentRoute())));
+
+/** Moves the token out of the address, so that copied links lack it. A cookie would go to every port of this host. */
+function takeToken(): boolean {
+  const token = /^#token=(\w+)/.exec(location.hash)?.[1];
+  if (token === undefined) return false;
+  localStorage.setItem("token", token);
+  history.replaceState(null, "", "#/overview");
+  return true;
+}
+
+function currentRoute(): Route {
+  const [, view = "", search = ""] = /^#\/(\w+)\??(.*)/.exec(location.hash) ?? [];
+  const pairs = Array.from(search.matchAll(/(\w+)=([^&]+)/g), ([, name, value]) => [name!, decode(value!)]);
+  return { view, query: Object.fromEntries(pairs) };
+}
+
+export function href(view: string, query: Query = {}): string {
+  const pairs = Object.entries(query).flatMap(([name, value = ""]) =>
+    value === "" ? [] : `${name}=${encode(String(value))}`,
+  );
+  return `#/${view}${pairs.length === 0 ? "" : "?"}${pairs.join("&")}`;
+}
+
+/** Changes some parameters of the current view. */
+export function navigate(changes: Query): void {
+  history.pushState(null, "", href(route.value.view, { ...route.value.query, ...changes }));
+  route.set(currentRoute());
+}
+
+export function momentOf({ revision, timeMs, history }: Route["query"]): Moment {
+  return { revision: Number(revision) || undefined, timeMs: Number(timeMs) || undefined, history };
+}
+
+export function isPast({ revision, timeMs }: Moment): boolean {
+  return revision !== undefined || timeMs !== undefined;
+}
+
+function encode(text: string): string {
+  return latin1(rawBytes(text)).replace(
+    /[^\w/.:,-]/g,
+    (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, "0")}`,
+  );
+}
+
+function decode(text: string): string {
+  return rawText(
+    latin1Bytes(text.replace(/%([\da-f]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))),
+  );
+}
