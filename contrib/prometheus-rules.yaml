@@ -57,24 +57,24 @@ groups:
         annotations:
           summary: "etcd member {{ $labels.server_id }} raised the alarm {{ $labels.alarm_type }}."
       - alert: EtcdHashMismatch
-        expr: max without (instance, pod, node) (etcd_maintenance_hash_mismatch{job="etcd"}) > 0
+        expr: max without (instance, pod, node) (etcd_ts_maintenance_hash_mismatch{job="etcd"}) > 0
         labels: { severity: critical }
         annotations:
           summary: "The etcd members hold different data: replace the member that their logs name."
       - alert: EtcdMaintenanceFails
-        expr: increase(etcd_maintenance_failures_total{job="etcd"}[15m]) > 0
+        expr: increase(etcd_ts_maintenance_failures_total{job="etcd"}[15m]) > 0
         for: 20m
         labels: { severity: warning }
         annotations:
           summary: "Automatic maintenance keeps failing on {{ $labels.instance }}: check its log and its free disk space."
       - alert: EtcdQuotaRescued
-        expr: increase(etcd_maintenance_actions_total{job="etcd",action="disarm"}[1h]) > 0
+        expr: increase(etcd_ts_maintenance_actions_total{job="etcd",action="disarm"}[1h]) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} exceeded its quota and recovered: raise the quota, or compact more often."
       - alert: EtcdMemberReplaced
         expr: >-
-          etcd_maintenance_actions_total{job="etcd",action="replace"} > 0
+          etcd_ts_maintenance_actions_total{job="etcd",action="replace"} > 0
           and ignoring (action) (time() - process_start_time_seconds{job="etcd"} < 3600)
         labels: { severity: warning }
         annotations:

@@ -135,8 +135,8 @@ test("hashes are compared only from the same compaction, and only a majority nam
 });
 
 test("a difference that the members found is reported without hashing", () => {
-  assert.deepEqual(codes(member("1", "etcd_maintenance_hash_mismatch 0")), []);
-  assert.deepEqual(codes(member("1", "etcd_maintenance_hash_mismatch 1")), ["compaction-hash-mismatch"]);
+  assert.deepEqual(codes(member("1", "etcd_ts_maintenance_hash_mismatch 0")), []);
+  assert.deepEqual(codes(member("1", "etcd_ts_maintenance_hash_mismatch 1")), ["compaction-hash-mismatch"]);
 });
 
 test("the text fits 100 columns and has no control characters, whatever the names are", () => {

@@ -7,7 +7,7 @@ import type { KeyHash, MemberSurvey, Survey } from "../survey.ts";
 
 type Hashed = KeyHash & { readonly member: MemberSurvey };
 
-const MISMATCH = "etcd_maintenance_hash_mismatch";
+const MISMATCH = "etcd_ts_maintenance_hash_mismatch";
 
 export function* checkHashes(survey: Survey, etcdctl: Etcdctl): Results {
   yield* compareHashes(survey, etcdctl);

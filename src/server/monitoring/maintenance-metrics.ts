@@ -24,21 +24,21 @@ export class MaintenanceMetrics {
 }
 
 export function maintenanceFamilies(families: MetricFamilies, metrics: MaintenanceMetrics): void {
-  families.counter("etcd_maintenance_actions_total", "Automatic actions that this member has completed.", () =>
+  families.counter("etcd_ts_maintenance_actions_total", "Automatic actions that this member has completed.", () =>
     [...metrics.actions].map(([action, value]) => ({ labels: { action }, value })),
   );
   families.counter(
-    "etcd_maintenance_failures_total",
+    "etcd_ts_maintenance_failures_total",
     "Automatic space maintenance that failed, or that lacked free disk space.",
     () => metrics.failures,
   );
   families.counter(
-    "etcd_maintenance_hash_checks_total",
+    "etcd_ts_maintenance_hash_checks_total",
     "Comparisons of a compaction hash with the other members that reached a verdict.",
     () => metrics.hashChecks,
   );
   families.gauge(
-    "etcd_maintenance_hash_mismatch",
+    "etcd_ts_maintenance_hash_mismatch",
     "1 if the members' compaction hashes differed when they were last compared.",
     () => Number(metrics.hasHashMismatch),
   );

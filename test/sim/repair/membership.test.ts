@@ -63,6 +63,7 @@ for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
       return takeBackup(lost);
     });
     const cluster = new RepairCluster({ seed, members: 3, config: { initialClusterFromBackup: true } });
+    cluster.revisions.goOnFrom(lost.revisions, lost.revisions.newest);
     cluster.change = (_, node) => ({ archive: archiveOf(cluster, node, backup) });
     await supervise(cluster, async () => {
       cluster.startAll();
