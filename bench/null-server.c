@@ -1,6 +1,6 @@
 /*
  * The ceiling of a comparison with etcd: a server that does no work. It stores nothing and answers each gRPC call with fixed bytes, in one read and one write.
- * What etcd's `benchmark` reaches with it is what the load generator and the kernel allow on the machine (docs/reference/performance.md). In C, so that no runtime is
+ * What etcd's `benchmark` reaches with it is what the load generator and the kernel allow on the machine (docs/internals/tuning.md). In C, so that no runtime is
  * measured along. Linux; for puts and gets of that program only.
  *
  *   cc -O2 -o null-server bench/null-server.c

@@ -1,4 +1,4 @@
-/** The flags of V8 that the server and the proxies change for their process. docs/internals/tuning.md has the measurements. */
+/** The flags of V8 that the server and the proxies change for their process. docs/internals/tuning.md has the reasons. */
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { garbageBytes } from "../server/memory-budget.ts";
 

@@ -1,6 +1,6 @@
 /**
  * Expected refusals: etcd's own texts and gRPC codes. Clients map errors by their text (clientv3 rpctypes), so both are contract.
- * Two texts reach the wire with code Unknown although clients know them under another code (see COMPAT.md, "error codes").
+ * Two texts reach the wire with code Unknown although clients know them under another code (see compatibility.md, "error codes").
  */
 import { GrpcCode } from "./grpc-code.ts";
 
