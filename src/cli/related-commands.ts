@@ -6,7 +6,9 @@ type Related = Required<Pick<ProgramSpec, "relatedCommands" | "flagHints">>;
 const OUTPUT_HINTS = ["o", "output", "format"].map((name) => [name, "did you mean `--write-out` (`-w`)?"] as const);
 
 export const RELATED_TO_ETCDCTL: Related = {
-  relatedCommands: ["hashkv", "migrate"].map((path) => `etcdutl ${path}`),
+  relatedCommands: ["hashkv", "migrate", "recover", "backup list", "backup restore", "backup verify"].map(
+    (path) => `etcdutl ${path}`,
+  ),
   flagHints: new Map([
     ...OUTPUT_HINTS,
     ...["ca-file", "trusted-ca-file"].map((name) => [name, "did you mean `--cacert`?"] as const),
@@ -23,6 +25,7 @@ export const RELATED_TO_ETCDUTL: Related = {
   relatedCommands: [
     ...["get", "put", "del", "txn", "watch", "lease", "compaction", "lock", "elect", "auth", "user", "role", "check"],
     ...["alarm", "endpoint", "member", "move-leader", "make-mirror", "downgrade", "snapshot save"],
+    ...["doctor", "backup run", "diff", "du", "history", "top", "undelete"],
   ].map((path) => `etcdctl ${path}`),
   flagHints: new Map([
     ...OUTPUT_HINTS,

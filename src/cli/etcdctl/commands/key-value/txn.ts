@@ -51,7 +51,7 @@ function invalid(reason: string, hint?: string): CommandExit {
 
 const EOF_HINT =
   "the input ended early, and nothing was sent. txn reads comparisons, an empty line, the requests for success, " +
-  "an empty line, and the requests for failure.";
+  "an empty line, and the requests for failure. Lines end in LF or CRLF, not in CR alone.";
 
 /** After `linesMin` lines the end of a file or pipe closes the block too. On a terminal, Ctrl-D cancels. */
 function* block(lines: StdinLines, linesMin: number): Generator<string> {
