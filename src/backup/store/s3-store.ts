@@ -42,6 +42,8 @@ export class S3Store implements ObjectStore {
       defaultsMode: "standard",
       requestChecksumCalculation: "WHEN_REQUIRED",
       responseChecksumValidation: "WHEN_REQUIRED",
+      // For such requests the SDK makes a new agent, which lacks the private CA.
+      expectContinueHeader: false,
       requestHandler: {
         connectionTimeout: CONNECT_TIMEOUT_MS,
         socketTimeout: IDLE_TIMEOUT_MS,
