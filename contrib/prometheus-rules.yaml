@@ -117,6 +117,18 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "One in a hundred round trips from {{ $labels.instance }} to member {{ $labels.To }} takes more than {{ $value }}s."
+      - alert: EtcdBackupStale
+        expr: time() - max without (instance, pod, node) (etcd_ts_backup_restorable_timestamp_seconds{job="etcd"}) > 300
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The backup cannot restore the last five minutes. Look for 'backup failed' in the members' logs."
+      - alert: EtcdBackupFails
+        expr: increase(etcd_ts_backup_failures_total{job="etcd"}[15m]) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} keeps failing to use the backup store. Look for 'backup failed' in its log."
       - alert: EtcdDescriptorsLow
         expr: process_open_fds{job="etcd"} / process_max_fds{job="etcd"} > 0.8
         for: 10m

@@ -89,7 +89,7 @@ test("slow round trips name the peer", () => {
 
 test("the age of the backup is that of the member that shipped last", () => {
   const shipped = (id: string, ms: number): MemberSurvey =>
-    member(id, `etcd_backup_restorable_timestamp_seconds ${ms / 1000}\n`);
+    member(id, `etcd_ts_backup_restorable_timestamp_seconds ${ms / 1000}\n`);
   assert.deepEqual(codes(shipped("1", 0), shipped("2", NOW_MS - 70_000)), []);
   assert.equal(report(shipped("1", NOW_MS - 3 * HOUR_MS)).findings[0]!.summary, "the backup is 3 hours old");
   assert.equal(report(shipped("1", 0)).findings[0]!.summary, "no backup has succeeded");

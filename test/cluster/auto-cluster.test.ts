@@ -66,7 +66,7 @@ describe("--initial-cluster-state=auto", { concurrency: true, skip: SKIP_WITHOUT
 
   test("empty members restore the backup only if asked to; one wiped member rejoins and never restores", async (t) => {
     const archive = temporaryFolder("archive");
-    const flags = [`--backup-url=${pathToFileURL(archive.path)}`];
+    const flags = [`--backup-url=${pathToFileURL(archive.path).href}`];
     const { cluster, client } = await threeMembers(t, () => flags);
     t.after(archive.remove);
     const first = cluster.members[0]!;
@@ -78,7 +78,7 @@ describe("--initial-cluster-state=auto", { concurrency: true, skip: SKIP_WITHOUT
         await client.put("tick", "");
         const pages = await Promise.all(cluster.members.map(metrics));
         return pages.some(
-          (page) => Number(/^etcd_backup_restorable_timestamp_seconds (.*)$/m.exec(page)?.[1]) > writtenSeconds,
+          (page) => Number(/^etcd_ts_backup_restorable_timestamp_seconds (.*)$/m.exec(page)?.[1]) > writtenSeconds,
         );
       },
       "the key is archived",

@@ -12,8 +12,10 @@ import { repository } from "../support/repository.ts";
 
 const read = (name: string): string => readFileSync(join(repository, "contrib", name), "utf8");
 
-/** Shown once there are peers or alarms. */
+/** Shown once there are peers, alarms or a backup. */
 const LATER: readonly string[] = [
+  "etcd_ts_backup_failures_total",
+  "etcd_ts_backup_restorable_timestamp_seconds",
   "etcd_debugging_server_alarms",
   "etcd_network_peer_received_bytes_total",
   "etcd_network_peer_sent_bytes_total",

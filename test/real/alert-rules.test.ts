@@ -55,6 +55,11 @@ const CASES: Readonly<Record<string, Case>> = {
   EtcdMemberReplaced: oneMember("process_start_time_seconds", level(-3600), perMinute(60), {
     'etcd_ts_maintenance_actions_total{action="replace"}': level(1),
   }),
+  EtcdBackupStale: {
+    firing: { etcd_ts_backup_restorable_timestamp_seconds: level(60) },
+    quiet: { etcd_ts_backup_restorable_timestamp_seconds: [0, 0, 60].map(perMinute) },
+  },
+  EtcdBackupFails: oneMember("etcd_ts_backup_failures_total", level(9), perMinute(1)),
   EtcdSyncSlow: slowHistogram("etcd_disk_wal_fsync_duration_seconds"),
   EtcdCommitSlow: slowHistogram("etcd_disk_backend_commit_duration_seconds"),
   EtcdProposalsFail: oneMember("etcd_server_proposals_failed_total", level(9), perMinute(1)),

@@ -12,7 +12,7 @@ const NOTICE_MS = 30 * DAY_MS;
 const NOTICE_SHARE = 0.2;
 /** An idle cluster extends its archive every minute. */
 const BACKUP_AGE_MS_MAX = 5 * MINUTE_MS;
-const RESTORABLE_TIME = "etcd_backup_restorable_timestamp_seconds";
+const RESTORABLE_TIME = "etcd_ts_backup_restorable_timestamp_seconds";
 
 export function* checkCertificates(survey: Survey): Results {
   const ports = new Set([

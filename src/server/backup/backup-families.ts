@@ -4,15 +4,15 @@ import type { ContinuousBackup } from "./continuous-backup.ts";
 
 export function backupFamilies(families: MetricFamilies, backup: ContinuousBackup | undefined): void {
   families.gauge(
-    "etcd_backup_restorable_timestamp_seconds",
+    "etcd_ts_backup_restorable_timestamp_seconds",
     "The newest moment that the backup can restore, as this member last saw it; 0 if it has seen none.",
     () => (backup === undefined ? [] : backup.restorableMs / 1000),
   );
-  families.gauge("etcd_backup_is_shipping", "Whether this member ships the backup (1) or stands by (0).", () =>
+  families.gauge("etcd_ts_backup_is_shipping", "Whether this member ships the backup (1) or stands by (0).", () =>
     backup === undefined ? [] : Number(backup.isShipping),
   );
   families.counter(
-    "etcd_backup_failures_total",
+    "etcd_ts_backup_failures_total",
     "Failed or overdue operations on the backup store.",
     () => backup?.failuresTotal ?? [],
   );
