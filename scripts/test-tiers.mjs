@@ -56,6 +56,7 @@ export const LONG = [
   "test/sim/planted-bugs.test.ts",
   "test/sim/repair/maintenance.test.ts",
   "test/sim/repair/membership.test.ts",
+  "test/sim/shipping-",
   "test/sim/single-member.test.ts",
   "test/sim/snapshot-",
   "test/sim/write-overload.test.ts",

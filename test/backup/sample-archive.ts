@@ -1,0 +1,67 @@
+/** Archives that tests write without a server: every segment holds one put. */
+
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { anchorAfter, encodeEntries, UNKNOWN_ANCHOR } from "../../src/backup/archive/entries.ts";
+import { ReplayedDatabase } from "../../src/backup/replay/replayed-database.ts";
+import { prefetched } from "../../src/backup/store/object-store.ts";
+import type { ArchiveWriter } from "../../src/backup/writer/archive-writer.ts";
+import { utf8 } from "../../src/base/bytes.ts";
+import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
+import { withTemporaryDirectory } from "../../src/io/node/temporary-directory.ts";
+import { Entry } from "../../src/proto/generated/raft.ts";
+import { PutRequest } from "../../src/proto/generated/rpc.ts";
+
+export const HISTORY = "20270101T140000Z-c1-log-00000001";
+const START_MS = Date.UTC(2027, 0, 1, 14);
+
+/** Entry N makes revision N + 1, N seconds after 14:00 UTC. */
+function pointAt(index: number): { index: number; timeMs: number; revision: number } {
+  return { index, timeMs: START_MS + 1000 * index, revision: index + 1 };
+}
+
+function putAt(index: number, value: Uint8Array = utf8("secret value")): Entry {
+  const request = PutRequest.encode({ key: utf8(`key${index}`), value });
+  return Entry.create({ index, term: 1, data: encodeRaftRequest(RequestField.Put, request, BigInt(index)) });
+}
+
+/** A base after entry `index`. */
+export function writeBase(writer: ArchiveWriter, index: number, value?: Uint8Array): Promise<void> {
+  return withTemporaryDirectory(async (directory) => {
+    const database = await ReplayedDatabase.open(processSurroundings().environment, `${directory}/db`);
+    await database.apply(Array.from({ length: index }, (_, i) => putAt(i + 1, value)));
+    await database.close();
+    const bytes = readFileSync(`${directory}/db`);
+    await writer.beginBase(HISTORY, { ...pointAt(index), writer: "1.1", databaseBytes: bytes.length });
+    await writer.appendBase(bytes);
+    await writer.finishBase({ revision: index + 1, anchor: UNKNOWN_ANCHOR, etcdVersion: "3.7.1" });
+  });
+}
+
+/** The segments with entries 2 to `lastIndex`. */
+export async function writeLog(writer: ArchiveWriter, lastIndex: number): Promise<void> {
+  const write = async ({ index }: { index: number }): Promise<void> => {
+    const [previousAnchor, anchor] = [anchorAfter("", [putAt(index - 1)]), anchorAfter("", [putAt(index)])];
+    const name = { ...pointAt(index), afterIndex: index - 1, startIndex: 1, anchor, writer: "1.1", isRestorable: true };
+    const segment = { name, previousAnchor, marks: [pointAt(index)], hashes: [], minLeaseTtlSeconds: 2 };
+    await writer.putSegment(HISTORY, segment, encodeEntries([putAt(index)]));
+  };
+  const segments = Array.from({ length: lastIndex - 1 }, (_, i) => ({ index: i + 2, bytes: 0 }));
+  for await (const _ of prefetched(segments, write));
+}
+
+/** Removed after the test. */
+export function scratchFolder(t: TestContext): string {
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-backup-"));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  return folder;
+}
+
+/** Sorted paths. */
+export function filesIn(folder: string, pattern: RegExp): string[] {
+  const paths = readdirSync(folder, { recursive: true }).map((name) => join(folder, String(name)));
+  return paths.filter((path) => pattern.test(path)).sort();
+}

@@ -1,0 +1,15 @@
+/** Credentials for stores that tests start. The machine's own AWS settings are never used. */
+export const ACCESS_KEY = "test-access-key";
+export const SECRET_KEY = "test-secret-key";
+
+/** For this process and its children. */
+export function useTestCredentials(): void {
+  for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) delete process.env[name];
+  Object.assign(process.env, {
+    AWS_ACCESS_KEY_ID: ACCESS_KEY,
+    AWS_SECRET_ACCESS_KEY: SECRET_KEY,
+    AWS_EC2_METADATA_DISABLED: "true",
+    AWS_CONFIG_FILE: "/dev/null",
+    AWS_SHARED_CREDENTIALS_FILE: "/dev/null",
+  });
+}
