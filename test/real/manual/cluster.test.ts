@@ -16,7 +16,7 @@ test("cluster.md and tls-and-users.md on one machine", { skip }, () => {
     "ETCDCTL_ENDPOINTS=https://127.0.0.1:12379 etcdctl get greeting",
     guide("tls-and-users"),
     DOCTOR,
-    'version() { curl -fs --cacert "$1.crt" "https://127.0.0.1:$2/version" "${@:3}"; }',
+    'version() { curl -fs --cacert "$1.crt" "https://127.0.0.1:$2/version" $3 $4 $5 $6; }',
     "version ca 12379 --cert root.crt --key root.key",
     "version ca 12379 || echo 'refused: no certificate'",
     "version peer-ca 12380 --cert m2/peer.crt --key m2/peer.key",
