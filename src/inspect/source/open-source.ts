@@ -56,16 +56,22 @@ async function openDataDirectory(
   location: string,
   { walDir, onProgress }: OpenOptions,
 ): Promise<Source> {
-  const member = await openStoppedMember(environment, location, { walDir, committedOnly: true });
-  const { logProblem } = member;
+  const member = await openStoppedMember(environment, location, { walDir });
+  const { logProblem, members, commitIndex } = member;
+  // The WAL records the commit index late. A sole voter commits its whole log when it starts again.
+  const isSoleVoter = members.length === 1;
+  const entries = member.entries.filter(({ index }) => isSoleVoter || index <= commitIndex);
+  const leftOut = member.entries.length - entries.length;
   const warnings = logProblem === undefined ? [] : [`the last writes may be missing: ${logProblem}`];
+  if (leftOut > 0)
+    warnings.push(`left out the last ${leftOut} WAL entries: this member did not record them as committed`);
   const open = (path: string): Promise<Source> =>
     DatabaseSource.open(environment, path, { kind: "data-dir", warnings, onProgress });
   return await withClosing(member, () => {
-    if (member.entries.length === 0) return open(member.databasePath);
+    if (entries.length === 0) return open(member.databasePath);
     return withTemporaryDirectory(async (directory) => {
       const path = joinPath(directory, "db");
-      await writeMemberDatabase(environment, member, path);
+      await writeMemberDatabase(environment, { ...member, entries }, path);
       return await open(path);
     });
   });
