@@ -1,6 +1,7 @@
 /** A plan as objects for `kubectl apply`. They get new UIDs there, so whatever refers to the old ones is removed. */
 import { decodeValue } from "../../kubernetes/decode.ts";
 import { type Document, valueAt, without } from "../../kubernetes/document.ts";
+import { inServedVersion } from "../../kubernetes/served-version.ts";
 import type { UndeletePlan } from "./plan.ts";
 import { ADMISSION_WARNING, type PlanItem } from "./rules.ts";
 
@@ -66,7 +67,7 @@ function manifestOf({ object, hasTakenAllocation }: PlanItem): Document {
     ...(UID_REFERENCES.get(object.path?.resource) ?? []),
     ...(hasTakenAllocation ? ALLOCATIONS : []),
   ];
-  return paths.reduce<Document>(without, decodeValue(object.entry.value).object!);
+  return paths.reduce<Document>(without, inServedVersion(decodeValue(object.entry.value).object!));
 }
 
 /** Controllers create these without an owner reference, and kubectl would race with them. */

@@ -4,6 +4,7 @@
  */
 import { ToolError } from "../../backup/tool-environment.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
+import { terminalText } from "../../base/text/terminal-text.ts";
 import type { KeySpan } from "../source/key-span.ts";
 import { progressCounter, readKey, type ScanOptions, scan, unless } from "../source/scan.ts";
 import type { Source } from "../source/source.ts";
@@ -112,6 +113,6 @@ async function deletionStarts(
 function requireVisibleDeletion({ path, encryption }: StoredObject): void {
   if (path?.resource === "namespaces" && encryption !== undefined)
     throw new ToolError(
-      `namespace ${path.name} is encrypted, so the start of its deletion cannot be found; choose a revision or a time`,
+      `namespace ${terminalText(path.name)} is encrypted, so the start of its deletion cannot be found; choose a revision or a time`,
     );
 }

@@ -4,9 +4,11 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { parse } from "yaml";
 import { EtcdClient } from "../../../src/client/etcd-client.ts";
 import { parseObjectKey } from "../../../src/kubernetes/index.ts";
+import { inServedVersion } from "../../../src/kubernetes/served-version.ts";
 import { untilArchived } from "../../support/archived-revision.ts";
 import { absent, OUR_ETCD, repository, run, startMember, temporaryFolder } from "../reference.ts";
 import { ControlPlane } from "./control-plane.ts";
@@ -20,6 +22,7 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: cakes.example.com}
 spec: {group: example.com, names: {kind: Cake, plural: cakes}, scope: Namespaced, versions: [{name: v1, served: true,
+  subresources: {status: {}}, additionalPrinterColumns: [{name: Weight, type: number, jsonPath: .spec.weight}],
   storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}`;
 const OBJECTS = [
   "v1, kind: Namespace, metadata: {name: shop}",
@@ -110,7 +113,8 @@ function asRead(stored: any): unknown {
   if (stored.kind === "StatefulSet")
     for (const claim of stored.spec.volumeClaimTemplates)
       Object.assign(claim, { apiVersion: "v1", kind: "PersistentVolumeClaim" });
-  return stored;
+  if (stored.kind === "PersistentVolumeClaim") stored.status.phase ??= "Pending";
+  return inServedVersion(stored);
 }
 
 function compareAll({ plane, etcdctl }: Setup): void {
@@ -126,17 +130,21 @@ function compareAll({ plane, etcdctl }: Setup): void {
   const resources = [...new Set(served.map((kv: any) => parseObjectKey(kv.key)!.resource))].join();
   const { items } = JSON.parse(plane.must(["get", resources, "-A", "-o", "json", "--show-managed-fields"]));
   assert.ok(served.length > 200);
+  const different: [unknown[], unknown[]] = [[], []];
   for (const { key, value } of served) {
     const expected = items.find((item: any) => item.metadata.uid === value.metadata.uid);
     assert.ok(expected !== undefined, key);
     // Leases and statuses change between the two reads.
     const revision = expected.metadata.resourceVersion;
     const isSame = revision === value.metadata.resourceVersion;
-    assert.deepEqual(
-      asRead(isSame ? value : JSON.parse(etcdctl(`get ${key} --rev ${revision} --decode -w json --print-value-only`))),
-      expected,
+    const actual = asRead(
+      isSame ? value : JSON.parse(etcdctl(`get ${key} --rev ${revision} --decode -w json --print-value-only`)),
     );
+    if (isDeepStrictEqual(actual, expected)) continue;
+    different[0].push(actual);
+    different[1].push(expected);
   }
+  assert.deepEqual(...different);
   for (const [keys, objects] of [
     ["configmaps/shop/settings", "configmap/settings"],
     ["example.com/cakes/shop/plum", "cake/plum"],
