@@ -5,6 +5,7 @@
 import { statSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
 import { memoryLimit } from "../io/node/memory-usage.ts";
+import { isSingleExecutable } from "../io/package-files.ts";
 import type { ServerLogger } from "./log/zap-logger.ts";
 
 /** Measured without values, where the heap is largest beside the file: 3.2 for keys of 40 bytes, 4.5 for keys of 7. */
@@ -29,5 +30,12 @@ export function beginWithLargerHeap(database: string, logger?: ServerLogger): vo
     "new-heap-limit-megabytes": largerMegabytes,
   });
   logger?.flushSync();
-  execve(execPath, [execPath, ...execArgv, `--max-old-space-size=${largerMegabytes}`, ...argv.slice(1)], env);
+  const option = `--max-old-space-size=${largerMegabytes}`;
+  // The single executable takes Node's options only from the environment.
+  if (isSingleExecutable())
+    execve(execPath, [process.argv0, ...argv.slice(2)], {
+      ...env,
+      NODE_OPTIONS: `${env.NODE_OPTIONS ?? ""} ${option}`,
+    });
+  execve(execPath, [execPath, ...execArgv, option, ...argv.slice(1)], env);
 }

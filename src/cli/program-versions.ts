@@ -1,15 +1,15 @@
 /** Versions that the programs print. */
-import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { SERVER_VERSION_TEXT } from "../core/version/server-version.ts";
 import type { LogFields } from "../io/logger.ts";
+import { readPackageFile } from "../io/package-files.ts";
 import { goPlatform, type ProgramVersions } from "./flags/help.ts";
 
 /** Version of the package, from the package.json above the compiled program. */
 function packageVersion(): string {
   for (const up of ["../../package.json", "../../../package.json"]) {
     try {
-      const manifest = JSON.parse(readFileSync(new URL(up, import.meta.url), "utf8")) as {
+      const manifest = JSON.parse(readPackageFile(new URL(up, import.meta.url)).toString()) as {
         name?: string;
         version?: string;
       };

@@ -3,6 +3,7 @@
  * A call into the addon costs about as much as 128 bytes of the TypeScript loop (0.13 us), so short inputs stay in TypeScript.
  */
 import { type Crc32c, crc32c as portable } from "../codec/crc32c.ts";
+import { packageRequire } from "../io/package-files.ts";
 
 const NATIVE_BYTES_MIN = 128;
 
@@ -10,9 +11,7 @@ const native = loadNative();
 
 function loadNative(): Crc32c | undefined {
   try {
-    // Not imported: webpack would take the call out.
-    const { createRequire } = process.getBuiltinModule("node:module");
-    const addon = createRequire(import.meta.url)("@node-rs/crc32") as { crc32c?: Crc32c };
+    const addon = packageRequire(import.meta.url)("@node-rs/crc32") as { crc32c?: Crc32c };
     // An addon that does not give the check value is as good as none.
     return addon.crc32c?.(new Uint8Array(32)) === 0x8a9136aa ? addon.crc32c : undefined;
   } catch {

@@ -1,6 +1,7 @@
 /** YAML as Go's sigs.k8s.io/yaml reads it, with the words of its errors. */
-import { createRequire } from "node:module";
+
 import type { Document, ScalarTag, YAMLParseError } from "yaml";
+import { packageRequire } from "../../io/package-files.ts";
 
 interface RefusedYaml {
   readonly ok: false;
@@ -66,7 +67,7 @@ export function readYaml(text: string): YamlResult {
     return refused(`line ${line}: control characters are not allowed`);
   }
   // Loaded here, because it costs every other start 50 ms of CPU.
-  const yaml = createRequire(import.meta.url)("yaml") as typeof import("yaml");
+  const yaml = packageRequire(import.meta.url)("yaml") as typeof import("yaml");
   const { parseDocument, visit } = yaml;
   const document = parseDocument(source, {
     // As Go's library: `yes` and `no` are booleans. But dates and `12:30` are texts there.

@@ -6,10 +6,9 @@
  * compares the text's length and its own version and flags. What does not fit is not used: the bundle then runs as any other script.
  */
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { Script } from "node:vm";
-import { realGlobal } from "../real-global.ts";
+import { packageRequire, type Require, readPackageFile } from "../package-files.ts";
 
 const DIGEST_BYTES = 32;
 
@@ -21,7 +20,7 @@ export interface LoadedBundle {
   run(): unknown;
 }
 
-type BundleFunction = (require: NodeJS.Require, bundleUrl: string, module: { exports: unknown }) => void;
+type BundleFunction = (require: Require, bundleUrl: string, module: { exports: unknown }) => void;
 
 /** Where the compiled code of a bundle is for this Node. */
 export function codeFile(bundle: URL): URL {
@@ -30,7 +29,7 @@ export function codeFile(bundle: URL): URL {
 
 /** Reads a bundle whose text is one {@link BundleFunction} (scripts/build.mjs). It cannot use import(): V8 forgets who would answer that. */
 export function loadBundle(bundle: URL): LoadedBundle {
-  const text = readFileSync(bundle);
+  const text = readPackageFile(bundle);
   const code = readCode(codeFile(bundle), text);
   const script = new Script(text.toString("utf8"), {
     filename: fileURLToPath(bundle),
@@ -42,8 +41,7 @@ export function loadBundle(bundle: URL): LoadedBundle {
     run: () => {
       const module = { exports: {} };
       // The bundle runs outside of Jest's context, and so must its packages: in there bcrypt refuses our objects, and jose does not load.
-      const { createRequire } = realGlobal.process.getBuiltinModule("node:module");
-      (script.runInThisContext() as BundleFunction)(createRequire(bundle), bundle.href, module);
+      (script.runInThisContext() as BundleFunction)(packageRequire(bundle), bundle.href, module);
       return module.exports;
     },
   };
@@ -57,7 +55,7 @@ export function sealCode(code: Uint8Array, text: Uint8Array): Uint8Array {
 function readCode(file: URL, text: Uint8Array): Buffer | undefined {
   let sealed: Buffer;
   try {
-    sealed = readFileSync(file);
+    sealed = readPackageFile(file);
   } catch {
     return undefined; // Built by another Node, or not at all: it is only quicker with it.
   }

@@ -11,11 +11,11 @@ import type { Asker } from "../../base/cancellation.ts";
 import { textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Logger } from "../../io/logger.ts";
+import { packageRequire } from "../../io/package-files.ts";
 import type { Random } from "../../io/random.ts";
 import { Semaphore } from "../../io/semaphore.ts";
 
-// Not imported: webpack puts `undefined` in place of an imported createRequire() whose argument it does not know.
-const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);
+const require = packageRequire(import.meta.url);
 
 const BCRYPT_COST_DEFAULT = 10;
 const BCRYPT_COST_MIN = 4;

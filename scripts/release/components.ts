@@ -1,0 +1,89 @@
+/** The third-party software in the executable, as a licence file and as a CycloneDX SBOM. */
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { gunzipSync } from "node:zlib";
+import { loadBundle } from "../../src/io/node/compiled-code.ts";
+import { repository } from "../../test/support/repository.ts";
+
+export interface Manifest {
+  readonly name: string;
+  readonly version: string;
+  readonly license: string;
+}
+
+export interface Component extends Manifest {
+  readonly purl: string;
+  readonly licenseText: string;
+}
+
+/** Development dependencies that scripts/build.mjs bundles into the programs. */
+const INLINED = ["cborg"];
+const SEPARATOR = `\n${"-".repeat(80)}\n`;
+
+export function readManifest(directory: string): Manifest {
+  return JSON.parse(readFileSync(join(directory, "package.json"), "utf8")) as Manifest;
+}
+
+/** Node.js, then the npm packages by name. `sources` are the files of the embedded libraries. */
+export function listComponents(build: { node: string; stage: string; sources: readonly string[] }): Component[] {
+  const directories = new Set([
+    ...build.sources.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []),
+    ...[...INLINED, ...consolePackages(build.stage)].map((name) => join(repository, "node_modules", name)),
+  ]);
+  const packages = new Map([...directories].map(npmComponent).map((each) => [each.purl, each]));
+  return [nodeComponent(build.node), ...[...packages.values()].sort((a, b) => (a.purl < b.purl ? -1 : 1))];
+}
+
+/** Each section of the console's licence file starts with a package name. */
+function consolePackages(stage: string): string[] {
+  const bundle = loadBundle(pathToFileURL(join(stage, "dist/cli/console-assets.cjs")));
+  const { gzipBase64 } = (bundle.run() as Map<string, { gzipBase64: string }>).get("/licenses.txt")!;
+  const sections = gunzipSync(Buffer.from(gzipBase64, "base64")).toString().split(SEPARATOR);
+  return sections.map((section) => section.split("\n")[0]!);
+}
+
+function nodeComponent(node: string): Component {
+  const version = execFileSync(node, ["--print", "process.versions.node"], { encoding: "utf8" }).trim();
+  const licenseText = licenseFiles(join(node, "../.."));
+  return { name: "node", version, license: "MIT", purl: `pkg:generic/node@${version}`, licenseText };
+}
+
+function npmComponent(directory: string): Component {
+  const { name, version, license } = readManifest(directory);
+  // The licence of a prebuilt add-on is in its parent package.
+  let licenseText = licenseFiles(directory.replace(/-linux-\w+-gnu$/, ""));
+  if (licenseText === "" && license === "Apache-2.0") licenseText = "The text of this licence is in the file LICENSE.";
+  if (licenseText === "") throw new Error(`${name} has no licence file`);
+  return { name, version, license, purl: `pkg:npm/${name.replace("@", "%40")}@${version}`, licenseText };
+}
+
+function licenseFiles(directory: string): string {
+  return readdirSync(directory)
+    .filter((name) => /^(licen[cs]e|notice|copying)/i.test(name))
+    .map((name) => readFileSync(join(directory, name), "utf8"))
+    .join("\n");
+}
+
+export function licensesText(components: readonly Component[]): string {
+  return components
+    .map((each) => `${each.name} ${each.version} (${each.license})\n\n${each.licenseText}`)
+    .join(SEPARATOR);
+}
+
+export function sbomText(product: Manifest, components: readonly Component[]): string {
+  const fields = ({ name, version, license }: Manifest): object => ({
+    name,
+    version,
+    licenses: [{ expression: license }],
+  });
+  const sbom = {
+    bomFormat: "CycloneDX",
+    specVersion: "1.5",
+    version: 1,
+    metadata: { component: { type: "application", ...fields(product) } },
+    components: components.map((each) => ({ type: "library", ...fields(each), purl: each.purl })),
+  };
+  return `${JSON.stringify(sbom, null, 2)}\n`;
+}

@@ -1,0 +1,50 @@
+/** Loads bundles, libraries and native add-ons from the assets of the single executable. Writes nothing to disk. */
+import { writeFileSync } from "node:fs";
+import { getRawAsset } from "node:sea";
+import { loadBundle } from "../../io/node/compiled-code.ts";
+import type { EmbeddedFiles } from "../../io/package-files.ts";
+
+/** No file can exist below /dev/null, so a lookup that misses the assets cannot load foreign code. */
+const ROOT = "file:///dev/null/etcd-ts/";
+const MFD_CLOEXEC = 1;
+
+/** The part of `node:ffi` that is used here. */
+interface Ffi {
+  dlopen(library: string, signatures: object): { functions: { memfd_create(name: string, flags: number): number } };
+}
+
+const libraries = new Map<string, unknown>();
+
+export const EMBEDDED_FILES: EmbeddedFiles = {
+  read: (file) => asset(file.href.slice(ROOT.length)),
+  require: (name) => process.getBuiltinModule(name) ?? library(name),
+};
+
+/** Runs an embedded bundle and returns its exports. */
+export function runEmbedded(path: string): unknown {
+  return loadBundle(new URL(path, ROOT)).run();
+}
+
+/** A view of read-only memory. */
+function asset(path: string): Buffer {
+  return Buffer.from(getRawAsset(path) as ArrayBuffer);
+}
+
+function library(name: string): unknown {
+  if (!libraries.has(name))
+    libraries.set(name, name.endsWith(".node") ? loadAddon(name) : runEmbedded(`libraries/${name}.cjs`));
+  return libraries.get(name);
+}
+
+/** dlopen(3) needs a path. A memfd has one even if all file systems are read-only or mounted noexec. */
+function loadAddon(name: string): unknown {
+  const ffi = process.getBuiltinModule("node:ffi") as Ffi;
+  const libc = ffi.dlopen("libc.so.6", { memfd_create: { arguments: ["string", "u32"], return: "i32" } });
+  // Never closed: dlopen(3) would mistake another add-on with the same descriptor number for this one.
+  const fd = libc.functions.memfd_create(name, MFD_CLOEXEC);
+  if (fd < 0) throw new Error(`cannot load ${name}: memfd_create failed`);
+  writeFileSync(fd, asset(`libraries/${name}`));
+  const addon = { exports: {} };
+  process.dlopen(addon, `/proc/self/fd/${fd}`);
+  return addon.exports;
+}
