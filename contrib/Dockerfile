@@ -1,26 +1,33 @@
-# Builds an image like etcd's own: etcd, etcdctl and etcdutl in /usr/local/bin, no entrypoint, ports 2379 and 2380. Run in the repository's root:
+# Builds an image like etcd's own: etcd, etcdctl and etcdutl in /usr/local/bin, no entrypoint, ports 2379 and 2380.
+# Run in the repository's root (docs/guide/install.md):
 #
-#   docker build --tag etcd-ts --file contrib/Dockerfile .
-#   docker run --publish 2379:2379 --volume etcd:/var/lib/etcd etcd-ts \
-#     etcd --data-dir=/var/lib/etcd --listen-client-urls=http://0.0.0.0:2379 --advertise-client-urls=http://127.0.0.1:2379
+#   docker build --file contrib/Dockerfile --tag etcd-ts .
+#   docker build --file contrib/Dockerfile --target kubeadm --tag localhost/etcd-ts/etcd:3.7.1-0 .
 #
-# The image runs as user 1000. If root owns the host's files, as with kubeadm's keys and /var/lib/etcd, set `runAsUser: 0` in the pod.
-ARG NODE=docker.io/library/node:24-bookworm-slim
+# The base image must have flock and fallocate (util-linux).
+ARG NODE=docker.io/library/node:26-bookworm-slim
 
 FROM ${NODE} AS build
-WORKDIR /etcd-ts
+WORKDIR /source
 COPY package.json package-lock.json tsconfig*.json README.md CHANGELOG.md LICENSE ./
 COPY scripts scripts
 COPY src src
-RUN npm install --global "$(npm pack --silent)"
+# Installs the versions in package-lock.json, which an install of the packed package would ignore.
+RUN node scripts/setup.mjs && node scripts/build.mjs \
+ && npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
+ && mkdir /package && cp -R package.json ./*.md LICENSE dist node_modules /package
 
+# Runs as root, like etcd's image, because root owns kubeadm's keys and data.
 # The same version of Node as above, because the programs are compiled for it.
-FROM ${NODE}
-COPY --from=build /usr/local/lib/node_modules/etcd-ts /usr/local/lib/node_modules/etcd-ts
+FROM ${NODE} AS kubeadm
+COPY --from=build /package /usr/local/lib/node_modules/etcd-ts
 RUN cd /usr/local/bin \
  && for program in etcd etcdctl etcdutl; do ln -s "../lib/node_modules/etcd-ts/dist/cli/$program.js" "$program"; done \
- && install --directory --owner=node --group=node --mode=0700 /var/lib/etcd
-USER 1000:1000
+ && install --directory --owner=1000 --group=1000 --mode=0700 /var/lib/etcd
 WORKDIR /var/lib/etcd
 EXPOSE 2379 2380
 CMD ["etcd"]
+
+# The default target.
+FROM kubeadm
+USER 1000:1000

@@ -1,0 +1,98 @@
+# See docs/guide/helm.md, and read "Scale down" there before you lower this.
+replicas: 3
+
+image:
+  # No image is published. Build contrib/Dockerfile and push it to your registry.
+  repository: localhost/etcd-ts
+  # Empty: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# The members' URLs contain these two, so they cannot change after the installation.
+fullnameOverride: ""
+clusterDomain: cluster.local
+
+persistence:
+  # Room for the database, its copy during a defragmentation, and the log.
+  size: 8Gi
+  # Empty: the cluster's default.
+  storageClass: ""
+
+# Mutual TLS for clients and peers. Set one of the two, at the installation.
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt.
+  existingSecret: ""
+  certManager:
+    # Such as {name: etcd-ca, kind: Issuer}. The issuer must provide ca.crt.
+    issuerRef: {}
+    extraDnsNames: []
+
+auth:
+  # A Secret with root's password under `password`. Members need it to join after `etcdctl auth enable`.
+  rootPasswordSecret: ""
+
+backup:
+  # s3://bucket/prefix, or file:///backup/NAME with existingClaim. Empty: no backups.
+  url: ""
+  retention: 7d
+  # A Secret with variables such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  credentialsSecret: ""
+  # A ReadWriteMany claim, which all members mount at /backup.
+  existingClaim: ""
+  # age public keys that encrypt the backup.
+  recipients: []
+  # If all members are empty, start from the newest state of the backup.
+  restore: false
+  # A Secret with the age private key under `identity`. Needed only to restore an encrypted backup.
+  identitySecret: ""
+
+# How much history to keep. Use "0" under a Kubernetes API server, which compacts.
+autoCompactionRetention: 1h
+
+monitoring:
+  # These two need the Prometheus Operator. The labels are for its selectors.
+  serviceMonitor:
+    enabled: false
+    labels: {}
+  rules:
+    enabled: false
+    labels: {}
+  # A ConfigMap for Grafana's sidecar.
+  dashboard:
+    enabled: false
+    labels:
+      grafana_dashboard: "1"
+
+# required: never two members on one node. preferred: for clusters with fewer nodes than members.
+nodeSpreading: required
+podDisruptionBudget:
+  enabled: true
+
+resources:
+  requests:
+    cpu: 250m
+    memory: 512Mi
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+
+serviceAccountName: ""
+priorityClassName: ""
+nodeSelector: {}
+tolerations: []
+podAnnotations: {}
+podLabels: {}
+
+# Such as --quota-backend-bytes=4294967296.
+extraArgs: []
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []

@@ -1,0 +1,16 @@
+# Continuous backup to /var/backups/etcd on the node. Mount another disk or a network file system there.
+# The URL is set here, with its volume, so that a manifest never has one without the other.
+spec:
+  containers:
+    - name: etcd
+      env:
+        - name: ETCD_BACKUP_URL
+          value: file:///var/backups/etcd
+      volumeMounts:
+        - name: etcd-backup
+          mountPath: /var/backups/etcd
+  volumes:
+    - name: etcd-backup
+      hostPath:
+        path: /var/backups/etcd
+        type: DirectoryOrCreate
