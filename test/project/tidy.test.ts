@@ -224,6 +224,7 @@ test("no source file is dead: each is reached from an entry point or a test", ()
     "src/kubernetes/index.ts",
     "src/cli/etcd.ts",
     "src/cli/launch.ts",
+    "src/cli/executable/main.ts",
     "src/cli/proxy.ts",
     "src/cli/dev.ts",
     "src/console/ui/main.tsx",

@@ -9,6 +9,7 @@ import { ToolError } from "../../backup/tool-environment.ts";
 import type { MemberAction, MemberControl } from "../../console/backend.ts";
 import { Refusal } from "../../console/problem.ts";
 import type { MemberProcess } from "../../console/protocol.ts";
+import { isSingleExecutable } from "../../io/package-files.ts";
 
 interface DevMember extends MemberProcess {
   readonly clientUrl: string;
@@ -63,9 +64,14 @@ export class DevCluster implements MemberControl {
     const log = openSync(logPath, "a");
     // ETCD_ variables may describe a real member on this machine.
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_")));
-    const args = [process.argv[1]!, "dev", "member", ...this.#flags(member)];
+    const args = [...(isSingleExecutable() ? [] : [process.argv[1]!]), "dev", "member", ...this.#flags(member)];
     // Detached, so that Ctrl-C reaches only the parent. The IPC channel ties the member's life to it (cli/dev.ts).
-    const child = spawn(process.execPath, args, { env, detached: true, stdio: ["ignore", log, log, "ipc"] });
+    const child = spawn(process.execPath, args, {
+      argv0: process.argv0,
+      env,
+      detached: true,
+      stdio: ["ignore", log, log, "ipc"],
+    });
     closeSync(log);
     Object.assign(member, { child, state: "running", failure: undefined });
     const stopped = (failure: string | undefined): void => void Object.assign(member, { state: "stopped", failure });
