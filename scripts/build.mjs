@@ -1,5 +1,6 @@
 // Builds what the package ships, dist/, from src/. Type errors are printed and fail the build.
 // With --quick it only bundles: no type check, no declarations, no code compiled in advance.
+// With --no-types it leaves out only the first two.
 import { execFile } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,10 +13,11 @@ const dist = join(root, "dist");
 const execute = promisify(execFile);
 const PROGRAMS = ["etcd", "etcdctl", "etcdutl"];
 const isQuick = process.argv.includes("--quick");
+const hasTypes = !isQuick && !process.argv.includes("--no-types");
 
 rmSync(dist, { recursive: true, force: true });
 mkdirSync(dist);
-if (!isQuick) runOrExit(process.execPath, ["node_modules/typescript/bin/tsc", "-p", "tsconfig.build.json"]);
+if (hasTypes) runOrExit(process.execPath, ["node_modules/typescript/bin/tsc", "-p", "tsconfig.build.json"]);
 // Nobody imports a program.
 rmSync(join(dist, "cli"), { recursive: true, force: true });
 // Programs start some 10 ms sooner without Node's loader of ES modules, and older TypeScript lets CommonJS import types of CommonJS only.

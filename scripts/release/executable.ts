@@ -38,7 +38,7 @@ export async function buildExecutable({
     cpSync(join(repository, name), join(stage, name), { recursive: true });
   symlinkSync(join(repository, "node_modules"), join(stage, "node_modules"));
   // With the embedded Node, because V8 accepts only its own compiled code.
-  runNode("scripts/build.mjs");
+  runNode("scripts/build.mjs", "--no-types");
   await bundleEntryPoints(stage);
   const bundles = ["dist/backup-worker.cjs", ...filesIn(stage, "dist/cli")];
   const sources = await Promise.all(libraryNames(stage, bundles).map((name) => bundleLibrary(stage, name)));
@@ -49,7 +49,11 @@ export async function buildExecutable({
     disableExperimentalSEAWarning: true,
     // For node:ffi.
     execArgv: ["--disable-warning=ExperimentalWarning"],
-    assets: { ...Object.fromEntries(assets.map((path) => [path, path])), "backup-worker.js": "main.js" },
+    assets: {
+      ...Object.fromEntries(assets.map((path) => [path, path])),
+      ...Object.fromEntries(PROGRAM_NAMES.map((name) => [`dist/cli/${name}.js`, "launch.cjs"])),
+      "backup-worker.js": "main.js",
+    },
   };
   writeFileSync(join(stage, "sea.json"), JSON.stringify(config));
   runNode("--build-sea", "sea.json");
@@ -61,7 +65,7 @@ async function bundleEntryPoints(stage: string): Promise<void> {
     build({ ...form, absWorkingDir: stage, packages: "external", entryPoints: [source], outfile });
   await bundle(BUNDLED, "src/cli/executable/main.ts", "main.js");
   await bundle(AS_FUNCTION, "src/backup/writer/worker.ts", "dist/backup-worker.cjs");
-  for (const name of PROGRAM_NAMES) await bundle(AS_FUNCTION, "src/cli/launch.ts", `dist/cli/${name}.js`);
+  await bundle(AS_FUNCTION, "src/cli/launch.ts", "launch.cjs");
 }
 
 function filesIn(stage: string, directory: string): string[] {

@@ -108,6 +108,14 @@ export class ControlPlane {
     });
   }
 
+  helmFlags(): string[] {
+    return [
+      `--kube-apiserver=https://127.0.0.1:${this.#port}`,
+      `--kube-token=${TOKEN}`,
+      "--kube-insecure-skip-tls-verify",
+    ];
+  }
+
   /** Output of a kubectl that has to succeed. */
   must(args: readonly string[], input?: string): string {
     const { code, stdout, stderr } = this.kubectl(args, input);
