@@ -56,7 +56,7 @@ test("endpoint lists may have spaces, a trailing comma and slashes, and sizes ma
   const { stdout, code } = await etcdctl(list, "endpoint status -w json");
   assert.deepEqual([code, JSON.parse(stdout).length], [0, 3]);
   assert.match((await etcdctl(list, "put a --max-request-bytes=1KiB", "x".repeat(2000))).stderr, /vs\. 1024/);
-  assert.equal((await etcdctl(",", "endpoint health")).code, 2);
+  assert.equal((await etcdctl("", "endpoint health")).code, 2);
 });
 
 test("txn needs no blank lines after its last request, but refuses input that ends before any", async () => {

@@ -1,15 +1,14 @@
 /** Which endpoints a command of --endpoints or --cluster asks. Source of behaviour: etcdctl/ctlv3/command/ep_command.go. */
-import { splitUrlList } from "../../../base/text/url-list.ts";
 import { ClusterService } from "../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
 import { Connection } from "./connection.ts";
-import { type ClientSettings, clock, commandDeadline, failed } from "./session.ts";
+import { type ClientSettings, clock, commandDeadline, failed, listedEndpoints } from "./session.ts";
 
 /** The flag's endpoints, or with --cluster the client URLs of all members. */
 export async function endpointsAsked(invocation: Invocation, settings: ClientSettings): Promise<readonly string[]> {
   if (!invocation.flags.bool("cluster")) {
-    const endpoints = splitUrlList(invocation.flags.list("endpoints"));
+    const endpoints = listedEndpoints(invocation);
     // DIVERGES: etcdctl asks nobody and succeeds.
     if (endpoints.length === 0) throw new CommandExit(ExitCode.BadConnection, "etcdclient: no available endpoints");
     return endpoints;

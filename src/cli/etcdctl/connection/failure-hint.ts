@@ -78,7 +78,7 @@ export function failureHint(reason: string | undefined, silences: readonly Silen
 }
 
 export function connectionHint({ endpoint, reason, usesTls }: Silence): string {
-  const shown = terminalText(endpoint.replace(/\/\/[^/]*@/, "//"));
+  const shown = terminalText(endpoint.replace(/\/\/[^/]*@/, "//")) || '""';
   const closed = usesTls
     ? "closed the connection. It may require a valid client certificate (--cert, --key), or not be a client port; its log says why."
     : "closed the connection. It may expect TLS (use https:// with --cacert, --cert and --key), or not be a client port.";

@@ -205,7 +205,13 @@ async function endpointsFromFlags(invocation: Invocation): Promise<readonly stri
     }
     if (found.length > 0) return found;
   }
-  return splitUrlList(flags.list("endpoints"));
+  return listedEndpoints(invocation);
+}
+
+/** The items of --endpoints. A list of only empty items stays as it is, and fails with etcd's exit code. */
+export function listedEndpoints({ flags }: Invocation): readonly string[] {
+  const endpoints = splitUrlList(flags.list("endpoints"));
+  return endpoints.length > 0 ? endpoints : flags.list("endpoints");
 }
 
 function secureFlags(invocation: Invocation): SecureFlags {
