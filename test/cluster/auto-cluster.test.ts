@@ -1,7 +1,7 @@
 /** The program with --initial-cluster-state=auto, through the life of a StatefulSet. */
 
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -9,6 +9,7 @@ import { pathToFileURL } from "node:url";
 import { EtcdClient } from "../../src/client/index.ts";
 import { ProcessCluster, type ProcessMember } from "../real/process-cluster.ts";
 import { temporaryFolder } from "../real/reference.ts";
+import { etcdutl } from "../support/etcdutl.ts";
 import { freePort } from "../support/free-port.ts";
 import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
 import { until } from "../support/until.ts";
@@ -103,19 +104,29 @@ describe("--initial-cluster-state=auto", { concurrency: true, skip: SKIP_WITHOUT
     assert.equal((await client.get("key"))?.value, "value");
   });
 
-  test("two wiped members of three wait: they are alive, not ready, and say why", async (t) => {
+  test("two wiped members of three wait and say why, until the third is recovered", async (t) => {
     const metricsUrl = `http://127.0.0.1:${await freePort()}`;
-    const { cluster } = await threeMembers(t, (at) => (at === 0 ? [`--listen-metrics-urls=${metricsUrl}`] : []));
-    await cluster.stop(cluster.members[2]!, "SIGKILL");
+    const { cluster, client } = await threeMembers(t, (at) =>
+      at === 0 ? [`--listen-metrics-urls=${metricsUrl}`] : [],
+    );
+    const survivor = cluster.members[2]!;
+    await cluster.hashes(LIMIT_MS);
+    await cluster.stop(survivor, "SIGKILL");
     const wiped = cluster.members.slice(0, 2);
     await restart(cluster, wiped, "wiped");
     const lastLine = (member: ProcessMember): string => cluster.log(member).trimEnd().split("\n").at(-1)!;
     await until(() => wiped.every((member) => lastLine(member).includes("m2 does not respond")), "both wait", LIMIT_MS);
     assert.equal((await fetch(`${metricsUrl}/livez`)).status, 200);
     assert.equal((await fetch(`${metricsUrl}/readyz`)).status, 503);
-    for (const member of wiped) {
-      await cluster.stop(member, "SIGTERM");
-      assert.ok(!existsSync(join(member.dataDir, "member/wal")));
-    }
+
+    for (const member of wiped) await cluster.stop(member, "SIGTERM");
+    const { name, dataDir, address } = survivor;
+    renameSync(dataDir, `${dataDir}.old`);
+    const identity = [`--name=${name}`, `--initial-advertise-peer-urls=${address.peerUrl}`];
+    const recovery = await etcdutl("recover", `${dataDir}.old`, `--data-dir=${dataDir}`, ...identity, "--yes");
+    assert.equal(recovery.code, 0, recovery.stderr);
+    await restart(cluster, cluster.members, "kept");
+    await cluster.ready(LIMIT_MS);
+    assert.equal((await client.get("key"))?.value, "value");
   });
 });
