@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { listArchive } from "../../src/backup/archive/catalog.ts";
 import { snapshotKey } from "../../src/backup/archive/envelope.ts";
 import { timesOfRevisions } from "../../src/backup/restore/revision-times.ts";
+import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { expire } from "../../src/backup/writer/retention.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { loadAlarms } from "../../src/core/alarm/alarm-store.ts";
@@ -226,6 +227,25 @@ test("each restored cluster ships at once, in a history of its own (Litestream 7
     old.restore({ revision: 125 }),
     /several histories cover revision 125; choose one with --history/,
   );
+});
+
+test("members leave a history that a diverged copy of their cluster keeps writing to", async () => {
+  const shipping = await ShippingCluster.start({ members: 3, tuning: { surveyMs: 2000, heartbeatMs: 2000 } });
+  const copy = new StoreWriter(shipping.archive.store);
+  const { id } = (await listArchive(shipping.archive)).histories[0]!;
+  for (let i = 0; i < 40; i++) {
+    const tip = (await copy.newestSegment(id))!;
+    const name = { ...tip, afterIndex: tip.index, index: tip.index + 9, anchor: "abc", writer: "1.1" };
+    await copy.putSegment(
+      id,
+      { name, previousAnchor: tip.anchor, marks: [], hashes: [], minLeaseTtlSeconds: 2 },
+      utf8(""),
+    );
+    await shipping.write(1);
+    await shipping.cluster.run(500);
+  }
+  const [, own] = (await listArchive(shipping.archive)).histories;
+  await shipping.assertExact(shipping.revision - 3, own!.id);
 });
 
 test("--force-new-cluster starts a new history, which later starts continue", async () => {

@@ -38,6 +38,11 @@ export class HistoryTracker {
     const { history } = this.tip;
     const newer = await writer.newestSegment(history, this.tip);
     if (newer === undefined) return false;
+    // A copy of this cluster that keeps writing here would otherwise pass for our shipper for ever.
+    if (isSurveyDue && (await this.compare(newer)) === "different") {
+      this.abandon();
+      return true;
+    }
     this.advance({ ...newer, history });
     // One of our own is a put that took effect although it failed.
     return newer.writer !== this.#parts.writerId;
