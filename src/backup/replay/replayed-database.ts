@@ -30,6 +30,8 @@ import { crc32c } from "../../storage/crc32c.ts";
 import { type ToolEnvironment, ToolError, withOpenErrors } from "../tool-environment.ts";
 
 const CACHE_BYTES = 64 << 20;
+/** Bounds the write buffer: replay may never give the backend a turn of the event loop otherwise. */
+const COMMIT_BYTES = 2 << 20;
 const KEYS_PER_STEP = 10_000;
 
 export interface ReplayOptions {
@@ -56,6 +58,7 @@ export class ReplayedDatabase {
   readonly #skipCompactions: boolean;
   #index: number;
   #term: number;
+  #uncommittedBytes = 0;
 
   private constructor(
     { backend, store, lessor }: { backend: BoltBackend; store: Store; lessor: ReplayLessor },
@@ -146,7 +149,10 @@ export class ReplayedDatabase {
       this.backend.endBatch();
       // A skipped compaction is still scheduled, so transactions that read below it fail as they did in the cluster.
       if (compaction !== undefined && !this.#skipCompactions) await this.#compact(compaction);
-      if (this.backend.isBehind) await this.backend.commit();
+      this.#uncommittedBytes += entry.data.length;
+      if (this.#uncommittedBytes < COMMIT_BYTES) continue;
+      this.#uncommittedBytes = 0;
+      await this.backend.commit();
     }
   }
 
