@@ -70,7 +70,7 @@ try {
   const plain = await start("plain", OURS, 23690);
   const shipping = await start(
     "shipping",
-    [...OURS, `--backup-url=${ARCHIVE}`, `--backup-recipient=${options.recipient}`],
+    [...OURS, `--backup-url=${ARCHIVE}`, ...(options.recipient ? [`--backup-recipient=${options.recipient}`] : [])],
     23692,
   );
   await archived(1);

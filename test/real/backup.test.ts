@@ -195,6 +195,7 @@ test(
     const member = cluster.members[0]!;
     const command = [`${repository}/dist/cli/etcdctl.js`, "backup", "run", url, `--endpoints=${member.url}`];
     assert.match(run([process.execPath, ...command]).stdout, /^Saved and verified .*revision 1\)/);
+    assert.match(run([process.execPath, ...command, "--recipient="]).stderr, /--recipient is empty/);
     const [first] = filesIn(folder, /\.gz$/);
     await cluster.stop(member, "SIGKILL");
     const child = spawn(process.execPath, [...command, "--every=500ms", "--retention=1s", "--command-timeout=2s"]);

@@ -43,6 +43,9 @@ export async function run(invocation: Invocation): Promise<void> {
     const retentionMs = flags.durationMs("retention");
     if (everyMs < 0 || retentionMs < 0)
       throw new ToolError("--every and --retention must not be negative", ExitCode.BadArgs);
+    // An unset shell variable must not switch encryption off.
+    if (flags.changed("recipient") && flags.list("recipient").length === 0)
+      throw new ToolError("--recipient is empty", ExitCode.BadArgs);
     const store = await openStore(args[0]!);
     const writer = new StoreWriter(store, await loadEncrypter(flags.list("recipient")));
     await withClosing(writer, () =>
