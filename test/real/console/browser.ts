@@ -1,0 +1,123 @@
+/** Debian's Chromium on a console. Set ETCD_TS_SCREENSHOTS to a directory to keep a picture of each audited state. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import axe from "axe-core";
+import { type Browser, chromium, type Locator, type Page } from "playwright-core";
+import { findProgram } from "../programs.ts";
+
+export const CHROMIUM = "chromium-headless-shell";
+const SCREENSHOTS = process.env["ETCD_TS_SCREENSHOTS"];
+
+export function launchBrowser(): Promise<Browser> {
+  return chromium.launch({
+    executablePath: findProgram(CHROMIUM)!,
+    args: [
+      "--disable-gpu",
+      "--disable-quic",
+      "--no-first-run",
+      "--disable-background-networking",
+      "--disable-component-update",
+      "--disable-sync",
+    ],
+  });
+}
+
+export class ConsolePage {
+  readonly page: Page;
+  /** Script errors, policy violations, alerts, and requests to other origins. */
+  readonly #faults: string[] = [];
+
+  private constructor(page: Page, origin: string) {
+    this.page = page;
+    page.setDefaultTimeout(60_000);
+    page.on("pageerror", (error) => this.#faults.push(error.stack ?? error.message));
+    page.on("dialog", (dialog) => this.#faults.push(`dialog: ${dialog.message()}`));
+    page.on("request", (request) => request.url().startsWith(origin) || this.#faults.push(request.url()));
+    page.on(
+      "console",
+      (message) => /Content Security Policy|Trusted/.test(message.text()) && this.#faults.push(message.text()),
+    );
+  }
+
+  /** At the smallest supported width. */
+  static async open(browser: Browser, url: string): Promise<ConsolePage> {
+    const context = await browser.newContext({
+      viewport: { width: 1024, height: 768 },
+      permissions: ["clipboard-read", "clipboard-write"],
+      reducedMotion: "reduce",
+    });
+    const opened = new ConsolePage(await context.newPage(), new URL(url).origin);
+    await opened.page.goto(url);
+    return opened;
+  }
+
+  async view(name: string): Promise<void> {
+    await this.page.getByRole("navigation", { name: "Views" }).getByRole("link", { name }).click();
+    await this.page.getByRole("heading", { level: 1, name }).waitFor();
+  }
+
+  async go(route: string): Promise<void> {
+    await this.page.goto(new URL(`#/${route}`, this.page.url()).href);
+  }
+
+  labelled(label: string): Locator {
+    return this.page.getByLabel(label, { exact: true });
+  }
+
+  button(name: string | RegExp): Locator {
+    return this.page.getByRole("button", { name, exact: true });
+  }
+
+  /** Waits for a text, anywhere or within the element that has a label. */
+  async sees(text: string | RegExp, label = ""): Promise<void> {
+    const body = this.page.locator("body");
+    try {
+      await (label === "" ? body : this.labelled(label)).filter({ hasText: text }).waitFor();
+    } catch (cause) {
+      throw new Error(`no ${text} in ${label || "the page"}:\n${await body.textContent()}\n${this.#faults.join("\n")}`, {
+        cause,
+      });
+    }
+  }
+
+  async copied(button: string): Promise<string> {
+    await this.button(button).click();
+    await this.button(button).locator(".lucide-check").waitFor();
+    return await this.page.evaluate("navigator.clipboard.readText()");
+  }
+
+  /** Records serious findings of axe-core in both themes, and horizontal scrolling, as faults. */
+  async audit(name: string): Promise<void> {
+    const { page } = this;
+    if (await page.evaluate("window.axe === undefined")) await page.evaluate(axe.source);
+    for (const colorScheme of ["dark", "light"] as const) {
+      await page.emulateMedia({ colorScheme });
+      await page.locator(`html[data-theme=${colorScheme}]`).waitFor();
+      if (SCREENSHOTS)
+        await page.screenshot({ path: join(SCREENSHOTS, `${name}-${colorScheme}.png`), caret: "initial" });
+      // The themes differ only in colour.
+      const options = {
+        preload: false,
+        resultTypes: ["violations"],
+        runOnly: colorScheme === "dark" ? ["color-contrast"] : undefined,
+      };
+      const violations: axe.Result[] = await page.evaluate(
+        `axe.run(${JSON.stringify(options)}).then((all) => all.violations)`,
+      );
+      const serious = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
+      this.#faults.push(
+        ...serious.map(
+          ({ id, nodes: [node] }) => `${name}, ${colorScheme}: ${id}: ${node?.html} ${node?.failureSummary}`,
+        ),
+      );
+    }
+    if (await page.evaluate("document.documentElement.scrollWidth > innerWidth"))
+      this.#faults.push(`${name}: too wide`);
+  }
+
+  /** Fails if there was any fault. */
+  async close(): Promise<void> {
+    await this.page.context().close();
+    assert.deepEqual(this.#faults, []);
+  }
+}

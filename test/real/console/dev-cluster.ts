@@ -1,0 +1,156 @@
+/** Scenario: every view of `etcd dev --demo` while its leader is down, then repair, loss of quorum, and Ctrl-C. */
+import assert from "node:assert/strict";
+import { execSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { callConsole } from "../../support/console-process.ts";
+import { freePort } from "../../support/free-port.ts";
+import { until } from "../../support/until.ts";
+import type { ConsolePage } from "./browser.ts";
+import type { Scenario } from "./scenario.ts";
+
+export async function devCluster(scenario: Scenario): Promise<void> {
+  const { ui, running } = await scenario.open("etcd", [
+    "dev",
+    "--demo",
+    "--allow-writes",
+    `--base-port=${await freePort()}`,
+  ]);
+  await ui.sees("Sample data and traffic");
+  await ui.sees("1 failure", "Can still take");
+  await ui.sees(/\d ms/, "Disk syncs");
+  await ui.audit("overview");
+  const { revision } = await callConsole(running.url, "count", {});
+  await until(
+    async () =>
+      (await callConsole(running.url, "backups", {})).histories.some(({ periods }) =>
+        periods.some(({ to }) => to.revision >= revision),
+      ),
+    "the sample data is backed up",
+    60_000,
+  );
+
+  const leader = await killLeader(ui);
+  await browse(ui);
+  await watch(ui);
+  await undeleteFromBackup(ui, scenario);
+  await wipeAndRejoin(ui, leader);
+  await loseQuorum(ui);
+
+  assert.equal(await running.stop(), 0);
+  await ui.sees("The console process does not respond");
+  for (const endpoint of running.printed("Endpoints").split(",")) await assert.rejects(fetch(`${endpoint}/version`));
+  assert.equal(existsSync(new URL(".", running.printed("Backups"))), false);
+}
+
+async function killLeader(ui: ConsolePage): Promise<string> {
+  const leader = await ui.labelled("Leader").getByText(/^dev-/).textContent();
+  await ui.button(`Stop ${leader}`).click();
+  await ui.sees(new RegExp(`(?!${leader})dev-\\d`), "Leader");
+  await ui.sees("0 failures", "Can still take");
+  await ui.sees("--join-replace", "Doctor");
+  await ui.audit("overview-member-down");
+  return leader!;
+}
+
+async function browse(ui: ConsolePage): Promise<void> {
+  await ui.view("Keys");
+  await ui.audit("keys");
+  for (const name of ["/registry/", "deployments/", "payments/", "ledger"])
+    await ui.page.getByRole("treeitem", { name }).click();
+  await ui.sees("kind: Deployment", "Value");
+  await ui.labelled("Value").locator(".tok-propertyName").first().waitFor();
+  await ui.audit("keys-value");
+
+  await ui.view("Space");
+  await ui.labelled("Largest groups").getByRole("link", { name: "/registry/pods/" }).click();
+  await ui.sees("shop/", "Usage");
+  await ui.view("Space");
+  await ui.button("Resource and namespace").click();
+  await ui.sees("pods/shop", "Usage");
+  await ui.sees("/registry/configmaps/monitoring/panels", "Largest keys");
+  await ui.audit("space");
+
+  await ui.view("Access");
+  await ui.sees("sample-auditor", "Users");
+  await ui.sees("prefix /registry/events/", "Roles");
+  await ui.sees("/registry/events/", "Leases");
+  await ui.audit("access");
+}
+
+async function watch(ui: ConsolePage): Promise<void> {
+  await ui.view("Activity");
+  await ui.sees("/registry/leases/", "Hottest keys");
+  await ui.button("Pause").click();
+  await ui.sees("Paused");
+  const paused = await ui.page.getByRole("option").first().textContent();
+  await ui.audit("activity");
+  assert.equal(await ui.page.getByRole("option").first().textContent(), paused);
+  await ui.button("Resume").click();
+  await ui.labelled("Filter by key").fill("DEPLOYMENTS");
+  await ui
+    .labelled("Changes")
+    .filter({ hasNotText: "leases" })
+    .getByRole("option", { name: "deployments" })
+    .first()
+    .click();
+  await ui.sees("observedGeneration", "Diff");
+  await ui.audit("activity-diff");
+  await ui.page.keyboard.press("Escape");
+}
+
+async function undeleteFromBackup(ui: ConsolePage, { folder, bin }: Scenario): Promise<void> {
+  await ui.view("Backups");
+  await ui.labelled("Moment").press("Home");
+  await ui.labelled("Moment").press("End");
+  execSync(bin(await ui.copied("Copy command")), { cwd: folder, stdio: "pipe" });
+  assert.ok(existsSync(join(folder, "restored.etcd/member/snap/db")));
+
+  await ui.go("keys?prefix=/registry/secrets/shop/");
+  await ui.button("Delete").click();
+  await ui.sees("This deletes 4 keys");
+  await ui.audit("delete");
+  await ui.button("Delete 4 keys").click();
+  await ui.page.getByRole("status").getByText("Deleted").waitFor();
+
+  await ui.view("Backups");
+  await ui.page.getByRole("link", { name: "Browse" }).click();
+  await ui.sees("Viewing the backup of");
+  await ui.labelled("Search all keys").fill("secrets/shop");
+  await ui.sees("/registry/secrets/shop/cart", "Keys");
+  await ui.view("Backups");
+  await ui.audit("backups");
+  await ui.button("Compare with now").click();
+  await ui.labelled("Limit to a prefix").fill("/registry/secrets/shop/");
+  await ui.sees("password: ••••••••", "Diff");
+  await ui.sees("4 removed");
+  await ui.audit("backups-compare");
+
+  await ui.labelled("Selected moment").getByRole("button", { name: "Undelete" }).click();
+  await ui.labelled("Prefix to restore").fill("/registry/secrets/shop/");
+  await ui.sees("Restore 4 keys");
+  await ui.audit("undelete");
+  await ui.button("Restore 4 keys").click();
+  await ui.sees("No key was removed");
+}
+
+async function wipeAndRejoin(ui: ConsolePage, name: string): Promise<void> {
+  await ui.view("Overview");
+  await ui.button(`Wipe ${name}`).click();
+  await ui.button("Wipe member").click();
+  await ui.sees("wiped", "Members");
+  await ui.button(`Start ${name}`).click();
+  await ui.sees("3 of 3 voters up");
+}
+
+async function loseQuorum(ui: ConsolePage): Promise<void> {
+  await ui.button("Stop dev-1").click();
+  await ui.button("Stop dev-2").click();
+  await ui.sees("No quorum", "Status");
+  await ui.audit("overview-no-quorum");
+  await ui.go("keys?key=/sample-data/about");
+  await ui.sees("Generated by etcd dev", "Value");
+  await ui.view("Overview");
+  await ui.button("Start dev-1").click();
+  await ui.sees(/dev-\d/, "Leader");
+}
