@@ -44,6 +44,11 @@ export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">, 
     checkServerIdentity: refuseName,
     secondOpinion,
     ...(serverName === "" ? {} : { servername: serverName }),
+    // For callers that need the user's name. Connections use the context below.
+    get cert() {
+      const own: Pick<DialTls, "cert"> = pair.current();
+      return own.cert;
+    },
     // One for all connections: the machine's authorities take tens of milliseconds to parse, and a check has up to a thousand clients.
     get secureContext() {
       const own = pair.current();
