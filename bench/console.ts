@@ -1,6 +1,7 @@
 /**
  * The console in Chromium: first view and folders on a large store, memory under live changes, and asset size.
  * Usage: npm run bench -- console [--keys 1000000] [--seconds 30] [--rate 1000]
+ * Needs chromium-headless-shell in the PATH.
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";

@@ -3,13 +3,12 @@ import { listArchive } from "../backup/archive/catalog.ts";
 import { openArchive } from "../backup/open-archive.ts";
 import type { ToolEnvironment } from "../backup/tool-environment.ts";
 import { EtcdClient } from "../client/etcd-client.ts";
-import type { Etcdctl } from "../doctor/finding.ts";
 import type { SurveyorOptions } from "../doctor/surveyor.ts";
 import { ClusterSource } from "../inspect/source/cluster-source.ts";
 import { openSource } from "../inspect/source/open-source.ts";
 import type { Source } from "../inspect/source/source.ts";
 import { MomentCache } from "./data/moment-cache.ts";
-import { Monitor } from "./live/monitor.ts";
+import { Monitor, type MonitorOptions } from "./live/monitor.ts";
 import { Refusal } from "./problem.ts";
 import type { Backups, Health, MemberProcess, Moment, Overview, Session } from "./protocol.ts";
 
@@ -25,9 +24,7 @@ export interface MemberControl {
 export interface BackendOptions {
   readonly environment: ToolEnvironment;
   /** The caller closes an offline source. */
-  readonly target:
-    | { readonly cluster: SurveyorOptions; readonly etcdctl?: Etcdctl }
-    | { readonly source: Source; readonly label: string };
+  readonly target: MonitorOptions | { readonly source: Source; readonly label: string };
   readonly backup?: { readonly url: string; readonly identityFiles: readonly string[] } | undefined;
   readonly allowWrites: boolean;
   readonly members?: MemberControl;
@@ -53,8 +50,8 @@ export class Backend {
       return openSource(environment, url, { ...moment, identityFiles });
     });
     if ("source" in target) return;
-    const { cluster, etcdctl } = target;
-    this.#connection = { options: cluster, client: new EtcdClient(cluster), monitor: new Monitor(cluster, etcdctl) };
+    const { cluster } = target;
+    this.#connection = { options: cluster, client: new EtcdClient(cluster), monitor: new Monitor(target) };
   }
 
   session(): Session {
@@ -75,7 +72,7 @@ export class Backend {
     if (!this.#options.allowWrites)
       throw new Refusal("forbidden", "the console is read-only; start it with --allow-writes");
     const { client, monitor } = this.#live();
-    if (monitor.lacksQuorum) throw new Refusal("no-quorum", "the cluster has no leader; nothing was written");
+    if (monitor.lacksQuorum) throw new Refusal("failed", "the cluster has no leader; nothing was written");
     return client;
   }
 

@@ -260,6 +260,8 @@ export type Period = Record<"from" | "to", { timeMs: number; revision: number }>
 
 export interface BackupHistory {
   id: string;
+  /** Scheduled snapshots have no log: each period is a single moment. */
+  kind: "log" | "snapshots";
   bytes: number;
   bases: readonly { timeMs: number }[];
   periods: readonly Period[];

@@ -51,7 +51,7 @@ async function start(
   });
   for (const { name } of members.processes()) await members.control(name, "start");
   await Promise.all(endpoints.map((endpoint) => untilReady(members, endpoint)));
-  if (settings.isDemo) await startDemo(new EtcdClient({ endpoints, timeoutMs: READY_MS }));
+  if (settings.isDemo) await startDemo(new EtcdClient(cluster));
   writeOut(`
   Console:    ${url}
   Endpoints:  ${endpoints.join(",")}

@@ -8,18 +8,25 @@ import { sampleOf } from "./samples.ts";
 
 type Status = Omit<Overview, "processes">;
 
+export interface MonitorOptions {
+  readonly cluster: SurveyorOptions;
+  readonly etcdctl?: Etcdctl;
+  /** For a cluster whose members do not report their backups. */
+  readonly surveyArchive?: (survey: Survey) => Promise<Survey["archive"]>;
+}
+
 const REUSE_MS = 1500;
 const CHART_MS = 10 * 60_000;
 
 export class Monitor {
   readonly #surveyor: Surveyor;
-  readonly #etcdctl: Etcdctl | undefined;
+  readonly #options: MonitorOptions;
   #last: { readonly survey: Survey; readonly status: Status } | undefined;
   #current: Promise<Status> | undefined;
 
-  constructor(options: SurveyorOptions, etcdctl: Etcdctl | undefined) {
-    this.#surveyor = new Surveyor(options);
-    this.#etcdctl = etcdctl;
+  constructor(options: MonitorOptions) {
+    this.#surveyor = new Surveyor(options.cluster);
+    this.#options = options;
   }
 
   /** As of the last survey. */
@@ -34,7 +41,8 @@ export class Monitor {
 
   /** With the checks that cost too much for polling. */
   async fullCheck(): Promise<Health> {
-    return diagnose(await this.#surveyor.survey(), this.#etcdctl);
+    const survey = await this.#surveyor.survey();
+    return diagnose({ ...survey, archive: await this.#options.surveyArchive?.(survey) }, this.#options.etcdctl);
   }
 
   close(): Promise<void> {
@@ -43,7 +51,7 @@ export class Monitor {
 
   async #poll(): Promise<Status> {
     const survey = await this.#surveyor.survey({ skipHashes: true, skipPeerPorts: true });
-    const health = diagnose(survey, this.#etcdctl);
+    const health = diagnose(survey, this.#options.etcdctl);
     const isRecent = ({ timeMs }: Sample): boolean => timeMs > survey.atMs - CHART_MS && timeMs < survey.atMs;
     const samples = this.#last?.status.samples.filter(isRecent) ?? [];
     samples.push(sampleOf({ before: this.#last?.survey ?? survey, after: survey }));

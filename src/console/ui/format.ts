@@ -13,6 +13,10 @@ export function bytesText(bytes: number): string {
   return humanBytes(Math.round(bytes));
 }
 
+export function percentText(fraction: number): string {
+  return fraction < 0.01 ? "<1%" : `${Math.floor(100 * fraction)}%`;
+}
+
 export function counted(count: number, noun: string): string {
   return `${numberText(count)} ${noun}${count === 1 ? "" : "s"}`;
 }

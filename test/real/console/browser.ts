@@ -74,9 +74,12 @@ export class ConsolePage {
     try {
       await (label === "" ? body : this.labelled(label)).filter({ hasText: text }).waitFor();
     } catch (cause) {
-      throw new Error(`no ${text} in ${label || "the page"}:\n${await body.textContent()}\n${this.#faults.join("\n")}`, {
-        cause,
-      });
+      throw new Error(
+        `no ${text} in ${label || "the page"}:\n${await body.textContent()}\n${this.#faults.join("\n")}`,
+        {
+          cause,
+        },
+      );
     }
   }
 
@@ -96,23 +99,21 @@ export class ConsolePage {
       if (SCREENSHOTS)
         await page.screenshot({ path: join(SCREENSHOTS, `${name}-${colorScheme}.png`), caret: "initial" });
       // The themes differ only in colour.
-      const options = {
-        preload: false,
-        resultTypes: ["violations"],
-        runOnly: colorScheme === "dark" ? ["color-contrast"] : undefined,
-      };
-      const violations: axe.Result[] = await page.evaluate(
-        `axe.run(${JSON.stringify(options)}).then((all) => all.violations)`,
-      );
-      const serious = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
-      this.#faults.push(
-        ...serious.map(
-          ({ id, nodes: [node] }) => `${name}, ${colorScheme}: ${id}: ${node?.html} ${node?.failureSummary}`,
-        ),
-      );
+      const rules = colorScheme === "dark" ? ["color-contrast"] : undefined;
+      // Live views change while axe-core runs, so a finding counts if a second run has one too.
+      if ((await this.#violations(rules)).length === 0) continue;
+      for (const violation of await this.#violations(rules)) this.#faults.push(`${name}, ${colorScheme}: ${violation}`);
     }
     if (await page.evaluate("document.documentElement.scrollWidth > innerWidth"))
       this.#faults.push(`${name}: too wide`);
+  }
+
+  async #violations(runOnly: string[] | undefined): Promise<string[]> {
+    const options = JSON.stringify({ preload: false, resultTypes: ["violations"], runOnly });
+    const found: axe.Result[] = await this.page.evaluate(`axe.run(${options}).then((all) => all.violations)`);
+    return found
+      .filter(({ impact }) => impact === "serious" || impact === "critical")
+      .map(({ id, nodes: [node] }) => `${id}: ${node?.html} ${node?.failureSummary}`);
   }
 
   /** Fails if there was any fault. */

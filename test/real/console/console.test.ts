@@ -26,7 +26,10 @@ describe("the installed console", { skip: SKIP_WITHOUT_PROGRAM || absent(CHROMIU
     });
     const [packed] = readdirSync(root.path);
     writeFileSync(join(root.path, "package.json"), '{ "private": true }');
-    execFileSync("npm", ["install", "--prefer-offline", "--no-audit", "--no-fund", `./${packed}`], { cwd: root.path });
+    execFileSync("npm", ["install", "--prefer-offline", "--no-audit", "--no-fund", `./${packed}`], {
+      cwd: root.path,
+      stdio: "pipe",
+    });
     browser = await launchBrowser();
   });
 

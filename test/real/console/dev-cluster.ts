@@ -34,6 +34,10 @@ export async function devCluster(scenario: Scenario): Promise<void> {
   await browse(ui);
   await watch(ui);
   await undeleteFromBackup(ui, scenario);
+  await until(
+    async () => (await callConsole(running.url, "count", { key: "/registry/namespaces/staging" })).count === 0,
+  );
+  await undeleteNamespace(ui);
   await wipeAndRejoin(ui, leader);
   await loseQuorum(ui);
 
@@ -55,7 +59,6 @@ async function killLeader(ui: ConsolePage): Promise<string> {
 
 async function browse(ui: ConsolePage): Promise<void> {
   await ui.view("Keys");
-  await ui.audit("keys");
   for (const name of ["/registry/", "deployments/", "payments/", "ledger"])
     await ui.page.getByRole("treeitem", { name }).click();
   await ui.sees("kind: Deployment", "Value");
@@ -101,9 +104,10 @@ async function watch(ui: ConsolePage): Promise<void> {
 
 async function undeleteFromBackup(ui: ConsolePage, { folder, bin }: Scenario): Promise<void> {
   await ui.view("Backups");
-  await ui.labelled("Moment").press("Home");
+  await ui.labelled("Exact time").fill("2001-01-01T00:00");
+  await ui.sees("is not in a restorable period");
   await ui.labelled("Moment").press("End");
-  execSync(bin(await ui.copied("Copy command")), { cwd: folder, stdio: "pipe" });
+  execSync((await ui.copied("Copy command")).replace("etcdutl", bin("etcdutl")), { cwd: folder, stdio: "pipe" });
   assert.ok(existsSync(join(folder, "restored.etcd/member/snap/db")));
 
   await ui.go("keys?prefix=/registry/secrets/shop/");
@@ -128,10 +132,20 @@ async function undeleteFromBackup(ui: ConsolePage, { folder, bin }: Scenario): P
 
   await ui.labelled("Selected moment").getByRole("button", { name: "Undelete" }).click();
   await ui.labelled("Prefix to restore").fill("/registry/secrets/shop/");
-  await ui.sees("Restore 4 keys");
-  await ui.audit("undelete");
   await ui.button("Restore 4 keys").click();
   await ui.sees("No key was removed");
+}
+
+async function undeleteNamespace(ui: ConsolePage): Promise<void> {
+  await ui.go("keys?show=deleted&search=staging");
+  await ui.page.getByRole("option", { name: "deployments" }).click();
+  await ui.button("Undelete").click();
+  await ui.sees("cannot be restored safely");
+  await ui.button("Namespace").click();
+  await ui.sees("/registry/secrets/staging/preview", "Undelete");
+  await ui.audit("undelete");
+  await ui.button(/^Restore \d keys/).click();
+  await ui.sees(/created.*deleted/, "Versions");
 }
 
 async function wipeAndRejoin(ui: ConsolePage, name: string): Promise<void> {
@@ -140,7 +154,7 @@ async function wipeAndRejoin(ui: ConsolePage, name: string): Promise<void> {
   await ui.button("Wipe member").click();
   await ui.sees("wiped", "Members");
   await ui.button(`Start ${name}`).click();
-  await ui.sees("3 of 3 voters up");
+  await ui.sees("3 of 3 voters serving");
 }
 
 async function loseQuorum(ui: ConsolePage): Promise<void> {

@@ -35,11 +35,12 @@ export async function kubernetesSnapshot(scenario: Scenario): Promise<void> {
   await ui.sees("of history", "Usage");
   await ui.audit("snapshot-space");
   await ui.view("Access");
-  await ui.sees("/registry/masterleases/", "Leases");
+  await ui.sees("/registry/events/shop/opened", "Leases");
   await ui.view("Activity");
   await ui.sees("Activity needs a live cluster");
   await ui.view("Backups");
   await ui.sees("No backup archive");
+  await ui.audit("backups-none");
 }
 
 async function takeSnapshot({ folder, defer }: Scenario): Promise<string> {
@@ -54,7 +55,10 @@ async function takeSnapshot({ folder, defer }: Scenario): Promise<string> {
       ["apply", "--validate=false", "-n", "shop", "-f", "-"],
       jsonValue("Secret/login", { uid: undefined }, { data: { pin: PIN } }),
     );
-    await plane.until("the API server has its lease", ["get", "service", "kubernetes"], () => true);
+    plane.must(
+      ["create", "--validate=false", "-n", "shop", "-f", "-"],
+      jsonValue("Event/opened", { uid: undefined }, { involvedObject: { namespace: "shop" } }),
+    );
     etcdctl(member.endpoint, "snapshot", "save", path);
     return path;
   } finally {

@@ -11,11 +11,11 @@ import type { Scenario } from "./scenario.ts";
 export async function restrictedUser(scenario: Scenario): Promise<void> {
   const { root, flags } = await startSecured(scenario);
   await populate(root);
-  const { ui } = await scenario.open("etcdctl", ["console", ...flags]);
+  const { ui } = await scenario.open("etcdctl", ["console", ...flags, `--backup-url=file://${scenario.folder}`]);
   await ui.sees("Read-only");
   await ui.sees(/leader.*3\.6\./, "Members");
   await ui.button("Run all checks").click();
-  await ui.sees("certificates", "All checks");
+  await ui.sees("no backup has succeeded", "All checks");
   await ui.audit("all-checks");
   await ui.button("Close").click();
 
@@ -45,8 +45,8 @@ export async function restrictedUser(scenario: Scenario): Promise<void> {
   await ui.sees("/app/session", "Leases");
   await ui.audit("access-denied");
   await ui.view("Backups");
-  await ui.sees("No backup archive");
-  await ui.audit("backups-none");
+  await ui.sees("Nothing to restore yet");
+  await ui.audit("backups-empty");
 }
 
 async function startSecured({ folder, defer }: Scenario): Promise<{ root: EtcdClient; flags: string[] }> {

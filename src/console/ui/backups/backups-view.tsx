@@ -13,7 +13,7 @@ import { useRead, useSession } from "../state/calls.ts";
 import { href } from "../state/route.ts";
 import { Store, useStore } from "../state/store.ts";
 import { ComparisonCard } from "./comparison.tsx";
-import { isRestorable, Timeline } from "./timeline.tsx";
+import { restorableMs, Timeline } from "./timeline.tsx";
 
 /** It outlives the view, so that the user can browse a moment and come back to it. */
 const choice = new Store<{ history?: string; timeMs?: number }>({});
@@ -34,7 +34,10 @@ export function BackupsView(): VNode {
 
 function Catalog(backups: Backups): VNode {
   const chosen = useStore(choice);
-  const histories = backups.histories.filter(({ periods }) => periods.length > 0);
+  const histories = backups.histories
+    .filter(({ periods }) => periods.length > 0)
+    // The time between scheduled snapshots is not a fault.
+    .map((each) => (each.kind === "log" ? each : { ...each, gaps: [] }));
   const history = histories.find(({ id }) => id === chosen.history) ?? histories.at(-1);
   const problems = [backups, ...backups.histories]
     .flatMap((each) => each.problems)
@@ -55,6 +58,7 @@ function Catalog(backups: Backups): VNode {
       </>
     );
   const timeMs = chosen.timeMs ?? history.periods.at(-1)!.to.timeMs;
+  const momentMs = restorableMs(history, timeMs);
   const picker = histories.length > 1 && (
     <select
       aria-label="History"
@@ -81,20 +85,20 @@ function Catalog(backups: Backups): VNode {
           onPick={(picked) => choice.set({ history: history.id, timeMs: picked })}
         />
       </Card>
-      {isRestorable(history, timeMs) ? (
-        <MomentActions
-          key={JSON.stringify(chosen)}
-          moment={{ history: history.id, timeMs }}
-          restoreCommand={backups.restoreCommand}
-        />
-      ) : (
-        <Notice tone="warn">{dateTimeText(timeMs)} is not in a restorable period.</Notice>
+      {momentMs !== timeMs && (
+        <Notice tone="warn">
+          {dateTimeText(timeMs)} is not in a restorable period.{" "}
+          {momentMs !== undefined && "The last restorable moment before it is selected."}
+        </Notice>
+      )}
+      {momentMs !== undefined && (
+        <MomentActions moment={{ history: history.id, timeMs: momentMs }} restoreCommand={backups.restoreCommand} />
       )}
     </>
   );
 }
 
-function Summary({ periods, gaps, bytes, bases }: BackupHistory): VNode {
+function Summary({ kind, periods, gaps, bytes, bases }: BackupHistory): VNode {
   const newest = periods.at(-1)!.to;
   const lengthOf = (parts: typeof periods): string =>
     durationText(parts.reduce((sum, { from, to }) => sum + to.timeMs - from.timeMs, 0) / 1000);
@@ -103,18 +107,26 @@ function Summary({ periods, gaps, bytes, bases }: BackupHistory): VNode {
       <Stat label="Newest moment" value={timeText(newest.timeMs)}>
         {durationText(Math.max(0, Date.now() - newest.timeMs) / 1000)} ago, revision {newest.revision}
       </Stat>
-      <Stat label="Restorable" value={lengthOf(periods)}>
-        in {counted(periods.length, "period")}
-      </Stat>
-      <Stat
-        label="Gaps"
-        value={gaps.length === 0 ? "None" : String(gaps.length)}
-        tone={gaps.length === 0 ? "good" : "bad"}
-      >
-        {gaps.length === 0 ? "Continuous history" : `${lengthOf(gaps)} in total`}
-      </Stat>
+      {kind === "log" ? (
+        <>
+          <Stat label="Restorable" value={lengthOf(periods)}>
+            in {counted(periods.length, "period")}
+          </Stat>
+          <Stat
+            label="Gaps"
+            value={gaps.length === 0 ? "None" : String(gaps.length)}
+            tone={gaps.length === 0 ? "good" : "bad"}
+          >
+            {gaps.length === 0 ? "Continuous history" : `${lengthOf(gaps)} in total`}
+          </Stat>
+        </>
+      ) : (
+        <Stat label="Restorable" value={counted(bases.length, "snapshot")}>
+          Changes between them are not kept
+        </Stat>
+      )}
       <Stat label="Archive size" value={bytesText(bytes)}>
-        {counted(bases.length, "base")} and the log
+        {kind === "log" ? `${counted(bases.length, "base")} and the log` : "Compressed"}
       </Stat>
     </div>
   );
@@ -127,12 +139,17 @@ function MomentActions({
   moment: { history: string; timeMs: number };
   restoreCommand: readonly string[];
 }): VNode {
-  const [isComparing, setComparing] = useState(false);
+  const [comparedMs, setComparedMs] = useState<number>();
   const compareTitle = useSession().kind === "cluster" ? "Compare with now" : "Compare with the source";
-  const compare = (): void => setComparing(true);
+  // The default moment is the newest, which moves on with each refresh.
+  const pin = (): void => choice.set(moment);
+  const compare = (): void => {
+    pin();
+    setComparedMs(moment.timeMs);
+  };
   const actions = (
     <>
-      <a class="button" href={href("keys", moment)}>
+      <a class="button" href={href("keys", moment)} onClick={pin}>
         <FolderOpen size={15} />
         Browse
       </a>
@@ -157,7 +174,7 @@ function MomentActions({
           />
         </div>
       </Card>
-      {isComparing && <ComparisonCard moment={moment} />}
+      {comparedMs === moment.timeMs && <ComparisonCard moment={moment} />}
     </>
   );
 }

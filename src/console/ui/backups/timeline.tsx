@@ -4,13 +4,17 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import type { BackupHistory, Period } from "../../protocol.ts";
 import { dateTimeText } from "../format.ts";
 
+const LISTED_GAPS_MAX = 5;
+
 interface Picker {
   timeMs: number;
   onPick: (timeMs: number) => void;
 }
 
-export function isRestorable({ periods }: BackupHistory, timeMs: number): boolean {
-  return periods.some(({ from, to }) => from.timeMs <= timeMs && timeMs <= to.timeMs);
+/** The newest restorable time that is not after this one. */
+export function restorableMs({ periods }: BackupHistory, timeMs: number): number | undefined {
+  const period = periods.findLast(({ from }) => from.timeMs <= timeMs);
+  return period && Math.min(timeMs, period.to.timeMs);
 }
 
 export function Timeline({
@@ -63,7 +67,7 @@ export function Timeline({
           Base snapshot
         </small>
       </div>
-      {gaps.map(({ from, to }) => (
+      {gaps.slice(-LISTED_GAPS_MAX).map(({ from, to }) => (
         <small key={from.timeMs}>
           Gap from {dateTimeText(from.timeMs)} (revision {from.revision}) to {dateTimeText(to.timeMs)} (revision{" "}
           {to.revision})

@@ -19,12 +19,12 @@ interface Props extends Pick<ShownValue, "text" | "language"> {
   onChange?: (text: string) => void;
 }
 
-const LANGUAGES = { yaml: yaml(), json: json(), text: [] };
+/** Wrapped YAML would misrepresent its indentation. */
+const LANGUAGES = { yaml: yaml(), json: [json(), EditorView.lineWrapping], text: EditorView.lineWrapping };
 const BASICS: Extension = [
   EditorView.cspNonce.of(document.querySelector<HTMLElement>("[nonce]")!.nonce ?? ""),
   // By default, saving would turn CRLF into LF.
   EditorState.lineSeparator.of("\n"),
-  EditorView.lineWrapping,
   lineNumbers(),
   highlightSpecialChars(),
   syntaxHighlighting(classHighlighter),

@@ -4,6 +4,7 @@ import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { shellCommand } from "../../../base/text/shell-quote.ts";
 import type { Problem } from "../../protocol.ts";
+import { isTransient } from "../state/api.ts";
 import { Notice, type Parent } from "./layout.tsx";
 import { toast } from "./toast.tsx";
 
@@ -138,7 +139,11 @@ export function Dialog({ title, isWide, problem, action, onClose, children }: Pa
         <Button icon={X} label="Close" onClick={onClose} />
       </div>
       <div class="stack padded">
-        {problem && <Notice tone="bad">Failed: {problem.message}</Notice>}
+        {problem && (
+          <Notice tone="bad">
+            {isTransient(problem) ? "Not confirmed; check the keys before you try again" : "Failed"}: {problem.message}
+          </Notice>
+        )}
         {children}
       </div>
       {action && (

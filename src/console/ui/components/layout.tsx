@@ -82,8 +82,8 @@ export function CapNote({ of: { items, total } }: { of: Capped<unknown> }): VNod
 /** Stored text on one line, with control characters and invalid bytes escaped. */
 export function Name({ text }: { text: string }): VNode {
   return (
-    <span class="mono clip grow" title={terminalText(text)}>
-      {terminalText(text)}
+    <span class="name mono clip grow" title={terminalText(text)}>
+      <bdi dir="ltr">{terminalText(text)}</bdi>
     </span>
   );
 }

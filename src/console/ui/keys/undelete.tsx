@@ -3,6 +3,8 @@ import { Undo2 } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { terminalText } from "../../../base/text/terminal-text.ts";
+import { parseObjectKey } from "../../../kubernetes/object-key.ts";
+import { foldersOf } from "../../key-names.ts";
 import type { Moment, Selection, UndeletePreview } from "../../protocol.ts";
 import { Button, Choice, Dialog, SearchBox } from "../components/controls.tsx";
 import { Badge, CapNote, Name, Notice, Table, type Tone } from "../components/layout.tsx";
@@ -35,8 +37,13 @@ export function UndeleteButton(props: Props): VNode | null {
 
 function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () => void }): VNode {
   const { allowWrites } = useSession();
-  const [scope, setScope] = useState<keyof Selection>(selection.key === undefined ? "prefix" : "key");
-  const [texts, setTexts] = useState(selection);
+  const { key = "" } = selection;
+  const [scope, setScope] = useState<keyof Selection>(key === "" ? "prefix" : "key");
+  const [texts, setTexts] = useState<Selection>({
+    prefix: foldersOf(key).at(-1),
+    namespace: parseObjectKey(key)?.namespace,
+    ...selection,
+  });
   const text = texts[scope] ?? "";
   const params = { ...moment, [scope]: text };
   const load = useRead("undeletePlan", text === "" ? undefined : params);
@@ -88,7 +95,7 @@ function Plan(plan: UndeletePreview): VNode {
       </p>
       {refused > 0 && (
         <Notice tone="bad">
-          {counted(refused, "key")} cannot be restored safely. Fix the causes, or narrow the selection.
+          {counted(refused, "key")} cannot be restored safely. Fix the causes, or change the selection.
         </Notice>
       )}
       {warnings.map((warning) => (

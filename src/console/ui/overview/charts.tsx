@@ -11,7 +11,7 @@ import { theme } from "../state/theme.ts";
 import { memberRows } from "./members.tsx";
 
 const HEIGHT_PX = 132;
-const WINDOW_MIN_MS = 60_000;
+const WINDOW_MIN_MS = 30_000;
 
 interface ChartProps {
   overview: Overview;
@@ -119,8 +119,7 @@ function plotOptions(lineCount: number, format: ChartProps["format"]): Omit<uPlo
     const stroke = color(`series-${i % 8}`);
     return {
       stroke,
-      fill: `${stroke}10`,
-      width: 1.5,
+      width: 1.75,
       points: { show: false, filter: isolated, fill: stroke, size: 4 },
     };
   });
@@ -140,7 +139,7 @@ function plotOptions(lineCount: number, format: ChartProps["format"]): Omit<uPlo
       y: { range: (_, __, max) => [0, 1.15 * (max || 1)] },
     },
     axes: [
-      { ...axis, size: 24, space: 90, grid: { show: false }, values: (_, ticks) => ticks.map(timeText) },
+      { ...axis, size: 24, space: 75, grid: { show: false }, values: (_, ticks) => ticks.map(timeText) },
       {
         ...axis,
         size: 60,

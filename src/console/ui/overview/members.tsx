@@ -1,5 +1,5 @@
 /** The member table, and under `etcd dev` the controls of each process. */
-import { Eraser, Play, Square, Unplug } from "lucide-preact";
+import { Eraser, Play, Power, Unplug } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { terminalText } from "../../../base/text/terminal-text.ts";
@@ -113,7 +113,7 @@ function Controls({ name, state, run }: MemberProcess & { run: (action: string) 
   return (
     <span class="row">
       <Button
-        icon={state === "running" ? Square : Play}
+        icon={state === "running" ? Power : Play}
         label={`${verb} ${name}`}
         onClick={() => run(verb.toLowerCase())}
       >

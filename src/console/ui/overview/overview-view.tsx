@@ -4,7 +4,7 @@ import type { VNode } from "preact";
 import type { Overview, Session } from "../../protocol.ts";
 import { Stat, type Tone } from "../components/layout.tsx";
 import { Empty, Loaded } from "../components/states.tsx";
-import { bytesText, counted, memberName, numberText } from "../format.ts";
+import { bytesText, counted, memberName, numberText, percentText } from "../format.ts";
 import { type Load, useRead, useSession } from "../state/calls.ts";
 import { href } from "../state/route.ts";
 import { Charts, quotaOf } from "./charts.tsx";
@@ -68,13 +68,11 @@ function Summary(overview: Overview): VNode {
         value={quorum ? counted(Math.max(0, quorum.tolerance), "failure") : "Unknown"}
         tone={quorum && quorum.tolerance < 1 && quorum.voters > 1 ? "bad" : "plain"}
       >
-        {quorum
-          ? `${quorum.available} of ${counted(quorum.voters, "voter")} up, needs ${quorum.needed}`
-          : "No member list"}
+        {quorum ? `${quorum.available} of ${counted(quorum.voters, "voter")} serving` : "No member list"}
       </Stat>
       <Stat label="Database" value={sizeBytes > 0 ? bytesText(sizeBytes) : "Unknown"}>
         {quotaBytes
-          ? `${numberText((100 * sizeBytes) / quotaBytes)}% of the ${bytesText(quotaBytes)} quota`
+          ? `${percentText(sizeBytes / quotaBytes)} of the ${bytesText(quotaBytes)} quota`
           : "No quota reported"}
       </Stat>
     </div>

@@ -90,7 +90,7 @@ function Report({ space, groups }: { space: Space; groups: readonly Group[] }): 
                 kind: "wide",
                 cell: ({ label, link }) =>
                   link === undefined ? (
-                    <Name text={label} />
+                    <span class="mono">{terminalText(label)}</span>
                   ) : (
                     <a href={link}>
                       <Name text={label} />

@@ -3,14 +3,19 @@ import { openArchive } from "../../../../backup/open-archive.ts";
 import { isArchiveUrl } from "../../../../backup/store/archive-url.ts";
 import type { BackendOptions } from "../../../../console/backend.ts";
 import { startConsole } from "../../../../console/start-console.ts";
+import type { Survey } from "../../../../doctor/survey.ts";
 import { SILENT_LOGGER } from "../../../../io/logger.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { consoleSettings, interruption } from "../../../console-flags.ts";
 import { processSurroundings } from "../../../etcdutl/process-surroundings.ts";
 import { clientOptions } from "../../connection/flag-client.ts";
 import { badArgs } from "../../connection/session.ts";
+import { newestBackupMs } from "../doctor/archive-age.ts";
 import { pastedEtcdctl } from "../doctor/doctor.ts";
 import { Inspection } from "../inspect/inspection.ts";
+
+/** The default of doctor's --backup-max-age. */
+const BACKUP_AGE_MS_MAX = 2 * 3_600_000;
 
 export async function runConsole(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
@@ -38,9 +43,20 @@ export async function runConsole(invocation: Invocation): Promise<void> {
 async function targetOf(invocation: Invocation, inspection: Inspection): Promise<BackendOptions["target"]> {
   const { flags } = invocation;
   if (!flags.changed("from") && !flags.changed("at"))
-    return { cluster: await clientOptions(invocation), etcdctl: pastedEtcdctl(invocation) };
+    return {
+      cluster: await clientOptions(invocation),
+      etcdctl: pastedEtcdctl(invocation),
+      surveyArchive: (survey) => surveyArchive(invocation, survey),
+    };
   const label = flags.text("from") + (flags.changed("at") ? ` at ${flags.text("at")}` : "");
   return { source: await inspection.source(), label };
+}
+
+async function surveyArchive({ flags }: Invocation, { clusterId }: Survey): Promise<Survey["archive"]> {
+  const url = flags.text("backup-url");
+  if (url === "") return undefined;
+  const newestMs = await newestBackupMs(url, clusterId, flags.durationMs("command-timeout"));
+  return { url, newestMs, ageMsMax: BACKUP_AGE_MS_MAX };
 }
 
 async function backupOf({ flags }: Invocation): Promise<BackendOptions["backup"]> {
