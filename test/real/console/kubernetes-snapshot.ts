@@ -3,13 +3,15 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { jsonValue } from "../../support/kubernetes-values.ts";
 import { ControlPlane } from "../kubernetes/control-plane.ts";
-import { etcdctl, reference, startMember } from "../reference.ts";
+import { etcdctl, reference, run, startMember } from "../reference.ts";
 import type { Scenario } from "./scenario.ts";
 
 const PIN = btoa("not for the page");
 
 export async function kubernetesSnapshot(scenario: Scenario): Promise<void> {
-  const { ui } = await scenario.open("etcdctl", ["console", `--from=${await takeSnapshot(scenario)}`]);
+  const backupUrl = `file://${scenario.folder}/archive`;
+const snapshot = await takeSnapshot(scenario, backupUrl);
+const { ui } = await scenario.open("etcdctl", ["console", `--from=${snapshot}`, `--backup-url=${backupUrl}`]);
   await ui.sees("Snapshot", "Source");
   await ui.audit("snapshot-overview");
 
@@ -39,14 +41,21 @@ export async function kubernetesSnapshot(scenario: Scenario): Promise<void> {
   await ui.view("Activity");
   await ui.sees("Activity needs a live cluster");
   await ui.view("Backups");
-  await ui.sees("No backup archive");
-  await ui.audit("backups-none");
+  await ui.sees("2 snapshots");
+await ui.labelled("Moment").press("PageDown");
+await ui.sees("The last restorable moment before it is selected");
+await ui.button("Compare with the source").click();
+await ui.sees("/registry/", "Keys added");
+await ui.audit("backups-snapshots");
 }
 
-async function takeSnapshot({ folder, defer }: Scenario): Promise<string> {
+/** The archive gets the empty store and the final one. */
+async function takeSnapshot({ folder, bin, defer }: Scenario, backupUrl: string): Promise<string> {
   const member = await startMember({ command: [reference("etcd")!], dataDir: join(folder, "data") });
   defer(() => member.stop("SIGKILL"));
-  const plane = await ControlPlane.start({ folder, etcdServers: [`http://${member.endpoint}`] });
+  const archive = (): void => assert.equal(run([bin("etcdctl"), `--endpoints=${member.endpoint}`, "backup", "run", backupUrl]).code, 0);
+archive();
+const plane = await ControlPlane.start({ folder, etcdServers: [`http://${member.endpoint}`] });
   const path = join(folder, "snapshot.db");
   try {
     plane.must(["create", "namespace", "shop"]);
@@ -60,7 +69,8 @@ async function takeSnapshot({ folder, defer }: Scenario): Promise<string> {
       jsonValue("Event/opened", { uid: undefined }, { involvedObject: { namespace: "shop" } }),
     );
     etcdctl(member.endpoint, "snapshot", "save", path);
-    return path;
+    archive();
+return path;
   } finally {
     await plane.close();
   }
