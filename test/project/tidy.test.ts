@@ -251,7 +251,7 @@ test("no source file is dead: each is reached from an entry point or a test", ()
 
 const docs = [
   ...["README.md", "CHANGELOG.md", "SECURITY.md"].map((name) => join(root, name)),
-  ...walk(join(root, "docs")),
+  ...walk(join(root, "docs")).filter((path) => path.endsWith(".md")),
 ];
 
 test("links in documents lead to files that exist (TypeDoc takes no folders)", () => {

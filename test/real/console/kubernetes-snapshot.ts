@@ -10,8 +10,8 @@ const PIN = btoa("not for the page");
 
 export async function kubernetesSnapshot(scenario: Scenario): Promise<void> {
   const backupUrl = `file://${scenario.folder}/archive`;
-const snapshot = await takeSnapshot(scenario, backupUrl);
-const { ui } = await scenario.open("etcdctl", ["console", `--from=${snapshot}`, `--backup-url=${backupUrl}`]);
+  const snapshot = await takeSnapshot(scenario, backupUrl);
+  const { ui } = await scenario.open("etcdctl", ["console", `--from=${snapshot}`, `--backup-url=${backupUrl}`]);
   await ui.sees("Snapshot", "Source");
   await ui.audit("snapshot-overview");
 
@@ -42,20 +42,21 @@ const { ui } = await scenario.open("etcdctl", ["console", `--from=${snapshot}`, 
   await ui.sees("Activity needs a live cluster");
   await ui.view("Backups");
   await ui.sees("2 snapshots");
-await ui.labelled("Moment").press("PageDown");
-await ui.sees("The last restorable moment before it is selected");
-await ui.button("Compare with the source").click();
-await ui.sees("/registry/", "Keys added");
-await ui.audit("backups-snapshots");
+  await ui.labelled("Moment").press("PageDown");
+  await ui.sees("The last restorable moment before it is selected");
+  await ui.button("Compare with the source").click();
+  await ui.sees("/registry/", "Keys added");
+  await ui.audit("backups-snapshots");
 }
 
 /** The archive gets the empty store and the final one. */
 async function takeSnapshot({ folder, bin, defer }: Scenario, backupUrl: string): Promise<string> {
   const member = await startMember({ command: [reference("etcd")!], dataDir: join(folder, "data") });
   defer(() => member.stop("SIGKILL"));
-  const archive = (): void => assert.equal(run([bin("etcdctl"), `--endpoints=${member.endpoint}`, "backup", "run", backupUrl]).code, 0);
-archive();
-const plane = await ControlPlane.start({ folder, etcdServers: [`http://${member.endpoint}`] });
+  const archive = (): void =>
+    assert.equal(run([bin("etcdctl"), `--endpoints=${member.endpoint}`, "backup", "run", backupUrl]).code, 0);
+  archive();
+  const plane = await ControlPlane.start({ folder, etcdServers: [`http://${member.endpoint}`] });
   const path = join(folder, "snapshot.db");
   try {
     plane.must(["create", "namespace", "shop"]);
@@ -70,7 +71,7 @@ const plane = await ControlPlane.start({ folder, etcdServers: [`http://${member.
     );
     etcdctl(member.endpoint, "snapshot", "save", path);
     archive();
-return path;
+    return path;
   } finally {
     await plane.close();
   }

@@ -29,8 +29,8 @@ export async function oddData({ folder, bin, open, defer }: Scenario): Promise<v
   const { ui } = await open("etcdctl", ["console", `--endpoints=${member.endpoint}`, "--allow-writes"]);
   await ui.view("Keys");
   await ui.sees("The store is empty");
-await ui.view("Backups");
-await ui.sees("No backup archive");
+  await ui.view("Backups");
+  await ui.sees("No backup archive");
 
   await markup(ui, client);
   await keyboardAndLinks(ui, client);

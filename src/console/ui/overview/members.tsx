@@ -136,7 +136,10 @@ function Controls({ name, state, run }: MemberProcess & { run: (action: string) 
             This kills the process and deletes its data directory. When you start it again, it rejoins as a learner,
             catches up and becomes a voter.
           </p>
-          <p>Rejoining needs a quorum. If a majority is lost, wipe all members and then start them: they restore the backup.</p>
+          <p>
+            Rejoining needs a quorum. If a majority is lost, wipe all members and then start them: they restore the
+            backup.
+          </p>
         </Dialog>
       )}
     </span>
