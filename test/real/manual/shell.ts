@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { shellCommand } from "../../../src/base/text/shell-quote.ts";
 import { codeBlocks } from "../../support/manual.ts";
@@ -13,7 +13,7 @@ import { absent, repository, temporaryFolder } from "../reference.ts";
 const NAMESPACES = ["--map-root-user", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
 
 export const skip: false | string =
-  absent("ip", "curl", "jq", "openssl", "promtool") ||
+  absent("age", "ip", "curl", "jq", "openssl", "promtool") ||
   (spawnSync("unshare", [...NAMESPACES, "true"]).status !== 0 && "unshare(1) cannot create namespaces");
 
 /** The shell blocks of a guide, or of one of its sections. */
@@ -21,9 +21,9 @@ export function guide(name: string, heading?: string): string[] {
   return codeBlocks(`docs/guide/${name}.md`, { language: "sh", heading });
 }
 
-/** Runs a block that starts a server in the foreground, and waits until that is healthy. */
+/** Starts a server command in the background, as `$!`, and waits until it is ready. */
 export function serve(block: string, endpoint: string = "127.0.0.1:2379"): string {
-  return `(${block}) >> servers.log 2>&1 &\nuntil curl -fs ${endpoint}/readyz; do kill -0 $!; sleep 0.2; done`;
+  return `(exec ${block}\n) >> servers.log 2>&1 &\nuntil curl -fs ${endpoint}/readyz > /dev/null; do kill -0 $!; sleep 0.2; done`;
 }
 
 /** Runs the blocks in one shell and returns its output. The first command that fails is an error. */
@@ -52,9 +52,7 @@ export function runShell(...blocks: (string | string[])[]): string {
 }
 
 function install(folder: string): void {
-  for (const name of ["bin", "node_modules"]) mkdirSync(join(folder, name));
-  symlinkSync(repository, join(folder, "node_modules/etcd-ts"));
-  symlinkSync(process.execPath, join(folder, "bin/node"));
+  mkdirSync(join(folder, "bin"));
   for (const name of ["etcd", "etcdctl", "etcdutl"]) {
     const command = shellCommand([process.execPath, join(repository, `dist/cli/${name}.js`)]);
     writeFileSync(join(folder, "bin", name), `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 });

@@ -1,0 +1,60 @@
+/** Checks of the manual that need only Node.js. `test/real/manual/` runs its shell commands. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+import { codeBlocks } from "../support/manual.ts";
+import { repository } from "../support/repository.ts";
+
+const read = (page: string): string => readFileSync(join(repository, page), "utf8");
+const pages = readdirSync(join(repository, "docs"), { recursive: true, encoding: "utf8" })
+  .filter((name) => name.endsWith(".md"))
+  .map((name) => join("docs", name))
+  .concat("README.md", "CHANGELOG.md");
+
+/** The matches of a pattern, in all pages, that are not valid. */
+function invalid(pattern: RegExp, isValid: (match: RegExpMatchArray, page: string) => boolean): string[] {
+  return pages.flatMap((page) =>
+    [...read(page).matchAll(pattern)].filter((match) => !isValid(match, page)).map(([text]) => `${page}: ${text}`),
+  );
+}
+
+function anchorsOf(page: string): string[] {
+  const titles =
+    read(page)
+      .toLowerCase()
+      .match(/(?<=^#+ ).+/gm) ?? [];
+  return titles.map((title) => title.replace(/[^\w -]/g, "").replaceAll(" ", "-"));
+}
+
+test("the README's snippets run on Node without a compiler, and exit", () => {
+  assert.doesNotMatch(read("README.md"), /```(ts|typescript)|await using/);
+  for (const code of codeBlocks("README.md", { language: "js" })) {
+    // In the repository, "etcd-ts" resolves to the package's own exports.
+    const options = { cwd: repository, input: code, encoding: "utf8", timeout: 120_000 } as const;
+    const output = execFileSync(process.execPath, ["--input-type=module"], options);
+    assert.deepEqual(output.trimEnd().split("\n"), code.match(/(?<=\/\/ prints: ).*/g));
+  }
+});
+
+test("links to sections lead to headings", () => {
+  const wrong = invalid(/\]\(([\w./-]+\.md)?#([^)]+)\)/g, ([, path, anchor], page) =>
+    anchorsOf(path === undefined ? page : join(dirname(page), path)).includes(anchor!),
+  );
+  assert.deepEqual(wrong, []);
+});
+
+test("the benchmarks that pages name exist", () => {
+  const wrong = invalid(/npm run bench -- ([a-z][\w-]*)/g, ([, name]) =>
+    [".ts", ".mjs", "/main.ts"].some((ending) => existsSync(join(repository, "bench", `${name}${ending}`))),
+  );
+  assert.deepEqual(wrong, []);
+});
+
+test("the monitoring guide names only metrics of the generated reference", () => {
+  const reference = read("docs/reference/metrics.md");
+  const names = read("docs/guide/monitoring.md").match(/`(etcd|nodejs|process)_\w+`/g)!;
+  const unknown = names.filter((name) => !reference.includes(name));
+  assert.deepEqual(unknown, []);
+});

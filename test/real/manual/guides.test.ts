@@ -1,0 +1,110 @@
+/** Runs the commands of the README and the operating guides. Only placeholders, such as URL, are replaced. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { shellQuote } from "../../../src/base/text/shell-quote.ts";
+import { codeBlocks } from "../../support/manual.ts";
+import { guide, runShell, serve, skip } from "./shell.ts";
+
+const STOP = "kill $!; wait $! || true";
+const writeFile = (name: string, text: string): string => `printf %s ${shellQuote(text)} > ${name}`;
+
+test("the README's tour", { skip }, () => {
+  const output = runShell(serve("etcd"), codeBlocks("README.md", { language: "sh", heading: "Tour" }));
+  assert.equal(output.match(/^greeting\nhello again$/gm)?.length, 2, output);
+  assert.match(output, /^kind: Pod$/m);
+});
+
+test("monitoring.md", { skip }, () => {
+  const output = runShell('cp "$REPOSITORY/contrib/prometheus-rules.yaml" .', guide("monitoring"));
+  assert.match(output, /^etcd_server_has_leader 1$/m);
+  assert.match(output, /SUCCESS: \d+ rules found/);
+});
+
+test("configuration.md", { skip }, () => {
+  const [file] = codeBlocks("docs/guide/configuration.md", { language: "yaml" });
+  const output = runShell(
+    "touch server.crt server.key ca.crt",
+    writeFile("etcd.yaml", file!.replaceAll("/etc/etcd/", "")),
+    guide("configuration"),
+  );
+  assert.match(output, /quota-backend-bytes.*8589934592/);
+});
+
+test("snapshots.md", { skip }, () => {
+  const output = runShell(
+    serve("etcd"),
+    "etcdctl put greeting hello",
+    guide("snapshots"),
+    STOP,
+    serve("etcd --data-dir restored.etcd"),
+    "etcdctl get greeting -w fields",
+  );
+  assert.match(output, /"Revision" : 1000000002[\s\S]*"Value" : "hello"/);
+});
+
+test("audit-log.md", { skip }, () => {
+  const [start, search] = guide("audit-log");
+  const output = runShell(serve(start!), "etcdctl put /app/config 1; etcdctl del /app/config", STOP, search!);
+  assert.match(output, /"method":"KV.DeleteRange"/);
+});
+
+test("self-repair.md adds a member, and recover.md rebuilds the cluster", { skip }, () => {
+  const [join] = guide("self-repair", "Add a member");
+  const [printed] = codeBlocks("docs/guide/recover.md", { language: "", heading: "Steps" });
+  const recover = printed!.trim().replaceAll("/var/lib/", "").replace("/mnt/b/etcd", "b.etcd");
+  const output = runShell(
+    serve("etcd --data-dir etcd"),
+    serve(join!, "127.0.0.1:22379"),
+    "etcdctl put greeting hello; etcdctl member list",
+    "kill -9 $(jobs -p); wait",
+    recover,
+    `${recover} --yes`,
+    serve("etcd --name a --data-dir etcd-new"),
+    "etcdctl get greeting",
+  );
+  assert.match(output, /started, b, .*, false$/m);
+  assert.match(output, /^greeting\nhello$/m);
+});
+
+test("backup.md", { skip }, () => {
+  const lines = (heading: string): string[] =>
+    guide("backup", heading)[0]!
+      .replace(/\bURL\b|file:\/\/\/mnt\/backup\/etcd/g, "file://$PWD/archive")
+      .replace("age1...", "$(age-keygen -y backup-key.txt)")
+      .split("\n");
+  const [createKey, start, restore] = lines("Encryption");
+  const [, list] = lines("Continuous backup");
+  const [runOnce] = lines("Scheduled snapshots");
+  const output = runShell(
+    createKey!,
+    serve(start!),
+    "etcdctl put greeting hello",
+    `until (${list}\n) | grep 'revision 2)'; do sleep 0.5; done`,
+    STOP,
+    lines("Verify"),
+    restore!,
+    serve("etcd --data-dir restored.etcd"),
+    "etcdctl get greeting",
+    "mkdir plain; cp backup-key.txt plain; cp archive/format-1/*/base/*.db.gz.age plain/BASE.db.gz.age; cd plain",
+    lines("Without etcd-ts"),
+    "rm -r restored.etcd",
+    runOnce!,
+    lines("Restore")[0]!,
+    "etcdctl get greeting --from restored.etcd",
+  );
+  assert.equal(output.match(/^greeting\nhello$/gm)?.length, 2, output);
+});
+
+test("inspect.md", { skip }, () => {
+  const put = (key: string, object: object): string =>
+    `etcdctl put /registry/${key} ${shellQuote(JSON.stringify({ apiVersion: "v1", ...object }))}`;
+  const output = runShell(
+    serve("etcd"),
+    put("namespaces/shop", { kind: "Namespace", metadata: { name: "shop" } }),
+    put("configmaps/shop/colors", { kind: "ConfigMap", metadata: { name: "colors", namespace: "shop" } }),
+    "etcdctl backup run file://$PWD/archive; etcdctl del /registry/ --prefix",
+    guide("inspect", "Undelete").map((block) => block.replaceAll("s3://backups/etcd", "file://$PWD/archive")),
+    "cat shop.yaml; etcdctl get /registry/configmaps/shop/colors --decode",
+  );
+  assert.equal(output.match(/kind: ConfigMap$/gm)?.length, 2, output);
+});
