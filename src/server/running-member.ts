@@ -9,13 +9,13 @@ import type { Tracer } from "../net/tracing/tracer.ts";
 import { dataDir } from "../storage/data-dir.ts";
 import type { WithSecondOpinionPolicy } from "../tls/second-opinion-policy.ts";
 import { whenApplied } from "./apply/when-applied.ts";
-import type { AuditLog } from "./audit/audit-log.ts";
+import { AuditLog } from "./audit/audit-log.ts";
 import { tokenKeeper } from "./auth/authenticator.ts";
 import { type Bcrypt, lazyBcrypt, PasswordHasher } from "./auth/password-hasher.ts";
 import type { AppliedIndex } from "./auth/simple-tokens.ts";
 import { createTokenProvider } from "./auth/token-options.ts";
 import type { ContinuousBackup } from "./backup/continuous-backup.ts";
-import type { PreparedBackup } from "./backup/prepare-backup.ts";
+import { type PreparedBackup, prepareBackup } from "./backup/prepare-backup.ts";
 import { openDataDir } from "./bootstrap/open-data-dir.ts";
 import { Member } from "./member.ts";
 import type { MemberConfig } from "./member-config.ts";
@@ -79,11 +79,10 @@ export async function runMember(
   let audit: AuditLog | undefined;
   try {
     if (config.auditLogPath !== "") {
-      audit = new (await import("./audit/audit-log.ts")).AuditLog(config, machine);
+      audit = new AuditLog(config, machine);
       await audit.open();
     }
-    if (config.backupUrl !== "")
-      backup = await (await import("./backup/prepare-backup.ts")).prepareBackup(config, machine.fileSystem);
+    if (config.backupUrl !== "") backup = await prepareBackup(config, machine.fileSystem);
     const keeper = tokenKeeper(tokens, passwords);
     member = new Member({ ...environment, raft, dataDirWatch, tokens: keeper, network, tracer, onEnd }, database);
   } catch (error) {

@@ -1,4 +1,4 @@
-/** Connects a member to a real archive. Loaded only with --backup-url. */
+/** Connects a member to a real archive. The libraries for that are loaded in a worker. */
 import { startWorkerWriter } from "../../backup/writer/worker-writer.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import type { FileSystem } from "../../io/file-system.ts";
