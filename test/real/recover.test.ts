@@ -5,11 +5,7 @@ import { cpSync, existsSync, readdirSync, renameSync, statSync, symlinkSync, wri
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { openStoppedMember } from "../../src/backup/recover/stopped-member.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
-import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { NodeFileSystem } from "../../src/io/node/file-system.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { freePort } from "../support/free-port.ts";
 import { type Kind, ProcessCluster, type ProcessMember } from "./process-cluster.ts";
@@ -179,10 +175,6 @@ test("bad input is named, and nothing is written", async (t) => {
   renameSync(join(dataDir, "member/wal"), walDir);
   assert.match(await succeeds(recover(target, dataDir)), /WAL is unusable .* --source-wal-dir/);
   assert.match(await succeeds(recover(target, dataDir, `--source-wal-dir=${walDir}`)), /entries to replay: [1-9]/);
-  const environment = { fileSystem: new NodeFileSystem({ log: SILENT_LOGGER }), clock: new NodeClock() };
-  const committed = await openStoppedMember(environment, dataDir, { walDir, committedOnly: true });
-  await committed.close();
-  assert.equal(committed.last.index, committed.commitIndex);
 
   const { peerUrl } = member.address;
   const proxy = createServer((socket) => socket.destroy()).listen(Number(new URL(peerUrl).port), "127.0.0.1");

@@ -28,8 +28,6 @@ import { joinPath, storageFailure, type ToolEnvironment, ToolError } from "../to
 export interface StoppedMemberOptions {
   /** The member's `--wal-dir`, if it had one. */
   readonly walDir?: string | undefined;
-  /** Leaves out the entries that the WAL does not record as committed. */
-  readonly committedOnly?: boolean | undefined;
 }
 
 export interface MemberFiles {
@@ -77,7 +75,7 @@ export async function openStoppedMember(
   try {
     if (!(await file.lock({ shared: true })))
       throw new ToolError(`data directory ${goQuote(directory)} is in use: stop its member first`);
-    return { ...(await readFiles(environment, dirs, options.committedOnly === true)), close: () => file.close() };
+    return { ...(await readFiles(environment, dirs)), close: () => file.close() };
   } catch (error) {
     await closeAfterFailure(file);
     const failure = storageFailure(error);
@@ -85,7 +83,7 @@ export async function openStoppedMember(
   }
 }
 
-async function readFiles(environment: Environment, dirs: DataDir, committedOnly: boolean): Promise<MemberFiles> {
+async function readFiles(environment: Environment, dirs: DataDir): Promise<MemberFiles> {
   let database = await readDatabase(environment, dirs.db);
   const log = await readLog(environment.fileSystem, dirs.wal);
   if (typeof log === "string") return withoutLog(dirs, database, log);
@@ -98,9 +96,8 @@ async function readFiles(environment: Environment, dirs: DataDir, committedOnly:
     const gap = `the database ends at entry ${database.applied.index}, and the WAL resumes after ${log.start.index}`;
     return { ...withoutLog(dirs, database, gap), identity };
   }
-  const { applied, tail } = splitLog(log, database.applied);
+  const { applied, tail: entries } = splitLog(log, database.applied);
   const commitIndex = Math.max(applied.index, log.hardState?.commit ?? 0);
-  const entries = committedOnly ? tail.filter(({ index }) => index <= commitIndex) : tail;
   const { index, term } = entries.at(-1) ?? applied;
   return {
     ...database,
