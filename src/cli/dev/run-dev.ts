@@ -57,7 +57,7 @@ async function start(
   Endpoints:  ${endpoints.join(",")}
   Backups:    ${backupUrl}
 
-${settings.isDemo ? "The keys and the traffic are generated samples. " : ""}Ctrl-C stops the cluster and deletes its data.
+${settings.isDemo ? "Keys and traffic are generated samples. " : ""}Ctrl-C stops the cluster and deletes its data.
 `);
 }
 

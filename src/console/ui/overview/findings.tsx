@@ -15,7 +15,8 @@ const TONES = { passed: "good", failed: "bad", incomplete: "plain", critical: "b
 export function Findings({ health: { findings, checks } }: { health: Health }): VNode {
   const [isChecking, setChecking] = useState(false);
   const count = (wanted: string): number => checks.filter(({ status }) => status === wanted).length;
-  const note = `${counted(count("passed"), "check")} passed, ${count("failed")} failed, ${count("incomplete")} not run in full`;
+  const passed = counted(count("passed"), "check");
+  const note = `${passed} passed, ${count("failed")} failed, ${count("incomplete")} not run in full`;
   return (
     <Card
       title="Doctor"

@@ -1,4 +1,4 @@
-/** The page's location, such as `#/keys?key=/a/b&revision=7`. Keys are percent-encoded by byte, so any key has a link. */
+/** The page's location, such as `#/keys?key=/a/b`. Keys are percent-encoded by byte, so any key has a link. */
 import { latin1, latin1Bytes } from "../../../base/bytes.ts";
 import { rawBytes, rawText } from "../../../base/text/raw-text.ts";
 import type { Moment } from "../../protocol.ts";
