@@ -13,7 +13,7 @@ COPY package.json package-lock.json tsconfig*.json README.md CHANGELOG.md LICENS
 COPY scripts scripts
 COPY src src
 # Installs the versions in package-lock.json, which an install of the packed package would ignore.
-RUN node scripts/setup.mjs && node scripts/build.mjs \
+RUN node scripts/setup.mjs && node scripts/build.mjs --no-types \
  && npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
  && mkdir /package && cp -R package.json ./*.md LICENSE dist node_modules /package
 
