@@ -6,25 +6,26 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../../support/free-port.ts";
-import { absent, missing, mustRun, OUR_ETCD, run, temporaryFolder } from "../reference.ts";
+import { enterSandbox, must } from "../deploy/sandbox.ts";
+import { missing, mustRun, OUR_ETCD, run, temporaryFolder } from "../reference.ts";
 
 // kubeadm refuses the loopback.
-const address = Object.values(networkInterfaces())
-  .flatMap((addresses) => addresses ?? [])
-  .find(({ family, internal }) => family === "IPv4" && !internal)?.address;
+const address = "10.200.0.1";
 
 test("the static pod of kubeadm runs with our program", {
-  skip:
-    absent("kubeadm") ||
-    missing("etcdctl") ||
-    (address === undefined && "this machine has no address but the loopback"),
+  skip: missing("etcdctl") || enterSandbox("kubeadm"),
   timeout: 120_000,
 }, async () => {
+  for (const words of [
+    "link add eth0 up type bridge",
+    `address add ${address}/24 dev eth0`,
+    "route add default dev eth0",
+  ])
+    must(["ip", ...words.split(" ")]);
   const folder = temporaryFolder("kubeadm");
   const certificates = join(folder.path, "pki");
   const manifests = join(folder.path, "manifests");

@@ -1,0 +1,31 @@
+/** The image under runc: as kubeadm's static pod, and as the pods of the Helm chart. One file, to build it once. */
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { type MemberAddress, NamespaceNetwork } from "../member-network.ts";
+import { missing, temporaryFolder } from "../reference.ts";
+import { chartScenario } from "./chart-scenario.ts";
+import { buildImages, type Images } from "./image.ts";
+import { kubeadmScenario } from "./kubeadm-scenario.ts";
+import { enterSandbox } from "./sandbox.ts";
+
+const skip =
+  missing("etcd-3.6") || enterSandbox("buildah", "kubeadm", "kubectl", "kube-apiserver", "helm", "age-keygen");
+
+describe("the image", { skip }, () => {
+  const { path: folder, remove } = temporaryFolder("image");
+  const addresses: MemberAddress[] = [];
+  let images: Images;
+
+  before(async () => {
+    images = buildImages(folder);
+    const network = new NamespaceNetwork();
+    while (addresses.length < 7) addresses.push(await network.add());
+  });
+  after(remove);
+
+  test("runs as user 1000, and as root in the kubeadm target", () => {
+    assert.deepEqual([images.standard.user, images.kubeadm.user], [1000, 0]);
+  });
+  test("under kubeadm", (t) => kubeadmScenario(t, { folder, image: images.kubeadm, addresses: addresses.slice(5) }));
+  test("in the chart", (t) => chartScenario(t, { folder, image: images.standard, addresses: addresses.slice(0, 5) }));
+});
