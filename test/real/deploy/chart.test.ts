@@ -55,6 +55,7 @@ test("helm lint passes, and the default image has the package's version", { skip
 test("values that cannot work are refused by name", { skip }, () => {
   for (const [values, reason] of [
     [{ replicaCount: 3 }, /replicaCount/],
+    [{ backup: { url: "s3://b", retention: null } }, /retention/],
     [{ replicas: 0 }, /replicas/],
     [{ fullnameOverride: "a.b" }, /fullnameOverride/],
     [{ tls: { ...EVERYTHING.tls, existingSecret: "tls" } }, /only one of/],
