@@ -1,5 +1,4 @@
 /** An ArchiveWriter that runs in a worker thread. A worker that dies is replaced at the next call. */
-import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import { ToolError } from "../tool-environment.ts";
@@ -95,7 +94,8 @@ function workerSource(): string {
   const sea = process.getBuiltinModule("node:sea");
   if (sea.isSea()) return sea.getAsset(BUNDLE, "utf8");
   const here = fileURLToPath(import.meta.url);
-  const modules = createRequire(here);
+  // Not imported, because webpack removes an imported createRequire().
+  const modules = process.getBuiltinModule("node:module").createRequire(here);
   const names = here.endsWith(".ts") ? ["tsx/cjs", "./worker.ts"] : [`../${BUNDLE}`];
   return names.map((name) => `require(${JSON.stringify(modules.resolve(name))});`).join("");
 }
