@@ -17,7 +17,8 @@ describe("the image", { skip }, () => {
   let images: Images;
 
   before(async () => {
-    images = buildImages(folder);
+    // In the sandbox's tmpfs. On disk, the copies of the layers would delay the fsync calls of other tests.
+    images = buildImages("/run/image");
     const network = new NamespaceNetwork();
     while (addresses.length < 7) addresses.push(await network.add());
   });
