@@ -5,7 +5,7 @@
  * as long as they are referenced.
  *
  * Node offers this for sockets that connect (`onread` of net.connect); for accepted ones the same fields are set on the socket, found by
- * their descriptions on a socket made with `onread`. Where they are missing, and for lent TLS input, chunks come as "data" events.
+ * their descriptions on a socket made with `onread`. Where they are missing, and for TLS, chunks come as "data" events.
  *
  * Measured (etcd's benchmark, linearizable get, 100 clients): see ADR 0007.
  */
@@ -44,16 +44,14 @@ export class InputBuffer {
 
   /** Calls back with the first `length` bytes of a buffer, which are there until the callback returns and no longer. */
   lend(socket: Socket, onBytes: OnBytes): void {
-    // These readers pause their sockets, and TLS goes on delivering the records that it has already read.
-    if ("encrypted" in socket || !this.#readThrough(socket, onBytes))
-      socket.on("data", (chunk: Buffer) => onBytes(chunk.length, plain(chunk)));
+    if (!this.#readThrough(socket, onBytes)) socket.on("data", (chunk: Buffer) => onBytes(chunk.length, plain(chunk)));
   }
 
   /** False when this socket cannot read into the shared buffer. */
   #readThrough(socket: Socket, onRead: OnBytes): boolean {
     if (this.#fields === "unknown") this.#fields = findReadFields();
     const fields = this.#fields;
-    if (fields === undefined || !setOnRead(socket, fields, this.#shared, onRead)) return false;
+    if (fields === undefined || "encrypted" in socket || !setOnRead(socket, fields, this.#shared, onRead)) return false;
     // "end" needs a stream that flows.
     socket.resume();
     return true;
