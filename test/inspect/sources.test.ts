@@ -91,7 +91,10 @@ test("a stopped data directory is a source, with the writes that only its WAL ha
   cpSync(dataDir, crashed, { recursive: true });
   writeFileSync(join(crashed, "member/snap/db"), emptyDatabase);
   const listing = (): unknown =>
-    readdirSync(crashed, { recursive: true }).map((name) => [name, statSync(`${crashed}/${name}`).mtimeMs]);
+    readdirSync(crashed, { recursive: true, encoding: "utf8" }).map((name) => [
+      name,
+      statSync(`${crashed}/${name}`).mtimeMs,
+    ]);
   const before = listing();
   await withSource(crashed, (source) => checkSource(source, history));
   assert.deepEqual(listing(), before);

@@ -50,7 +50,7 @@ function expectFindings(codes: readonly string[], endpoints: string, ...flags: s
     assert.deepEqual(new Set(report.findings.map(({ code }) => code)), new Set(codes), JSON.stringify(report.findings));
     return report;
   };
-  return eventually(`findings [${codes}]`, attempt, LIMIT_MS);
+  return eventually(`findings [${codes.join()}]`, attempt, LIMIT_MS);
 }
 
 /** Runs the commands of a finding in a shell, as an operator would. */

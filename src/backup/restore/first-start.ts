@@ -38,6 +38,6 @@ export async function serveFirstStart(
     await restorePoint(environment, archive, request.point, request.member);
     return warnings;
   } finally {
-    await archive.close();
+    archive.close();
   }
 }

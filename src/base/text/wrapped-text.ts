@@ -20,7 +20,7 @@ export function wrappedCommand(words: readonly string[], indent: string): string
 
 /** The shell joins the chunks again, if no indentation comes between them. */
 function quotedChunks(word: string, width: number): string[] {
-  return fill([...word], width, "", (chunk) => shellQuote(chunk).length).map(shellQuote);
+  return fill(Array.from(word), width, "", (chunk) => shellQuote(chunk).length).map(shellQuote);
 }
 
 function fill(

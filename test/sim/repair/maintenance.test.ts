@@ -132,7 +132,7 @@ test("live keys that fill the quota are named and cause no loop; a restart with 
     await put(cluster, node, "compact_rev_key", "0");
     await fill(cluster, node, { keys: 1000 });
     await cluster.run(7 * MINUTE_MS);
-    assert.match(String(logged(cluster, "live keys")[0]!.fields["largest-prefixes"]), /^\/registry\/events\/ \d/);
+    assert.match(fieldText(logged(cluster, "live keys")[0]!.fields["largest-prefixes"]), /^\/registry\/events\/ \d/);
     const before = new Map(node.running!.member.metrics.maintenance.actions);
     await cluster.run(7 * MINUTE_MS);
     assert.deepEqual(node.running!.member.metrics.maintenance.actions, before);
@@ -154,7 +154,7 @@ test("an operator's alarms stay, even right after the quota's; without that rule
     await setAlarm(cluster, node, AlarmAction.ACTIVATE, AlarmType.CORRUPT);
     await cluster.run(MINUTE_MS);
     assert.equal(stateOf(node).alarms.get(AlarmType.NONE).length, 2, "an operator's alarm was cleared");
-    assert.match(String(logged(cluster, "alarm remains")[0]!.fields.members), /\(n1\)/);
+    assert.match(fieldText(logged(cluster, "alarm remains")[0]!.fields.members), /\(n1\)/);
   };
   await simulate(story);
   t.mock.getter(QuotaAlarm.prototype, "raisedMs", () => 0);
@@ -188,7 +188,7 @@ test("no defragmentation starts on a nearly full disk; without that rule the sim
     });
     await cluster.run(MINUTE_MS);
     assert.equal(count(node, "defragment"), 0, "the copy took the log's space");
-    assert.match(String(logged(cluster, "automatic maintenance failed")[0]!.fields.error), /free disk space/);
+    assert.match(fieldText(logged(cluster, "automatic maintenance failed")[0]!.fields.error), /free disk space/);
     assert.ok(node.running!.member.metrics.maintenance.failures > 0);
     limit.cancel();
     node.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
@@ -216,7 +216,7 @@ test("every member reports differing hashes without an alarm, until the damaged 
       cluster.start(victim);
       await cluster.requireRepaired();
       assert.deepEqual(await reportsAfterCompaction(), [true, true, true]);
-      const named = logged(cluster, "hashes differ").map(({ fields }) => String(fields["differing-member-ids"]));
+      const named = logged(cluster, "hashes differ").map(({ fields }) => fieldText(fields["differing-member-ids"]));
       assert.deepEqual(named, Array(3).fill(victim.running!.member.memberId.toString(16)));
       assert.deepEqual(stateOf(leader).alarms.get(AlarmType.NONE), []);
       cluster.wipe(victim);
@@ -225,3 +225,10 @@ test("every member reports differing hashes without an alarm, until the damaged 
     },
     { members: 3 },
   ));
+
+/** A log field that holds a string or a list of strings. */
+function fieldText(value: unknown): string {
+  const parts = [value].flat();
+  assert.ok(parts.every((part) => typeof part === "string"));
+  return parts.join();
+}

@@ -85,12 +85,14 @@ export class RepairCluster extends SimulatedCluster {
   /** Every node runs, and knows exactly these nodes as the voters. */
   get isWhole(): boolean {
     const ids = this.nodes
-      .map(({ running }) => running?.member.memberId)
-      .sort()
+      .map(({ running }) => running?.member.memberId ?? 0n)
+      .sort((a, b) => Number(a - b))
       .join();
     return this.nodes.every(
       ({ alive, running }) =>
-        alive && running!.member.isPublished && [...running!.member.confState.voters].sort().join() === ids,
+        alive &&
+        running!.member.isPublished &&
+        [...running!.member.confState.voters].sort((a, b) => Number(a - b)).join() === ids,
     );
   }
 
