@@ -94,6 +94,9 @@ function workerSource(): string {
   const sea = process.getBuiltinModule("node:sea");
   if (sea.isSea()) return sea.getAsset(BUNDLE, "utf8");
   const here = fileURLToPath(import.meta.url);
+  // Compiled file by file, as the tests are.
+  if (here.endsWith("worker-writer.js"))
+    return `import(${JSON.stringify(import.meta.url.replace(/worker-writer\.js$/, "worker.js"))});`;
   // Not imported, because webpack removes an imported createRequire().
   const modules = process.getBuiltinModule("node:module").createRequire(here);
   const names = here.endsWith(".ts") ? ["tsx/cjs", "./worker.ts"] : [`../${BUNDLE}`];
