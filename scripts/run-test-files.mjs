@@ -8,6 +8,8 @@ import { runConcurrently } from "./run-concurrently.mjs";
 const TEST_TIMEOUT_MS = 900_000;
 /** Skip reasons that mean a missing program, unlike those that name a limit of the machine, such as no IPv6. */
 const MISSING_PROGRAM = /\bnot (built|installed)\b/;
+/** Set by the `npm run` around the tests, and not meant for the npm commands in them. */
+const NPM_RUN = /^npm_(command$|lifecycle_|package_|config_(loglevel|local_prefix)$)/;
 
 /**
  * Prints a line for each file with its failures, then what was skipped and "N passed, N failed". Sets the exit code.
@@ -35,7 +37,7 @@ export async function runTestFiles(root, files, alone = []) {
 
 /** Settings of etcd in the shell would reach the programs under test, and gRPC clients would proxy even loopback. */
 export function testEnvironment() {
-  const own = Object.entries(process.env).filter(([name]) => !/^ETCD(CTL)?_(?!TS_)/.test(name));
+  const own = Object.entries(process.env).filter(([name]) => !/^ETCD(CTL)?_(?!TS_)/.test(name) && !NPM_RUN.test(name));
   return { ...Object.fromEntries(own), no_grpc_proxy: "127.0.0.1,localhost" };
 }
 
