@@ -22,11 +22,13 @@ export const LONG = [
   "test/api/client-pings.test.ts",
   "test/api/large-list.test.ts",
   "test/cli/check-datascale.test.ts",
+  "test/cli/etcdctl-requests.test.ts",
   "test/cli/etcdctl-snapshot-faults.test.ts",
   "test/cli/etcdctl.test.ts",
   "test/cli/operator-commands.test.ts",
   "test/client/client-survival.test.ts",
   "test/client/lagging-endpoint.test.ts",
+  "test/client/refusing-endpoint.test.ts",
   "test/cluster/auto-cluster.test.ts",
   "test/cluster/corruption-checks.test.ts",
   "test/cluster/discovery",
@@ -63,6 +65,7 @@ export const LONG = [
   "test/sim/write-overload.test.ts",
   "test/storage/damaged-files.test.ts",
   "test/storage/full-disk.test.ts",
+  "test/storage/removed-data-dir.test.ts",
   "test/storage/restart-long-log.test.ts",
 ];
 
