@@ -225,3 +225,21 @@ it("requests over TLS share one handshake when the peer's identity has a custom 
   }
   assert.equal(material.checkServerIdentity.mock.callCount(), 1);
 });
+
+it("a stream over TLS delivers a body of many records", async (t) => {
+  const { get } = await securePeer(t, () => ({ ca: CA_CERTIFICATE }));
+  assert.equal(await get(true), "x".repeat(100_000));
+});
+
+for (const [fault, tls, message] of [
+  ["an unknown CA", () => ({}), /certificate/],
+  ["a refused name", () => ({ ca: CA_CERTIFICATE, checkServerIdentity: () => new Error("wrong name") }), /wrong name/],
+  ["unreadable TLS files", () => assert.fail("no key file"), /no key file/],
+] as const)
+  it(`with ${fault}, a stream sends nothing and fails as a request does`, async (t) => {
+    const { get, onRequest } = await securePeer(t, tls);
+    const expected: DialError = await get(false).catch((error) => error);
+    assert.match(expected.message, message);
+    await assert.rejects(get(true), { message: expected.message, isUnconnected: expected.isUnconnected });
+    assert.equal(onRequest.mock.callCount(), 0);
+  });

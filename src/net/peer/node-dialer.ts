@@ -1,6 +1,6 @@
 /**
  * The dialer over node:http and node:https. Connections are kept open and used again; TLS material is asked for before each request, so that new
- * certificates are used without a restart (Go reads the files at each handshake). Streams without TLS go past node:http.
+ * certificates are used without a restart (Go reads the files at each handshake). Streams over TCP go past node:http.
  */
 import {
   type ClientRequest,
@@ -19,8 +19,8 @@ import { headerOf } from "../transport/http/http-exchange.ts";
 import { type LookupSettings, withHostLookup } from "../transport/socket/host-lookup.ts";
 import { askIfRequestRefused, type DialTls } from "../transport/socket/second-opinion.ts";
 import { InputBuffer } from "../transport/socket/socket-input.ts";
-import { CLOSED_AFTER_HANDSHAKE, tlsErrorText } from "../transport/socket/tls-error-text.ts";
 import { limitConnecting } from "./connect-limits.ts";
+import { dialFailure } from "./dial-failure.ts";
 import {
   DialError,
   type Dialed,
@@ -67,7 +67,7 @@ export class NodeDialer implements PeerDialer {
   }
 
   dial(request: DialRequest): Dialed {
-    if (request.isStream === true && request.url.startsWith("http://")) {
+    if (request.isStream === true && /^https?:/.test(request.url)) {
       const stream = this.#dialStream(request);
       if (stream !== undefined) return stream;
     }
@@ -83,15 +83,23 @@ export class NodeDialer implements PeerDialer {
     this.#secure?.destroy();
   }
 
-  /** Undefined for a URL that makes no sense: the usual way says why. */
+  /** Undefined for a URL that makes no sense, or unusable TLS files: the usual way says why. */
   #dialStream({ url, method, headers, onStep }: DialRequest): Dialed | undefined {
     const parsed = parseGoUrl(url);
     if (!parsed.ok || Number(parsed.url.port) > 0xffff) return undefined;
     const { host, hostname, port, path } = parsed.url;
+    let tls: DialTls | undefined;
+    try {
+      if (isSecure(parsed.url)) tls = { servername: tlsServerName(hostname), ...this.#secureAgent().material };
+    } catch {
+      return undefined;
+    }
+    const defaultPort = tls === undefined ? 80 : 443;
     const fields = Object.entries({ Host: host, ...headers }).map(([name, value]) => `${name}: ${value}\r\n`);
     const target = {
       host: ipv4Localhost(hostname),
-      port: port === "" ? 80 : Number(port),
+      port: port === "" ? defaultPort : Number(port),
+      tls,
       source: this.#source,
       head: `${method} ${path === "" ? "/" : path} HTTP/1.1\r\n${fields.join("")}\r\n`,
       onStep,
@@ -166,7 +174,7 @@ class NodeExchange implements Dialed {
       const fail = (cause: unknown): void => {
         if (answered) return;
         if (this.#reason !== undefined) reject(new DialError(this.#reason, { cause }));
-        else reject(cause instanceof DialError ? cause : failure(cause, this.#request));
+        else reject(cause instanceof DialError ? cause : dialFailure(cause, hasNewTlsConnection(this.#request)));
       };
       let opened: ClientRequest;
       try {
@@ -204,17 +212,8 @@ class NodeExchange implements Dialed {
   }
 }
 
-/** What ended an exchange without a response, in etcd's words. */
-function failure(cause: unknown, request: ClientRequest | undefined): DialError {
-  if (!(cause instanceof Error)) return new DialError(String(cause), { cause });
-  const { code } = cause as NodeJS.ErrnoException;
-  const isTlsRefusal =
-    request !== undefined && !request.reusedSocket && request.socket !== null && "encrypted" in request.socket;
-  const isClosed = isTlsRefusal && (code === "ECONNRESET" || code === "EPIPE");
-  const text = isClosed
-    ? `${CLOSED_AFTER_HANDSHAKE} (${cause.message}); or the peer is still starting`
-    : tlsErrorText(cause);
-  return new DialError(text, { cause, isTlsRefusal });
+function hasNewTlsConnection(request: ClientRequest | undefined): boolean {
+  return request !== undefined && !request.reusedSocket && request.socket !== null && "encrypted" in request.socket;
 }
 
 function ignore(): void {

@@ -1,14 +1,17 @@
 /**
- * A request on a plain connection of its own whose response goes on for as long as both members live: how raft's messages arrive. Thousands a second
+ * A request on a connection of its own whose response goes on for as long as both members live: how raft's messages arrive. Thousands a second
  * come this way, so they pass neither the stream of the socket nor node:http (ADR 0007): what was read goes through the response reader at once.
  */
 import { connect, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
 import { settlement } from "../../base/settlement.ts";
 import { type ResponseHead, ResponseReader } from "../../codec/http1/response-reader.ts";
 import type { Clock } from "../../io/clock.ts";
 import { withHostLookup } from "../transport/socket/host-lookup.ts";
+import { askIfRefused, type DialTls } from "../transport/socket/second-opinion.ts";
 import type { InputBuffer } from "../transport/socket/socket-input.ts";
 import { limitConnecting } from "./connect-limits.ts";
+import { dialFailure } from "./dial-failure.ts";
 import { DialError, type Dialed, type DialResponse } from "./dialer.ts";
 import { gatheredBody } from "./gathered-body.ts";
 
@@ -22,6 +25,7 @@ export interface StreamTarget {
   readonly host: string;
   readonly port: number;
   readonly source?: DialSource | undefined;
+  readonly tls?: DialTls | undefined;
   /** The whole request. */
   readonly head: string;
   /** As in a `DialRequest`. */
@@ -68,11 +72,11 @@ export class StreamExchange implements Dialed, DialResponse {
         else this.#onChunk(bytes);
       },
     });
-    const { host, port, source, head, onStep } = target;
-    const socket = withHostLookup((byName) => connect({ host, port, ...byName, noDelay: true, ...source }));
+    const { host, tls, head, onStep } = target;
+    const socket = openSocket(target);
     this.#socket = socket;
     limitConnecting(socket, host, { clock, dialTimeoutMs }, { onTimeout: (reason) => this.abort(reason), onStep });
-    socket.on("connect", () => {
+    socket.once(tls === undefined ? "connect" : "secureConnect", () => {
       input.attach(socket, (chunk) => this.#receive(chunk));
       socket.write(head, "latin1");
     });
@@ -80,8 +84,9 @@ export class StreamExchange implements Dialed, DialResponse {
       this.#failure = error;
     });
     socket.on("close", () => {
-      if (this.#head === undefined) reject(this.#error("the connection ended without a response"));
-      else this.#onEnd?.(this.#outcome());
+      if (this.#head !== undefined) this.#onEnd?.(this.#outcome());
+      else if (tls !== undefined && this.#reason === undefined) reject(dialFailure(this.#failure ?? hangUp(), true));
+      else reject(this.#error("the connection ended without a response"));
     });
   }
 
@@ -127,6 +132,20 @@ export class StreamExchange implements Dialed, DialResponse {
   #error(otherwise: string): DialError {
     return new DialError(this.#reason ?? this.#failure?.message ?? otherwise, { cause: this.#failure });
   }
+}
+
+function openSocket({ host, port, source, tls }: StreamTarget): Socket {
+  const socket = withHostLookup((byName) => {
+    const address = { host, port, ...byName, ...source };
+    return tls === undefined ? connect(address) : connectTls({ ...tls, ...address });
+  });
+  askIfRefused(socket, tls?.secondOpinion);
+  return socket.setNoDelay(true);
+}
+
+/** The error that node:http reports when a peer closes without a response. */
+function hangUp(): Error {
+  return Object.assign(new Error("socket hang up"), { code: "ECONNRESET" });
 }
 
 function ignore(): void {

@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
+import { connect as connectTls, createServer as createTlsServer } from "node:tls";
 import { Prng } from "../../../../test/support/prng.ts";
+import { SERVER_CERTIFICATE, SERVER_KEY } from "../../../../test/support/test-certificates.ts";
 import { findReadFields } from "./node-internals.ts";
 import { InputBuffer } from "./socket-input.ts";
 
@@ -90,3 +92,35 @@ for (const [name, byEvents] of [
     close();
   });
 }
+
+test("TLS records arrive in one buffer, in order, never during a pause, and all before the end", async (t) => {
+  const server = createTlsServer({ cert: SERVER_CERTIFICATE, key: SERVER_KEY }).listen(0, "127.0.0.1");
+  t.after(() => server.close());
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  const client = connectTls({ host: "127.0.0.1", port, rejectUnauthorized: false });
+  const [accepted] = (await once(server, "secureConnection")) as [Socket];
+  const random = new Prng(3);
+  const chunks: Uint8Array[] = [];
+  const buffers = new Set<Uint8Array>();
+  let duringPause = 0;
+  let bufferedMax = 0;
+  new InputBuffer().lend(accepted, (length, buffer) => {
+    if (accepted.isPaused()) duringPause++;
+    chunks.push(buffer.slice(0, length));
+    buffers.add(buffer);
+    if (chunks.length % 7 !== 0) return;
+    accepted.pause();
+    setTimeout(() => {
+      bufferedMax = Math.max(bufferedMax, accepted.readableLength);
+      accepted.resume();
+    }, 2);
+  });
+  const sent = random.bytes(4 << 20);
+  client.end(sent);
+  await once(accepted, "end");
+  assert.ok(Buffer.concat(chunks).equals(sent));
+  assert.equal(duringPause, 0);
+  assert.ok(bufferedMax <= 256 << 10, `${bufferedMax} bytes were read during a pause`);
+  assert.ok(buffers.size < chunks.length, "some chunks came in the shared buffer");
+});

@@ -1,11 +1,11 @@
 /**
  * Bytes from a socket, without the price of a stream: Node reads each chunk into fresh memory of 64 KiB, cuts it to size and passes it
- * through the stream's queue. Here a plain TCP socket reads into one buffer that all connections of a transport share. A reader that is done with
+ * through the stream's queue. Here a socket reads into one buffer that all connections of a transport share. A reader that is done with
  * the bytes when its callback returns looks at that buffer itself; for others what arrived is copied into a slab, so that views of it stay valid for
  * as long as they are referenced.
  *
  * Node offers this for sockets that connect (`onread` of net.connect); for accepted ones the same fields are set on the socket, found by
- * their descriptions on a socket made with `onread`. Where they are missing, and for TLS, chunks come as "data" events.
+ * their descriptions on a socket made with `onread`. Where they are missing, chunks come as "data" events.
  *
  * Measured (etcd's benchmark, linearizable get, 100 clients): see ADR 0007.
  */
@@ -38,20 +38,21 @@ export class InputBuffer {
 
   /** Calls back with each chunk from now on, in place of "data" events. Chunks are never changed afterwards. */
   attach(socket: Socket, onChunk: (chunk: Uint8Array) => void): void {
-    if (!this.#readThrough(socket, (length) => onChunk(this.#keep(length))))
-      socket.on("data", (chunk: Buffer) => onChunk(plain(chunk)));
+    this.lend(socket, (length, buffer) => onChunk(buffer === this.#shared ? this.#keep(length) : buffer));
   }
 
   /** Calls back with the first `length` bytes of a buffer, which are there until the callback returns and no longer. */
   lend(socket: Socket, onBytes: OnBytes): void {
-    if (!this.#readThrough(socket, onBytes)) socket.on("data", (chunk: Buffer) => onBytes(chunk.length, plain(chunk)));
+    const isTls = "encrypted" in socket;
+    const isShared = this.#readThrough(socket, isTls ? unlessPaused(socket, onBytes) : onBytes);
+    if (isTls || !isShared) socket.on("data", (chunk: Buffer) => onBytes(chunk.length, plain(chunk)));
   }
 
   /** False when this socket cannot read into the shared buffer. */
   #readThrough(socket: Socket, onRead: OnBytes): boolean {
     if (this.#fields === "unknown") this.#fields = findReadFields();
     const fields = this.#fields;
-    if (fields === undefined || "encrypted" in socket || !setOnRead(socket, fields, this.#shared, onRead)) return false;
+    if (fields === undefined || !setOnRead(socket, fields, this.#shared, onRead)) return false;
     // "end" needs a stream that flows.
     socket.resume();
     return true;
@@ -69,6 +70,14 @@ export class InputBuffer {
     this.#at += bytes;
     return chunk;
   }
+}
+
+/** TLS goes on decrypting what it has read after a pause. Those bytes wait in the socket's stream, and so do all that follow them. */
+function unlessPaused(socket: Socket, onBytes: OnBytes): OnBytes {
+  return (length, buffer) =>
+    socket.readableFlowing === true && socket.readableLength === 0
+      ? onBytes(length, buffer)
+      : socket.push(Buffer.from(buffer.subarray(0, length)));
 }
 
 /** The same memory and no Buffer: its `slice` would not copy, and code that reads bytes is quicker when it meets one kind of array. */
