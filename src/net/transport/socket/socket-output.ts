@@ -1,8 +1,8 @@
 /**
  * Gathers the bytes that one turn of the loop produces for a socket and hands them over in one write. Small pieces are copied into a
  * buffer; big ones are passed by reference, in order, through writev. Buffers come from a pool that all connections of a transport share:
- * a plain socket usually takes a write at once, so one buffer serves thousands of connections. TLS keeps what it is given until later, so
- * there each turn starts with a small buffer of its own.
+ * a plain socket usually takes a write at once, so one buffer serves thousands of connections. TLS reports the end of a write in the next
+ * turn, and has the buffer until then.
  */
 import type { Socket } from "node:net";
 import { SpareMemory } from "../../../base/memory/spare-memory.ts";
@@ -54,7 +54,7 @@ export class OutputBufferPool {
 export class SocketOutput {
   readonly #socket: Socket;
   readonly #direct: DirectWriter;
-  readonly #pool: OutputBufferPool | undefined;
+  readonly #pool: OutputBufferPool;
   /** Writers fill `buffer` from `at` after `reserve`, and set `at` behind what they wrote. */
   buffer: Uint8Array;
   at: number;
@@ -71,7 +71,7 @@ export class SocketOutput {
   constructor(socket: Socket, pool: OutputBufferPool) {
     this.#socket = socket;
     this.#direct = new DirectWriter(socket);
-    this.#pool = "encrypted" in socket ? undefined : pool;
+    this.#pool = pool;
     this.buffer = NO_BUFFER;
     this.at = 0;
     this.sentBytes = 0;
@@ -102,7 +102,7 @@ export class SocketOutput {
 
   /** Not for a peer that reads slowly: a whole buffer would wait for it with the bytes. */
   #leavesAtOnce(bytes: number): boolean {
-    return bytes < DIRECT_BYTES_MAX && this.#pool !== undefined && this.#socket.writableLength === 0;
+    return bytes < DIRECT_BYTES_MAX && this.#socket.writableLength === 0;
   }
 
   /** True when nothing waits for `flush`. */
@@ -128,12 +128,12 @@ export class SocketOutput {
       const length = this.at - this.#chunkStart;
       if (length === 0) return;
       this.sentBytes += length;
-      // Only a plain socket, which has a pool, takes anything here.
+      // Only a plain socket takes anything here.
       const written = this.#direct.write(this.buffer, this.#chunkStart, length);
       if (written < length)
         socket.write(this.buffer.subarray(this.#chunkStart + written, this.at), this.#takeRelease());
-      else if (this.#onWritten === undefined) this.#pool!.give(this.buffer);
-      else this.#takeRelease()?.();
+      else if (this.#onWritten === undefined) this.#pool.give(this.buffer);
+      else this.#takeRelease()();
     } else {
       this.#seal();
       const chunks = this.#sealed;
@@ -153,17 +153,16 @@ export class SocketOutput {
   }
 
   /** Moves the buffers and callbacks of the gathered bytes into a function, to be called when their write has ended. */
-  #takeRelease(): ((error?: Error | null) => void) | undefined {
+  #takeRelease(): (error?: Error | null) => void {
     const pool = this.#pool;
     const callbacks = this.#onWritten;
-    if (pool === undefined && callbacks === undefined) return undefined;
     const buffers = this.#used;
     if (this.#hasBuffer) buffers.push(this.buffer);
     this.#used = [];
     this.#onWritten = undefined;
     return (error) => {
       if (error) return;
-      for (const buffer of buffers) pool?.give(buffer);
+      for (const buffer of buffers) pool.give(buffer);
       for (const callback of callbacks ?? []) callback();
     };
   }
@@ -196,13 +195,9 @@ export class SocketOutput {
     const moves = hadBuffer && this.#sealed.length === 0 && at + bytes <= BUFFER_BYTES;
     if (!moves) this.#seal();
     const small = !hadBuffer && bytes <= SMALL_BUFFER_BYTES;
-    if (this.#pool !== undefined) {
-      if (moves) this.#pool.give(buffer);
-      else if (hadBuffer) this.#used.push(buffer);
-      this.buffer = small ? this.#pool.takeSmall() : this.#pool.take();
-    } else {
-      this.buffer = Buffer.allocUnsafe(small ? SMALL_BUFFER_BYTES : BUFFER_BYTES);
-    }
+    if (moves) this.#pool.give(buffer);
+    else if (hadBuffer) this.#used.push(buffer);
+    this.buffer = small ? this.#pool.takeSmall() : this.#pool.take();
     this.#hasBuffer = true;
     this.at = 0;
     this.#chunkStart = 0;
