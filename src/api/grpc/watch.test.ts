@@ -102,6 +102,22 @@ test("a watch is created, gets events and is cancelled", () => {
   assert.equal(WatchResponse.decode(call.sent[0]!).header!.raftTerm, 4);
 });
 
+test("after a round of applying, a few events leave at once and many wait for the next turn", () => {
+  const w = new World();
+  const call = w.open();
+  request(call, create({}));
+  w.clock.settle();
+  received(call);
+  w.put({ key: "k", value: "1" });
+  w.service.flushFew();
+  assert.deepEqual(received(call), ["0:2 k@2"]);
+  for (let i = 0; i < 17; i++) w.put({ key: "k", value: "2" });
+  w.service.flushFew();
+  assert.deepEqual(received(call), []);
+  w.clock.settle();
+  assert.equal(received(call).join().match(/k@/g)!.length, 17);
+});
+
 test("a past revision is caught up with in the turns that follow", () => {
   const w = new World();
   for (let i = 0; i < 2500; i++) w.put({ key: "k", value: "v" });

@@ -3,6 +3,7 @@
  *
  * The hub fills the queues of streams while entries are applied; {@link WatchService} empties them into the calls in the next turn of the
  * loop, as fast as each client reads, and drives catching up in slices of about a millisecond. Both are bounded per turn.
+ * A few events leave in the turn that applied them.
  *
  * A client that half-closes keeps its watches: the stream ends when the client cancels it.
  */
@@ -28,6 +29,8 @@ export interface LocalStream extends OpenStream {
 const MESSAGES_PER_TURN_MAX = 1000;
 /** So many a call may send before it counts as backlogged, however many others are ready. */
 const SHARE_MESSAGES_MIN = 100;
+/** More would noticeably delay the replies of their turn. */
+const FEW_EVENTS_MAX = 16;
 /** Of the slices of one turn, while watchers that are behind are outpaced. Their writers have had as long, or longer. */
 const CATCH_UP_MS_MAX = 6;
 
@@ -110,6 +113,12 @@ export class WatchService implements WatchCalls {
     for (let left = this.#backlogged.length; left > 0 && budget > 0; left--)
       budget -= this.#backlogged.shift()!.pump(budget);
     if (this.#ready.length + this.#backlogged.length > 0) this.#scheduleFlush();
+  }
+
+  /** After a round of applying: a few events leave in this turn, in the same write as the replies to their connection. */
+  flushFew(): void {
+    const { pendingEvents } = this.server.hub;
+    if (pendingEvents > 0 && pendingEvents <= FEW_EVENTS_MAX) this.flush();
   }
 
   callReady(call: WatchCall, isBacklogged: boolean): void {

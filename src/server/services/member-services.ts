@@ -77,6 +77,7 @@ export function memberServices(
     },
   });
   member.onAuthChange.add(() => watches.recheckPermissions(member.state.auth.revision));
+  member.onApplied.add(() => watches.flushFew());
   const keepAlives = new OpenStreams();
   const endStreams = (): void => {
     for (const streams of [watches, keepAlives, health]) streams.close(etcdError("Stopped"));
