@@ -43,3 +43,11 @@ test("silent clients are pinged once a second at most, and not at all without a 
       .grpcKeepaliveIntervalMs;
   assert.deepEqual([interval(0, 20), interval(0.00003, 20), interval(5000, 20), interval(5000, 0)], [0, 1000, 5000, 0]);
 });
+
+test("an explicit --backend-batch-interval is never exceeded", () => {
+  const intervals = [0, 10, 5000].map((backendBatchIntervalMs) => {
+    const config = memberConfig({ ...DEFAULT_SERVER_CONFIG, backendBatchIntervalMs }, SMALL);
+    return `${config.backendBatchIntervalMs} to ${config.backendBatchIntervalMaxMs}`;
+  });
+  assert.deepEqual(intervals, ["100 to 1000", "10 to 10", "5000 to 5000"]);
+});

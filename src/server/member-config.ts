@@ -24,6 +24,8 @@ export interface MemberConfig
   readonly autoCompaction: AutoCompactionPolicy | undefined;
 
   // What no flag sets.
+  /** How long a light, steady stream of writes waits for its commit. An explicit --backend-batch-interval is kept to. */
+  readonly backendBatchIntervalMaxMs: number;
   /** Keys that one write looks at or deletes in one step, where it can take several. One with a large value counts for more. */
   readonly keysPerStep: number;
   /** Such a write takes further steps in the same turn of the event loop for so long: other writes wait for it, and turns of a busy loop are long. */
@@ -63,6 +65,7 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
     quotaBackendBytes: config.quotaBackendBytes || DEFAULT_QUOTA_BYTES,
     backendCacheBytes: config.backendCacheBytes || budget.backendCacheBytes,
     backendBatchIntervalMs: config.backendBatchIntervalMs || 100,
+    backendBatchIntervalMaxMs: config.backendBatchIntervalMs || 1000,
     backendBatchLimit: config.backendBatchLimit || 10_000,
     compactionBatchLimit: config.compactionBatchLimit || 1000,
     compactionSleepIntervalMs: config.compactionSleepIntervalMs || 10,

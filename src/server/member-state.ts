@@ -68,6 +68,7 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
     path,
     isStart,
     batchIntervalMs: config.backendBatchIntervalMs,
+    batchIntervalMaxMs: config.backendBatchIntervalMaxMs,
     batchLimit: config.backendBatchLimit,
     batchBytes: config.backendBatchBytes,
     waitingWritesMax: config.backendWaitingWrites,

@@ -47,6 +47,7 @@ export const CONFIG: Partial<MemberConfig> & Pick<MemberConfig, "features"> = {
   maxSnapshots: 1,
   maxWals: 1,
   backendBatchIntervalMs: 50,
+  backendBatchIntervalMaxMs: 200,
   backendBatchBytes: 20_000,
   compactionBatchLimit: 20,
   compactionSleepIntervalMs: 5,

@@ -5,7 +5,13 @@ import { LogRing, SimulatedNode } from "./node.ts";
 import { SeededRandom } from "./random.ts";
 import { referenceStates, type Step } from "./script.ts";
 
-const CONFIG = { snapshotCount: 25, snapshotCatchupEntries: 5, backendBatchIntervalMs: 20, compactionBatchLimit: 7 };
+const CONFIG = {
+  snapshotCount: 25,
+  snapshotCatchupEntries: 5,
+  backendBatchIntervalMs: 20,
+  backendBatchIntervalMaxMs: 20,
+  compactionBatchLimit: 7,
+};
 
 export interface Machine {
   readonly world: SimulatedClock;

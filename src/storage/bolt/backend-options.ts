@@ -21,6 +21,8 @@ export interface BackendOptions {
   readonly path: string;
   /** Longest time that a write waits for its commit to begin. Default 100. */
   readonly batchIntervalMs?: number;
+  /** The same while few writes keep arriving (`commit/commit-delay.ts`). Default: `batchIntervalMs`. */
+  readonly batchIntervalMaxMs?: number;
   /** Writes after which a commit begins at once. Default 10000. */
   readonly batchLimit?: number;
   /** The same for bytes of writes; when as much gathers behind a slow commit, the backend is behind. Default 16 MiB. */

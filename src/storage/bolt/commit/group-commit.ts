@@ -14,6 +14,7 @@ import { type Timer, yieldTurn } from "../../../io/clock.ts";
 import type { BackendOptions } from "../backend-options.ts";
 import type { BoltFile } from "../bolt-file.ts";
 import { BackendClosedError, BackendFatalError, BackendOutOfSpaceError } from "../errors.ts";
+import { type BatchIntervals, commitDelayMs } from "./commit-delay.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 
 const BATCH_INTERVAL_MS = 100;
@@ -43,7 +44,7 @@ export class GroupCommit {
   /** Commits that changed the file. */
   count: number;
   readonly #options: BackendOptions;
-  readonly #batchIntervalMs: number;
+  readonly #intervals: BatchIntervals;
   readonly #batchLimit: number;
   readonly #batchBytes: number;
   readonly #onCommitted: (buffer: WriteBuffer) => void;
@@ -58,6 +59,7 @@ export class GroupCommit {
   #running: Promise<void> | undefined;
   #wanted: boolean;
   #batchOpen: boolean;
+  #lastWriteMs: number;
   #timer: Timer | undefined;
   /** Commits wait while another file takes the place of this one. */
   #held: boolean;
@@ -69,7 +71,8 @@ export class GroupCommit {
   constructor(file: BoltFile, options: BackendOptions, onCommitted: (buffer: WriteBuffer) => void) {
     this.count = 0;
     this.#options = options;
-    this.#batchIntervalMs = options.batchIntervalMs ?? BATCH_INTERVAL_MS;
+    const intervalMs = options.batchIntervalMs ?? BATCH_INTERVAL_MS;
+    this.#intervals = { intervalMs, intervalMaxMs: options.batchIntervalMaxMs ?? intervalMs };
     this.#batchLimit = options.batchLimit ?? BATCH_LIMIT;
     this.#batchBytes = options.batchBytes ?? BATCH_BYTES;
     this.#onCommitted = onCommitted;
@@ -81,6 +84,7 @@ export class GroupCommit {
     this.#running = undefined;
     this.#wanted = false;
     this.#batchOpen = false;
+    this.#lastWriteMs = 0;
     this.#timer = undefined;
     this.#held = false;
     this.#outOfSpace = false;
@@ -140,13 +144,13 @@ export class GroupCommit {
 
   /** After the last write of a turn. */
   endBatch(): void {
+    if (this.#batchOpen) this.#lastWriteMs = this.#options.clock.now();
     this.#batchOpen = false;
     // A full disk is tried again by timer, and when somebody asks.
     if (this.#outOfSpace && !this.#wanted) return;
     if (this.#wanted || this.#buffer.writes >= this.#batchLimit || this.#buffer.bytes >= this.#batchBytes)
       this.#start();
-    else if (this.#timer === undefined && this.#running === undefined && !this.#buffer.isEmpty)
-      this.#arm(this.#batchIntervalMs);
+    else if (this.#timer === undefined && this.#running === undefined && !this.#buffer.isEmpty) this.#arm();
   }
 
   /** See the backend's `commit`. */
@@ -169,12 +173,17 @@ export class GroupCommit {
     return promise;
   }
 
-  #arm(delayMs: number): void {
+  #arm(delayMs = this.#intervals.intervalMs, sinceMs = this.#options.clock.now()): void {
     this.#timer?.cancel();
     this.#timer = this.#options.clock.setTimer(delayMs, () => {
       this.#timer = undefined;
+      const nowMs = this.#options.clock.now();
+      const { bytes, writes } = this.#buffer;
+      const batch = { bytes, writes, ageMs: nowMs - sinceMs, idleMs: nowMs - this.#lastWriteMs };
+      const moreMs = this.#outOfSpace ? 0 : commitDelayMs(batch, this.#intervals);
+      if (moreMs > 0) this.#arm(moreMs, sinceMs);
       // A timer fires between turns, when no batch is open.
-      this.#start();
+      else this.#start();
     });
   }
 
@@ -220,7 +229,7 @@ export class GroupCommit {
     this.#running = undefined;
     if (this.#fatal !== undefined) return;
     if (this.#outOfSpace) this.#arm(OUT_OF_SPACE_RETRY_MS);
-    else if (!this.#buffer.isEmpty && !this.#held) this.#arm(this.#batchIntervalMs);
+    else if (!this.#buffer.isEmpty && !this.#held) this.#arm();
   }
 
   async #commitBuffer(buffer: WriteBuffer, bothMetaPages: boolean): Promise<Error | undefined> {
@@ -284,7 +293,7 @@ export class GroupCommit {
     } finally {
       this.#held = false;
       if (this.#wanted) this.#start();
-      else if (!this.#buffer.isEmpty) this.#arm(this.#batchIntervalMs);
+      else if (!this.#buffer.isEmpty) this.#arm();
     }
   }
 

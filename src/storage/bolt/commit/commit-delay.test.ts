@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { put } from "../../../../test/support/disk-backend.ts";
+import { simulation } from "../../../../test/support/simulated-wal.ts";
+import { SILENT_LOGGER } from "../../../io/logger.ts";
+import { BoltBackend } from "../backend.ts";
+
+/** Writes a batch every 30 ms. Resolves to the times of the commits, in milliseconds after the first write. */
+async function commitTimes(load: { batches: number; keys?: number; value?: string; intervalMaxMs?: number }) {
+  const { batches, keys = 1, value = "v", intervalMaxMs = 1000 } = load;
+  const { clock, disk } = await simulation(1, 0);
+  const times: number[] = [];
+  const observer = { commit: () => times.push(clock.now()) };
+  const options = { fileSystem: disk, clock, logger: SILENT_LOGGER, path: "/data/db", observer };
+  const backend = await clock.runUntil(BoltBackend.open({ ...options, batchIntervalMaxMs: intervalMaxMs }));
+  times.length = 0;
+  const startMs = clock.now();
+  for (let i = 0; i < batches; i++) {
+    put(backend, i * keys, (i + 1) * keys, value);
+    await clock.run(30);
+  }
+  await clock.run(5000);
+  return times.map((ms) => Math.round((ms - startMs) / 10) * 10);
+}
+
+test("a commit begins 100 ms after the last write", async () => {
+  assert.deepEqual(await commitTimes({ batches: 1 }), [100]);
+  assert.deepEqual(await commitTimes({ batches: 11 }), [400]);
+});
+
+test("a light, steady stream of writes is committed every second", async () => {
+  assert.deepEqual(await commitTimes({ batches: 81 }), [1000, 2020, 2500]);
+});
+
+test("a thousand writes or a megabyte are committed after 100 ms", async () => {
+  assert.deepEqual(await commitTimes({ batches: 8, keys: 250 }), [100, 220]);
+  assert.deepEqual(await commitTimes({ batches: 8, value: "v".repeat(300_000) }), [100, 220]);
+});
+
+test("without a longer limit, every commit begins after the interval", async () => {
+  assert.deepEqual(await commitTimes({ batches: 12, intervalMaxMs: 100 }), [100, 220, 340]);
+});
