@@ -32,6 +32,14 @@ const FULL_SHARE = 7 / 8;
 /** Most bytes of memory for runs that wait to be used again. */
 const POOL_BYTES_MAX = 8 << 20;
 
+/**
+ * Runs get a quarter of a small budget, and a sixteenth of a large one. The kernel caches the file too, and for a large
+ * value a read from there adds little to the copies that a response needs anyway (ADR 0042).
+ */
+function runBudget(cacheBytes: number): number {
+  return Math.floor(Math.max(Math.min(cacheBytes / 4, 16 << 20), cacheBytes / 16));
+}
+
 /** Memory for a run in one of four sizes per power of two, so that it fits the next run too. */
 function capacityFor(length: number, pageSize: number): number {
   const step = Math.max(pageSize, 2 ** Math.floor(Math.log2(length)) / 4);
@@ -70,9 +78,8 @@ export class PageCache {
   constructor(options: PageCacheOptions) {
     this.pageSize = options.pageSize;
     this.clock = options.clock;
-    // A quarter of the budget is for runs.
     this.#frameCount = Math.max(FRAMES_MIN, Math.floor((options.cacheBytes * 0.75) / options.pageSize));
-    this.#runBytesMax = Math.max(FRAMES_MIN * options.pageSize, Math.floor(options.cacheBytes * 0.25));
+    this.#runBytesMax = Math.max(FRAMES_MIN * options.pageSize, runBudget(options.cacheBytes));
     this.#frames = new FrameMemory(this.#frameCount, options.pageSize);
     this.#slots = [];
     this.#freshFrame = 0;

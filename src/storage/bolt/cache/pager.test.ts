@@ -7,6 +7,7 @@ import { utf8 } from "../../../base/bytes.ts";
 import { Bucket } from "../../../core/mvcc/backend.ts";
 import { yieldTurn } from "../../../io/clock.ts";
 import { BoltBackend } from "../backend.ts";
+import { PageCache } from "./page-cache.ts";
 
 const KEYS = 20_000;
 const PAGE_BYTES = 1024;
@@ -137,4 +138,15 @@ test("what a look-up waits for includes the memory that its pages are given", as
   assert.equal(Math.round(backend.waitedMs - waitedMs), faults);
   t.mock.restoreAll();
   await backend.close();
+});
+
+test("leaves with overflow pages take 16 MiB of the default cache, and a quarter of a small one", async () => {
+  for (const [cacheBytes, expectedBytes] of [
+    [256 << 20, 16 << 20],
+    [16 << 20, 4 << 20],
+  ] as const) {
+    const cache = new PageCache({ clock, cacheBytes, pageSize: 4096 });
+    for (let id = 0; id < 4000; id++) cache.allocate({ dropSlot: () => undefined }, id, 8192);
+    assert.equal(cache.usedBytes, expectedBytes);
+  }
 });
