@@ -3,14 +3,17 @@ import { writeFileSync } from "node:fs";
 import { memoryLimit } from "../io/node/memory-usage.ts";
 import { endWhenUncaught } from "./print/uncaught.ts";
 import { outliveUserSignals } from "./signals.ts";
-import { optimizeSooner, paceCollections } from "./v8-flags.ts";
+import { limitYoungGeneration, optimizeSooner, paceCollections } from "./v8-flags.ts";
 
 const HEAP_LOOK_MS = 1000;
 
 export function prepareProcess(): void {
   const memoryBytes = memoryLimit();
   paceCollections(memoryBytes);
-  setInterval(paceCollections, HEAP_LOOK_MS, memoryBytes).unref();
+  setInterval(() => {
+    paceCollections(memoryBytes);
+    limitYoungGeneration();
+  }, HEAP_LOOK_MS).unref();
   optimizeSooner();
   nameProcess();
   outliveUserSignals();

@@ -1,11 +1,14 @@
 /** The flags of V8 that the server and the proxies change for their process. docs/internals/tuning.md has the reasons. */
-import { getHeapStatistics, setFlagsFromString } from "node:v8";
-import { garbageBytes } from "../server/memory-budget.ts";
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
+import { garbageBytes, semiSpaceBytesMax } from "../server/memory-budget.ts";
 
 /** Node 20's. Later versions have other flags, and complain of this one. */
 const HAS_INTERRUPT_BUDGET = process.versions.v8.startsWith("11.3.");
 /** Bytecode that a function runs between two looks at whether to optimize it. */
 const USUAL_INTERRUPT_BUDGET = 67_584;
+const USUAL_GROWTH_FACTOR = 2;
+
+let growthFactor = USUAL_GROWTH_FACTOR;
 
 /** Without a quick optimizing compiler, the many small functions of a request stay slow for thousands of calls. */
 export function optimizeSooner(): void {
@@ -21,8 +24,26 @@ export function paceCollections(memoryBytes: number): void {
   setFlagsFromString(`--heap-growing-percent=${Math.ceil((garbageBytes(memoryBytes, heapBytes) / heapBytes) * 100)}`);
 }
 
+/**
+ * V8 doubles its young generation under any lasting load, to 64 MB on Node 26. The size is fixed when Node starts, but
+ * the growth can be stopped. To be called regularly.
+ */
+export function limitYoungGeneration(): void {
+  const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
+  if (young === undefined) return;
+  const semiSpaceBytes = young.space_used_size + young.space_available_size;
+  const mayGrow = semiSpaceBytes * USUAL_GROWTH_FACTOR <= semiSpaceBytesMax(getHeapStatistics().used_heap_size);
+  setGrowthFactor(mayGrow ? USUAL_GROWTH_FACTOR : 1);
+}
+
+function setGrowthFactor(factor: number): void {
+  if (factor !== growthFactor) setFlagsFromString(`--semi-space-growth-factor=${factor}`);
+  growthFactor = factor;
+}
+
 /** For the build: V8 takes only compiled code that was stored under the flags of a start (ADR 0041). */
 export function restoreFlags(): void {
   if (HAS_INTERRUPT_BUDGET) setFlagsFromString(`--interrupt-budget=${USUAL_INTERRUPT_BUDGET}`);
   setFlagsFromString("--heap-growing-percent=0");
+  setFlagsFromString(`--semi-space-growth-factor=${USUAL_GROWTH_FACTOR}`);
 }

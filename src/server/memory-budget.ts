@@ -97,6 +97,11 @@ export function garbageBytes(memoryBytes: number, heapBytes: number): number {
   return Math.min(wanted, Math.max(room, memoryBytes / 16));
 }
 
+/** Each half of V8's young generation. A large heap means many calls or much data, and more survivors for each scavenge to copy. */
+export function semiSpaceBytesMax(heapBytes: number): number {
+  return Math.max(4 << 20, heapBytes / 6);
+}
+
 /**
  * What may be held for all clients together (ADR 0053). Calls and watches are on V8's heap, which has a limit of its own. The largest request that the
  * operator allows must fit, also as JSON.
