@@ -10,7 +10,8 @@
  * Programs: etcd kubeload node-26
  */
 import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { otherNodes, REFERENCE_FOLDER } from "../../test/real/programs.ts";
@@ -71,6 +72,16 @@ function runRound(server: Server): Figures {
   };
 }
 
+/** The image and the executable come with code that their Node has compiled (ADR 0041). */
+function compileAhead(node: string): void {
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-"));
+  try {
+    execFileSync(node, ["--import", "tsx", "scripts/compile-ahead.ts", "cli/etcd", folder], { cwd: repository });
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
 function medianOf({ rounds }: Server, figure: string): number {
   const sorted = rounds.map((round) => round[figure]!).sort((a, b) => a - b);
   return quantile(sorted, 0.5);
@@ -84,11 +95,14 @@ const ours: Server[] = options.node.map((node) => ({
 }));
 const ratioOf = (server: Server, figure: string): number => medianOf(server, figure) / medianOf(etcd, figure);
 
+for (const node of options.node) compileAhead(node);
+
 const order = [etcd, ...ours];
 for (let round = 1; round <= Number(options.rounds); round++) {
   for (const server of order) {
     console.error(`round ${round}: ${server.name}`);
     server.rounds.push(runRound(server));
+    console.error(JSON.stringify(server.rounds.at(-1)));
   }
   // Rotated, so that a drift in the machine's speed favours nobody.
   order.push(order.shift()!);
@@ -98,7 +112,8 @@ const figures = Object.keys(etcd.rounds[0]!);
 console.log(`| figure | etcd |${ours.map(({ name }) => ` ${name} | ratio |`).join("")}`);
 console.log(`| --- | ---: |${" ---: | ---: |".repeat(ours.length)}`);
 for (const figure of figures) {
-  const cells = ours.flatMap((server) => [medianOf(server, figure).toFixed(1), ratioOf(server, figure).toFixed(2)]);
+  const ratioText = (server: Server): string => (medianOf(etcd, figure) > 0 ? ratioOf(server, figure).toFixed(2) : "");
+  const cells = ours.flatMap((server) => [medianOf(server, figure).toFixed(1), ratioText(server)]);
   console.log(`| ${[figure, medianOf(etcd, figure).toFixed(1), ...cells].join(" | ")} |`);
 }
 
