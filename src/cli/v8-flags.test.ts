@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { getHeapSpaceStatistics } from "node:v8";
+import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import { limitYoungGeneration } from "./v8-flags.ts";
 
 function semiSpaceMiB(): number {
@@ -21,11 +21,12 @@ function churn(survivors: number): number {
   return largestMiB;
 }
 
-test("the young generation stays small with a small heap, and grows with a large one", () => {
-  // Loading this test may have grown it already.
-  const allowedMiB = Math.max(4, semiSpaceMiB());
-  const smallMiB = churn(10_000);
-  assert.ok(smallMiB <= allowedMiB, `${smallMiB} MiB`);
+test("a semi-space stops at 16 MiB beside a small heap, and grows further beside a large one", () => {
+  const smallMiB = churn(50_000);
+  assert.ok(smallMiB <= 16, `${smallMiB} MiB`);
+  // Before Node 24, and on small machines, V8 itself stops there.
+  const allowsMore = Number.parseInt(process.versions.node, 10) >= 24 && getHeapStatistics().heap_size_limit > 4e9;
+  const expectedMiB = allowsMore ? 32 : smallMiB;
   const largeMiB = churn(2_000_000);
-  assert.ok(largeMiB >= 16, `${largeMiB} MiB`);
+  assert.ok(largeMiB >= expectedMiB, `${largeMiB} MiB`);
 });

@@ -25,8 +25,8 @@ export function paceCollections(memoryBytes: number): void {
 }
 
 /**
- * V8 doubles its young generation under any lasting load, to 64 MB on Node 26. The size is fixed when Node starts, but
- * the growth can be stopped. To be called regularly.
+ * Under lasting load V8 doubles its young generation again and again, on Node 26 to 64 MiB. That limit is fixed when
+ * Node starts, but the growth can be stopped. To be called regularly.
  */
 export function limitYoungGeneration(): void {
   const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");

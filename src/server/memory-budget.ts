@@ -97,9 +97,12 @@ export function garbageBytes(memoryBytes: number, heapBytes: number): number {
   return Math.min(wanted, Math.max(room, memoryBytes / 16));
 }
 
-/** Each half of V8's young generation. A large heap means many calls or much data, and more survivors for each scavenge to copy. */
+/**
+ * The size up to which each half of V8's young generation may grow. 16 MiB is Node 20's own limit: with 8 MiB, puts of
+ * 1000 clients take 6% more CPU (bench/throughput.ts).
+ */
 export function semiSpaceBytesMax(heapBytes: number): number {
-  return Math.max(4 << 20, heapBytes / 6);
+  return Math.max(16 << 20, heapBytes / 3);
 }
 
 /**
