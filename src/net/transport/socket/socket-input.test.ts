@@ -105,6 +105,7 @@ test("TLS records arrive in one buffer, in order, never during a pause, and all 
   const buffers = new Set<Uint8Array>();
   let duringPause = 0;
   let bufferedMax = 0;
+  let wasOverwritten = false;
   new InputBuffer().lend(accepted, (length, buffer) => {
     if (accepted.isPaused()) duringPause++;
     chunks.push(buffer.slice(0, length));
@@ -113,7 +114,10 @@ test("TLS records arrive in one buffer, in order, never during a pause, and all 
     accepted.pause();
     setTimeout(() => {
       bufferedMax = Math.max(bufferedMax, accepted.readableLength);
+      // Another connection's reader may do this while it still looks at the shared buffer.
+      const shared = [...buffers].find(({ length }) => length === 65536)!.fill(0);
       accepted.resume();
+      wasOverwritten ||= shared.some((byte) => byte !== 0);
     }, 2);
   });
   const sent = random.bytes(4 << 20);
@@ -121,6 +125,7 @@ test("TLS records arrive in one buffer, in order, never during a pause, and all 
   await once(accepted, "end");
   assert.ok(Buffer.concat(chunks).equals(sent));
   assert.equal(duringPause, 0);
+  assert.equal(wasOverwritten, false, "resume() does not read at once");
   assert.ok(bufferedMax <= 256 << 10, `${bufferedMax} bytes were read during a pause`);
   assert.ok(buffers.size < chunks.length, "some chunks came in the shared buffer");
 });
