@@ -55,9 +55,12 @@ const { values: options } = parseArgs({
   },
 });
 
+/** Servers would take these variables as settings, and warn about the unknown ones. */
+const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_")));
+
 function runLoad({ command }: Server, ...flags: string[]): Figures {
   const args = [`-members=${options.members}`, `-rate=${options.rate}`, ...flags, ...command];
-  const output = execFileSync(join(REFERENCE_FOLDER, "kubeload"), args, { encoding: "utf8" });
+  const output = execFileSync(join(REFERENCE_FOLDER, "kubeload"), args, { encoding: "utf8", env });
   return JSON.parse(output) as Figures;
 }
 
@@ -76,7 +79,7 @@ function runRound(server: Server): Figures {
 function compileAhead(node: string): void {
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-"));
   try {
-    execFileSync(node, ["--import", "tsx", "scripts/compile-ahead.ts", "cli/etcd", folder], { cwd: repository });
+    execFileSync(node, ["--import", "tsx", "scripts/compile-ahead.ts", "cli/etcd", folder], { cwd: repository, env });
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
