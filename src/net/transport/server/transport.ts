@@ -63,7 +63,7 @@ export interface TransportOptions {
   readonly tracer?: Tracer | undefined;
   /** Called for each new connection, before it has sent anything. */
   readonly onAccepted?: (() => void) | undefined;
-  /** What plain connections are read through. */
+  /** What connections are read through. */
   readonly input?: InputBuffer | undefined;
 }
 
