@@ -25,7 +25,6 @@ import { BackendOutOfSpaceError } from "../storage/bolt/errors.ts";
 import { MemberEffects } from "./apply/apply-effects.ts";
 import { ApplyLoop } from "./apply/apply-loop.ts";
 import { ClaimedEntries } from "./apply/claimed-entries.ts";
-import { connectMembers } from "./apply/membership-effects.ts";
 import { StoreEvents } from "./apply/store-events.ts";
 import type { BootstrappedRaft } from "./bootstrap/bootstrap.ts";
 import { correctMembers } from "./bootstrap/correct-members.ts";
@@ -180,7 +179,6 @@ export class Member implements MemberHost {
     this.upkeep = new Upkeep(logger);
     this.upkeep.add(...memberJobs(this, versions, () => parts.dataDirWatch.look(raft.wal, this.state.backend)));
     this.peers = network.connect(this);
-    connectMembers(this);
   }
 
   /** `seed`: see {@link BootstrappedRaft}. `auth`: of the state before. */

@@ -8,6 +8,7 @@ import { closeAfterFailure } from "../io/closing.ts";
 import type { Tracer } from "../net/tracing/tracer.ts";
 import { dataDir } from "../storage/data-dir.ts";
 import type { WithSecondOpinionPolicy } from "../tls/second-opinion-policy.ts";
+import { connectMembers } from "./apply/membership-effects.ts";
 import { whenApplied } from "./apply/when-applied.ts";
 import { AuditLog } from "./audit/audit-log.ts";
 import { tokenKeeper } from "./auth/authenticator.ts";
@@ -37,7 +38,10 @@ export interface RunningMember extends MemberServices, WithSecondOpinionPolicy {
   stop(): Promise<void>;
 }
 
-/** Resolves to a member that holds what its data directory held, and waits for `member.start()`. */
+/**
+ * Resolves to a member that holds what its data directory held, and waits for `member.start()`. It is dialing its peers
+ * already, so attach it to them in the same turn.
+ */
 export async function runMember(
   config: MemberConfig,
   machine: Outside,
@@ -102,7 +106,7 @@ export async function runMember(
     member.quotaAlarm = alarm;
     member.upkeep.add(...maintenanceJobs(member, { ...environment, alarm, requests: network.requests }));
   }
-  return {
+  const running: RunningMember = {
     ...services,
     methods: audit?.observe(services.methods) ?? services.methods,
     audit,
@@ -120,6 +124,9 @@ export async function runMember(
       }
     },
   };
+  // Must come last: a peer can answer in the next turn, and the caller has to hold the member by then.
+  connectMembers(member);
+  return running;
 }
 
 /** For tokens of logins that are yet to be applied here. The member is made after them. */

@@ -1,0 +1,70 @@
+/**
+ * A member dials its peers while it starts, and they may answer faster than its disk. The simulated network delivers
+ * only to members that have started, so these tests use the real peer network over a scripted dialer.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MessageType, newMessage } from "../../src/core/raft/types.ts";
+import { SILENT_LOGGER } from "../../src/io/logger.ts";
+import type { DialRequest, DialResponse, PeerDialer } from "../../src/net/peer/dialer.ts";
+import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
+import { MESSAGE_STREAM } from "../../src/net/peer/stream-kind.ts";
+import { createPeers } from "../../src/server/peers.ts";
+import { runMember } from "../../src/server/running-member.ts";
+import { SimulatedClock } from "./clock.ts";
+import { LogRing, SimulatedNode } from "./node.ts";
+import { SeededRandom } from "./random.ts";
+
+/** Answers a request for a stream with `status` in the next turn. A message stream begins with a heartbeat. */
+function promptPeer(clock: SimulatedClock, status: number): PeerDialer {
+  const answer = ({ url, headers }: DialRequest): DialResponse => ({
+    status,
+    header: () => "3.7.1",
+    body: () => Promise.resolve(new Uint8Array(0)),
+    stream: (onChunk) => {
+      if (!url.includes(MESSAGE_STREAM.path)) return;
+      const heartbeat = newMessage(MessageType.MsgHeartbeat, BigInt(`0x${url.split("/").at(-1)}`));
+      const from = BigInt(`0x${headers["X-Raft-To"]}`);
+      onChunk(MESSAGE_STREAM.createEncoder().encode([{ ...heartbeat, from, term: 5 }]));
+    },
+  });
+  return {
+    dial: (request) => ({
+      response: new Promise((resolve) => request.isStream && clock.nextTurn(() => resolve(answer(request)))),
+      abort: () => undefined,
+    }),
+    close: () => undefined,
+  };
+}
+
+/** Brings a member with a slow disk as far as the server does before it listens, and lets 100 ms pass. */
+async function startBeside(status: number) {
+  const clock = new SimulatedClock();
+  const random = new SeededRandom(1);
+  const node = new SimulatedNode({ name: "a", world: clock, random, log: new LogRing(), diskLatencyMs: 20 });
+  const initialCluster = new Map([...node.config.initialCluster, ["b", ["http://b:2380"]]]);
+  const config = { ...node.config, initialCluster, autoMaintenance: true };
+  const outside = { clock, random, fileSystem: node.disk, logger: SILENT_LOGGER };
+  const peers = createPeers({ ...outside, config, dialer: promptPeer(clock, status) });
+  const network = { ...peers.network, verifyFirstStart: async () => initialCluster };
+  const ends: Error[] = [];
+  const { member } = await clock.runUntil(
+    runMember(config, outside, { network, onEnd: (reason) => ends.push(reason) }).then((running) => {
+      peers.attach(running);
+      return running;
+    }),
+  );
+  await clock.run(100);
+  return { member, ends };
+}
+
+test("a starting member follows a leader that answers at once", async () => {
+  const { member, ends } = await startBeside(200);
+  assert.deepEqual(ends, []);
+  assert.equal(member.state.cluster.member(member.leader)?.name, "b");
+});
+
+test("a starting member ends as removed when a peer says so at once", async () => {
+  const { ends } = await startBeside(410);
+  assert.ok(ends[0] instanceof MemberRemovedError);
+});
