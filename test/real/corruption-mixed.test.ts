@@ -104,7 +104,8 @@ for (const mix of MIXES) {
         cluster.spawn(victim, "existing");
         while (victim.process !== undefined) await pause(50);
         assert.equal(victim.unexpectedEnd, "1", `${kind} ends with a failure`);
-        assert.match(cluster.log(victim), /found data inconsistency with peers/);
+        const log = cluster.log(victim);
+        assert.match(log, /found data inconsistency with peers/, `${kind} ends with: ${log.slice(-1500)}`);
         for (const member of cluster.running) assert.equal(await valueAt(member), SOUND);
         await alterDatabase(cluster, victim, FLIPPED, SOUND);
         cluster.spawn(victim, "existing");
