@@ -129,6 +129,17 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} keeps failing to use the backup store. Look for 'backup failed' in its log."
+      - alert: EtcdBackupRivalHistories
+        expr: etcd_ts_backup_rival_histories{job="etcd"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} does not continue the data in its backup, and may have lost its own. Run etcdctl doctor."
+      - alert: EtcdBackupClockAhead
+        expr: etcd_ts_backup_restorable_timestamp_seconds{job="etcd"} - time() > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is ahead, which hides a stale backup and misdates its changes."
       - alert: EtcdDescriptorsLow
         expr: process_open_fds{job="etcd"} / process_max_fds{job="etcd"} > 0.8
         for: 10m

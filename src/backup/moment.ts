@@ -1,5 +1,6 @@
 /** Points in time as operators type and read them. */
 import { parseLongDuration } from "../base/text/quantities.ts";
+import type { Point } from "./archive/object-names.ts";
 import { ToolError } from "./tool-environment.ts";
 
 const DATE_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)? ?(Z|UTC|[+-]\d\d:?\d\d)?$/;
@@ -20,6 +21,10 @@ export function parseMoment(text: string, nowMs: number): number {
 /** RFC 3339 in UTC with milliseconds, which {@link parseMoment} reads back exactly. */
 export function momentText(timeMs: number): string {
   return new Date(timeMs).toISOString();
+}
+
+export function pointText({ timeMs, revision }: Point): string {
+  return `${momentText(timeMs)} (revision ${revision})`;
 }
 
 function durationMs(text: string): number {

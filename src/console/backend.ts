@@ -1,6 +1,8 @@
 /** What one console is connected to: a live cluster or an offline source, and perhaps a backup archive. */
-import { listArchive } from "../backup/archive/catalog.ts";
+import { type History, listArchive } from "../backup/archive/catalog.ts";
+import { monotonicSpans, type Period } from "../backup/archive/coverage.ts";
 import { openArchive } from "../backup/open-archive.ts";
+import { originTexts } from "../backup/restore/history-choice.ts";
 import type { ToolEnvironment } from "../backup/tool-environment.ts";
 import { EtcdClient } from "../client/etcd-client.ts";
 import type { SurveyorOptions } from "../doctor/surveyor.ts";
@@ -96,9 +98,15 @@ export class Backend {
   async backups(): Promise<Backups> {
     const { url, identityFiles } = this.#backup();
     const archive = await openArchive(url);
-    const { histories, problems } = await listArchive(archive).finally(() => archive.close());
+    const { histories, problems, lineage } = await listArchive(archive).finally(() => archive.close());
     const restoreCommand = ["etcdutl", "backup", "restore", url, ...identityFiles.map((file) => `--identity=${file}`)];
-    return { histories, problems, restoreCommand };
+    const described = histories.map((history) => ({
+      ...history,
+      periods: history.periods.map((period) => shownPeriod(period, history)),
+      origin: originTexts(lineage, history.id).join("; "),
+    }));
+    const chooseCommand = ["etcdutl", "backup", "choose", url];
+    return { histories: described, heads: lineage.heads, problems, restoreCommand, chooseCommand };
   }
 
   async controlMember(name: string, action: MemberAction): Promise<null> {
@@ -123,4 +131,9 @@ export class Backend {
       throw new Refusal("invalid", "start the console with --backup-url to read backups");
     return this.#options.backup;
   }
+}
+
+/** A timeline needs times in order. A period that began by a clock that was ahead is shown from its correction on. */
+function shownPeriod(period: Period, { clockSteps }: History): Period {
+  return period.from.timeMs <= period.to.timeMs ? period : monotonicSpans(period, clockSteps).at(-1)!;
 }

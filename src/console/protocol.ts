@@ -266,14 +266,20 @@ export interface BackupHistory {
   bases: readonly { timeMs: number }[];
   periods: readonly Period[];
   gaps: readonly Period[];
+  /** How it began, and what became of it. May be empty. */
+  origin: string;
   problems: readonly string[];
 }
 
 export interface Backups {
   histories: readonly BackupHistory[];
+  /** The ends of the lines of descent. With more than one, the user has to pick. */
+  heads: readonly string[];
   problems: readonly string[];
   /** Unquoted words, without the moment and the destination. */
   restoreCommand: readonly string[];
+  /** Unquoted words, without the history. */
+  chooseCommand: readonly string[];
 }
 
 export interface Lease {

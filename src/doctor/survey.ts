@@ -104,6 +104,8 @@ export interface ArchiveSurvey {
   readonly url: string;
   /** The newest restorable time; 0 if there is none. */
   readonly newestMs: Probe<number>;
+  /** The ends of its lines of descent. */
+  readonly heads?: readonly string[] | undefined;
   readonly ageMsMax: number;
 }
 

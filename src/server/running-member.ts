@@ -16,6 +16,7 @@ import { type Bcrypt, lazyBcrypt, PasswordHasher } from "./auth/password-hasher.
 import type { AppliedIndex } from "./auth/simple-tokens.ts";
 import { createTokenProvider } from "./auth/token-options.ts";
 import type { ContinuousBackup } from "./backup/continuous-backup.ts";
+import { refuseEmptyStart } from "./backup/empty-start.ts";
 import { type PreparedBackup, prepareBackup } from "./backup/prepare-backup.ts";
 import { openDataDir } from "./bootstrap/open-data-dir.ts";
 import { Member } from "./member.ts";
@@ -78,6 +79,7 @@ export async function runMember(
     appliedIndex: appliedIndexOf(() => member),
     readFile,
   });
+  if (config.backupRefuseEmptyStart) await refuseEmptyStart(config, machine.fileSystem, network);
   const { database, raft, isRestarted } = await openDataDir(environment, network);
   let backup: PreparedBackup | undefined;
   let audit: AuditLog | undefined;

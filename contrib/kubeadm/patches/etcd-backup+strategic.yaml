@@ -6,6 +6,9 @@ spec:
       env:
         - name: ETCD_BACKUP_URL
           value: file:///var/backups/etcd
+        # After the loss of its disk, the kubelet must not restart the member as an empty cluster.
+        - name: ETCD_BACKUP_REFUSE_EMPTY_START
+          value: "true"
       volumeMounts:
         - name: etcd-backup
           mountPath: /var/backups/etcd

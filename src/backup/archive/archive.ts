@@ -27,6 +27,7 @@ import {
   parseBaseKey,
   parseSegmentKey,
   type SegmentName,
+  segmentKey,
   segmentPrefix,
 } from "./object-names.ts";
 
@@ -114,6 +115,37 @@ export class Archive {
         `${size < base.bytes ? "truncated" : "foreign object"}: ${size} bytes instead of ${base.bytes}`,
       );
     return base;
+  }
+
+  /** The first of these manifests that describes a usable base. */
+  async firstGoodBase(
+    manifests: readonly StoredObject[],
+    files: readonly StoredObject[],
+  ): Promise<BaseManifest | undefined> {
+    for (const manifest of manifests) {
+      const base = await orObjectError(this.readManifest(manifest, files));
+      if (!(base instanceof ObjectError)) return base;
+    }
+    return undefined;
+  }
+
+  /** The last segment in key order; with `after`, only if it sorts after that one. */
+  async newestSegment(history: string, after?: SegmentName): Promise<SegmentName | undefined> {
+    const log = logFolder(history);
+    if (after !== undefined) return await this.#lastIn(history, log, segmentKey(history, after));
+    for (const outer of (await this.store.folders(log)).reverse()) {
+      for (const inner of (await this.store.folders(`${log}${outer}/`)).reverse()) {
+        const last = await this.#lastIn(history, `${log}${outer}/${inner}/`);
+        if (last !== undefined) return last;
+      }
+    }
+    return undefined;
+  }
+
+  async #lastIn(history: string, folder: string, after?: string): Promise<SegmentName | undefined> {
+    let last: SegmentName | undefined;
+    for await (const { key } of this.store.list(folder, after)) last = parseSegmentKey(history, key) ?? last;
+    return last;
   }
 
   /** The segments that end at or after `from`, in order. Unknown keys are added to `foreign`. */

@@ -1,4 +1,6 @@
 /** What an archive holds, as plain data. It is computed from the objects themselves, and needs no private key. */
+import { type Lineage, lineageOf } from "../lineage/lineage.ts";
+import { readOutlines } from "../lineage/outline.ts";
 import type { Archive } from "./archive.ts";
 import { Coverage, type Period } from "./coverage.ts";
 import { type BaseManifest, newerFormat } from "./envelope.ts";
@@ -24,6 +26,8 @@ export interface History {
   readonly periods: readonly Period[];
   /** The stretches between periods, and after the last one, that cannot be restored. */
   readonly gaps: readonly Period[];
+  /** Where the clock went back: from the last point before each step to the first one after it. */
+  readonly clockSteps: readonly Period[];
   /** The newest state that any object speaks of, restorable or not. */
   readonly end: Point;
   /** Missing and damaged objects, as far as names and manifests show them. */
@@ -39,6 +43,7 @@ export interface Catalog {
   readonly foreign: readonly string[];
   /** Parts of the archive that are in a newer format. */
   readonly problems: readonly string[];
+  readonly lineage: Lineage;
 }
 
 export async function listArchive(archive: Archive, onProgress?: (text: string) => void): Promise<Catalog> {
@@ -52,7 +57,12 @@ export async function listArchive(archive: Archive, onProgress?: (text: string) 
     const format = Number(/^format-(\d+)$/.exec(name)?.[1]);
     return format > FORMAT ? `${name}/: ${newerFormat(format)}` : [];
   });
-  return { histories, foreign, problems };
+  // The listing above decides what is restorable: a base may have been completed since.
+  const outlines = (await readOutlines(archive, foreign)).map((outline) => {
+    const history = histories.find(({ id }) => id === outline.id);
+    return { ...outline, isCandidate: history !== undefined && (history.periods.length > 0 || history.isEndDamaged) };
+  });
+  return { histories, foreign, problems, lineage: lineageOf(outlines) };
 }
 
 /** Whether the archive never held anything restorable. A damaged archive is not empty. */
@@ -107,6 +117,7 @@ async function listHistory(
       bases,
       periods,
       gaps,
+      clockSteps: coverage.clockSteps,
       end,
       problems: damage.map(({ problem }) => problem),
       isEndDamaged: damage.some(({ index }) => index > (last?.index ?? -1)),

@@ -1,5 +1,5 @@
 /** Computes a history's restorable periods from object names. Memory grows with the gaps, not with the segments. */
-import { comparePositions, type Point, pointOf, type SegmentName } from "./object-names.ts";
+import { comparePositions, isStepBack, nextTimeMs, type Point, pointOf, type SegmentName } from "./object-names.ts";
 
 export interface Period {
   readonly from: Point;
@@ -17,17 +17,22 @@ interface Run {
 }
 
 export class Coverage {
+  /** Where the times of the log go back: from the last point before the step to the first one after it. */
+  readonly clockSteps: Period[] = [];
   readonly #runs: Run[] = [];
 
   /** Takes the segments in key order. They may overlap. */
   add(segment: SegmentName): void {
     let { afterIndex, startIndex, timeMs, revision } = segment;
+    const { end } = this;
+    const hasStepped = end !== undefined && isStepBack({ previousMs: end.timeMs, timeMs });
+    if (hasStepped) this.clockSteps.push({ from: end, to: pointOf(segment) });
     let restorableIndex = segment.isRestorable ? segment.index : Number.POSITIVE_INFINITY;
     while ((this.#runs.at(-1)?.end.index ?? -1) >= afterIndex) {
       const run = this.#runs.pop()!;
       if (run.afterIndex <= afterIndex) ({ afterIndex, startIndex } = run);
       restorableIndex = Math.min(restorableIndex, run.restorableIndex);
-      timeMs = Math.max(timeMs, run.end.timeMs);
+      if (!hasStepped) timeMs = nextTimeMs({ previousMs: run.end.timeMs, timeMs });
       revision = Math.max(revision, run.end.revision);
     }
     this.#runs.push({ afterIndex, startIndex, restorableIndex, end: { index: segment.index, timeMs, revision } });
@@ -48,7 +53,7 @@ export class Coverage {
       const end = run !== undefined && comparePositions(run.end, base) > 0 ? run.end : base;
       const to = {
         index: end.index,
-        timeMs: Math.max(end.timeMs, base.timeMs),
+        timeMs: nextTimeMs({ previousMs: base.timeMs, timeMs: end.timeMs }),
         revision: Math.max(end.revision, base.revision),
       };
       periods.push({ from, to });
@@ -75,4 +80,16 @@ export class Coverage {
 
 function covers(run: Run, { index }: { readonly index: number }): boolean {
   return run.afterIndex <= index && index <= run.end.index;
+}
+
+/** Splits a period where the clock went back. Within each part, times do not decrease. */
+export function monotonicSpans(period: Period, clockSteps: readonly Period[]): Period[] {
+  const spans: Period[] = [];
+  let { from } = period;
+  for (const step of clockSteps) {
+    if (step.to.index <= period.from.index || step.to.index > period.to.index) continue;
+    spans.push({ from, to: comparePositions(step.from, from) > 0 ? step.from : from });
+    from = step.to;
+  }
+  return [...spans, { from, to: period.to }];
 }

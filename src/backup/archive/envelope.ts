@@ -1,5 +1,5 @@
 /**
- * The envelope of segments and manifests. The header is never encrypted.
+ * The envelope of segments, manifests and lineage notes. The header is never encrypted.
  *
  *   etcd-ts-backup FORMAT LENGTH SHA256 \n      length and hash of all that follows
  *   {"key": ..., "etcdVersion": ..., ...} \n
@@ -25,9 +25,16 @@ export interface Header {
 export interface Mark extends Point {
   /** The writer was catching up: the entries may be older than `timeMs`, and `revision` is a lower bound. */
   readonly isLate?: true;
+  /** The clock jumped since the previous mark, so the times between the two say nothing about the entries. */
+  readonly isAfterJump?: true;
 }
 
-export interface SegmentHeader extends Header {
+export interface RunningTime {
+  /** How long the history had been shipped, by monotonic clocks. Absent in objects of release 0.1 and in snapshots. */
+  readonly runMs?: number | undefined;
+}
+
+export interface SegmentHeader extends Header, RunningTime {
   /** The anchor at the index before the first entry. */
   readonly previousAnchor: string;
   readonly minLeaseTtlSeconds: number;
@@ -35,7 +42,7 @@ export interface SegmentHeader extends Header {
   readonly marks: readonly Mark[];
 }
 
-export interface BaseManifest extends Header, Point {
+export interface BaseManifest extends Header, Point, RunningTime {
   readonly anchor: string;
   /** Size and SHA-256 of the snapshot object as stored. */
   readonly bytes: number;
@@ -66,7 +73,7 @@ export function splitJsonLine(bytes: Uint8Array): [value: unknown, rest: Uint8Ar
   return [JSON.parse(utf8Text(bytes.subarray(0, end))), bytes.subarray(end + 1)];
 }
 
-export function seal(header: SegmentHeader | BaseManifest, payload: Uint8Array = EMPTY_BYTES): Uint8Array {
+export function seal<Sealed extends Header>(header: Sealed, payload: Uint8Array = EMPTY_BYTES): Uint8Array {
   const body = withJsonLine(header, payload);
   return concatBytes([utf8(`${MAGIC} ${FORMAT} ${body.length} ${sha256(body)}\n`), body]);
 }

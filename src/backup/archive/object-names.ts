@@ -12,6 +12,9 @@ import type { Random } from "../../io/random.ts";
 export const FORMAT = 1;
 export const ROOT = "format-1/";
 
+/** Clocks that differ by more than this disagree. A smaller step back is hidden, so that times do not decrease. */
+export const CLOCK_TOLERANCE_MS = 5000;
+
 /** Orders the objects of a history. */
 export interface Position {
   readonly index: number;
@@ -43,9 +46,10 @@ const HISTORY = /^\d{8}T\d{6}Z-([0-9a-f]{1,16})-(log|snapshots)-[0-9a-f]{8}$/;
 const SEGMENT = /\/(\d{16})-(\d{13})-(\d+)-(\d+)-(\d+)-([0-9a-f]+)-([0-9a-f.]+)-([rp])\.seg$/;
 const BASE_FILE = /^(\d{16})-(\d{13})(?:-[0-9a-f.]+\.(?:manifest|db\.gz|db\.gz\.age)|\.expired)$/;
 
-/** History IDs sort by the time of their creation. */
-export function newHistoryId(clusterId: bigint, kind: HistoryKind, timeMs: number, random: Random): string {
-  const time = new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, "");
+/** History IDs sort by creation: the time is raised above that of the ID `after`, whatever the clock says. */
+export function newHistoryId(clusterId: bigint, kind: HistoryKind, timeMs: number, random: Random, after = ""): string {
+  const afterMs = Date.parse(after.replace(/^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\dZ).*/, "$1-$2-$3:$4:$5")) || 0;
+  const time = new Date(Math.max(timeMs, afterMs + 1000)).toISOString().replace(/[-:]|\.\d+/g, "");
   return `${time}-${clusterId.toString(16)}-${kind}-${randomHex(random)}`;
 }
 
@@ -59,12 +63,22 @@ export function newWriterId(memberId: bigint, random: Random): string {
   return `${memberId.toString(16)}.${randomHex(random)}`;
 }
 
-function randomHex(random: Random): string {
+export function randomHex(random: Random): string {
   return Buffer.from(random.bytes(4)).toString("hex");
 }
 
 export function comparePositions(a: Position, b: Position): number {
   return a.index - b.index || a.timeMs - b.timeMs;
+}
+
+/** Whether the clock went back between two times that are in the order of the log. */
+export function isStepBack({ previousMs, timeMs }: { readonly previousMs: number; readonly timeMs: number }): boolean {
+  return timeMs < previousMs - CLOCK_TOLERANCE_MS;
+}
+
+/** The time to record after `previousMs`. It decreases only if the clock went back. */
+export function nextTimeMs(times: { readonly previousMs: number; readonly timeMs: number }): number {
+  return isStepBack(times) ? times.timeMs : Math.max(times.timeMs, times.previousMs);
 }
 
 export function pointOf({ index, timeMs, revision }: Point): Point {

@@ -1,8 +1,11 @@
 /** A backup archive as a source of a recovery: a lost member may have shipped entries that no survivor has. */
 import { idHex } from "../../base/bytes.ts";
 import type { Archive } from "../archive/archive.ts";
-import { listArchive } from "../archive/catalog.ts";
-import { planRestore, selectHistories } from "../restore/restore-plan.ts";
+import { type Catalog, type History, listArchive } from "../archive/catalog.ts";
+import { lineOf } from "../lineage/lineage.ts";
+import { pointText } from "../moment.ts";
+import { HistoryChoiceError, SEVERAL_LINES } from "../restore/history-choice.ts";
+import { headsOf, planRestore, type RestorePlan, selectHistories } from "../restore/restore-plan.ts";
 import { buildDatabase } from "../restore/snapshot-at.ts";
 import { type ToolEnvironment, ToolError } from "../tool-environment.ts";
 import type { ArchiveSource, RecoveryPlan } from "./recovery-plan.ts";
@@ -15,9 +18,10 @@ import { readDatabase } from "./stopped-member.ts";
 export async function readArchiveSource(
   environment: ToolEnvironment,
   archive: Archive,
-  { clusterId, chosen }: RecoveryPlan,
+  plan: RecoveryPlan,
   options: { readonly history: string | undefined; readonly scratchPath: string },
 ): Promise<ArchiveSource> {
+  const { clusterId, chosen } = plan;
   if (clusterId === undefined && options.history === undefined)
     throw new ToolError("without a readable WAL the cluster ID is unknown: choose its backup with --history");
   const catalog = await listArchive(archive);
@@ -25,10 +29,12 @@ export async function readArchiveSource(
     (history) => clusterId === undefined || history.clusterId === idHex(clusterId),
   );
   if (histories.length === 0) throw new ToolError(`this is not a backup of cluster ${idHex(clusterId!)}`);
-  const restore = await planRestore(archive, { history: options.history }, { ...catalog, histories });
+  const restore = await (options.history === undefined
+    ? planOnLine(archive, catalog, histories, plan)
+    : planRestore(archive, { history: options.history }, catalog));
   const { index, timeMs, revision } = restore.point;
   const revisionsAhead = Math.max(...catalog.histories.map(({ end }) => end.revision)) - revision;
-  const source = { history: restore.history.id, index, timeMs, revisionsAhead };
+  const source = { history: restore.history.id, index, timeMs, revisionsAhead, origin: restore.origin };
   if (index <= chosen.commitIndex) return { ...source, warnings: restore.warnings, state: undefined };
   const { warnings } = await buildDatabase(environment, archive, restore, options.scratchPath, {});
   const database = await readDatabase(environment, options.scratchPath);
@@ -39,4 +45,41 @@ export async function readArchiveSource(
     warnings,
     state: { ...database, members, commitIndex: index, last: database.applied, entries: [] },
   };
+}
+
+/**
+ * The newest state of the line that the directories are on. `own` are the histories with their cluster ID, which tells
+ * them from a second cluster's, but not from those of an empty restart.
+ */
+async function planOnLine(
+  archive: Archive,
+  catalog: Catalog,
+  own: readonly History[],
+  { directories }: RecoveryPlan,
+): Promise<RestorePlan> {
+  const { lineage } = catalog;
+  const remembered = own.filter(({ id }) => directories.some(({ history }) => history === id));
+  const isRelated = ({ id }: History): boolean =>
+    own.some(
+      (each) => each.id === id || lineage.links.some((link) => link.claimant === id && link.history === each.id),
+    );
+  const heads = headsOf(catalog).filter(isRelated);
+  const [head] = heads;
+  const ownHeads = heads.filter((each) => own.includes(each));
+  if (heads.length > 1 && ownHeads.length === heads.length) throw new HistoryChoiceError(SEVERAL_LINES, catalog, heads);
+  const line = head === undefined ? [] : lineOf(lineage, head.id);
+  const successors = heads.filter((each) => !own.includes(each));
+  if (successors.length > 0 || (head !== undefined && remembered.some(({ id }) => !line.includes(id)))) {
+    const newer = heads.filter((each) => !remembered.includes(each));
+    const restores = newer.map(({ id, end }) => `${id}, until ${pointText(end)}`).join("; ");
+    throw new HistoryChoiceError(
+      `these directories may be old volumes: the archive goes on in history ${restores}. ` +
+        "Use `etcdutl backup restore` for that state. The directories fit the histories below",
+      catalog,
+      remembered.length > 0 ? remembered : own,
+    );
+  }
+  const related = { ...catalog, lineage: { ...lineage, heads: heads.map(({ id }) => id) } };
+  // Another cluster's line is no rival here, so the recovery does not set it aside either.
+  return await planRestore(archive, {}, related);
 }

@@ -4,11 +4,12 @@ import { realpath } from "node:fs/promises";
 import { basename, dirname, join, sep } from "node:path";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { parseUrlList } from "../../base/go/go-url.ts";
+import type { Origin } from "../lineage/origin.ts";
 import { requireVacant, requireVacantLog } from "../snapshot/restore-staging.ts";
 import { type RestoreOptions, restoreDatabase } from "../snapshot/snapshot-restore.ts";
 import { type ToolEnvironment, ToolError } from "../tool-environment.ts";
 import { writeMemberDatabase } from "./member-state.ts";
-import type { SourceState } from "./recovery-plan.ts";
+import type { RecoveryPlan } from "./recovery-plan.ts";
 
 export type NewMember = Pick<
   RestoreOptions,
@@ -40,11 +41,14 @@ function resolved(path: string): Promise<string> {
 /** Resolves to the revision of the recovered data, before the bump. */
 export async function writeNewMember(
   environment: ToolEnvironment,
-  source: SourceState,
+  plan: RecoveryPlan,
   member: NewMember,
 ): Promise<number> {
+  const source = plan.chosen;
+  let revision = 0;
   const options: RestoreOptions = {
     ...member,
+    origin: () => recoveryOrigin(plan, revision),
     snapshotPath: source.databasePath,
     initialCluster: member.peerURLs.map((url) => `${member.name}=${url}`).join(","),
     // The token determines the IDs. With new ones, an old member that comes back is rejected.
@@ -52,9 +56,21 @@ export async function writeNewMember(
     skipHashCheck: true,
     initialMemoryMapBytes: 0n,
   };
-  let revision = 0;
   await restoreDatabase(environment, options, async (path) => {
     revision = await writeMemberDatabase(environment, source, path);
   });
   return revision;
+}
+
+/** The history that the archive or the directories name. The operator has accepted what the plan says may be lost. */
+function recoveryOrigin({ archive, directories, chosen }: RecoveryPlan, revision: number): Origin {
+  const newestFirst = [...directories.filter((each) => each === chosen), ...directories];
+  const history = archive?.history ?? newestFirst.find((each) => each.history !== undefined)?.history;
+  if (history === undefined) return { kind: "snapshot" };
+  return {
+    kind: "restore",
+    sightings: [],
+    ...archive?.origin,
+    parent: { history, index: chosen.last.index, revision },
+  };
 }

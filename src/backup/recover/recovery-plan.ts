@@ -7,6 +7,7 @@ import { goQuote } from "../../base/go/go-quote.ts";
 import { sha1Id } from "../../base/sha1.ts";
 import type { Member } from "../../core/membership/member.ts";
 import { EntryType } from "../../proto/generated/raft.ts";
+import type { RestoreOrigin } from "../lineage/origin.ts";
 import { ToolError } from "../tool-environment.ts";
 import type { MemberFiles } from "./stopped-member.ts";
 
@@ -20,6 +21,7 @@ export interface ArchiveSource {
   /** How far other histories of the archive have counted beyond this one. Clients may have seen their revisions. */
   readonly revisionsAhead: number;
   readonly warnings: readonly string[];
+  readonly origin?: RestoreOrigin | undefined;
   /** Undefined if it was not fetched, because a directory has committed at least as much. */
   readonly state: SourceState | undefined;
 }

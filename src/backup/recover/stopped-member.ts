@@ -23,6 +23,7 @@ import { type DataDir, dataDir } from "../../storage/data-dir.ts";
 import { newestSnapshotEntry } from "../../storage/wal/newest-snapshot.ts";
 import { problemText } from "../../storage/wal/wal-problem.ts";
 import { readWal, type WalContents, type WalStart } from "../../storage/wal/wal-reader.ts";
+import { historyOfOrigin, loadOrigin } from "../lineage/origin.ts";
 import { joinPath, storageFailure, type ToolEnvironment, ToolError } from "../tool-environment.ts";
 
 export interface StoppedMemberOptions {
@@ -48,6 +49,8 @@ export interface MemberFiles {
   readonly entries: readonly Entry[];
   /** Why the WAL cannot be used. The database alone may lack the last writes. */
   readonly logProblem: string | undefined;
+  /** The backup history that the member last shipped to, or was restored from. */
+  readonly history?: string | undefined;
 }
 
 export interface StoppedMember extends MemberFiles {
@@ -75,7 +78,8 @@ export async function openStoppedMember(
   try {
     if (!(await file.lock({ shared: true })))
       throw new ToolError(`data directory ${goQuote(directory)} is in use: stop its member first`);
-    return { ...(await readFiles(environment, dirs)), close: () => file.close() };
+    const history = historyOfOrigin(await loadOrigin(fileSystem, dirs.root));
+    return { ...(await readFiles(environment, dirs)), history, close: () => file.close() };
   } catch (error) {
     await closeAfterFailure(file);
     const failure = storageFailure(error);

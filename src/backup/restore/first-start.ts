@@ -1,14 +1,22 @@
-/** The archive's part in --initial-cluster-state=auto. It runs in the backup worker, outside the server's bundle. */
+/** The archive's part in a first start. It runs in the backup worker, outside the server's bundle. */
+import { shellCommand } from "../../base/text/shell-quote.ts";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
-import { isArchiveEmpty } from "../archive/catalog.ts";
+import type { Archive } from "../archive/archive.ts";
+import { isArchiveEmpty, isEmpty, listArchive } from "../archive/catalog.ts";
+import { pointText } from "../moment.ts";
 import { openArchive } from "../open-archive.ts";
+import { ToolError } from "../tool-environment.ts";
+import { HistoryChoiceError } from "./history-choice.ts";
+import { planRestore } from "./restore-plan.ts";
 import { newestRestorePoint, restorePoint } from "./restore-point.ts";
 
 export type FirstStartRequest =
   | { readonly kind: "isEmpty" }
   | { readonly kind: "newestPoint" }
+  /** How to restore with this command; undefined if the archive is empty. */
+  | { readonly kind: "advice"; readonly command: readonly string[]; readonly identityFile: string }
   | {
       readonly kind: "restore";
       readonly point: string;
@@ -18,17 +26,23 @@ export type FirstStartRequest =
 
 export type LoggedWarning = Parameters<Logger["warn"]>;
 
-/** A restore resolves to its warnings. */
+/** The result of `newestPoint` and `restore`. */
+export interface PointWithWarnings {
+  readonly point: string;
+  readonly warnings: readonly LoggedWarning[];
+}
+
 export async function serveFirstStart(
   url: string,
   request: FirstStartRequest,
-): Promise<boolean | string | LoggedWarning[]> {
+): Promise<boolean | string | undefined | PointWithWarnings> {
   const archive = await openArchive(url, request.kind === "restore" ? request : {});
+  const warnings: LoggedWarning[] = [];
+  const logger: Logger = { ...SILENT_LOGGER, warn: (...warning) => void warnings.push(warning) };
   try {
     if (request.kind === "isEmpty") return await isArchiveEmpty(archive);
-    if (request.kind === "newestPoint") return await newestRestorePoint(archive);
-    const warnings: LoggedWarning[] = [];
-    const logger: Logger = { ...SILENT_LOGGER, warn: (...warning) => void warnings.push(warning) };
+    if (request.kind === "advice") return await restoreAdvice(archive, request);
+    if (request.kind === "newestPoint") return { point: await newestRestorePoint(archive, logger), warnings };
     const environment = {
       fileSystem: new NodeFileSystem(),
       clock: new NodeClock(),
@@ -36,8 +50,30 @@ export async function serveFirstStart(
       resolve: async () => undefined,
     };
     await restorePoint(environment, archive, request.point, request.member);
-    return warnings;
+    return { point: request.point, warnings };
+  } catch (error) {
+    if (!(error instanceof HistoryChoiceError)) throw error;
+    throw new ToolError(error.oneLine((history) => ["etcdutl", "backup", "choose", url, `--history=${history}`]));
   } finally {
     archive.close();
+  }
+}
+
+async function restoreAdvice(
+  archive: Archive,
+  { command, identityFile }: Extract<FirstStartRequest, { kind: "advice" }>,
+): Promise<string | undefined> {
+  const catalog = await listArchive(archive);
+  if (isEmpty(catalog)) return undefined;
+  const isEncrypted = catalog.histories.some(({ bases }) => bases.some((base) => base.isEncrypted));
+  const restore = isEncrypted ? [...command, `--identity=${identityFile || "KEY_FILE"}`] : command;
+  try {
+    const { point } = await planRestore(archive, {}, catalog);
+    return `To restore ${pointText(point)}, run: ${shellCommand(restore)}`;
+  } catch (error) {
+    if (error instanceof HistoryChoiceError)
+      return `To restore: ${error.oneLine((history) => [...restore, `--history=${history}`])}`;
+    if (error instanceof ToolError) return `In the backup, ${error.message}`;
+    throw error;
   }
 }

@@ -4,11 +4,11 @@ import { type Archive, orObjectError, type Segment, type StoredSegment } from ".
 import { anchorAfter, anchorsDiffer } from "../archive/entries.ts";
 import { type BaseManifest, ObjectError } from "../archive/envelope.ts";
 import { logFolder, type Point } from "../archive/object-names.ts";
+import { pointText } from "../moment.ts";
 import { ReplayedDatabase, type ReplayOptions } from "../replay/replayed-database.ts";
 import { writeChunks } from "../replay/snapshot-checksum.ts";
 import { prefetched } from "../store/object-store.ts";
 import type { ToolEnvironment } from "../tool-environment.ts";
-import { pointText } from "./restore-plan.ts";
 
 export interface ProgressOptions {
   /** Called often, with one line of text. */

@@ -37,6 +37,7 @@ export async function restoreMember(
       ? options.initialClusterToken
       : sha256(`${options.initialClusterToken} ${plan.history.id} ${stop} ${revisionBump}`),
     snapshotPath: plan.history.id,
+    origin: () => plan.origin,
     skipHashCheck: false,
     initialMemoryMapBytes: 0n,
     revisionBump: 0,

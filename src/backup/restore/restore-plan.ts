@@ -1,11 +1,15 @@
 /** Resolves a target to a history, a point in it and the bases to start from, or says why it cannot be restored. */
 import type { Archive } from "../archive/archive.ts";
 import { type Catalog, type History, listArchive } from "../archive/catalog.ts";
-import type { Period } from "../archive/coverage.ts";
 import type { BaseManifest } from "../archive/envelope.ts";
-import { comparePositions, type Point, pointOf } from "../archive/object-names.ts";
-import { momentText } from "../moment.ts";
+import { comparePositions, type Point } from "../archive/object-names.ts";
+import { type Lineage, lineOf, parentOf, uncertainAncestors } from "../lineage/lineage.ts";
+import { restoreOrigin } from "../lineage/new-notes.ts";
+import type { RestoreOrigin } from "../lineage/origin.ts";
+import { momentText, pointText } from "../moment.ts";
 import { ToolError } from "../tool-environment.ts";
+import { HistoryChoiceError, SEVERAL_LINES } from "./history-choice.ts";
+import { type Goal, type Location, locations, precedes } from "./locate.ts";
 
 /** At most one of the three coordinates is set. With none, the target is the newest state. */
 export interface RestoreTarget {
@@ -25,87 +29,159 @@ export interface RestorePlan {
   readonly untilRevision: number | undefined;
   /** Of all histories: clients may have seen any of them. */
   readonly highestRevision: number;
+  /** For the restored data directory. */
+  readonly origin: RestoreOrigin;
   readonly warnings: readonly string[];
 }
 
-/** One coordinate of a point. */
-interface Goal {
-  readonly axis: keyof Point;
-  readonly value: number;
-}
+type Found = Omit<Location, "isWitnessed">;
 
-/** Members that began two histories of one cluster at once agree on one within this time. */
-const HANDOVER_MS = 60_000;
-
-/** Needs no private key. Rejects with ToolError. */
+/** Needs no private key. Rejects with ToolError, which is a HistoryChoiceError if --history would help. */
 export async function planRestore(archive: Archive, target: RestoreTarget, known?: Catalog): Promise<RestorePlan> {
   const catalog = known ?? (await listArchive(archive));
   const histories = selectHistories(catalog, target.history);
   const axis = (["timeMs", "revision", "index"] as const).find((each) => target[each] !== undefined);
   const goal = axis === undefined ? undefined : { axis, value: target[axis]! };
-  const { history, period } = goal === undefined ? newestPeriod(histories) : periodWith(histories, goal);
+  const isNamed = target.history !== undefined;
+  let found: Found;
+  if (goal === undefined) found = isNamed ? endOf(histories[0]!) : newestState(catalog);
+  else {
+    const all = await locateIn(archive, histories, goal);
+    found = isNamed ? bestOf(catalog, all, goal) : stateOnLine(catalog, all, goal);
+  }
+  const { history, period, point } = found;
   const bases = history.bases
     .filter((base) => comparePositions(base, period.from) >= 0 && comparePositions(base, period.to) <= 0)
-    .filter((base, i) => i === 0 || goal === undefined || precedes(base, goal));
-  const warnings = [...history.problems];
-  const point =
-    goal === undefined
-      ? period.to
-      : await locate(archive, history, { from: bases.at(-1)!, to: period.to }, goal, warnings);
-  if (goal === undefined && histories.some(({ end }) => end.timeMs > point.timeMs))
-    warnings.push(`changes after ${momentText(point.timeMs)} cannot be restored: their base was never completed`);
-  const highestRevision = Math.max(...catalog.histories.map(({ end }) => end.revision));
-  return { history, bases, point, untilRevision: target.revision, highestRevision, warnings };
+    .filter((base, i) => i === 0 || (goal?.axis === "revision" ? precedes(base, goal) : base.index <= point.index));
+  const parent = { history: history.id, index: point.index, revision: point.revision };
+  return {
+    history,
+    bases,
+    point,
+    untilRevision: target.revision,
+    highestRevision: Math.max(...catalog.histories.map(({ end }) => end.revision)),
+    origin: restoreOrigin(catalog.lineage, parent, goal !== undefined && point.index < history.end.index),
+    warnings: [...history.problems, ...found.warnings],
+  };
 }
 
 /** All histories, or the named one. Throws ToolError if there is none. */
-export function selectHistories({ histories, problems }: Catalog, name: string | undefined): readonly History[] {
+export function selectHistories(catalog: Catalog, name: string | undefined): readonly History[] {
+  const { histories, problems } = catalog;
   if (name === undefined && problems.length > 0) throw new ToolError(problems.join("\n"));
   if (histories.length === 0) throw new ToolError("there is no backup at this URL");
   if (name === undefined) return histories;
   const named = histories.filter(({ id }) => id.includes(name));
-  if (named.length !== 1) throw choice(`${named.length} histories match ${JSON.stringify(name)}`, histories);
+  if (named.length !== 1)
+    throw new HistoryChoiceError(`${named.length} histories match ${JSON.stringify(name)}`, catalog, histories);
   return named;
 }
 
-/** A base at the wanted revision may already hold later changes to leases and users. */
-function precedes(base: Point, { axis, value }: Goal): boolean {
-  return axis === "revision" ? base.revision < value : base[axis] <= value;
+/** The ends of the lines of descent. */
+export function headsOf({ histories, lineage }: Catalog): History[] {
+  return histories.filter(({ id }) => lineage.heads.includes(id));
 }
 
-function newestPeriod(histories: readonly History[]): { history: History; period: Period } {
-  const endMs = (each: History): number => (each.isEndDamaged ? each.end : each.periods.at(-1)!.to).timeMs;
-  const others = histories
-    .filter((each) => each.periods.length > 0 || each.isEndDamaged)
-    .sort((a, b) => endMs(a) - endMs(b));
-  const history = others.pop();
-  if (history === undefined) throw new ToolError("the archive has no complete base yet");
+function newestState(catalog: Catalog): Found {
+  const heads = headsOf(catalog);
+  if (heads.length > 1) throw new HistoryChoiceError(SEVERAL_LINES, catalog, heads);
+  const [head] = heads;
+  if (head === undefined) throw new ToolError("the archive has no complete base yet");
+  const unfinished = catalog.lineage.outlines.filter(({ id, isCandidate }) => id > head.id && !isCandidate);
+  const found = endOf(head);
+  const warnings = [
+    ...found.warnings,
+    ...unfinished.map(({ id }) => `the later history ${id} cannot be restored: its base was never completed`),
+    ...uncertaintyWarnings(catalog, head.id),
+  ];
+  return { ...found, warnings };
+}
+
+function endOf(history: History): Found {
   if (history.isEndDamaged)
     throw refusal("the newest state", [history], { axis: "timeMs", value: Number.POSITIVE_INFINITY });
-  const rivals = others.filter((other) => {
-    const overlapMs = endMs(other) - history.periods[0]!.from.timeMs;
-    return other.clusterId === history.clusterId
-      ? other.kind === history.kind && overlapMs > HANDOVER_MS
-      : overlapMs > 0;
-  });
-  if (rivals.length > 0) throw choice("several histories were written at the same time", [...rivals, history]);
-  return { history, period: history.periods.at(-1)! };
+  const period = history.periods.at(-1);
+  if (period === undefined) throw new ToolError("the archive has no complete base yet");
+  const point = period.to;
+  const lost = `changes after ${momentText(point.timeMs)} cannot be restored: their base was never completed`;
+  return { history, period, point, warnings: history.end.index > point.index ? [lost] : [] };
 }
 
-function periodWith(histories: readonly History[], goal: Goal): { history: History; period: Period } {
-  const { axis, value } = goal;
-  const found = histories.flatMap((history) => {
-    const period = history.periods.find(({ from, to }) => from[axis] <= value && value <= to[axis]);
-    return period === undefined ? [] : { history, period };
-  });
-  const what = axis === "timeMs" ? momentText(value) : `${axis} ${value}`;
-  if (found.length === 0) throw refusal(what, histories, goal);
-  if (found.length > 1)
-    throw choice(
-      `several histories cover ${what}`,
-      found.map(({ history }) => history),
+function uncertaintyWarnings({ histories, lineage }: Catalog, head: string): string[] {
+  const doubted = histories.filter(({ id }) => uncertainAncestors(lineage, head).includes(id));
+  return doubted.map(
+    ({ id, end }) =>
+      `nothing records that history ${head} continues ${id}, which ends at ${pointText(end)}; use --history if you need that one`,
+  );
+}
+
+/** Never empty. */
+async function locateIn(archive: Archive, histories: readonly History[], goal: Goal): Promise<Location[]> {
+  const all: Location[] = [];
+  for (const history of histories) all.push(...(await locations(archive, history, goal)));
+  if (all.length === 0) throw refusal(goalText(goal), histories, goal);
+  return all;
+}
+
+/** A past state must be on the line that leads to the newest one, or be older than every rival of its own line. */
+function stateOnLine(catalog: Catalog, all: readonly Location[], goal: Goal): Found {
+  const { lineage } = catalog;
+  const heads = headsOf(catalog);
+  if (heads.length > 1) {
+    const found = bestOf(catalog, all, goal);
+    const rivals = heads.filter(({ id }) => id !== found.history.id && !isBefore(lineage, found, id));
+    if (rivals.length > 0) throw new HistoryChoiceError(SEVERAL_LINES, catalog, withHeads(catalog, all));
+    return { ...found, warnings: [...found.warnings, `${SEVERAL_LINES}; this state is from before they parted`] };
+  }
+  const line = lineOf(lineage, heads[0]!.id);
+  const onLine = all.filter(({ history }) => line.includes(history.id));
+  if (onLine.length === 0) {
+    const reason = `${goalText(goal)} is only in a history that was set aside`;
+    throw new HistoryChoiceError(reason, catalog, withHeads(catalog, all));
+  }
+  const found = bestOf(catalog, onLine, goal);
+  const branch = lineage.outlines
+    .flatMap((outline) => (line.includes(outline.id) ? (parentOf(outline) ?? []) : []))
+    .find(({ history, index }) => history === found.history.id && index < found.point.index);
+  const warnings = [...found.warnings, ...(found.history === heads[0] ? uncertaintyWarnings(catalog, line[0]!) : [])];
+  if (branch !== undefined)
+    warnings.push(`this state has changes after revision ${branch.revision} that a later restore left behind`);
+  return { ...found, warnings };
+}
+
+/** Whether a state is older than all that a head's line has of its own, by the order of creation and by time. */
+function isBefore(lineage: Lineage, { history, point }: Found, head: string): boolean {
+  const shared = lineOf(lineage, history.id);
+  const own = lineOf(lineage, head).filter((id) => !shared.includes(id));
+  const outlines = lineage.outlines.filter(({ id }) => own.includes(id));
+  return outlines.length > 0 && outlines.every(({ id, first }) => id > history.id && first.timeMs > point.timeMs);
+}
+
+function withHeads({ histories, lineage }: Catalog, all: readonly Location[]): History[] {
+  return histories.filter((each) => lineage.heads.includes(each.id) || all.some(({ history }) => history === each));
+}
+
+/** Among several locations of a time, only one at which the cluster was seen running is evidence. */
+function bestOf(catalog: Catalog, all: readonly Location[], goal: Goal): Found {
+  const witnessed = all.filter(({ isWitnessed }) => isWitnessed);
+  const fitting = witnessed.length > 0 ? witnessed : all;
+  const histories = [...new Set(fitting.map(({ history }) => history))];
+  if (histories.length > 1)
+    throw new HistoryChoiceError(`several histories cover ${goalText(goal)}`, catalog, histories);
+  const revisions = [...new Set(witnessed.map(({ point }) => point.revision))];
+  if (revisions.length > 1)
+    throw new ToolError(
+      `the clock went back, and showed ${goalText(goal)} more than once; choose a state:` +
+        revisions.map((revision) => `\n  --to-revision=${revision}`).join(""),
     );
-  return found[0]!;
+  const best = fitting.reduce((a, b) => (b.point.timeMs >= a.point.timeMs ? b : a));
+  const last = all.findLast(({ history }) => history === best.history)!;
+  if (best.warnings.length > 0 || (best.isWitnessed ? best === last : all.length === 1)) return best;
+  return { ...best, warnings: [`the clock went back after ${goalText(goal)}; check that this is the state you want`] };
+}
+
+function goalText({ axis, value }: Goal): string {
+  return axis === "timeMs" ? momentText(value) : `${axis} ${value}`;
 }
 
 function refusal(what: string, histories: readonly History[], { axis, value }: Goal): ToolError {
@@ -119,44 +195,4 @@ function refusal(what: string, histories: readonly History[], { axis, value }: G
   return new ToolError(
     [`${what} cannot be restored`, ...histories.flatMap(({ problems }) => problems), ...hints].join("\n  "),
   );
-}
-
-function choice(reason: string, histories: readonly History[]): ToolError {
-  const lines = histories.map(({ id, end }) => `${id}, until ${pointText(end)}`);
-  return new ToolError([`${reason}; choose one with --history:`, ...lines].join("\n  "));
-}
-
-export function pointText({ timeMs, revision }: Point): string {
-  return `${momentText(timeMs)} (revision ${revision})`;
-}
-
-/** For a time, the last mark at or before it. For a revision or an index, the first mark that includes it. */
-async function locate(
-  archive: Archive,
-  { id }: History,
-  { from, to }: Period,
-  { axis, value }: Goal,
-  warnings: string[],
-): Promise<Point> {
-  const isPast = (point: Point): boolean => (axis === "timeMs" ? point.timeMs > value : point[axis] >= value);
-  let before = pointOf(from);
-  if (from[axis] === value) return before;
-  for await (const segment of archive.segments(id, from)) {
-    if (segment.index > to.index) break;
-    // The end of a segment must stay restorable when the next one is damaged.
-    if (axis === "timeMs" && before.timeMs === value && isPast(segment)) break;
-    const marks = isPast(segment) ? (await archive.readSegment(segment)).header.marks : [pointOf(segment)];
-    for (const mark of marks.filter(({ index }) => index >= before.index)) {
-      if (!isPast(mark)) before = pointOf(mark);
-      else if (axis !== "timeMs") return { ...pointOf(mark), [axis]: value };
-      else {
-        if ("isLate" in mark)
-          warnings.push(
-            `the times of the changes after revision ${before.revision} are not known exactly, and some may be older than ${momentText(value)}; use --to-revision to include them`,
-          );
-        return before;
-      }
-    }
-  }
-  return axis === "timeMs" ? before : { ...to, [axis]: value };
 }

@@ -35,6 +35,7 @@ import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
 import { makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
 import { Snapshotter } from "../../storage/snap/snapshotter.ts";
 import { Wal } from "../../storage/wal/wal.ts";
+import { type Origin, saveOrigin } from "../lineage/origin.ts";
 import { handOver, ownerOf } from "../ownership.ts";
 import { startObstacles } from "../start-obstacles.ts";
 import { databasePath, joinPath, type ToolEnvironment, ToolError, withOpenErrors } from "../tool-environment.ts";
@@ -59,6 +60,8 @@ export interface RestoreOptions {
   readonly revisionBump: number;
   /** Sees every entry, and throws for one on which a member would not start. */
   readonly checkEntry?: EntryVisitor | undefined;
+  /** The backup history that the data continues. Called once the database is written. */
+  readonly origin?: (() => Origin) | undefined;
 }
 
 /** Memory for pages while the database is rewritten; the walk reads each page once. */
@@ -128,6 +131,7 @@ async function restore(
       obstacles = await rewriteDatabase(environment, staging.databasePath, plan, options);
       await staging.install(databasePath(dataDir));
       await writeLog(environment, { walDir, snapDir }, plan);
+      if (options.origin !== undefined) await saveOrigin(fileSystem, dataDir, options.origin());
       await staging.finish();
     });
   });

@@ -18,19 +18,19 @@ import {
 import {
   basePrefix,
   type HistoryKind,
-  logFolder,
   type Position,
   parseHistoryId,
-  parseSegmentKey,
   ROOT,
   type SegmentName,
   segmentKey,
 } from "../archive/object-names.ts";
+import { type Note, noteFolder } from "../lineage/note.ts";
+import { type Outline, readOutlines } from "../lineage/outline.ts";
 import type { ObjectStore } from "../store/object-store.ts";
 import { BaseUpload, compress } from "./base-upload.ts";
-import { type Expiry, expire } from "./retention.ts";
+import { type Expiry, expire, type RetentionWindow } from "./retention.ts";
 
-export interface NewSegment extends Pick<SegmentHeader, "previousAnchor" | "minLeaseTtlSeconds" | "marks"> {
+export interface NewSegment extends Pick<SegmentHeader, "previousAnchor" | "minLeaseTtlSeconds" | "marks" | "runMs"> {
   readonly name: SegmentName;
   readonly hashes: readonly KeyValueHash[];
 }
@@ -44,18 +44,24 @@ export interface NewBase extends Position {
 export interface ArchiveWriter {
   /** Oldest first. */
   histories(clusterId: bigint, kind: HistoryKind): Promise<string[]>;
+  /** Of all histories, oldest first. Empty if the archive has no other history than `unlessOnly`. */
+  outlines(unlessOnly?: string): Promise<Outline[]>;
+  /** `name` comes from `newNoteName()`. */
+  putNote(history: string, name: string, note: Note): Promise<void>;
   /** The last segment in key order; with `after`, only if it sorts after that one. */
   newestSegment(history: string, after?: SegmentName): Promise<SegmentName | undefined>;
   newestBase(history: string): Promise<BaseManifest | undefined>;
+  /** The running time that the segment at this position records, or else the newest base; 0 if neither does. */
+  runMsAt(history: string, position: Position): Promise<number>;
   putSegment(history: string, segment: NewSegment, entries: Uint8Array): Promise<void>;
   /** One base is written at a time. */
   beginBase(history: string, base: NewBase): Promise<void>;
   /** Takes the next chunk of the database file. The snapshot's checksum is added by the writer. */
   appendBase(chunk: Uint8Array): Promise<void>;
-  finishBase(facts: Pick<BaseManifest, "revision" | "anchor" | "etcdVersion">): Promise<BaseManifest>;
+  finishBase(facts: Pick<BaseManifest, "revision" | "anchor" | "etcdVersion" | "runMs">): Promise<BaseManifest>;
   /** Does nothing unless a base is unfinished. */
   abortBase(): Promise<void>;
-  expire(history: string, cutoffMs: number): Promise<Expiry>;
+  expire(history: string, cutoffMs: number, window?: RetentionWindow): Promise<Expiry>;
   close(): Promise<void>;
 }
 
@@ -81,31 +87,32 @@ export class StoreWriter implements ArchiveWriter {
     });
   }
 
-  async newestSegment(history: string, after?: SegmentName): Promise<SegmentName | undefined> {
-    const log = logFolder(history);
-    if (after !== undefined) return await this.#lastIn(history, log, segmentKey(history, after));
-    for (const outer of (await this.#store.folders(log)).reverse()) {
-      for (const inner of (await this.#store.folders(`${log}${outer}/`)).reverse()) {
-        const last = await this.#lastIn(history, `${log}${outer}/${inner}/`);
-        if (last !== undefined) return last;
-      }
-    }
-    return undefined;
+  async outlines(unlessOnly?: string): Promise<Outline[]> {
+    if (unlessOnly !== undefined && (await this.#store.folders(ROOT)).every((id) => id === unlessOnly)) return [];
+    return await readOutlines(this.#archive);
   }
 
-  async #lastIn(history: string, folder: string, after?: string): Promise<SegmentName | undefined> {
-    let last: SegmentName | undefined;
-    for await (const { key } of this.#store.list(folder, after)) last = parseSegmentKey(history, key) ?? last;
-    return last;
+  async putNote(history: string, name: string, note: Note): Promise<void> {
+    const key = noteFolder(history) + name;
+    await this.#store.put(key, seal({ key, etcdVersion: SERVER_VERSION_TEXT, isEncrypted: false, ...note }));
+  }
+
+  newestSegment(history: string, after?: SegmentName): Promise<SegmentName | undefined> {
+    return this.#archive.newestSegment(history, after);
   }
 
   async newestBase(history: string): Promise<BaseManifest | undefined> {
     const { files } = await this.#archive.baseFiles(history);
-    for (const file of files.filter(({ key }) => key.endsWith(".manifest")).reverse()) {
-      const base = await orObjectError(this.#archive.readManifest(file, files));
-      if (!(base instanceof ObjectError)) return base;
+    return await this.#archive.firstGoodBase(files.filter(({ key }) => key.endsWith(".manifest")).reverse(), files);
+  }
+
+  async runMsAt(history: string, position: Position): Promise<number> {
+    for await (const stored of this.#archive.segments(history, position)) {
+      const segment = await orObjectError(this.#archive.readSegment(stored));
+      if (!(segment instanceof ObjectError) && segment.header.runMs !== undefined) return segment.header.runMs;
+      break;
     }
-    return undefined;
+    return (await this.newestBase(history))?.runMs ?? 0;
   }
 
   async putSegment(history: string, { name, hashes, ...rest }: NewSegment, entries: Uint8Array): Promise<void> {
@@ -127,7 +134,7 @@ export class StoreWriter implements ArchiveWriter {
     await this.#base.upload.append(chunk);
   }
 
-  async finishBase(facts: Pick<BaseManifest, "revision" | "anchor" | "etcdVersion">): Promise<BaseManifest> {
+  async finishBase(facts: Pick<BaseManifest, "revision" | "anchor" | "etcdVersion" | "runMs">): Promise<BaseManifest> {
     assert(this.#base !== undefined, "a base was begun");
     const manifest = { ...this.#base.known, ...facts, ...(await this.#base.upload.finish()) };
     this.#base = undefined;
@@ -141,8 +148,8 @@ export class StoreWriter implements ArchiveWriter {
     await base?.upload.abort();
   }
 
-  expire(history: string, cutoffMs: number): Promise<Expiry> {
-    return expire(this.#archive, history, cutoffMs);
+  expire(history: string, cutoffMs: number, window?: RetentionWindow): Promise<Expiry> {
+    return expire(this.#archive, history, cutoffMs, window);
   }
 
   close(): Promise<void> {

@@ -1,9 +1,12 @@
 /**
  * Removes what is older than the retention window from one history. The newest good base before the window stays, with
  * everything after it. A marker is written first, so an interrupted removal never looks like lost objects.
+ *
+ * One reading of the wall clock removes nothing: a base must also be old by evidence that a jump cannot fake.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { type Archive, orObjectError } from "../archive/archive.ts";
+import type { BaseManifest } from "../archive/envelope.ts";
 import {
   baseFolder,
   basePrefix,
@@ -21,15 +24,39 @@ export interface Expiry {
   readonly problems: readonly string[];
 }
 
-export async function expire(archive: Archive, history: string, cutoffMs: number): Promise<Expiry> {
+export interface RetentionWindow {
+  readonly retentionMs: number;
+  /** The history's running time now. Scheduled snapshots have none. */
+  readonly runMs?: number | undefined;
+}
+
+/** The least age of each base, by the running time. A base without one is as young as the next that has one. */
+function agesByRunningTime(bases: readonly BaseManifest[], runMs: number): number[] {
+  return bases.map((_, i) => runMs - (bases.slice(i).find((base) => base.runMs !== undefined)?.runMs ?? runMs));
+}
+
+/** The least age of each snapshot, by the intervals since. None counts for more than their median. */
+function agesBySpacing(bases: readonly BaseManifest[]): number[] {
+  const intervals = bases.slice(1).map(({ timeMs }, i) => Math.max(0, timeMs - bases[i]!.timeMs));
+  const medianMs = intervals.toSorted((a, b) => a - b)[(intervals.length - 1) >> 1] ?? 0;
+  const ages = [0];
+  for (const intervalMs of intervals.toReversed()) ages.push(ages.at(-1)! + Math.min(intervalMs, medianMs));
+  return ages.reverse();
+}
+
+export async function expire(
+  archive: Archive,
+  history: string,
+  cutoffMs: number,
+  { retentionMs, runMs }: RetentionWindow = { retentionMs: 0 },
+): Promise<Expiry> {
   const { store } = archive;
   const listing = await archive.bases(history);
   const problems = listing.unusable.map(({ problem }) => problem);
   let { floor } = listing;
-  for (const base of listing.bases
-    .slice(1)
-    .filter(({ timeMs }) => timeMs <= cutoffMs)
-    .reverse()) {
+  const ages = runMs === undefined ? agesBySpacing(listing.bases) : agesByRunningTime(listing.bases, runMs);
+  const old = listing.bases.filter(({ timeMs }, i) => i > 0 && timeMs <= cutoffMs && ages[i]! >= retentionMs);
+  for (const base of old.reverse()) {
     const error = await orObjectError(archive.checkBase(base));
     if (error === undefined) {
       await store.put(`${basePrefix(history, base)}.expired`, EMPTY_BYTES);

@@ -7,6 +7,8 @@ import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { UNKNOWN_ANCHOR } from "../archive/entries.ts";
 import type { BaseManifest } from "../archive/envelope.ts";
 import { newHistoryId, newWriterId, type Point } from "../archive/object-names.ts";
+import { originNote } from "../lineage/new-notes.ts";
+import { newNoteName } from "../lineage/note.ts";
 import { fileChunks } from "../replay/snapshot-checksum.ts";
 import { snapshotStatus } from "../snapshot/snapshot-status.ts";
 import type { ToolEnvironment } from "../tool-environment.ts";
@@ -71,5 +73,10 @@ async function historyFor(writer: ArchiveWriter, clusterId: bigint, point: Point
   const newest = (await writer.histories(clusterId, "snapshots")).at(-1);
   const last = newest === undefined ? undefined : await writer.newestBase(newest);
   if (last !== undefined && last.index <= point.index && last.revision <= point.revision) return newest!;
-  return newHistoryId(clusterId, "snapshots", point.timeMs, new NodeRandom());
+  const random = new NodeRandom();
+  const outlines = await writer.outlines();
+  const history = newHistoryId(clusterId, "snapshots", point.timeMs, random, outlines.at(-1)?.id);
+  const note = originNote(outlines, { clusterId: clusterId.toString(16), kind: "snapshots", point });
+  if (note !== undefined) await writer.putNote(history, newNoteName(note, random), note);
+  return history;
 }

@@ -19,8 +19,11 @@ export async function startWorkerWriter(settings: WriterSettings): Promise<Archi
   }
   return {
     histories: (...args) => thread.call("histories", args),
+    outlines: (...args) => thread.call("outlines", args),
+    putNote: (...args) => thread.call("putNote", args),
     newestSegment: (...args) => thread.call("newestSegment", args),
     newestBase: (...args) => thread.call("newestBase", args),
+    runMsAt: (...args) => thread.call("runMsAt", args),
     putSegment: (...args) => thread.call("putSegment", args),
     beginBase: (...args) => thread.call("beginBase", args),
     appendBase: (...args) => thread.call("appendBase", args),

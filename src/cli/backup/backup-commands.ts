@@ -62,7 +62,16 @@ export function etcdutlBackup(surroundings: CommandSurroundings): Extension {
     ],
     run: async (invocation) => (await import("./restore.ts")).restore(surroundings, invocation),
   };
-  const commands = [list, verify, restore].map((command) => ({ ...command, long: URL_HELP, checkArgs: exactArgs(1) }));
+  const choose: CommandSpec = {
+    use: "choose <URL> --history {ID}",
+    short: "Records which history holds the newest state, where several do not continue each other",
+    run: async (invocation) => (await import("./choose.ts")).choose(surroundings, invocation),
+  };
+  const commands = [list, verify, restore, choose].map((command) => ({
+    ...command,
+    long: URL_HELP,
+    checkArgs: exactArgs(1),
+  }));
   return {
     commands: [
       {

@@ -1,5 +1,8 @@
 /** Output and progress of the backup commands. */
+import type { Lineage } from "../../backup/lineage/lineage.ts";
+import { SEVERAL_LINES } from "../../backup/restore/history-choice.ts";
 import { ToolError } from "../../backup/tool-environment.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
 import { terminalLines } from "../../base/text/terminal-text.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
@@ -30,4 +33,13 @@ export function firstLines(label: string, lines: readonly string[]): string[] {
   return lines.length > shown.length
     ? [...shown, `... and ${lines.length - shown.length} more; -w json lists all`]
     : shown;
+}
+
+/** Says that the archive has no single newest state, and how to choose one. */
+export function conflictLines({ heads }: Pick<Lineage, "heads">, url: string): string[] {
+  if (heads.length < 2) return [];
+  return [
+    `warning: ${SEVERAL_LINES}, so a restore needs --history. To choose once, run one of:`,
+    ...heads.map((id) => `  ${shellCommand(["etcdutl", "backup", "choose", url, `--history=${id}`])}`),
+  ];
 }

@@ -1,12 +1,15 @@
 /** `etcdutl backup list`. */
 import { type History, listArchive } from "../../backup/archive/catalog.ts";
 import type { Period } from "../../backup/archive/coverage.ts";
-import { pointText, selectHistories } from "../../backup/restore/restore-plan.ts";
+import type { Lineage } from "../../backup/lineage/lineage.ts";
+import { pointText } from "../../backup/moment.ts";
+import { originTexts } from "../../backup/restore/history-choice.ts";
+import { selectHistories } from "../../backup/restore/restore-plan.ts";
 import type { CommandSurroundings } from "../../backup/tool-environment.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
-import { firstLines, resultFormat, withProgress } from "./backup-output.ts";
+import { conflictLines, firstLines, resultFormat, withProgress } from "./backup-output.ts";
 
 export async function list({ environment, stdout }: CommandSurroundings, { args, flags }: Invocation): Promise<void> {
   const format = resultFormat(flags);
@@ -15,15 +18,26 @@ export async function list({ environment, stdout }: CommandSurroundings, { args,
   );
   const name = historyOf(flags);
   const histories = name === undefined ? catalog.histories : selectHistories(catalog, name);
+  const { lineage, ...listing } = catalog;
   const lines = [
-    ...histories.flatMap(historyLines),
+    ...histories.flatMap((history) => [...historyLines(history), ...lineageLines(lineage, history.id)]),
+    ...conflictLines(lineage, args[0]!),
     ...firstLines("problem", catalog.problems),
     ...firstLines("ignored foreign object", catalog.foreign),
   ];
-  stdout(format({ ...catalog, histories }, lines.length > 0 ? lines : ["There is no backup at this URL."]));
+  const json = { ...listing, histories, heads: lineage.heads };
+  stdout(format(json, lines.length > 0 ? lines : ["There is no backup at this URL."]));
 }
 
-function historyLines({ id, clusterId, kind, bytes, objects, bases, periods, gaps, problems }: History): string[] {
+function lineageLines(lineage: Lineage, id: string): string[] {
+  if (lineage.outlines.length < 2) return [];
+  const role = lineage.heads.length === 1 ? "has the newest state" : "a candidate for the newest state";
+  const texts = [...originTexts(lineage, id), ...(lineage.heads.includes(id) ? [role] : [])];
+  return texts.length === 0 ? [] : [`  lineage     ${texts.join("; ")}`];
+}
+
+function historyLines(history: History): string[] {
+  const { id, clusterId, kind, bytes, objects, bases, periods, gaps, clockSteps, problems } = history;
   const encryption = bases.some((base) => base.isEncrypted) ? "encrypted" : "not encrypted";
   const rows = periods.flatMap((period, i) => {
     if (kind === "snapshots") return `  snapshot    ${pointText(period.from)}, ${humanBytes(bases[i]!.bytes)}`;
@@ -36,6 +50,7 @@ function historyLines({ id, clusterId, kind, bytes, objects, bases, periods, gap
     `History ${id}`,
     `  cluster ${clusterId}, ${humanBytes(bytes)}, objects: ${objects}, bases: ${bases.length}, ${encryption}`,
     ...(rows.length > 0 ? rows : ["  nothing is restorable: there is no complete base"]),
+    ...firstLines("  the clock went back", clockSteps.map(periodText)),
     ...firstLines("  problem", problems),
   ];
 }

@@ -1,10 +1,11 @@
 /** `etcdutl backup restore`. */
 import type { Archive } from "../../backup/archive/archive.ts";
 import { listArchive } from "../../backup/archive/catalog.ts";
-import { momentText, parseMoment } from "../../backup/moment.ts";
+import { momentText, parseMoment, pointText } from "../../backup/moment.ts";
 import { defaultRevisionBump, restoreMember } from "../../backup/restore/restore-member.ts";
-import { planRestore, pointText, type RestoreTarget } from "../../backup/restore/restore-plan.ts";
+import { planRestore, type RestoreTarget } from "../../backup/restore/restore-plan.ts";
 import { type Reached, snapshotAt } from "../../backup/restore/snapshot-at.ts";
+import { requireVacant } from "../../backup/snapshot/restore-staging.ts";
 import { type CommandSurroundings, type ToolEnvironment, ToolError } from "../../backup/tool-environment.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
@@ -15,6 +16,7 @@ import type { FlagSet } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
+import { withHistoryCommands } from "./history-commands.ts";
 
 interface Request {
   readonly environment: ToolEnvironment;
@@ -32,8 +34,10 @@ interface Outcome extends Reached {
 
 export async function restore(
   { environment, stdout, stderr }: CommandSurroundings,
-  { args, flags }: Invocation,
+  invocation: Invocation,
 ): Promise<void> {
+  const { args, flags } = invocation;
+  const url = args[0]!;
   const format = resultFormat(flags);
   requireAtMostOne(flags, ["to-time", "to-revision", "to-index"]);
   requireAtMostOne(flags, ["output", "data-dir"]);
@@ -44,8 +48,11 @@ export async function restore(
     index: givenNumber(flags, "to-index"),
   };
   const write = flags.changed("output") ? toFile : toDataDir;
-  const { nextSteps, ...outcome } = await withArchive(args[0]!, flags, (archive) =>
-    withProgress(environment.clock, (onProgress) => write({ environment, archive, flags, target, onProgress })),
+  const fixed = target.timeMs === undefined ? {} : { "to-time": momentText(target.timeMs) };
+  const { nextSteps, ...outcome } = await withHistoryCommands(invocation, { url, fixed }, () =>
+    withArchive(url, flags, (archive) =>
+      withProgress(environment.clock, (onProgress) => write({ environment, archive, flags, target, onProgress })),
+    ),
   );
   for (const warning of outcome.warnings) stderr(`Warning: ${terminalText(warning)}\n`);
   const lines = [
@@ -83,10 +90,12 @@ async function toFile({ environment, archive, flags, target, onProgress }: Reque
 }
 
 async function toDataDir({ environment, archive, flags, target, onProgress }: Request): Promise<Outcome> {
-  const plan = await planRestore(archive, target, await listArchive(archive, onProgress));
   const name = flags.text("name");
   const dataDir = flags.text("data-dir") || `${name}.etcd`;
   const walDir = flags.text("wal-dir");
+  // First, so that the commands of a refusal among histories work.
+  await requireVacant(environment.fileSystem, dataDir);
+  const plan = await planRestore(archive, target, await listArchive(archive, onProgress));
   const members = cleanUrlList(flags.text("initial-cluster"));
   const revisionBump = givenNumber(flags, "bump-revision") ?? defaultRevisionBump(plan);
   // The info lines of `snapshot restore` would bury the result.

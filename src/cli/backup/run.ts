@@ -1,9 +1,9 @@
 /** `etcdctl backup run`: scheduled snapshots through the client API, so it also works with stock etcd. */
 import { Archive } from "../../backup/archive/archive.ts";
 import { loadEncrypter } from "../../backup/archive/encryption.ts";
+import { pointText } from "../../backup/moment.ts";
 import { openStore } from "../../backup/open-archive.ts";
 import { withoutChecksum, writeChunks } from "../../backup/replay/snapshot-checksum.ts";
-import { pointText } from "../../backup/restore/restore-plan.ts";
 import { type CommandSurroundings, ToolError } from "../../backup/tool-environment.ts";
 import { type ArchiveWriter, StoreWriter } from "../../backup/writer/archive-writer.ts";
 import { type FetchedSnapshot, uploadSnapshot } from "../../backup/writer/snapshot-upload.ts";
@@ -96,7 +96,7 @@ async function saveOnce(schedule: Schedule): Promise<void> {
   if (retentionMs === 0) return;
   // The snapshot is safe, so a failure here must not cause another one a minute later.
   const { problems } = await writer
-    .expire(history, base.timeMs - retentionMs)
+    .expire(history, base.timeMs - retentionMs, { retentionMs })
     .catch((error: unknown) => ({ problems: [reasonOf(error)] }));
   for (const problem of problems) stderr(`Warning: retention: ${terminalText(problem)}\n`);
 }

@@ -7,7 +7,7 @@ import { type CommandSurroundings, type ToolEnvironment, ToolError } from "../..
 import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
-import { firstLines, resultFormat, withProgress } from "./backup-output.ts";
+import { conflictLines, firstLines, resultFormat, withProgress } from "./backup-output.ts";
 
 interface Report {
   readonly ok: boolean;
@@ -17,6 +17,8 @@ interface Report {
   readonly gaps: number;
   readonly problems: readonly string[];
   readonly foreign: readonly string[];
+  /** The ends of the lines of descent. */
+  readonly heads: readonly string[];
 }
 
 const LEVELS = {
@@ -38,6 +40,7 @@ export async function verify({ environment, stdout }: CommandSurroundings, { arg
     : check());
   const lines = [...firstLines("problem", report.problems), ...firstLines("ignored foreign object", report.foreign)];
   if (report.gaps > 0) lines.push(`gaps: ${report.gaps}; 'etcdutl backup list' shows them`);
+  lines.push(...conflictLines(report, args[0]!));
   if (report.ok) lines.push(`OK: ${report.objects} objects ${LEVELS[report.level]}`);
   stdout(format(report, lines));
   if (!report.ok) throw new ToolError("part of the backup cannot be restored");
@@ -51,7 +54,8 @@ async function reportOn(
 ): Promise<Report> {
   const catalog = await listArchive(archive, options.onProgress);
   const histories = selectHistories(catalog, name);
-  const problems: string[] = [];
+  const { outlines, heads } = catalog.lineage;
+  const problems = outlines.flatMap((each) => (histories.some(({ id }) => id === each.id) ? each.problems : []));
   for (const history of histories)
     for await (const problem of verifyHistory(environment, archive, history, options)) problems.push(problem);
   const bases = histories.flatMap((history) => history.bases);
@@ -64,5 +68,6 @@ async function reportOn(
     gaps: histories.flatMap(({ kind, gaps }) => (kind === "log" ? gaps : [])).length,
     problems,
     foreign: catalog.foreign,
+    heads,
   };
 }

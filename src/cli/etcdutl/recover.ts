@@ -12,12 +12,14 @@ import { cleanUrlList } from "../../base/text/url-list.ts";
 import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
 import { entryCheck } from "../../server/entry-check.ts";
 import { historyOf, withArchive } from "../backup/archive-flags.ts";
+import { withHistoryCommands } from "../backup/history-commands.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 
 const REVISION_BUMP_MAX = 2 ** 50;
 
-export async function runRecover(surroundings: CommandSurroundings, { args, flags }: Invocation): Promise<void> {
+export async function runRecover(surroundings: CommandSurroundings, invocation: Invocation): Promise<void> {
+  const { args, flags } = invocation;
   const { environment } = surroundings;
   const walDirs = flags.list("source-wal-dir");
   if (args.length === 0)
@@ -33,8 +35,11 @@ export async function runRecover(surroundings: CommandSurroundings, { args, flag
     for (const [at, path] of args.entries())
       directories.push(await openStoppedMember(environment, path, { walDir: walDirs[at] }));
     for (const path of args) environment.makeRoomForKeys?.(databasePath(path));
-    const follow = flags.text("backup-url") === "" ? followPlan : followPlanWithArchive;
-    await follow(surroundings, planRecovery(directories), member, flags);
+    const url = flags.text("backup-url");
+    const follow = url === "" ? followPlan : followPlanWithArchive;
+    await withHistoryCommands(invocation, { url }, () =>
+      follow(surroundings, planRecovery(directories), member, flags),
+    );
   } finally {
     await Promise.all(directories.map((directory) => directory.close()));
   }
@@ -71,7 +76,7 @@ async function followPlan(
     return;
   }
   const checkEntry = entryCheck(plan.chosen.databasePath);
-  const revision = await writeNewMember(environment, plan.chosen, { ...member, checkEntry });
+  const revision = await writeNewMember(environment, plan, { ...member, checkEntry });
   stdout(nextStepsText(plan, member, revision));
 }
 

@@ -3,6 +3,7 @@ import { metricsOf, responding } from "../cluster-facts.ts";
 import type { Finding, Results } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
 import type { Certificate, Survey } from "../survey.ts";
+import { checkBackupEvidence, isInFuture, RESTORABLE_TIME } from "./backup-evidence.ts";
 import { missingMetrics } from "./latency.ts";
 
 const MINUTE_MS = 60_000;
@@ -12,7 +13,6 @@ const NOTICE_MS = 30 * DAY_MS;
 const NOTICE_SHARE = 0.2;
 /** An idle cluster extends its archive every minute. */
 const BACKUP_AGE_MS_MAX = 5 * MINUTE_MS;
-const RESTORABLE_TIME = "etcd_ts_backup_restorable_timestamp_seconds";
 
 export function* checkCertificates(survey: Survey): Results {
   const ports = new Set([
@@ -64,6 +64,10 @@ function validity(
 }
 
 export function checkBackup(survey: Survey): Results {
+  return [...checkBackupEvidence(survey), ...checkBackupAge(survey)];
+}
+
+function checkBackupAge(survey: Survey): Results {
   if (survey.archive === undefined) return checkBackupMetrics(survey);
   const { url, newestMs, ageMsMax } = survey.archive;
   if (!newestMs.ok) return [{ skipped: `cannot read the archive: ${newestMs.reason}` }];
@@ -80,7 +84,9 @@ function* checkBackupMetrics(survey: Survey): Results {
     return;
   }
   const timesMs = (name: string): number[] => shippers.map((metrics) => 1000 * (metricValue(metrics, name) ?? 0));
-  const newestMs = Math.max(...timesMs(RESTORABLE_TIME));
+  const plausible = timesMs(RESTORABLE_TIME).filter((timeMs) => !isInFuture(survey, timeMs));
+  if (plausible.length === 0) return;
+  const newestMs = Math.max(...plausible);
   const ageMs = survey.atMs - (newestMs || Math.min(...timesMs("process_start_time_seconds")));
   if (ageMs > BACKUP_AGE_MS_MAX) yield staleBackup(survey, newestMs, "BACKUP_URL");
   else if (newestMs === 0) yield { skipped: "the first backup is not complete yet" };

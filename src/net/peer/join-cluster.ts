@@ -91,6 +91,18 @@ export async function findBootstrappedId(
   return running?.members.find((member) => member.id === self.id && member.clientURLs.length > 0)?.id;
 }
 
+/** Whether a peer runs the cluster that the initial members found, and that cluster has had a quorum. */
+export async function isClusterRunning(
+  requests: PeerRequests,
+  options: Omit<JoinOptions, "resolve">,
+  timeoutMs: number,
+): Promise<boolean> {
+  const planned = staticMembers(options.initialCluster, options.initialClusterToken);
+  const running = await requests.cluster(otherUrls(options), { timeoutMs, mayBeAbsent: true });
+  if (!planned.ok || running?.clusterId !== planned.clusterId) return false;
+  return running.members.some(({ clientURLs }) => clientURLs.length > 0);
+}
+
 export async function isCompatible(
   requests: JoinRequests,
   members: readonly Member[],

@@ -16,4 +16,18 @@ export function backupFamilies(families: MetricFamilies, backup: ContinuousBacku
     "Failed or overdue operations on the backup store.",
     () => backup?.failuresTotal ?? [],
   );
+  families.gauge(
+    "etcd_ts_backup_rival_histories",
+    "Histories in the archive that this member's history does not continue. Above 0, its cluster may have lost data.",
+    () => {
+      const { history, rivals = [] } = backup?.lineage ?? {};
+      if (backup === undefined || history === undefined) return [];
+      return [{ labels: { history, url: backup.url }, value: rivals.length }];
+    },
+  );
+  families.counter(
+    "etcd_ts_backup_clock_jumps_total",
+    "Jumps of the wall clock by more than five seconds.",
+    () => backup?.clockJumpsTotal ?? [],
+  );
 }

@@ -1,5 +1,6 @@
 /** Uploads bases and applies retention in the background, so that neither delays the log. */
 import type { BaseManifest } from "../../backup/archive/envelope.ts";
+import { nextTimeMs } from "../../backup/archive/object-names.ts";
 import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
 import { StoredRevisions } from "../../core/mvcc/stored-revisions.ts";
@@ -9,6 +10,7 @@ import type { BoltSnapshot } from "../../storage/bolt/snapshot.ts";
 import { entryCheck } from "../entry-check.ts";
 import type { BackupParts } from "./backup-parts.ts";
 import type { Tip } from "./history-tracker.ts";
+import type { RunningTime } from "./running-time.ts";
 
 /** The pause after a failed base doubles up to this many intervals. */
 const RETRY_INTERVALS_MAX = 256;
@@ -19,6 +21,7 @@ export class BaseKeeper {
   /** The bytes of log that this member has shipped since its last base. */
   logBytes = 0;
   readonly #parts: BackupParts;
+  readonly #runningTime: RunningTime;
   readonly #onBase: () => void;
   #newest: { readonly history: string; readonly base: BaseManifest | undefined; readonly seenMs: number } | undefined;
   #upload: Promise<void> | undefined;
@@ -27,8 +30,9 @@ export class BaseKeeper {
   #retryMs = Number.NEGATIVE_INFINITY;
   #expiryMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: BackupParts, onBase: () => void) {
+  constructor(parts: BackupParts, runningTime: RunningTime, onBase: () => void) {
     this.#parts = parts;
+    this.#runningTime = runningTime;
     this.#onBase = onBase;
   }
 
@@ -57,7 +61,7 @@ export class BaseKeeper {
     if (this.#newest === known) this.#newest = { history, base, seenMs: member.clock.now() };
   }
 
-  /** Starts what is due, without waiting for it. */
+  /** Starts what is due, without waiting for it. The running time must follow this tip. */
   maintain(tip: Tip): void {
     const nowMs = this.#parts.member.clock.now();
     if (this.#upload === undefined && nowMs >= this.#retryMs && this.#isDue(tip)) this.#upload = this.#attemptBase(tip);
@@ -70,7 +74,9 @@ export class BaseKeeper {
     if (base === undefined) return true;
     // A base from a corrupt member would in time replace the good ones.
     if (member.state.alarms.isRaised(AlarmType.CORRUPT)) return false;
-    const isOld = tip.timeMs - base.timeMs >= Math.min(tuning.baseMs, member.config.backupRetentionMs || tuning.baseMs);
+    // A base from a clock that was ahead would otherwise never grow old.
+    const ageMs = Math.max(tip.timeMs - base.timeMs, this.#runningTime.ms - (base.runMs ?? 0));
+    const isOld = ageMs >= Math.min(tuning.baseMs, member.config.backupRetentionMs || tuning.baseMs);
     return isOld || tip.index - base.index >= tuning.baseEntries || this.logBytes >= tuning.baseLogBytes;
   }
 
@@ -105,7 +111,8 @@ export class BaseKeeper {
   }
 
   /** Index and revision come from the pinned copy: the member has moved on by the time it is pinned. */
-  async #uploadBase({ history, timeMs: notBeforeMs }: Tip): Promise<void> {
+  async #uploadBase(tip: Tip): Promise<void> {
+    const { history } = tip;
     const { member, log, writer, writerId } = this.#parts;
     const { backend } = member.state;
     const snapshot = await backend.snapshot();
@@ -113,14 +120,16 @@ export class BaseKeeper {
     try {
       const { index } = loadConsistentIndex(snapshot.reader);
       const { scheduled = 0, finished = 0 } = readCompactionMarks(snapshot.reader);
-      const timeMs = Math.max(Math.floor(member.clock.wallNow()), notBeforeMs);
+      const times = { previousMs: tip.timeMs, timeMs: log.wallClock.logTimeMs() };
+      const timeMs = index > tip.index ? nextTimeMs(times) : Math.max(times.timeMs, times.previousMs);
+      const runMs = this.#runningTime.ms;
       const anchor = await log.anchorAt(index);
       const revisions = new StoredRevisions();
       await writer.beginBase(history, { index, timeMs, writer: writerId, databaseBytes: snapshot.sizeBytes });
       for await (const chunk of snapshot.pieces(entryCheck(backend.path, revisions))) await writer.appendBase(chunk);
       if (this.#pinned.cancelled !== undefined) throw new Error(`cancelled: ${this.#pinned.cancelled}`);
       const revision = Math.max(revisions.main, scheduled, finished);
-      const base = await writer.finishBase({ revision, anchor, etcdVersion: SERVER_VERSION_TEXT });
+      const base = await writer.finishBase({ revision, anchor, etcdVersion: SERVER_VERSION_TEXT, runMs });
       this.#newest = { history, base, seenMs: member.clock.now() };
       this.logBytes = 0;
       member.logger.info("uploaded a backup base", { history, index, revision, bytes: base.bytes });
@@ -136,7 +145,8 @@ export class BaseKeeper {
     this.#expiryMs = Number.POSITIVE_INFINITY;
     if (config.backupRetentionMs === 0) return;
     await failures.attempt("remove expired objects", async () => {
-      const { removedObjects, problems } = await writer.expire(history, clock.wallNow() - config.backupRetentionMs);
+      const window = { retentionMs: config.backupRetentionMs, runMs: this.#runningTime.ms };
+      const { removedObjects, problems } = await writer.expire(history, clock.wallNow() - window.retentionMs, window);
       if (removedObjects > 0) logger.info("removed expired backup objects", { history, objects: removedObjects });
       if (problems.length > 0) throw new Error(problems.join("; "));
     });

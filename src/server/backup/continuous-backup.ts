@@ -5,7 +5,7 @@
  * by. A standby takes over when the archive stops advancing, after a delay that grows with its rank, and a shipper
  * steps back when it finds a newer segment than its own. Two shippers at once only write redundant objects.
  */
-import { newWriterId } from "../../backup/archive/object-names.ts";
+import { isStepBack, newWriterId } from "../../backup/archive/object-names.ts";
 import type { ArchiveWriter } from "../../backup/writer/archive-writer.ts";
 import type { Timer } from "../../io/clock.ts";
 import type { FileSystem } from "../../io/file-system.ts";
@@ -16,7 +16,9 @@ import { type BackupParts, FailureLog } from "./backup-parts.ts";
 import { BACKUP_TUNING, type BackupTuning } from "./backup-tuning.ts";
 import { BaseKeeper } from "./base-keeper.ts";
 import { HistoryTracker } from "./history-tracker.ts";
+import { LineageKeeper } from "./lineage-keeper.ts";
 import { LocalLog } from "./local-log.ts";
+import { RunningTime } from "./running-time.ts";
 import { SegmentShipper } from "./segment-shipper.ts";
 
 /** In intervals. */
@@ -36,9 +38,12 @@ export class ContinuousBackup implements Job {
   readonly #tracker: HistoryTracker;
   readonly #bases: BaseKeeper;
   readonly #segments: SegmentShipper;
+  readonly #lineage: LineageKeeper;
+  readonly #runningTime: RunningTime;
   #timer: Timer | undefined;
   #step: { readonly startMs: number; readonly ended: Promise<void> } | undefined;
-  #restorableMs = 0;
+  /** The newest restorable time, and when it was first seen, by the monotonic clock. */
+  #restorable: { readonly timeMs: number; readonly seenMs: number } | undefined;
   #polledMs = Number.NEGATIVE_INFINITY;
   /** When the archive was last seen to advance. */
   #advancedMs = 0;
@@ -58,14 +63,47 @@ export class ContinuousBackup implements Job {
       failures: new FailureLog(member),
     };
     this.#tracker = new HistoryTracker(this.#parts);
-    this.#bases = new BaseKeeper(this.#parts, () => this.#tick());
-    this.#segments = new SegmentShipper(this.#parts, this.#tracker, this.#bases);
+    this.#lineage = new LineageKeeper(this.#parts, this.#tracker, fileSystem);
+    this.#runningTime = new RunningTime(this.#parts);
+    this.#bases = new BaseKeeper(this.#parts, this.#runningTime, () => this.#tick());
+    this.#segments = new SegmentShipper(this.#parts, {
+      tracker: this.#tracker,
+      bases: this.#bases,
+      lineage: this.#lineage,
+      runningTime: this.#runningTime,
+    });
   }
 
-  /** The newest restorable time that this member has seen in the archive, in Unix milliseconds; 0 before any. */
+  /**
+   * The newest restorable time that this member has seen in the archive, in Unix milliseconds; 0 before any. A time in
+   * the future would hide a stale backup, so the time at which it was first seen stands in for it.
+   */
   get restorableMs(): number {
+    this.#noteRestorable();
+    if (this.#restorable === undefined) return 0;
+    const { clock } = this.#parts.member;
+    const { timeMs, seenMs } = this.#restorable;
+    const seenAtMs = Math.floor(clock.wallNow() - (clock.now() - seenMs));
+    return isStepBack({ previousMs: timeMs, timeMs: seenAtMs }) ? seenAtMs : timeMs;
+  }
+
+  #noteRestorable(): void {
     const { tip } = this.#tracker;
-    return tip?.isRestorable === true ? tip.timeMs : this.#restorableMs;
+    if (tip?.isRestorable === true && tip.timeMs !== this.#restorable?.timeMs)
+      this.#restorable = { timeMs: tip.timeMs, seenMs: this.#parts.member.clock.now() };
+  }
+
+  /** The history that holds this member's log, and the heads of the archive that it does not continue. */
+  get lineage(): { readonly history: string | undefined; readonly rivals: readonly string[] } {
+    return { history: this.#tracker.tip?.history, rivals: this.#lineage.rivals };
+  }
+
+  get url(): string {
+    return this.#parts.member.config.backupUrl;
+  }
+
+  get clockJumpsTotal(): number {
+    return this.#parts.log.wallClock.jumpsTotal;
   }
 
   get failuresTotal(): number {
@@ -108,7 +146,8 @@ export class ContinuousBackup implements Job {
   }
 
   #tick(): void {
-    const { member, failures } = this.#parts;
+    const { member, log, failures } = this.#parts;
+    log.wallClock.read();
     if (!member.isPublished || member.isStopping) return;
     this.#bases.protectQuota();
     if (this.#step === undefined) this.#step = { startMs: member.clock.now(), ended: this.#runStep() };
@@ -117,12 +156,14 @@ export class ContinuousBackup implements Job {
 
   async #runStep(): Promise<void> {
     const succeeded = await this.#parts.failures.attempt("ship the log", async () => {
+      await this.#lineage.origin();
       if (this.isShipping && this.#hasPassed(SHIPPER_POLL, this.#polledMs)) await this.#poll();
       if (!this.isShipping) await this.#standBy();
+      await this.#lineage.maintain();
       if (this.isShipping) await this.#ship();
     });
     if (!succeeded) this.#polledMs = Number.NEGATIVE_INFINITY;
-    this.#restorableMs = this.restorableMs;
+    this.#noteRestorable();
     this.#step = undefined;
   }
 
@@ -187,10 +228,11 @@ export class ContinuousBackup implements Job {
     const { member, log } = this.#parts;
     const tip = this.#tracker.tip!;
     await this.#bases.refresh(tip, false);
+    await this.#runningTime.follow(tip);
     // Before the log, so that retention can make room in a full store.
     this.#bases.maintain(tip);
     if (tip.index < log.lastIndex) this.#setShipping(await this.#segments.shipEntries());
-    else if (this.#hasWork() || tip.isRestorable !== this.#bases.leadsTo(tip, tip.index))
+    else if (this.#hasWork() || this.#segments.isClockOff || tip.isRestorable !== this.#bases.leadsTo(tip, tip.index))
       await this.#segments.heartbeat();
     if (this.#tracker.tip !== tip) this.#advancedMs = member.clock.now();
   }

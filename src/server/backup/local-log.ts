@@ -1,5 +1,6 @@
 /** A member's applied entries as the shipper reads them: from a bounded queue, or else from the WAL. */
 import { anchorAfter, entryBytes, UNKNOWN_ANCHOR } from "../../backup/archive/entries.ts";
+import type { Mark } from "../../backup/archive/envelope.ts";
 import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
 import type { Entry } from "../../core/raft/types.ts";
 import type { FileSystem } from "../../io/file-system.ts";
@@ -10,6 +11,7 @@ import type { BackupTuning } from "./backup-tuning.ts";
 import { EntryQueue } from "./entry-queue.ts";
 import { TimeMarks } from "./time-marks.ts";
 import { readCommittedEntries } from "./wal-entries.ts";
+import { WallClock } from "./wall-clock.ts";
 
 /** How many empty entries an anchor may span. Each election adds one. */
 const ANCHOR_ENTRIES_MAX = 32;
@@ -19,6 +21,7 @@ const CATCH_UP_ENTRIES = 5000;
 
 export class LocalLog {
   readonly marks: TimeMarks = new TimeMarks();
+  readonly wallClock: WallClock;
   readonly #member: Member;
   readonly #fileSystem: FileSystem;
   readonly #tuning: BackupTuning;
@@ -29,6 +32,7 @@ export class LocalLog {
   #leaderChangeMs = 0;
 
   constructor(member: Member, fileSystem: FileSystem, tuning: BackupTuning) {
+    this.wallClock = new WallClock(member);
     this.#member = member;
     this.#fileSystem = fileSystem;
     this.#tuning = tuning;
@@ -64,9 +68,12 @@ export class LocalLog {
   }
 
   #mark(index: number, isLate: boolean): void {
-    const { clock, state } = this.#member;
-    const mark = { index, timeMs: Math.floor(clock.wallNow()), revision: state.store.revision };
-    this.marks.add(isLate ? { ...mark, isLate } : mark);
+    const reading = this.wallClock.read();
+    const { timeMs, isAfterJump } = reading;
+    const point = { index, timeMs, revision: this.#member.state.store.revision };
+    const mark: Mark = isLate ? { ...point, isLate } : point;
+    this.marks.add(isAfterJump ? { ...mark, isAfterJump } : mark);
+    this.wallClock.recorded(reading);
   }
 
   /** Consecutive entries from `firstIndex` on, until they exceed `bytesMax`. Empty if that entry is gone. */

@@ -1,24 +1,39 @@
 /** Writes segments: new entries, heartbeats, and the first segment of a history or after a gap. */
 import { anchorAfter, encodeEntries } from "../../backup/archive/entries.ts";
 import type { Mark } from "../../backup/archive/envelope.ts";
-import { newHistoryId, pointOf } from "../../backup/archive/object-names.ts";
+import { isStepBack, nextTimeMs, pointOf } from "../../backup/archive/object-names.ts";
+import { RequestField } from "../../core/apply/raft-request.ts";
 import type { Entry } from "../../core/raft/types.ts";
+import { AlarmAction, AlarmRequest } from "../../proto/generated/rpc.ts";
 import { minLeaseTtlSeconds } from "../member-config.ts";
 import type { BackupParts } from "./backup-parts.ts";
 import type { BaseKeeper } from "./base-keeper.ts";
 import type { HistoryTracker, Tip } from "./history-tracker.ts";
+import type { LineageKeeper } from "./lineage-keeper.ts";
+import type { RunningTime } from "./running-time.ts";
+
+interface Neighbours {
+  readonly tracker: HistoryTracker;
+  readonly bases: BaseKeeper;
+  readonly lineage: LineageKeeper;
+  readonly runningTime: RunningTime;
+}
 
 export class SegmentShipper {
   readonly #parts: BackupParts;
   readonly #tracker: HistoryTracker;
   readonly #bases: BaseKeeper;
+  readonly #lineage: LineageKeeper;
+  readonly #runningTime: RunningTime;
   /** The revision of the last compaction whose hash was shipped. */
   #hashedRevision = 0;
 
-  constructor(parts: BackupParts, tracker: HistoryTracker, bases: BaseKeeper) {
+  constructor(parts: BackupParts, { tracker, bases, lineage, runningTime }: Neighbours) {
     this.#parts = parts;
     this.#tracker = tracker;
     this.#bases = bases;
+    this.#lineage = lineage;
+    this.#runningTime = runningTime;
   }
 
   /** Ships up to the entry that is the last one now. Resolves to false if the member lacks the next entry. */
@@ -28,19 +43,33 @@ export class SegmentShipper {
     for (let tip = this.#tracker.tip!; tip.index < lastIndex; tip = this.#tracker.tip!) {
       const entries = await log.read(tip.index + 1, tuning.segmentBytes);
       if (entries.length === 0) return false;
-      await this.#put(tip, entries, log.marks.between(tip, entries.at(-1)!.index));
+      const marks = log.marks.between(tip, entries.at(-1)!.index);
+      await this.#put(tip, entries.slice(0, marks.at(-1)!.index - tip.index), marks);
     }
     return true;
+  }
+
+  /** Whether the archive's last time no longer fits the clock. A heartbeat is then due at once. */
+  get isClockOff(): boolean {
+    const { timeMs, isAfterJump } = this.#parts.log.wallClock.read();
+    return isAfterJump || isStepBack({ previousMs: this.#tracker.tip!.timeMs, timeMs });
   }
 
   /** Records that nothing has changed. Only a quorum can tell an idle cluster from a member that is cut off. */
   async heartbeat(): Promise<void> {
     const { member, log } = this.#parts;
     const tip = this.#tracker.tip!;
-    const timeMs = Math.max(Math.floor(member.clock.wallNow()), tip.timeMs + 1);
+    const reading = log.wallClock.read();
+    if (isStepBack({ previousMs: tip.timeMs, timeMs: reading.timeMs })) {
+      // Names sort by index and then by time, so an earlier time needs a new entry. This one only lists the alarms.
+      await member.proposer.request(RequestField.Alarm, AlarmRequest.encode({ action: AlarmAction.GET }));
+      return;
+    }
     await member.linearizableRead();
-    if (member.appliedIndex === tip.index && log.lastIndex === tip.index)
-      await this.#put(tip, [], [{ ...pointOf(log.marks.last!), timeMs }]);
+    if (member.appliedIndex !== tip.index || log.lastIndex !== tip.index) return;
+    const mark = { ...pointOf(log.marks.last!), timeMs: Math.max(reading.timeMs, tip.timeMs + 1) };
+    await this.#put(tip, [], [reading.isAfterJump ? { ...mark, isAfterJump: true } : mark]);
+    if (log.lastIndex === tip.index) log.wallClock.recorded(reading);
   }
 
   /** Starts the log at the present state: after a gap in the current history, or in a new one. A base must follow. */
@@ -49,9 +78,11 @@ export class SegmentShipper {
     await member.linearizableRead();
     const before = this.#tracker.tip;
     const { index, revision } = log.marks.last!;
-    const timeMs = Math.max(Math.floor(member.clock.wallNow()), (before?.timeMs ?? 0) + 1);
-    const history = before?.history ?? newHistoryId(member.clusterId, "log", timeMs, member.random);
+    const times = { previousMs: (before?.timeMs ?? 0) + 1, timeMs: log.wallClock.logTimeMs() };
+    const timeMs = index === before?.index ? Math.max(times.timeMs, times.previousMs) : nextTimeMs(times);
     const point = { index, timeMs, revision };
+    if (before !== undefined) await this.#runningTime.follow(before);
+    const history = before?.history ?? (await this.#lineage.beginHistory(point));
     const start = { ...point, history, afterIndex: index, startIndex: index, writer: writerId, isRestorable: false };
     await this.#put({ ...start, anchor: await log.anchorAt(index) }, [], [point]);
     if (before === undefined) member.logger.info("started a new backup history", { history });
@@ -65,6 +96,7 @@ export class SegmentShipper {
 
   async #put(tip: Tip, entries: readonly Entry[], marks: readonly Mark[]): Promise<void> {
     const { member, writer, writerId } = this.#parts;
+    await this.#runningTime.follow(tip);
     const end = pointOf(marks.at(-1)!);
     const name = {
       ...tip,
@@ -82,6 +114,7 @@ export class SegmentShipper {
       marks,
       hashes,
       previousAnchor: tip.anchor,
+      runMs: this.#runningTime.ms,
       minLeaseTtlSeconds: minLeaseTtlSeconds(member.config),
     };
     const encoded = encodeEntries(entries);

@@ -1,6 +1,6 @@
 /** The archive at --backup-url, as a first start uses it. Each request has a backup worker of its own. */
 import { rm, rmdir } from "node:fs/promises";
-import type { FirstStartRequest, LoggedWarning } from "../../backup/restore/first-start.ts";
+import type { FirstStartRequest, PointWithWarnings } from "../../backup/restore/first-start.ts";
 import { WriterThread } from "../../backup/writer/worker-writer.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
@@ -24,6 +24,11 @@ export function workerArchive(config: MemberConfig, { fileSystem, logger }: Outs
       await thread.close();
     }
   };
+  const requestPoint = async (message: FirstStartRequest): Promise<string> => {
+    const { point, warnings } = await request<PointWithWarnings>(message);
+    for (const warning of warnings) logger.warn(...warning);
+    return point;
+  };
   const discardRestore = async (): Promise<void> => {
     if (walDir !== "" && (await fileSystem.stat(walDir)) !== undefined)
       await removeFilesNamed(fileSystem, walDir, (file) => /\.(wal|tmp)$/.test(file));
@@ -32,8 +37,15 @@ export function workerArchive(config: MemberConfig, { fileSystem, logger }: Outs
       await rm(`${dataDir}/${entry}`, { recursive: true, force: true });
   };
   return {
-    isEmpty: () => request({ kind: "isEmpty" }),
-    newestPoint: () => request({ kind: "newestPoint" }),
+    async isEmpty() {
+      const isEmpty = await request<boolean>({ kind: "isEmpty" });
+      if (isEmpty && config.initialClusterFromBackup)
+        logger.warn("there is no backup to restore, so the cluster starts empty; is the backup's volume mounted?", {
+          "backup-url": config.backupUrl,
+        });
+      return isEmpty;
+    },
+    newestPoint: () => requestPoint({ kind: "newestPoint" }),
     discardRestore,
     async restore(point, initialClusterToken) {
       // The check for an empty member has created its directories, and a restore wants none. Whatever was put there
@@ -42,8 +54,7 @@ export function workerArchive(config: MemberConfig, { fileSystem, logger }: Outs
       const cluster = { initialCluster: urlsMapText(config.initialCluster), initialClusterToken };
       const member = { name, dataDir, walDir, peerURLs: urlTexts(config.advertisePeerUrls), ...cluster };
       const identityFiles = backupIdentityFile === "" ? [] : [backupIdentityFile];
-      for (const warning of await request<LoggedWarning[]>({ kind: "restore", point, identityFiles, member }))
-        logger.warn(...warning);
+      await requestPoint({ kind: "restore", point, identityFiles, member });
     },
   };
 }

@@ -31,6 +31,13 @@ export const BACKUP_OPTIONS = {
     check: (keys: readonly string[]): string | undefined =>
       keys.every((key) => key.trim().startsWith("age1")) ? undefined : "must be age public keys (age1...)",
   },
+  backupRefuseEmptyStart: {
+    name: "backup-refuse-empty-start",
+    kind: "bool",
+    default: "false",
+    needs: "backup-url",
+    help: "A member without data refuses to start a new, empty cluster if --backup-url holds a backup.",
+  },
   backupIdentityFile: {
     name: "backup-identity-file",
     kind: "string",

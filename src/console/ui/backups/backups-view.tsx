@@ -12,6 +12,7 @@ import { UndeleteButton } from "../keys/undelete.tsx";
 import { useRead, useSession } from "../state/calls.ts";
 import { href } from "../state/route.ts";
 import { Store, useStore } from "../state/store.ts";
+import { Candidates } from "./candidates.tsx";
 import { ComparisonCard } from "./comparison.tsx";
 import { restorableMs, Timeline } from "./timeline.tsx";
 
@@ -38,7 +39,9 @@ function Catalog(backups: Backups): VNode {
     .filter(({ periods }) => periods.length > 0)
     // The time between scheduled snapshots is not a fault.
     .map((each) => (each.kind === "log" ? each : { ...each, gaps: [] }));
-  const history = histories.find(({ id }) => id === chosen.history) ?? histories.at(-1);
+  const heads = histories.filter(({ id }) => backups.heads.includes(id));
+  const isForked = backups.heads.length > 1;
+  const history = histories.find(({ id }) => id === chosen.history) ?? (isForked ? undefined : heads[0]);
   const problems = [backups, ...backups.histories]
     .flatMap((each) => each.problems)
     .map((text) => (
@@ -46,6 +49,21 @@ function Catalog(backups: Backups): VNode {
         {terminalText(text)}
       </Notice>
     ));
+  const candidates = (isForked || history === undefined) && histories.length > 0 && (
+    <Candidates
+      histories={isForked ? heads : histories}
+      shown={history?.id}
+      chooseCommand={backups.chooseCommand}
+      onShow={(id) => choice.set({ history: id })}
+    />
+  );
+  if (history === undefined && candidates)
+    return (
+      <>
+        {problems}
+        {candidates}
+      </>
+    );
   if (history === undefined)
     return (
       <>
@@ -73,6 +91,8 @@ function Catalog(backups: Backups): VNode {
   return (
     <>
       {problems}
+      {candidates}
+      {!isForked && history !== heads[0] && <Notice tone="warn">This history does not hold the newest state.</Notice>}
       <Summary {...history} />
       <Card
         title="Timeline"

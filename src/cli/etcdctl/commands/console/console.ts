@@ -10,7 +10,7 @@ import { consoleSettings, interruption } from "../../../console-flags.ts";
 import { processSurroundings } from "../../../etcdutl/process-surroundings.ts";
 import { clientOptions } from "../../connection/flag-client.ts";
 import { badArgs } from "../../connection/session.ts";
-import { newestBackupMs } from "../doctor/archive-age.ts";
+import { surveyBackup } from "../doctor/archive-age.ts";
 import { pastedEtcdctl } from "../doctor/doctor.ts";
 import { Inspection } from "../inspect/inspection.ts";
 
@@ -55,8 +55,8 @@ async function targetOf(invocation: Invocation, inspection: Inspection): Promise
 async function surveyArchive({ flags }: Invocation, { clusterId }: Survey): Promise<Survey["archive"]> {
   const url = flags.text("backup-url");
   if (url === "") return undefined;
-  const newestMs = await newestBackupMs(url, clusterId, flags.durationMs("command-timeout"));
-  return { url, newestMs, ageMsMax: BACKUP_AGE_MS_MAX };
+  const archive = await surveyBackup(url, clusterId, flags.durationMs("command-timeout"));
+  return { ...archive, ageMsMax: BACKUP_AGE_MS_MAX };
 }
 
 async function backupOf({ flags }: Invocation): Promise<BackendOptions["backup"]> {

@@ -12,7 +12,7 @@ import { environmentName } from "../../../flags/flag-definition.ts";
 import { writeOut } from "../../../print/output.ts";
 import { clientOptions } from "../../connection/flag-client.ts";
 import { badArgs } from "../../connection/session.ts";
-import { newestBackupMs } from "./archive-age.ts";
+import { surveyBackup } from "./archive-age.ts";
 
 const EXIT_CODES = { warning: ExitCode.ServerError, critical: ExitCode.ClusterNotHealthy };
 const CONNECTION_FLAGS = ["cacert", "cert", "key", "insecure-transport", "insecure-skip-tls-verify", "user"];
@@ -30,8 +30,7 @@ export async function runDoctor(invocation: Invocation): Promise<void> {
   const surveyor = new Surveyor(await clientOptions(invocation));
   const survey = await withClosing(surveyor, () => surveyor.survey({ skipHashes: flags.bool("skip-hashes") }));
   const archive = parsed && {
-    url: backupUrl,
-    newestMs: await newestBackupMs(backupUrl, survey.clusterId, flags.durationMs("command-timeout")),
+    ...(await surveyBackup(backupUrl, survey.clusterId, flags.durationMs("command-timeout"))),
     ageMsMax: flags.durationMs("backup-max-age"),
   };
   const report = diagnose({ ...survey, archive }, pastedEtcdctl(invocation));

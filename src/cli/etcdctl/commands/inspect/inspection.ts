@@ -1,5 +1,5 @@
 /** What the inspection commands share: sources from flags, output beside a progress line, and errors as exits. */
-import { parseMoment } from "../../../../backup/moment.ts";
+import { momentText, parseMoment } from "../../../../backup/moment.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { EtcdError } from "../../../../client/errors.ts";
 import { EtcdClient } from "../../../../client/etcd-client.ts";
@@ -8,6 +8,7 @@ import type { OpenOptions } from "../../../../inspect/source/open-source.ts";
 import type { Source } from "../../../../inspect/source/source.ts";
 import { SILENT_LOGGER } from "../../../../io/logger.ts";
 import { historyOf } from "../../../backup/archive-flags.ts";
+import { withHistoryCommands } from "../../../backup/history-commands.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { processSurroundings } from "../../../etcdutl/process-surroundings.ts";
@@ -96,15 +97,20 @@ export class Inspection {
     if (flags.text(locationFlag) === "") throw badArgs(`--${locationFlag} is empty`);
     const { openSource } = await import("../../../../inspect/source/open-source.ts");
     const environment = { ...processSurroundings().environment, logger: SILENT_LOGGER };
-    const source = await openSource(environment, flags.text(locationFlag), {
+    const url = flags.text(locationFlag);
+    const options = {
       ...choice,
       timeMs,
       walDir: locationFlag === "from" ? flags.text("wal-dir") : undefined,
       identityFiles: flags.list("identity"),
       history: historyOf(flags),
       onProgress: this.onProgress,
-      onReplay: (text) => this.#progress.show(text),
-    });
+      onReplay: (text: string) => this.#progress.show(text),
+    };
+    const fixed = timeMs === undefined ? {} : { [timeFlag]: momentText(timeMs) };
+    const source = await withHistoryCommands(this.#invocation, { url, fixed }, () =>
+      openSource(environment, url, options),
+    );
     this.#opened.push(source);
     for (const warning of source.warnings) this.warn(warning);
     return source;

@@ -1,0 +1,122 @@
+/**
+ * Finds the ends of an archive's lines of descent (ADR 0055). Pure.
+ *
+ *   A ──restore──► B ──restore──► C        one head, C: its end is the newest state
+ *   A ──restore──► B, and A goes on        two heads: B's claim on A has lapsed
+ *   A, and E after an empty restart        two heads: E claims nothing
+ *
+ * A history is a head unless a claim on it is in force. Only an archive with exactly one head has a newest state.
+ */
+import { comparePositions } from "../archive/object-names.ts";
+import { inferredSuccession, inferredTwin } from "./inferred-claims.ts";
+import type { Claim, Parent } from "./note.ts";
+import type { Outline } from "./outline.ts";
+
+export interface Link extends Claim {
+  readonly claimant: string;
+  readonly isInForce: boolean;
+}
+
+export interface Lineage {
+  readonly outlines: readonly Outline[];
+  /** The candidates that nothing supersedes, oldest first. */
+  readonly heads: readonly string[];
+  readonly links: readonly Link[];
+}
+
+/** The histories in `assumed` count as candidates even without a base. */
+export function lineageOf(stored: readonly Outline[], assumed: readonly string[] = []): Lineage {
+  const outlines = stored.map((each) => (assumed.includes(each.id) ? { ...each, isCandidate: true } : each));
+  const candidates = outlines.filter(({ isCandidate }) => isCandidate);
+  const recorded = recordedLinks(outlines);
+  // A recorded claim or choice is better evidence than any inference, also after it has lapsed.
+  const unrecorded = candidates.filter(
+    (each) => chosenSequence(each) < 0 && !recorded.some(({ history }) => history === each.id),
+  );
+  const links = [...recorded, ...inferredLinks(candidates, unrecorded, inferredSuccession)];
+  const remaining = unsuperseded(candidates, links);
+  links.push(...inferredLinks(remaining, remaining, inferredTwin));
+  const heads = unsuperseded(candidates, links);
+  // Notes of concurrent authors can contradict each other.
+  return { outlines, heads: (heads.length > 0 ? heads : candidates).map(({ id }) => id), links };
+}
+
+function recordedLinks(outlines: readonly Outline[]): Link[] {
+  return outlines.flatMap(({ id: claimant, isCandidate, notes }) =>
+    notes.flatMap(({ sequence, claims }) =>
+      claims.flatMap((claim) => {
+        const target = outlines.find(({ id }) => id === claim.history);
+        if (target === undefined) return [];
+        const isInForce = isCandidate && sequence > chosenSequence(target) && !hasLapsed(claim, target);
+        return { ...claim, claimant, isInForce };
+      }),
+    ),
+  );
+}
+
+/** A choice overrules all earlier claims on the chosen history. A damaged note may have been one. */
+function chosenSequence({ notes }: Outline): number {
+  const choices = notes.filter(({ kind }) => kind === "choice" || kind === "damaged");
+  return Math.max(-1, ...choices.map(({ sequence }) => sequence));
+}
+
+export function hasLapsed(claim: Pick<Claim, "end" | "lapsesOn">, { end }: Outline): boolean {
+  if (claim.lapsesOn === "object") return comparePositions(end, claim.end) > 0;
+  // The revision of a late mark is a lower bound, so it can grow without a new entry.
+  return end.index > claim.end.index && end.revision > claim.end.revision;
+}
+
+function inferredLinks(
+  claimants: readonly Outline[],
+  targets: readonly Outline[],
+  infer: (pair: { readonly claimant: Outline; readonly target: Outline }) => Claim | undefined,
+): Link[] {
+  return claimants.flatMap((claimant) =>
+    targets.flatMap((target) => {
+      const claim = claimant === target ? undefined : infer({ claimant, target });
+      return claim === undefined ? [] : { ...claim, claimant: claimant.id, isInForce: true };
+    }),
+  );
+}
+
+function unsuperseded(candidates: readonly Outline[], links: readonly Link[]): Outline[] {
+  return candidates.filter(({ id }) => !links.some(({ history, isInForce }) => isInForce && history === id));
+}
+
+/** The history, its ancestors, and their twins. */
+export function lineOf({ links }: Lineage, id: string): string[] {
+  const line = new Set([id]);
+  for (const each of line)
+    for (const { claimant, history, relation } of links) {
+      if (claimant === each && relation !== "rejected") line.add(history);
+      if (history === each && relation === "twin") line.add(claimant);
+    }
+  return [...line];
+}
+
+/** The history, and the other kind of backup of its cluster. */
+export function withTwins({ links }: Lineage, id: string): string[] {
+  const twins = links.filter(({ relation, isInForce }) => relation === "twin" && isInForce);
+  return [
+    id,
+    ...twins.flatMap(({ claimant, history }) => (claimant === id ? history : history === id ? claimant : [])),
+  ];
+}
+
+/** The histories that are superseded only by a guess that this one, or its twin, continues them. */
+export function uncertainAncestors(lineage: Lineage, id: string): string[] {
+  const own = withTwins(lineage, id);
+  const inForce = lineage.links.filter(({ isInForce }) => isInForce);
+  const guessed = inForce.filter(({ claimant, isUncertain }) => isUncertain && own.includes(claimant));
+  return [...new Set(guessed.map(({ history }) => history))].filter((history) =>
+    inForce.every((link) => link.history !== history || link.isUncertain),
+  );
+}
+
+export function parentOf({ notes }: Outline): Parent | undefined {
+  return notes.find(({ kind }) => kind === "origin")?.parent;
+}
+
+export function nextSequence({ outlines }: Lineage): number {
+  return 1 + Math.max(0, ...outlines.flatMap(({ notes }) => notes.map(({ sequence }) => sequence)));
+}

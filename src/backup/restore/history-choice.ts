@@ -1,0 +1,83 @@
+/** The refusal to guess among histories, and the description of each candidate. */
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import type { Catalog, History } from "../archive/catalog.ts";
+import { beganEmpty } from "../lineage/inferred-claims.ts";
+import { type Lineage, parentOf } from "../lineage/lineage.ts";
+import { pointText } from "../moment.ts";
+import { ToolError } from "../tool-environment.ts";
+
+export const SEVERAL_LINES = "the archive holds histories that do not continue each other";
+
+export interface Candidate {
+  readonly id: string;
+  readonly description: readonly string[];
+}
+
+/** A caller that knows its own command line adds one to each candidate with {@link withCommands}. */
+export class HistoryChoiceError extends ToolError {
+  readonly reason: string;
+  readonly candidates: readonly Candidate[];
+
+  constructor(reason: string, catalog: Pick<Catalog, "lineage">, histories: readonly History[]) {
+    const candidates = histories.map((history) => ({
+      id: history.id,
+      description: describe(catalog.lineage, history),
+    }));
+    super(choiceText(reason, candidates));
+    this.reason = reason;
+    this.candidates = candidates;
+  }
+
+  withCommands(commandFor: (history: string) => readonly string[]): ToolError {
+    return new ToolError(choiceText(this.reason, this.candidates, commandFor));
+  }
+
+  /** For a log line. Commands stand in backquotes. */
+  oneLine(commandFor: (history: string) => readonly string[]): string {
+    const choices = this.candidates.map(
+      ({ id, description }) => `For the history ${description.join(", ")}, run \`${shellCommand(commandFor(id))}\``,
+    );
+    return [this.reason, ...choices].join(". ");
+  }
+}
+
+function choiceText(
+  reason: string,
+  candidates: readonly Candidate[],
+  commandFor?: (history: string) => readonly string[],
+): string {
+  const lines = candidates.flatMap(({ id, description }) => [
+    `  ${id}`,
+    ...description.map((line) => `    ${line}`),
+    ...(commandFor === undefined ? [] : [`      ${shellCommand(commandFor(id))}`]),
+  ]);
+  return [`${reason}; choose one with --history:`, ...lines].join("\n");
+}
+
+function describe(lineage: Lineage, { id, periods, end, bytes, bases }: History): string[] {
+  const from = periods[0]?.from;
+  const newestBase = bases.at(-1);
+  const sizes = `${humanBytes(bytes)} in all${newestBase ? `, newest base ${humanBytes(newestBase.bytes)}` : ""}`;
+  return [
+    `${from === undefined ? "not restorable," : `from ${pointText(from)}`} until ${pointText(end)}`,
+    [sizes, ...originTexts(lineage, id)].join("; "),
+  ];
+}
+
+/** How a history began, and whether it went on after it had been superseded. */
+export function originTexts({ outlines, links, heads }: Lineage, id: string): string[] {
+  const outline = outlines.find((each) => each.id === id);
+  if (outline === undefined) return [];
+  const parent = parentOf(outline);
+  const texts: string[] = [];
+  if (parent !== undefined) texts.push(`restored from ${parent.history} at revision ${parent.revision}`);
+  else if (beganEmpty(outline)) texts.push(outline === outlines[0] ? "the first history" : "began empty");
+  const claimants = links.filter((link) => link.history === id && link.relation !== "twin");
+  const current = claimants.findLast(({ isInForce }) => isInForce);
+  if (current !== undefined)
+    texts.push(`${current.relation === "rejected" ? "set aside for" : "continued by"} ${current.claimant}`);
+  else if (heads.includes(id) && claimants.some(({ end }) => end.index < outline.end.index))
+    texts.push(`went on after revision ${claimants.at(-1)!.end.revision}, where it had been replaced`);
+  return texts;
+}

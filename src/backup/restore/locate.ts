@@ -1,0 +1,92 @@
+/** Finds the point of a history that a time, a revision or an index names. Needs no private key. */
+import type { Archive } from "../archive/archive.ts";
+import type { History } from "../archive/catalog.ts";
+import { monotonicSpans, type Period } from "../archive/coverage.ts";
+import type { Mark } from "../archive/envelope.ts";
+import { comparePositions, type Point, pointOf } from "../archive/object-names.ts";
+import { momentText } from "../moment.ts";
+
+/** One coordinate of a point. */
+export interface Goal {
+  readonly axis: keyof Point;
+  readonly value: number;
+}
+
+export interface Location {
+  readonly history: History;
+  readonly period: Period;
+  readonly point: Point;
+  /** For a time: the cluster was shipping then, by a steady clock. A clock that jumps also passes other times. */
+  readonly isWitnessed: boolean;
+  readonly warnings: readonly string[];
+}
+
+/** A running cluster leaves a mark every minute. */
+const SILENCE_MS_MAX = 5 * 60_000;
+
+/** Empty if the history does not cover the goal. A time can have several locations if the clock went back. */
+export async function locations(archive: Archive, history: History, goal: Goal): Promise<Location[]> {
+  const found: Location[] = [];
+  const covers = ({ from, to }: Period): boolean => from[goal.axis] <= goal.value && goal.value <= to[goal.axis];
+  for (const period of history.periods) {
+    const spans = goal.axis === "timeMs" ? monotonicSpans(period, history.clockSteps) : [period];
+    for (const [i, span] of spans.entries()) {
+      if (covers(span)) found.push({ history, period, ...(await locate(archive, history, span, goal)) });
+      // The clock may have been behind from here until after the goal.
+      else if (span.to.timeMs < goal.value && spans.slice(i + 1).some(covers))
+        found.push({ history, period, point: span.to, isWitnessed: false, warnings: [jumpWarning(span.to, goal)] });
+    }
+    if (goal.axis !== "timeMs" && found.length > 0) break;
+  }
+  return found;
+}
+
+/** A base at the wanted revision may already hold later changes to leases and users. */
+export function precedes(base: Point, { axis, value }: Goal): boolean {
+  return axis === "revision" ? base.revision < value : base[axis] <= value;
+}
+
+/** For a time, the last mark at or before it. For a revision or an index, the first mark that includes it. */
+async function locate(
+  archive: Archive,
+  { id, bases }: History,
+  span: Period,
+  goal: Goal,
+): Promise<Omit<Location, "history" | "period">> {
+  const { axis, value } = goal;
+  const exactly = (point: Point) => ({ point, isWitnessed: true, warnings: [] });
+  const isPast = (point: Point): boolean => (axis === "timeMs" ? point.timeMs > value : point[axis] >= value);
+  const isInSpan = (base: Point): boolean =>
+    comparePositions(base, span.from) >= 0 && comparePositions(base, span.to) <= 0 && base[axis] >= span.from[axis];
+  const from = bases.findLast((base) => isInSpan(base) && precedes(base, goal)) ?? span.from;
+  let before = pointOf(from);
+  if (from[axis] === value) return exactly(before);
+  for await (const segment of archive.segments(id, from)) {
+    if (segment.index > span.to.index) break;
+    // The end of a segment must stay restorable when the next one is damaged.
+    if (axis === "timeMs" && before.timeMs === value && isPast(segment)) break;
+    const marks = isPast(segment) ? (await archive.readSegment(segment)).header.marks : [pointOf(segment)];
+    for (const mark of marks.filter(({ index }) => index >= before.index)) {
+      if (!isPast(mark)) before = pointOf(mark);
+      else if (axis !== "timeMs") return exactly({ ...pointOf(mark), [axis]: value });
+      else return { point: before, ...judged(before, mark, goal) };
+    }
+  }
+  return exactly(axis === "timeMs" ? before : { ...span.to, [axis]: value });
+}
+
+/** For a time between two neighbouring marks. */
+function judged(before: Point, next: Mark, goal: Goal): Pick<Location, "isWitnessed" | "warnings"> {
+  if (next.isAfterJump) return { isWitnessed: false, warnings: [jumpWarning(before, goal)] };
+  if (!next.isLate) return { isWitnessed: next.timeMs - before.timeMs <= SILENCE_MS_MAX, warnings: [] };
+  return {
+    isWitnessed: false,
+    warnings: [
+      `the times of the changes after revision ${before.revision} are not known exactly, and some may be older than ${momentText(goal.value)}; use --to-revision to include them`,
+    ],
+  };
+}
+
+function jumpWarning({ revision }: Point, { value }: Goal): string {
+  return `the clock jumped after revision ${revision}, so later changes may be older than ${momentText(value)}; use --to-revision to include them`;
+}

@@ -1,0 +1,55 @@
+/** Turns a refusal to guess among histories into commands that can be pasted. */
+import { HistoryChoiceError } from "../../backup/restore/history-choice.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import type { Invocation } from "../cobra/command.ts";
+import type { Flag } from "../cobra/flag-set.ts";
+import { environmentName } from "../flags/flag-definition.ts";
+
+export interface ChoiceContext {
+  readonly url: string;
+  /** Flag values in place of the given ones, such as the moment that `10m ago` meant. */
+  readonly fixed?: Readonly<Record<string, string>>;
+}
+
+/** Runs `work`. If it needs --history, its error repeats the command line for each candidate. */
+export async function withHistoryCommands<T>(
+  invocation: Invocation,
+  { url, fixed = {} }: ChoiceContext,
+  work: () => Promise<T>,
+): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!(error instanceof HistoryChoiceError)) throw error;
+    const choose = shellCommand(["etcdutl", "backup", "choose", url, "--history=ID"]);
+    throw error
+      .withCommands((history) => repeatedCommand(invocation, { ...fixed, history }))
+      .withHint(`the archive remembers your choice when a restored member ships to it, or at once with: ${choose}`);
+  }
+}
+
+/** Without passwords, for which etcdctl then asks. */
+function repeatedCommand({ command, flags, args }: Invocation, fixed: Readonly<Record<string, string>>): string[] {
+  // etcdctl refuses a flag whose variable is set too.
+  const isInEnvironment = (name: string): boolean =>
+    command.root.name === "etcdctl" && Boolean(process.env[environmentName("ETCDCTL", name)]);
+  const given = flags
+    .sorted()
+    .filter(
+      ({ changed, spec: { name } }) => changed && name !== "password" && !(name in fixed) && !isInEnvironment(name),
+    );
+  const words = [...given.map(flagWord), ...Object.entries(fixed).map(([name, value]) => `--${name}=${value}`)];
+  const path = command.path.split(" ");
+  return args.some((arg) => arg.startsWith("-")) ? [...path, ...words, "--", ...args] : [...path, ...args, ...words];
+}
+
+function flagWord(flag: Flag): string {
+  const { spec, value } = flag;
+  if (value === true) return `--${spec.name}`;
+  if (Array.isArray(value)) return `--${spec.name}=${value.map(csvField).join(",")}`;
+  return `--${spec.name}=${spec.name === "user" ? flag.valueText().split(":", 1)[0] : flag.valueText()}`;
+}
+
+function csvField(text: string): string {
+  return /[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}

@@ -1,0 +1,63 @@
+/** Backups from which a restore could pick the wrong data: histories that do not continue each other, and wrong clocks. */
+import { metricsOf, nameOf, responding } from "../cluster-facts.ts";
+import type { Finding, Results } from "../finding.ts";
+import { activeLabels, metricValue } from "../metrics.ts";
+import type { Survey } from "../survey.ts";
+
+export const RESTORABLE_TIME = "etcd_ts_backup_restorable_timestamp_seconds";
+/** Clocks that are synchronized at all differ by far less. */
+const AHEAD_MS_MAX = 5 * 60_000;
+
+export function isInFuture({ atMs }: Survey, timeMs: number): boolean {
+  return timeMs - atMs > AHEAD_MS_MAX;
+}
+
+export function* checkBackupEvidence(survey: Survey): Results {
+  const reported = new Set<string>();
+  for (const member of responding(survey)) {
+    const metrics = metricsOf(member);
+    if (metrics === undefined) continue;
+    for (const { history = "", url = "" } of activeLabels(metrics, "etcd_ts_backup_rival_histories")) {
+      if (reported.has(history)) continue;
+      reported.add(history);
+      yield rivalHistories(url || "BACKUP_URL", `${nameOf(member)} ships to history ${history}`, history);
+    }
+    const timeMs = 1000 * (metricValue(metrics, RESTORABLE_TIME) ?? 0);
+    if (isInFuture(survey, timeMs)) yield { ...clockAhead(nameOf(member), timeMs), memberId: member.id };
+  }
+  const { url = "", newestMs, heads = [] } = survey.archive ?? {};
+  if (heads.length > 1 && reported.size === 0)
+    yield rivalHistories(url, `the candidates are ${heads.join(", ")}`, "ID");
+  if (newestMs?.ok === true && isInFuture(survey, newestMs.value)) yield clockAhead("the archive", newestMs.value);
+}
+
+function rivalHistories(url: string, evidence: string, history: string): Finding {
+  return {
+    code: "backup-rival-histories",
+    severity: "critical",
+    summary: "the backup holds data that this cluster does not continue",
+    evidence: [evidence, "an empty restart, an old volume or a second cluster at the same URL causes this"],
+    remedy: [
+      {
+        text: "Compare the histories. If this cluster has lost its data, stop it and restore the other one:",
+        command: ["etcdutl", "backup", "list", url],
+      },
+      {
+        text: "If this cluster has the right data, stop any other that uses this URL, and record your choice:",
+        command: ["etcdutl", "backup", "choose", url, `--history=${history}`],
+      },
+    ],
+  };
+}
+
+function clockAhead(subject: string, timeMs: number): Finding {
+  return {
+    code: "backup-clock-ahead",
+    severity: "warning",
+    summary: `${subject} has a backup time in the future`,
+    evidence: [`the newest restorable time is ${new Date(timeMs).toISOString()}`],
+    remedy: [
+      { text: "Correct the clock of the member, the backup job or this machine. Until then, use --to-revision." },
+    ],
+  };
+}

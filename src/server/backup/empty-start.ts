@@ -1,0 +1,57 @@
+/** --backup-refuse-empty-start: a member that has lost its data does not found a new cluster beside its backup. */
+import type { FirstStartRequest } from "../../backup/restore/first-start.ts";
+import { WriterThread } from "../../backup/writer/worker-writer.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
+import { urlsMapText } from "../../core/membership/member-urls.ts";
+import type { FileSystem } from "../../io/file-system.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { dataDir, RESTORE_MARK } from "../../storage/data-dir.ts";
+import { walExists } from "../../storage/wal/wal-reader.ts";
+import type { MemberConfig } from "../member-config.ts";
+import type { MemberNetwork } from "../member-parts.ts";
+
+/**
+ * Call it before anything is created, so that the printed restore finds the data directory vacant. A member that joins
+ * gets its data from the cluster, and `auto` has a check of its own. Rejects with BootstrapError.
+ */
+export async function refuseEmptyStart(
+  config: MemberConfig,
+  fileSystem: FileSystem,
+  network: Pick<MemberNetwork, "isClusterRunning">,
+): Promise<void> {
+  if (config.backupUrl === "" || config.initialClusterState !== "new" || config.autoBootstrap === true) return;
+  const dirs = dataDir(config.dataDir, config.walDir);
+  // An unfinished restore is refused later, by its name.
+  if ((await walExists(fileSystem, dirs.wal)) || (await fileSystem.stat(`${dirs.root}/${RESTORE_MARK}`))) return;
+  const advice = await restoreAdvice(config);
+  // The other founders may have shipped a base before this one started.
+  if (advice === undefined || (await network.isClusterRunning?.(config))) return;
+  throw new BootstrapError(
+    `${config.dataDir} has no data, but --backup-url holds a backup, and --backup-refuse-empty-start is set. ` +
+      "Check that the volume is mounted. To start an empty cluster, use another --backup-url or switch that flag off. " +
+      advice,
+  );
+}
+
+async function restoreAdvice(config: MemberConfig): Promise<string | undefined> {
+  const { name, walDir, backupUrl, backupIdentityFile } = config;
+  const command = [
+    ...["etcdutl", "backup", "restore", backupUrl, `--name=${name}`, `--data-dir=${config.dataDir}`],
+    ...(walDir === "" ? [] : [`--wal-dir=${walDir}`]),
+    `--initial-advertise-peer-urls=${urlTexts(config.advertisePeerUrls).join(",")}`,
+    `--initial-cluster=${urlsMapText(config.initialCluster)}`,
+  ];
+  const thread = new WriterThread({ url: backupUrl, recipients: [] });
+  try {
+    const request: FirstStartRequest = { kind: "advice", command, identityFile: backupIdentityFile };
+    return await thread.call<string | undefined>("firstStart", [request]);
+  } catch (error) {
+    throw new BootstrapError(
+      `--backup-refuse-empty-start is set, and --backup-url cannot be checked for a backup: ${reasonOf(error)}`,
+      { cause: error },
+    );
+  } finally {
+    await thread.close();
+  }
+}

@@ -1,0 +1,157 @@
+/**
+ * A member's part in the archive's lineage (ADR 0055). It records where a new history comes from, remembers the history
+ * in the data directory, and reports when a restore would not give this cluster's data.
+ */
+import { newHistoryId, type Point } from "../../backup/archive/object-names.ts";
+import { lineageOf, withTwins } from "../../backup/lineage/lineage.ts";
+import { type Comparison, duplicateNote, originNote } from "../../backup/lineage/new-notes.ts";
+import { type Note, newNoteName } from "../../backup/lineage/note.ts";
+import { loadOrigin, type Origin, saveOrigin } from "../../backup/lineage/origin.ts";
+import type { Outline } from "../../backup/lineage/outline.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
+import type { FileSystem } from "../../io/file-system.ts";
+import type { BackupParts } from "./backup-parts.ts";
+import type { HistoryTracker } from "./history-tracker.ts";
+
+/** While nothing changes, the pause between checks doubles up to this many surveys. */
+const CHECK_SURVEYS_MAX = 10;
+
+export class LineageKeeper {
+  /** The other heads, as last seen. While there is one, restores without --history refuse or give other data. */
+  rivals: readonly string[] = [];
+  readonly #parts: BackupParts;
+  readonly #tracker: HistoryTracker;
+  readonly #fileSystem: FileSystem;
+  /** What the database showed before the member started. */
+  readonly #start: "founder" | "joiner" | "restored" | "restarted";
+  #origin: { readonly value: Origin | undefined } | undefined;
+  /** A history whose note is stored, and whose first segment may not be. */
+  #begun: string | undefined;
+  #checked: { readonly history: string; readonly dueMs: number; readonly surveys: number } | undefined;
+  #isChecking = false;
+
+  constructor(parts: BackupParts, tracker: HistoryTracker, fileSystem: FileSystem) {
+    const { state, config } = parts.member;
+    const { index, term } = loadConsistentIndex(state.backend);
+    this.#parts = parts;
+    this.#tracker = tracker;
+    this.#fileSystem = fileSystem;
+    if (index === 0) this.#start = config.initialClusterState === "new" ? "founder" : "joiner";
+    // No leader has term 1, so only a restore leaves keys there.
+    else this.#start = term === 1 && state.store.revision > 1 ? "restored" : "restarted";
+  }
+
+  /** Call it before the store is used: a cluster must know that it began empty even if the store is away for long. */
+  async origin(): Promise<Origin | undefined> {
+    if (this.#origin !== undefined) return this.#origin.value;
+    const hasData = this.#start === "restored" || this.#start === "restarted";
+    const value = hasData ? await loadOrigin(this.#fileSystem, this.#parts.member.config.dataDir) : undefined;
+    if (this.#start === "founder") return await this.#remember({ kind: "empty" });
+    if (this.#start === "restored" && value === undefined) return await this.#remember({ kind: "snapshot" });
+    this.#origin = { value };
+    return value;
+  }
+
+  /** A full disk must not stop the shipping. The origin then lasts as long as this process. */
+  async #remember(origin: Origin): Promise<Origin> {
+    const { member, failures } = this.#parts;
+    this.#origin = { value: origin };
+    await failures.attempt("record the origin", () => saveOrigin(this.#fileSystem, member.config.dataDir, origin));
+    return origin;
+  }
+
+  /** Stores the origin of a history that starts at this point, and returns its ID. */
+  async beginHistory(point: Point): Promise<string> {
+    const { member, writer } = this.#parts;
+    const outlines = await writer.outlines();
+    if (this.#begun !== undefined && this.#begun > (outlines.at(-1)?.id ?? "")) return this.#begun;
+    const history = newHistoryId(member.clusterId, "log", point.timeMs, member.random, outlines.at(-1)?.id);
+    const note = originNote(outlines, {
+      clusterId: member.clusterId.toString(16),
+      kind: "log",
+      point,
+      origin: await this.origin(),
+      isForced: member.config.forceNewCluster,
+      comparisons: await this.#compare(outlines),
+    });
+    if (note !== undefined) await this.#put(history, note);
+    const guessed = note?.claims.filter(({ isUncertain }) => isUncertain).map((claim) => claim.history) ?? [];
+    if (guessed.length > 0)
+      member.logger.warn("cannot prove that this cluster continues the earlier backup history; restores will warn", {
+        history,
+        "earlier-histories": guessed,
+      });
+    this.#begun = history;
+    return history;
+  }
+
+  async #compare(outlines: readonly Outline[]): Promise<Map<string, Comparison>> {
+    const comparisons = new Map<string, Comparison>();
+    for (const { id, clusterId, tip } of outlines)
+      if (tip !== undefined && clusterId === this.#parts.member.clusterId.toString(16))
+        comparisons.set(id, await this.#tracker.compare(tip));
+    return comparisons;
+  }
+
+  #put(history: string, note: Note): Promise<void> {
+    return this.#parts.writer.putNote(history, newNoteName(note, this.#parts.member.random), note);
+  }
+
+  /** Starts a check if one is due, without waiting for it. A change of history is checked at once. */
+  async maintain(): Promise<void> {
+    const { member, failures } = this.#parts;
+    const history = this.#tracker.tip?.history;
+    if (history === undefined) return;
+    const origin = await this.origin();
+    if (origin?.kind !== "history" || origin.history !== history) await this.#remember({ kind: "history", history });
+    if (this.#isChecking || (this.#checked?.history === history && member.clock.now() < this.#checked.dueMs)) return;
+    this.#isChecking = true;
+    void failures
+      .attempt("compare the histories", () => this.#check(history))
+      .then(() => {
+        this.#isChecking = false;
+      });
+  }
+
+  async #check(history: string): Promise<void> {
+    const { member, writer, tuning } = this.#parts;
+    const surveys = this.#checked?.history === history ? Math.min(2 * this.#checked.surveys, CHECK_SURVEYS_MAX) : 1;
+    this.#checked = { history, surveys: 1, dueMs: member.clock.now() + tuning.surveyMs };
+    const outlines = await writer.outlines(history);
+    const lineage = lineageOf(outlines, [history]);
+    const own = withTwins(lineage, history);
+    const others = outlines.filter(({ id }) => lineage.heads.includes(id) && !own.includes(id));
+    const comparisons = await this.#compare(others);
+    // Members that began at the same time move to the newest of their histories, which then supersedes the others.
+    const duplicates = others.filter(({ id }) => comparisons.get(id) === "same");
+    const reachedIndex = outlines.find(({ id }) => id === history)?.end.index ?? 0;
+    const contained = duplicates.filter(({ id, end }) => id < history && end.index <= reachedIndex);
+    if (contained.length > 0 && own.some((id) => lineage.heads.includes(id)))
+      await this.#put(history, duplicateNote(lineage, contained));
+    this.#report(
+      history,
+      others.filter((each) => !duplicates.includes(each)),
+    );
+    if (others.length === 0)
+      this.#checked = { history, surveys, dueMs: member.clock.now() + surveys * tuning.surveyMs };
+  }
+
+  #report(history: string, rivals: readonly Outline[]): void {
+    const { logger, config } = this.#parts.member;
+    const before = this.rivals;
+    this.rivals = rivals.map(({ id }) => id);
+    if (this.rivals.join() === before.join()) return;
+    if (rivals.length === 0) {
+      logger.info("the backup's newest state is this cluster's again", { history });
+      return;
+    }
+    logger.error("this cluster does not continue the other data in its backup: it may have lost its own", {
+      history,
+      revision: this.#tracker.tip?.revision,
+      "other-histories": rivals.map(({ id, end }) => `${id} (until revision ${end.revision})`),
+      "to-compare": shellCommand(["etcdutl", "backup", "list", config.backupUrl]),
+      "to-keep-this-data": shellCommand(["etcdutl", "backup", "choose", config.backupUrl, `--history=${history}`]),
+    });
+  }
+}
