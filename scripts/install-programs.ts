@@ -39,16 +39,17 @@ function goFiles(folder: string): string[] {
     .map((name) => join(repository, folder, name));
 }
 
-async function buildGoPrograms({ module, programs }: GoPrograms): Promise<void> {
+async function buildGoPrograms({ module, programs, flags = [] }: GoPrograms): Promise<void> {
   mkdirSync(REFERENCE_FOLDER, { recursive: true });
   for (const [name, source] of Object.entries(programs)) {
     const [path, stamp] = [resolve(REFERENCE_FOLDER, name), join(REFERENCE_FOLDER, `.${name}.stamp`)];
     const files = source.startsWith("./") ? goFiles(source) : [];
-    const inputs = [join(repository, module, "go.mod"), ...files].map((file) => readFileSync(file, "utf8"));
+    const sources = [join(repository, module, "go.mod"), ...files].map((file) => readFileSync(file, "utf8"));
+    const inputs = [...sources, ...flags];
     const isUserSupplied = process.env["ETCD_TS_REFERENCE"] !== undefined && !existsSync(stamp);
     if (existsSync(path) && (isUserSupplied || isCurrent(stamp, inputs))) continue;
     console.error(`building ${name}`);
-    await run("go", "build", "-C", module, "-o", path, ...(files.length > 0 ? files : [source]));
+    await run("go", "build", "-C", module, ...flags, "-o", path, ...(files.length > 0 ? files : [source]));
     writeFileSync(stamp, digest(inputs));
   }
 }

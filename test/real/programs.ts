@@ -13,11 +13,21 @@ const cache = (name: string): string => join(homedir(), ".cache", `etcd-ts-${nam
 export const REFERENCE_FOLDER: string = process.env["ETCD_TS_REFERENCE"] ?? cache("reference");
 const NODE_PACKAGE = `node-${process.platform}-${process.arch}`;
 
+const KUBERNETES_VERSION = ["gitVersion=v1.37.2", "gitMajor=1", "gitMinor=37"];
+/** Without inlining and debug information, the build is cheaper. The standard library is shared with other builds. */
+export const KUBERNETES_BUILD_FLAGS: readonly string[] = [
+  "-gcflags=all=-l -dwarf=false",
+  "-gcflags=std=",
+  `-ldflags=-s -w ${KUBERNETES_VERSION.map((value) => `-X k8s.io/component-base/version.${value}`).join(" ")}`,
+];
+
 /** Program name to Go package, or to a folder of this repository ("./…"). They are built into REFERENCE_FOLDER. */
 export interface GoPrograms {
   readonly from: "go";
   readonly module: string;
   readonly programs: Readonly<Record<string, string>>;
+  /** Further flags of `go build`. */
+  readonly flags?: readonly string[];
 }
 
 /** Go modules whose files tests read. */
@@ -58,6 +68,12 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
   },
   "etcd-3.6": { from: "go", module: "tools/etcd-3.6", programs: { "etcd-3.6": "go.etcd.io/etcd/server/v3" } },
   kubeload: { from: "go", module: "tools/etcd", programs: { kubeload: "./bench/kubeload" } },
+  "kubernetes-1.37": {
+    from: "go",
+    module: "tools/kubernetes",
+    programs: { "kubernetes-1.37": "./tools/kubernetes" },
+    flags: KUBERNETES_BUILD_FLAGS,
+  },
   "raft-source": { from: "go-source", module: "tools/etcd", paths: ["go.etcd.io/raft/v3"] },
   "kubernetes-source": { from: "go-source", module: "tools/kubernetes", paths: ["k8s.io/api", "k8s.io/apimachinery"] },
   kubernetes: {

@@ -21,7 +21,8 @@ export type ReferenceProgram =
   | "etcd-dump-db"
   | "etcd-dump-logs"
   | "bbolt"
-  | "h2spec";
+  | "h2spec"
+  | "kubernetes-1.37";
 
 /** Path of a reference program, or undefined when it was not built here. */
 export function reference(program: ReferenceProgram): string | undefined {

@@ -6,12 +6,24 @@ import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../../support/free-port.ts";
-import { type RunResult, run } from "../reference.ts";
+import { absent, missing, type RunResult, reference, run } from "../reference.ts";
 
 const TOKEN = "admin-token";
 const READY_MS = 120_000;
 
+/** 1.34 is in the PATH. 1.37 is one program that acts as the component it is started as. Both use kubectl 1.34. */
+export const KUBERNETES_VERSIONS = ["1.34", "1.37"] as const;
+export type KubernetesVersion = (typeof KUBERNETES_VERSIONS)[number];
+
+/** Value for a test's `skip` option: false when a control plane of that version can start, else the reason. */
+export function missingKubernetes(version: KubernetesVersion): false | string {
+  if (version === "1.34") return absent("kube-apiserver", "kube-controller-manager", "kubectl");
+  return missing("kubernetes-1.37") || absent("kubectl");
+}
+
 export interface ControlPlaneOptions {
+  /** Default: 1.34. */
+  readonly version?: KubernetesVersion;
   /** Where keys, certificates and logs go. */
   readonly folder: string;
   /** Client URLs of etcd. */
@@ -25,11 +37,13 @@ export interface ControlPlaneOptions {
 export class ControlPlane {
   readonly #folder: string;
   readonly #port: number;
+  readonly #version: KubernetesVersion;
   readonly #children: ChildProcess[];
 
-  private constructor(folder: string, port: number) {
+  private constructor(folder: string, port: number, version: KubernetesVersion) {
     this.#folder = folder;
     this.#port = port;
+    this.#version = version;
     this.#children = [];
   }
 
@@ -37,7 +51,7 @@ export class ControlPlane {
   static async start(options: ControlPlaneOptions): Promise<ControlPlane> {
     const { folder } = options;
     mkdirSync(folder, { recursive: true });
-    const plane = new ControlPlane(folder, await freePort());
+    const plane = new ControlPlane(folder, await freePort(), options.version ?? "1.34");
     const { privateKey, publicKey } = generateKeyPairSync("rsa", {
       modulusLength: 2048,
       publicKeyEncoding: { type: "spki", format: "pem" },
@@ -90,7 +104,9 @@ export class ControlPlane {
 
   #start(program: string, args: readonly string[]): void {
     const log = openSync(join(this.#folder, `${program}.log`), "a");
-    this.#children.push(spawn(program, args, { stdio: ["ignore", log, log] }));
+    const path = this.#version === "1.34" ? program : reference("kubernetes-1.37");
+    if (path === undefined) throw new Error("Kubernetes 1.37 is not built: npm run setup:real -- kubernetes-1.37");
+    this.#children.push(spawn(path, args, { argv0: program, stdio: ["ignore", log, log] }));
   }
 
   /** Lines of a program's log that a pattern matches. */
