@@ -65,6 +65,8 @@ export class ControlPlane {
       `--secure-port=${plane.#port}`,
       "--bind-address=127.0.0.1",
       "--advertise-address=127.0.0.1",
+      // 1.37 refuses to publish a loopback address as the endpoint of its service.
+      ...(plane.#version === "1.34" ? [] : ["--endpoint-reconciler-type=none"]),
       `--cert-dir=${folder}`,
       "--service-cluster-ip-range=10.96.0.0/24",
       "--service-account-issuer=https://kubernetes.default.svc",
