@@ -52,12 +52,15 @@ export function inferredTwin({ claimant, target }: Pair): Claim | undefined {
   if (claimant.clusterId !== target.clusterId || claimant.kind === target.kind) return undefined;
   const order = comparePositions(claimant.end, target.end);
   if (order < 0 || (order === 0 && claimant.kind !== "log") || !isAhead(claimant.end, target.end)) return undefined;
-  // An empty restart repeats the cluster ID. Its revisions then contradict the order of the times.
-  const points = [claimant.first, claimant.end, target.first, target.end];
-  const contradicts = (early: Point): boolean =>
-    points.some((late) => late.timeMs > early.timeMs + CLOCK_TOLERANCE_MS && late.revision < early.revision);
-  if (points.some(contradicts)) return undefined;
+  if (beganBelow(claimant, target) || beganBelow(target, claimant)) return undefined;
   return { history: target.id, relation: "twin", end: target.end, lapsesOn: "object" };
+}
+
+/** An empty restart repeats the cluster ID, but begins below a revision that the other history had before. */
+function beganBelow({ first }: Outline, other: Outline): boolean {
+  return [other.first, other.end].some(
+    ({ timeMs, revision }) => first.timeMs > timeMs + CLOCK_TOLERANCE_MS && first.revision < revision,
+  );
 }
 
 export function isAhead(point: Pick<Point, "index" | "revision">, of: Point): boolean {

@@ -16,8 +16,8 @@ export interface Location {
   readonly history: History;
   readonly period: Period;
   readonly point: Point;
-  /** For a time: the cluster was shipping then, by a steady clock. A clock that jumps also passes other times. */
-  readonly isWitnessed: boolean;
+  /** For a time: whether the cluster was seen running then, was silent, or its clock only jumped across it. */
+  readonly evidence: "witnessed" | "silence" | "jump";
   readonly warnings: readonly string[];
 }
 
@@ -34,7 +34,7 @@ export async function locations(archive: Archive, history: History, goal: Goal):
       if (covers(span)) found.push({ history, period, ...(await locate(archive, history, span, goal)) });
       // The clock may have been behind from here until after the goal.
       else if (span.to.timeMs < goal.value && spans.slice(i + 1).some(covers))
-        found.push({ history, period, point: span.to, isWitnessed: false, warnings: [jumpWarning(span.to, goal)] });
+        found.push({ history, period, point: span.to, evidence: "jump", warnings: [jumpWarning(span.to, goal)] });
     }
     if (goal.axis !== "timeMs" && found.length > 0) break;
   }
@@ -54,7 +54,7 @@ async function locate(
   goal: Goal,
 ): Promise<Omit<Location, "history" | "period">> {
   const { axis, value } = goal;
-  const exactly = (point: Point) => ({ point, isWitnessed: true, warnings: [] });
+  const exactly = (point: Point) => ({ point, evidence: "witnessed" as const, warnings: [] });
   const isPast = (point: Point): boolean => (axis === "timeMs" ? point.timeMs > value : point[axis] >= value);
   const isInSpan = (base: Point): boolean =>
     comparePositions(base, span.from) >= 0 && comparePositions(base, span.to) <= 0 && base[axis] >= span.from[axis];
@@ -76,11 +76,12 @@ async function locate(
 }
 
 /** For a time between two neighbouring marks. */
-function judged(before: Point, next: Mark, goal: Goal): Pick<Location, "isWitnessed" | "warnings"> {
-  if (next.isAfterJump) return { isWitnessed: false, warnings: [jumpWarning(before, goal)] };
-  if (!next.isLate) return { isWitnessed: next.timeMs - before.timeMs <= SILENCE_MS_MAX, warnings: [] };
+function judged(before: Point, next: Mark, goal: Goal): Pick<Location, "evidence" | "warnings"> {
+  if (next.isAfterJump) return { evidence: "jump", warnings: [jumpWarning(before, goal)] };
+  if (!next.isLate)
+    return { evidence: next.timeMs - before.timeMs > SILENCE_MS_MAX ? "silence" : "witnessed", warnings: [] };
   return {
-    isWitnessed: false,
+    evidence: "silence",
     warnings: [
       `the times of the changes after revision ${before.revision} are not known exactly, and some may be older than ${momentText(goal.value)}; use --to-revision to include them`,
     ],

@@ -34,7 +34,7 @@ export interface RestorePlan {
   readonly warnings: readonly string[];
 }
 
-type Found = Omit<Location, "isWitnessed">;
+type Found = Omit<Location, "evidence">;
 
 /** Needs no private key. Rejects with ToolError, which is a HistoryChoiceError if --history would help. */
 export async function planRestore(archive: Archive, target: RestoreTarget, known?: Catalog): Promise<RestorePlan> {
@@ -163,7 +163,7 @@ function withHeads({ histories, lineage }: Catalog, all: readonly Location[]): H
 
 /** Among several locations of a time, only one at which the cluster was seen running is evidence. */
 function bestOf(catalog: Catalog, all: readonly Location[], goal: Goal): Found {
-  const witnessed = all.filter(({ isWitnessed }) => isWitnessed);
+  const witnessed = all.filter(({ evidence }) => evidence === "witnessed");
   const fitting = witnessed.length > 0 ? witnessed : all;
   const histories = [...new Set(fitting.map(({ history }) => history))];
   if (histories.length > 1)
@@ -175,9 +175,11 @@ function bestOf(catalog: Catalog, all: readonly Location[], goal: Goal): Found {
         revisions.map((revision) => `\n  --to-revision=${revision}`).join(""),
     );
   const best = fitting.reduce((a, b) => (b.point.timeMs >= a.point.timeMs ? b : a));
-  const last = all.findLast(({ history }) => history === best.history)!;
-  if (best.warnings.length > 0 || (best.isWitnessed ? best === last : all.length === 1)) return best;
-  return { ...best, warnings: [`the clock went back after ${goalText(goal)}; check that this is the state you want`] };
+  // The cluster may have been down at that time, and its clock may have shown it earlier by mistake.
+  const later = all.slice(all.indexOf(best) + 1).filter(({ history }) => history === best.history);
+  if (later.every(({ evidence }) => evidence !== "silence")) return best;
+  const doubt = `the clock went back after ${goalText(goal)}; check that this is the state you want`;
+  return { ...best, warnings: [...best.warnings, doubt] };
 }
 
 function goalText({ axis, value }: Goal): string {

@@ -1,0 +1,169 @@
+/** Refusals among histories, with real members. Every printed command is run as printed. */
+import assert from "node:assert/strict";
+import { cpSync, existsSync, rmSync } from "node:fs";
+import { type TestContext, test } from "node:test";
+import { listArchive } from "../../src/backup/archive/catalog.ts";
+import { openArchive } from "../../src/backup/open-archive.ts";
+import { EtcdClient } from "../../src/client/etcd-client.ts";
+import { type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
+import { hostUrl, startEtcd } from "../../src/server/index.ts";
+import { untilArchived } from "../support/archived-revision.ts";
+import { freePort } from "../support/free-port.ts";
+import { pasted } from "../support/pasted.ts";
+import { until } from "../support/until.ts";
+import { scratchFolder } from "./sample-archive.ts";
+
+/** One member with fixed flags, in a folder whose name needs quotes. */
+async function machine(t: TestContext) {
+  const folder = `${scratchFolder(t)}/it's here`;
+  const url = `file://${folder}/archive`;
+  const peer = hostUrl("http", `127.0.0.1:${await freePort()}`);
+  const peerUrl = peer.text;
+  const dataDir = `${folder}/data`;
+  const log: string[] = [];
+  const note = (level: string) => (message: string, fields?: object) =>
+    void log.push(JSON.stringify([level, message, fields], (_, value) => (typeof value === "bigint" ? 0 : value)));
+  const logger: Logger = { ...SILENT_LOGGER, warn: note("warn"), error: note("error"), with: () => logger };
+  const start = (config: object = {}, directory = dataDir) =>
+    startEtcd({
+      name: "m",
+      dataDir: directory,
+      logger,
+      config: {
+        backupUrl: url,
+        listenPeerUrls: [peer],
+        advertisePeerUrls: [peer],
+        initialCluster: `m=${peerUrl}`,
+        ...config,
+      },
+    });
+  const bases = async () => (await listArchive(await openArchive(url))).histories.flatMap((each) => each.bases).length;
+  /** Runs the member until it has a new base. Returns the value that it held, and puts a new one. */
+  const live = async (value: string, config?: object, directory?: string) => {
+    const before = await bases();
+    await using etcd = await start(config, directory);
+    await using client = new EtcdClient({ endpoints: [etcd.clientUrl] });
+    await until(async () => (await bases()) > before);
+    const found = (await client.get("key"))?.value;
+    await client.put("key", value);
+    return found;
+  };
+  const wipe = () => rmSync(dataDir, { recursive: true });
+  return { folder, url, peerUrl, dataDir, log, start, live, wipe };
+}
+
+function refusal(starting: Promise<unknown>): Promise<Error> {
+  return starting.then(
+    () => assert.fail("the member starts"),
+    (error: Error) => error,
+  );
+}
+
+function commandsIn(text: string): string[] {
+  return [...text.matchAll(/^ +(etcd[uc]tl .*)$/gm)].map(([, command]) => command!);
+}
+
+test("after an empty restart every reader refuses, its command works, and the archive remembers the choice", async (t) => {
+  const { folder, url, peerUrl, live, wipe } = await machine(t);
+  await live("real");
+  wipe();
+  assert.equal(await live("empty"), undefined);
+
+  const read = await pasted(["etcdctl", "get", "key", "--from", url, "--print-value-only", "--user=root:secret"]);
+  assert.deepEqual([read.code, read.stdout, read.stderr.includes("secret")], [1, "", false]);
+  assert.equal((await pasted(commandsIn(read.stderr)[0]!)).stdout, "real\n");
+  assert.match((await pasted(["etcdctl", "undelete", "key", "--from", url])).stderr, /do not continue each other/);
+  assert.match((await pasted(["etcdutl", "backup", "verify", url])).stdout, /^warning: .*\nOK/s);
+
+  const member = ["--name=m", `--initial-cluster=m=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`];
+  const refused = await pasted(["etcdutl", "backup", "restore", url, `--data-dir=${folder}/new`, ...member]);
+  assert.deepEqual([refused.code, existsSync(`${folder}/new`)], [1, false]);
+  assert.match(refused.stderr, /until \S+Z \(revision 2\)\n.* in all.*the first history\n.*\n.*\n.*\n.*began empty\n/);
+  assert.equal((await pasted(commandsIn(refused.stderr)[0]!)).code, 0);
+  assert.equal(await live("later", {}, `${folder}/new`), "real");
+  const after = await pasted(["etcdctl", "get", "key", "--from", url, "--print-value-only"]);
+  assert.deepEqual([after.stdout, after.stderr], ["later\n", ""]);
+});
+
+test("a member on the wrong line shows it in its log, metrics and doctor, whose command ends that", async (t) => {
+  const { url, log, start, live, wipe } = await machine(t);
+  await live("real");
+  wipe();
+  await using etcd = await start();
+  const metrics = async () => await (await fetch(`${etcd.clientUrl}/metrics`)).text();
+  await until(async () => /^etcd_ts_backup_rival_histories\{.*\} 1$/m.test(await metrics()));
+  await until(async () => /^etcd_ts_backup_restorable_timestamp_seconds [1-9]/m.test(await metrics()));
+  assert.ok(log.some((line) => /"error".*does not continue the other data/.test(line)));
+  const doctor = await pasted(["etcdctl", `--endpoints=${etcd.clientUrl}`, "doctor", "-w=json"]);
+  const { findings } = JSON.parse(doctor.stdout);
+  const { severity, remedy } = findings.find(({ code }: { code: string }) => code === "backup-rival-histories");
+  assert.equal(severity, "critical");
+  assert.match((await pasted(remedy[0].command)).stdout, /a candidate for the newest state/);
+  assert.match((await pasted(remedy[1].command)).stdout, /Set aside, not deleted/);
+  assert.equal(JSON.parse((await pasted(["etcdutl", "backup", "list", url, "-w=json"])).stdout).heads.length, 1);
+});
+
+test("the automatic restore stops at a fork, and after one choice restores and logs the moment", async (t) => {
+  const { log, start, live, wipe } = await machine(t);
+  const automatic = { autoBootstrap: true, initialClusterFromBackup: true };
+  await live("real", automatic);
+  assert.ok(log.some((line) => /"warn".*there is no backup to restore/.test(line)));
+  wipe();
+  await live("empty");
+  wipe();
+  const { message } = await refusal(start(automatic));
+  assert.equal((await pasted(/`(.*?)`/.exec(message)![1]!)).code, 0);
+  assert.equal(await live("later", automatic), "real");
+  assert.ok(log.some((line) => /restored the backup.*"revision":2,"moment":"\S+Z","age-seconds":\d+/.test(line)));
+});
+
+test("--backup-refuse-empty-start allows the first start, refuses an empty one, and prints the restore", async (t) => {
+  const { dataDir, start, live, wipe } = await machine(t);
+  const config = { backupRefuseEmptyStart: true };
+  await live("real", config);
+  wipe();
+  await assert.rejects(start({ ...config, autoBootstrap: true }), /holds a backup/);
+  wipe();
+  const { message } = await refusal(start(config));
+  assert.equal(existsSync(dataDir), false);
+  assert.equal((await pasted(/run: (.*)/.exec(message)![1]!)).code, 0);
+  assert.equal(await live("later", config), "real");
+});
+
+test("a recovery continues its history, and refuses an old volume of a cluster that was restored since", async (t) => {
+  const { folder, url, peerUrl, dataDir, live } = await machine(t);
+  await live("real");
+  cpSync(dataDir, `${folder}/old`, { recursive: true });
+  const member = ["--name=m", `--initial-advertise-peer-urls=${peerUrl}`, "--yes"];
+  assert.equal((await pasted(["etcdutl", "recover", dataDir, `--data-dir=${folder}/new`, ...member])).code, 0);
+  assert.equal(await live("later", {}, `${folder}/new`), "real");
+  const newest = await pasted(["etcdctl", "get", "key", "--from", url, "--print-value-only"]);
+  assert.deepEqual([newest.stdout, newest.stderr], ["later\n", ""]);
+
+  const again = ["etcdutl", "recover", `${folder}/old`, `--data-dir=${folder}/again`, `--backup-url=${url}`, ...member];
+  const refused = await pasted(again);
+  assert.deepEqual([refused.code, /may be old volumes/.test(refused.stderr)], [1, true]);
+  assert.match((await pasted(commandsIn(refused.stderr)[0]!)).stdout, /Recovered the data of revision 2/);
+});
+
+test("--backup-refuse-empty-start lets a founder start late, after the others have shipped a base", async (t) => {
+  const folder = scratchFolder(t);
+  const backupUrl = `file://${folder}/archive`;
+  const peers = [await freePort(), await freePort(), await freePort()].map((port) =>
+    hostUrl("http", `127.0.0.1:${port}`),
+  );
+  const initialCluster = peers.map(({ text }, i) => `m${i}=${text}`).join();
+  const start = (i: number) => {
+    const urls = { listenPeerUrls: [peers[i]!], advertisePeerUrls: [peers[i]!] };
+    const config = { ...urls, initialCluster, backupUrl, backupRefuseEmptyStart: true };
+    return startEtcd({ name: `m${i}`, dataDir: `${folder}/m${i}`, config });
+  };
+  const starting = [start(0), start(1)];
+  await using _first = await starting[0]!;
+  await using _second = await starting[1]!;
+  await untilArchived(backupUrl, 1);
+  await using late = await start(2);
+  await using client = new EtcdClient({ endpoints: [late.clientUrl] });
+  await client.put("key", "value");
+  assert.equal((await client.get("key"))?.modRevision, 2);
+});
