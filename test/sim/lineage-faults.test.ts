@@ -45,7 +45,7 @@ class Operator {
   }
 
   #pick<T>(items: readonly T[]): T {
-    return items[this.#world.random.integer(items.length)]!;
+    return items[this.#world.random.integer(Math.max(1, items.length))]!;
   }
 
   #moveClock(): void {
@@ -65,15 +65,18 @@ class Operator {
 
   async #next(volume: SimulatedDisk): Promise<void> {
     const world = this.#world;
-    const action = this.#pick(["restart", "restart", "wipe", "return", "restore", "restore", "rewind", "drill"]);
-    if (world.random.chance(0.5)) this.#shelf.push(volume);
+    const actions = ["restart", "wipe", "return", "return", "restore", "restore", "rewind", "drill"];
+    const action = !this.#isPlain && world.random.chance(0.5) ? "restore" : this.#pick(actions);
+    // The last volume that was set aside can resume its history. An older copy cannot.
+    const old = world.random.chance(0.6) ? this.#shelf.at(-1) : this.#pick(this.#shelf);
+    this.#shelf.push(volume);
     if (action === "restore") return await this.#restore();
     if (action === "rewind" && (await this.#rewind())) return;
     // A restore whose volume is started only later, if at all.
     if (action === "drill") await world.restore().then((restored) => this.#shelf.push(restored), requireRefusal);
-    if (action === "wipe" || (action === "return" && this.#shelf.length > 0)) {
+    if (action === "wipe" || action === "return") {
       this.#isPlain = false;
-      return await this.#startWithOutage(action === "wipe" ? undefined : this.#pick(this.#shelf));
+      return await this.#startWithOutage(action === "wipe" ? undefined : old);
     }
     await this.#startWithOutage(volume);
   }
