@@ -60,6 +60,7 @@ export class GroupCommit {
   #wanted: boolean;
   #batchOpen: boolean;
   #lastWriteMs: number;
+  #streamSinceMs: number;
   #timer: Timer | undefined;
   /** Commits wait while another file takes the place of this one. */
   #held: boolean;
@@ -84,7 +85,8 @@ export class GroupCommit {
     this.#running = undefined;
     this.#wanted = false;
     this.#batchOpen = false;
-    this.#lastWriteMs = 0;
+    this.#lastWriteMs = Number.NEGATIVE_INFINITY;
+    this.#streamSinceMs = 0;
     this.#timer = undefined;
     this.#held = false;
     this.#outOfSpace = false;
@@ -144,7 +146,11 @@ export class GroupCommit {
 
   /** After the last write of a turn. */
   endBatch(): void {
-    if (this.#batchOpen) this.#lastWriteMs = this.#options.clock.now();
+    if (this.#batchOpen) {
+      const nowMs = this.#options.clock.now();
+      if (nowMs - this.#lastWriteMs > this.#intervals.intervalMaxMs) this.#streamSinceMs = nowMs;
+      this.#lastWriteMs = nowMs;
+    }
     this.#batchOpen = false;
     // A full disk is tried again by timer, and when somebody asks.
     if (this.#outOfSpace && !this.#wanted) return;
@@ -179,7 +185,8 @@ export class GroupCommit {
       this.#timer = undefined;
       const nowMs = this.#options.clock.now();
       const { bytes, writes } = this.#buffer;
-      const batch = { bytes, writes, ageMs: nowMs - sinceMs, idleMs: nowMs - this.#lastWriteMs };
+      const streamAgeMs = nowMs - this.#streamSinceMs;
+      const batch = { bytes, writes, ageMs: nowMs - sinceMs, idleMs: nowMs - this.#lastWriteMs, streamAgeMs };
       const moreMs = this.#outOfSpace ? 0 : commitDelayMs(batch, this.#intervals);
       if (moreMs > 0) this.#arm(moreMs, sinceMs);
       // A timer fires between turns, when no batch is open.
