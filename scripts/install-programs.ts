@@ -84,7 +84,7 @@ async function installPackages({ from, folder, packages }: Packages): Promise<vo
 
 async function install(group: ProgramGroup): Promise<void> {
   if (group.from === "go") await buildGoPrograms(group);
-  else if (group.from === "go-source") for (const path of group.paths) goModuleDirectory(path);
+  else if (group.from === "go-source") for (const path of group.paths) goModuleDirectory(path, group.module);
   else if (group.from === "debian") await installSystemPrograms(group);
   else await installPackages(group);
 }

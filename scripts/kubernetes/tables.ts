@@ -5,6 +5,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import protobuf from "protobufjs";
+import type { Release } from "./releases.ts";
 
 const MACHINERY_PACKAGES = ["pkg/apis/meta/v1", "pkg/runtime", "pkg/api/resource", "pkg/util/intstr"];
 /** Types with their own JSON form. The decoder needs only their wire format. */
@@ -16,8 +17,44 @@ interface GoPackage {
   readonly version: string;
 }
 
-/** The text of src/kubernetes/generated/tables.ts, from the folders of the two modules. */
-export function kubernetesTables(modules: { readonly api: string; readonly apimachinery: string }): string {
+interface Tables {
+  readonly versions: Map<string, string>;
+  readonly messages: Map<string, string>;
+}
+
+/** The text of src/kubernetes/generated/tables.ts. The first release decides; the others add what it has removed. */
+export function kubernetesTables(releases: readonly Release[]): string {
+  const versions = new Map<string, string>();
+  const messages = new Map<string, string>();
+  for (const older of releases.map(readRelease)) {
+    for (const [name, text] of older.versions) if (!versions.has(name)) versions.set(name, text);
+    for (const [name, text] of older.messages) {
+      const newer = messages.get(name);
+      messages.set(name, newer === undefined ? text : withRemovedFields({ newer, older: text }));
+    }
+  }
+  const table = (name: string, rows: Map<string, string>): string => {
+    const lines = [...rows].map(([key, text]) => row(key, text));
+    return `export const ${name}: Readonly<Record<string, string>> = {\n${lines.sort().join("")}};\n`;
+  };
+  const versionNames = releases.map(({ api }) => basename(api).replace("api@", ""));
+  return [
+    `// Generated from k8s.io/api and k8s.io/apimachinery ${versionNames.join(", ")} (Apache-2.0).`,
+    "// Do not edit: run `npm run generate:kubernetes`. Over 500 lines because each message has one.",
+    table("PACKAGES", versions),
+    table("MESSAGES", messages),
+  ].join("\n");
+}
+
+/** Kubernetes never reuses a field number. A removed field becomes an optional pointer: shown only if it is stored. */
+function withRemovedFields({ newer, older }: { readonly newer: string; readonly older: string }): string {
+  const fields: string[] = newer.match(/\S+/g) ?? [];
+  const numbers = new Set(fields.map((field) => Number.parseInt(field, 10)));
+  const removed = (older.match(/\S+/g) ?? []).filter((field) => !numbers.has(Number.parseInt(field, 10)));
+  return [...fields, ...removed.map((field) => field.replace(/p?e?z?$/, "pe"))].join(" ");
+}
+
+function readRelease(modules: Release): Tables {
   const root = new protobuf.Root();
   const folders = readdirSync(modules.api, { recursive: true, encoding: "utf8" })
     .filter((path) => basename(path) === "generated.proto")
@@ -25,24 +62,17 @@ export function kubernetesTables(modules: { readonly api: string; readonly apima
     .concat(MACHINERY_PACKAGES.map((path) => join(modules.apimachinery, path)));
   const packages = folders.map((folder) => readPackage(root, folder));
   root.resolveAll();
-  const versions: string[] = [];
-  const messages: string[] = [];
+  const versions = new Map<string, string>();
+  const messages = new Map<string, string>();
   for (const { namespace, code, version } of packages) {
     const group = /const GroupName = "(.*)"/.exec(code)?.[1];
-    if (group !== undefined) versions.push(row(group === "" ? version : `${group}/${version}`, shortName(namespace)));
+    if (group !== undefined) versions.set(group === "" ? version : `${group}/${version}`, shortName(namespace));
     for (const type of (root.lookup(`.${namespace}`) as protobuf.Namespace).nestedArray) {
       if (type instanceof protobuf.Type && type.name !== "QuantityValue")
-        messages.push(row(shortName(type.fullName), fieldsText(type, definingCode(type.name, code, packages))));
+        messages.set(shortName(type.fullName), fieldsText(type, definingCode(type.name, code, packages)));
     }
   }
-  const table = (name: string, rows: string[]): string =>
-    `export const ${name}: Readonly<Record<string, string>> = {\n${rows.sort().join("")}};\n`;
-  return [
-    `// Generated from k8s.io/${basename(modules.api)} and k8s.io/${basename(modules.apimachinery)} (Apache-2.0).`,
-    "// Do not edit: run `npm run generate:kubernetes`. Over 500 lines because each message has one.",
-    table("PACKAGES", versions),
-    table("MESSAGES", messages),
-  ].join("\n");
+  return { versions, messages };
 }
 
 function readPackage(root: protobuf.Root, folder: string): GoPackage {

@@ -75,7 +75,17 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
     flags: KUBERNETES_BUILD_FLAGS,
   },
   "raft-source": { from: "go-source", module: "tools/etcd", paths: ["go.etcd.io/raft/v3"] },
-  "kubernetes-source": { from: "go-source", module: "tools/kubernetes", paths: ["k8s.io/api", "k8s.io/apimachinery"] },
+  "etcd-source": { from: "go-source", module: "tools/etcd", paths: ["go.etcd.io/etcd/v3", "go.etcd.io/etcd/tests/v3"] },
+  "kubernetes-source": {
+    from: "go-source",
+    module: "tools/kubernetes",
+    paths: ["k8s.io/api", "k8s.io/apimachinery", "k8s.io/apiserver"],
+  },
+  "kubernetes-1.36-source": {
+    from: "go-source",
+    module: "tools/kubernetes-1.36",
+    paths: ["k8s.io/api", "k8s.io/apimachinery"],
+  },
   kubernetes: {
     from: "conda-forge",
     folder: cache("kubernetes"),
@@ -109,6 +119,7 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
       "systemd-analyze": "systemd",
     },
   },
+  namespaces: { from: "debian", programs: { ip: "iproute2", unshare: "util-linux" } },
   "node-22": { from: "npm", folder: cache("nodes/22"), packages: [`${NODE_PACKAGE}@22.24.0`] },
   "node-24": { from: "npm", folder: cache("nodes/24"), packages: [`${NODE_PACKAGE}@24.24.0`] },
   "node-26": { from: "npm", folder: cache("nodes/26"), packages: [`${NODE_PACKAGE}@26.15.1`] },
@@ -143,11 +154,14 @@ export function findProgram(name: string): string | undefined {
     .find(existsSync);
 }
 
-/** The directory of a Go module of the table. Downloads the pinned version if necessary, and throws if that fails. */
-export function goModuleDirectory(path: string): string {
+/**
+ * The directory of a Go module of the table. Downloads the pinned version if necessary, and throws if that fails.
+ * `module` chooses among several folders of tools/ that pin it; the default is the first.
+ */
+export function goModuleDirectory(path: string, module?: string): string {
   const group = Object.values(PROGRAMS)
     .filter((each) => each.from === "go-source")
-    .find(({ paths }) => paths.includes(path));
+    .find((each) => each.paths.includes(path) && each.module === (module ?? each.module));
   if (group === undefined) throw new Error(`${path} is not listed in test/real/programs.ts`);
   const options = { cwd: join(repository, group.module), encoding: "utf8" } as const;
   execFileSync("go", ["mod", "download", path], options);

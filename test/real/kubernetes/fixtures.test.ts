@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { pinnedReleases } from "../../../scripts/kubernetes/releases.ts";
 import { kubernetesTables } from "../../../scripts/kubernetes/tables.ts";
 import { decodeValue, toJson } from "../../../src/kubernetes/index.ts";
 import { Prng } from "../../support/prng.ts";
@@ -12,20 +13,37 @@ import { absent, repository } from "../reference.ts";
 
 const skip = absent("go");
 
-function fixtures(): string[] {
-  const folder = join(goModuleDirectory("k8s.io/api"), "testdata", "HEAD");
+function fixtures(release = "HEAD", module = "tools/kubernetes"): string[] {
+  const folder = join(goModuleDirectory("k8s.io/api", module), "testdata", release);
   return readdirSync(folder)
-    .filter((name) => name.endsWith(".pb"))
+    .filter((name) => name.endsWith(".pb") && !name.includes("after_roundtrip"))
     .map((name) => join(folder, name));
 }
 
-test("every built-in kind decodes to its JSON", { skip }, () => {
-  const paths = fixtures();
-  assert.ok(paths.length >= 184, `${paths.length} fixtures`);
-  for (const path of paths) {
-    const { object, notes } = decodeValue(readFileSync(path));
-    assert.deepEqual(notes, [], path);
-    assert.deepEqual(JSON.parse(toJson(object!)), JSON.parse(readFileSync(path.replace(/pb$/, "json"), "utf8")));
+for (const [release, module] of [
+  ["1.37", "tools/kubernetes"],
+  ["1.36", "tools/kubernetes-1.36"],
+]) {
+  test(`every built-in kind of ${release} decodes to its JSON`, { skip }, () => {
+    const paths = fixtures("HEAD", module);
+    assert.ok(paths.length >= 184, `${paths.length} fixtures`);
+    for (const path of paths) {
+      const { object, notes } = decodeValue(readFileSync(path));
+      assert.deepEqual(notes, [], path);
+      const expected = JSON.parse(readFileSync(path.replace(/pb$/, "json"), "utf8"));
+      // 1.37 added this struct, which Go always prints.
+      if (release === "1.36" && expected.kind === "CSINode") expected.status = {};
+      assert.deepEqual(JSON.parse(toJson(object!)), expected);
+    }
+  });
+}
+
+test("the stable kinds of 1.33 to 1.35 decode by name", { skip }, () => {
+  for (const release of ["v1.33.0", "v1.34.0", "v1.35.0"]) {
+    const paths = fixtures(release).filter((path) => /\.v\d\.\w+\.pb$/.test(path));
+    assert.ok(paths.length >= 80, `${paths.length} fixtures of ${release}`);
+    const noted = paths.filter((path) => decodeValue(readFileSync(path)).notes.length > 0);
+    assert.deepEqual(noted, []);
   }
 });
 
@@ -39,10 +57,7 @@ test(`mutated fixtures decode or get a note (SEED=${seed})`, { skip }, () => {
 });
 
 test("the tables are what the pinned modules generate", { skip }, () => {
-  const tables = kubernetesTables({
-    api: goModuleDirectory("k8s.io/api"),
-    apimachinery: goModuleDirectory("k8s.io/apimachinery"),
-  });
+  const tables = kubernetesTables(pinnedReleases());
   assert.ok(
     tables === readFileSync(join(repository, "src/kubernetes/generated/tables.ts"), "utf8"),
     "run `npm run generate:kubernetes`",
