@@ -78,7 +78,7 @@ export class IncomingSockets {
     this.#servers = [];
     this.#tlsListeners = [];
     this.#sockets = new Set();
-    this.#sniffer = new ProtocolSniffer(clock, limits.handshakeTimeoutMs);
+    this.#sniffer = new ProtocolSniffer(clock, Math.min(limits.handshakeTimeoutMs, limits.http1HeaderTimeoutMs));
     this.#handshakes = new HandshakeQueue(clock);
     this.#isClosing = false;
     this.#onAllClosed = undefined;
