@@ -8,6 +8,7 @@
  *
  * All numbers big-endian. Invariant on both sides: after a frame, `term` and `index` are those of its last entry (of the message's log position
  * when it has none); app entries are only sent when the message's index and log term equal these and its log term is its term.
+ * DIVERGES: where a proxy drops whole frames, the two sides disagree on `index`. Both guard against that (ADR 0059).
  * Source: etcd server/etcdserver/api/rafthttp/msgappv2_codec.go.
  */
 
@@ -31,14 +32,24 @@ const Frame = { linkHeartbeat: 0, appEntries: 1, message: 2 } as const;
 
 /** Most entries of one frame. Raft sends at most 1 MiB of entries at a time, so far fewer. */
 const ENTRIES_MAX = 1 << 20;
+/**
+ * A leader repeats an empty append with each heartbeat (100 ms) while it misses an acknowledgement. Only a whole message
+ * says which entry it means, so the encoder soon sends one. etcd never does, and the decoder then gives up.
+ */
+const SENT_REPEATS_MAX = 5;
+const RECEIVED_REPEATS_MAX = 50;
 
 export class MsgAppStreamEncoder implements StreamEncoder {
   #term: number;
   #index: number;
+  #commit: number;
+  #repeats: number;
 
   constructor() {
     this.#term = 0;
     this.#index = 0;
+    this.#commit = 0;
+    this.#repeats = 0;
   }
 
   encode(messages: readonly Message[]): Uint8Array {
@@ -90,7 +101,10 @@ export class MsgAppStreamEncoder implements StreamEncoder {
   #frameOf(message: Message): number {
     if (isLinkHeartbeat(message)) return Frame.linkHeartbeat;
     const { entries } = message;
-    if (this.#index === message.index && this.#term === message.logTerm && message.logTerm === message.term) {
+    this.#repeats = entries.length === 0 && message.commit === this.#commit ? this.#repeats + 1 : 0;
+    this.#commit = message.commit;
+    const continues = this.#index === message.index && this.#term === message.logTerm;
+    if (continues && message.logTerm === message.term && this.#repeats <= SENT_REPEATS_MAX) {
       this.#index += entries.length;
       return Frame.appEntries;
     }
@@ -117,6 +131,9 @@ export class MsgAppStreamDecoder implements StreamDecoder {
   #entries: Entry[];
   #missing: number;
   #frameBytes: number;
+  /** The commit index of the last app entries, and how many of them in a row brought nothing new. */
+  #commit: number;
+  #repeats: number;
 
   /** App entries do not say from whom to whom they go: the stream does. */
   constructor(local: bigint, remote: bigint) {
@@ -130,6 +147,8 @@ export class MsgAppStreamDecoder implements StreamDecoder {
     this.#entries = [];
     this.#missing = 0;
     this.#frameBytes = 0;
+    this.#commit = 0;
+    this.#repeats = 0;
   }
 
   push(chunk: Uint8Array, out: Message[]): string | undefined {
@@ -178,6 +197,8 @@ export class MsgAppStreamDecoder implements StreamDecoder {
           if (queue.length < 8) return undefined;
           const commit = queue.takeUint64();
           if (commit < 0) return "a commit index exceeds 2^53";
+          const loss = this.#checkContinuation(commit);
+          if (loss !== undefined) return loss;
           out.push(this.#continuation(commit));
           this.#awaited = Awaited.frame;
           break;
@@ -195,6 +216,7 @@ export class MsgAppStreamDecoder implements StreamDecoder {
           const decoded = decodePeerMessage(queue.take(this.#size));
           if (!decoded.ok) return decoded.reason;
           const { message } = decoded;
+          this.#repeats = 0;
           this.#term = message.term;
           this.#index = message.entries.at(-1)?.index ?? message.index;
           out.push(message);
@@ -202,6 +224,16 @@ export class MsgAppStreamDecoder implements StreamDecoder {
         }
       }
     }
+  }
+
+  /** The reason to think that frames before these app entries were lost, if any. */
+  #checkContinuation(commit: number): string | undefined {
+    const first = this.#entries[0];
+    if (first !== undefined && (first.index !== this.#index + 1 || first.term !== this.#term))
+      return `entry ${first.index} of term ${first.term} does not continue entry ${this.#index} of term ${this.#term}`;
+    this.#repeats = first === undefined && commit === this.#commit ? this.#repeats + 1 : 0;
+    this.#commit = commit;
+    return this.#repeats > RECEIVED_REPEATS_MAX ? `the leader keeps asking about entry ${this.#index}` : undefined;
   }
 
   #continuation(commit: number): Message {

@@ -13,7 +13,7 @@ import { answerDelivery } from "./delivery.ts";
 import { clusterHeader, refuseIncompatible, senderOf } from "./peer-headers.ts";
 import { SNAPSHOT_PATH } from "./snapshot-body.ts";
 import { SnapshotReceiver, type SnapshotReceiverParts } from "./snapshot-receiver.ts";
-import { type ConnectionTimeouts, watchedChunks } from "./stall-watch.ts";
+import { watchedChunks } from "./stall-watch.ts";
 import { MESSAGE_STREAM, MSGAPP_STREAM, type StreamKind } from "./stream-kind.ts";
 
 /**
@@ -24,7 +24,6 @@ const HANG_UP_TURNS = 3;
 
 /** The part of the network that the handler needs. */
 export interface RaftHandlerParts extends SnapshotReceiverParts {
-  readonly timeouts: ConnectionTimeouts;
   /** Hands the exchange to the peer's writer; false when the member is not known. */
   attachStream(id: bigint, kind: StreamKind, exchange: HttpExchange): boolean;
   isPeer(id: bigint): boolean;

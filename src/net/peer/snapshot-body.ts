@@ -13,6 +13,11 @@ import {
 
 /** Where members send their database to. */
 export const SNAPSHOT_PATH = "/raft/snapshot";
+/**
+ * Our senders announce the size of the database in this header, which etcd ignores. It also promises a body that does
+ * not fall silent (steady-body.ts).
+ */
+export const DATABASE_BYTES_HEADER = "x-etcd-ts-database-bytes";
 
 export class SnapshotBody {
   readonly #chunks: AsyncIterator<Uint8Array>;
@@ -38,15 +43,19 @@ export class SnapshotBody {
     }
   }
 
-  /** What follows the message. */
-  async *rest(): AsyncGenerator<Uint8Array, void, void> {
+  /** What follows the message. Fails at its end unless it had the announced size. */
+  async *rest(announcedBytes?: number): AsyncGenerator<Uint8Array, void, void> {
+    let bytes = this.#queue.length;
     try {
       yield* this.#queue.takeRest();
       for (;;) {
         const next = await this.#chunks.next();
-        if (next.done === true) return;
+        if (next.done === true) break;
+        bytes += next.value.length;
         yield next.value;
       }
+      if (bytes !== (announcedBytes ?? bytes))
+        throw new Error(`received ${bytes} bytes of a database of ${announcedBytes} bytes`);
     } finally {
       await this.leave();
     }

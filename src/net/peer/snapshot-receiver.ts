@@ -12,14 +12,15 @@ import { answerDelivery, type Delivery } from "./delivery.ts";
 import { clusterHeader, type LocalPeer } from "./peer-headers.ts";
 import type { PeerMetrics } from "./peer-metrics.ts";
 import type { PeerServer } from "./peer-server.ts";
-import { SnapshotBody } from "./snapshot-body.ts";
-import { watchedChunks } from "./stall-watch.ts";
+import { DATABASE_BYTES_HEADER, SnapshotBody } from "./snapshot-body.ts";
+import { type ConnectionTimeouts, watchedChunks } from "./stall-watch.ts";
 
 /** A sender that sends nothing for this long is gone. Its disk may be slow. */
 const STALL_TIMEOUT_MS = 60_000;
 
 export interface SnapshotReceiverParts {
   readonly local: LocalPeer;
+  readonly timeouts: ConnectionTimeouts;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: PeerMetrics;
@@ -31,10 +32,13 @@ export class SnapshotReceiver {
   readonly #parts: SnapshotReceiverParts;
   /** Those that are being received. */
   readonly #exchanges: Set<HttpExchange>;
+  /** Transfers that were ended for their silence since the last one that arrived. */
+  #stalls: number;
 
   constructor(parts: SnapshotReceiverParts) {
     this.#parts = parts;
     this.#exchanges = new Set();
+    this.#stalls = 0;
   }
 
   /** Ends the snapshots that are being received. */
@@ -52,13 +56,25 @@ export class SnapshotReceiver {
     }
   }
 
+  /**
+   * Silence of a steady body means that bytes were lost, and the leader sends nothing else until this transfer ends.
+   * The limit doubles with each such failure, in case the network only stands still for a while.
+   */
+  #steadyLimitMs(): number {
+    return Math.min(this.#parts.timeouts.readMs * 2 ** this.#stalls, STALL_TIMEOUT_MS);
+  }
+
   async #receive(exchange: HttpExchange): Promise<void> {
     const { clock, logger, local, metrics, server } = this.#parts;
     const startMs = clock.now();
     const headers = clusterHeader(local);
-    const body = new SnapshotBody(
-      watchedChunks(exchange.bodyStream(), { clock, limitMs: STALL_TIMEOUT_MS, onStall: () => exchange.abort() }),
-    );
+    const announced = exchange.header(DATABASE_BYTES_HEADER);
+    const limitMs = announced === undefined ? STALL_TIMEOUT_MS : this.#steadyLimitMs();
+    const onStall = (): void => {
+      this.#stalls++;
+      exchange.abort();
+    };
+    const body = new SnapshotBody(watchedChunks(exchange.bodyStream(), { clock, limitMs, onStall }));
     const decoded = await body.message();
     if (!decoded.ok) {
       logger.warn("failed to decode Raft message", { "local-member-id": idHex(local.memberId), error: decoded.reason });
@@ -90,7 +106,11 @@ export class SnapshotReceiver {
         ...fields,
         "incoming-snapshot-message-size-bytes": body.messageBytes,
       });
-      const bytes = await server.saveDatabase(index, body.rest());
+      const bytes = await server.saveDatabase(
+        index,
+        body.rest(announced === undefined ? undefined : Number(announced)),
+      );
+      this.#stalls = 0;
       counters.receivedBytes += bytes;
       logger.info("received and saved database snapshot", {
         ...fields,

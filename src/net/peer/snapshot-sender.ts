@@ -14,8 +14,9 @@ import { MemberRemovedError } from "./peer-error.ts";
 import { requestHeaders } from "./peer-headers.ts";
 import type { PeerLink } from "./peer-link.ts";
 import { postFailure } from "./post-response.ts";
-import { SNAPSHOT_PATH } from "./snapshot-body.ts";
+import { DATABASE_BYTES_HEADER, SNAPSHOT_PATH } from "./snapshot-body.ts";
 import { StallWatch } from "./stall-watch.ts";
+import { steadyBody } from "./steady-body.ts";
 
 /** The receiver takes no bytes for this long, or has gone by then once it has them all: its connection is dead. */
 const STALL_TIMEOUT_MS = 60_000;
@@ -59,14 +60,19 @@ export class SnapshotSender {
       else dialed.abort("the receiver stalled");
     };
     let watch = new StallWatch(clock, STALL_TIMEOUT_MS, onStall);
+    const body = snapshotBody(head, database.pieces, (isLast) => {
+      watch.touch();
+      isSent = isLast;
+    });
     const dialed = dialer.dial({
       method: "POST",
       url: `${base}${SNAPSHOT_PATH}`,
-      headers: { "Content-Type": "application/octet-stream", ...requestHeaders(local) },
-      body: snapshotBody(head, database.pieces, (isLast) => {
-        watch.touch();
-        isSent = isLast;
-      }),
+      headers: {
+        "Content-Type": "application/octet-stream",
+        [DATABASE_BYTES_HEADER]: String(database.totalBytes),
+        ...requestHeaders(local),
+      },
+      body: steadyBody(body, clock),
     });
     this.#posts.add(dialed);
     counters.snapshotSendsInFlight++;

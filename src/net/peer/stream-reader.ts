@@ -18,6 +18,11 @@ import { MESSAGE_STREAM, type StreamKind } from "./stream-kind.ts";
 
 const REDIAL_MS = 100;
 const REFUSAL_BYTES_MAX = 4096;
+/**
+ * An unfinished message must arrive at least at this rate (16 kbit/s), or it counts as silence. When a proxy has dropped
+ * its end, the heartbeats that follow would otherwise keep it alive for hours. DIVERGES: etcd waits (ADR 0059).
+ */
+const BYTES_PER_MS_MIN = 2;
 
 export interface StreamReaderLink extends PeerLink {
   readonly kind: StreamKind;
@@ -153,13 +158,18 @@ export class StreamReader {
     const messages: Message[] = [];
     return new Promise((resolve) => {
       let malformed: string | undefined;
+      let bytesSinceProgress = 0;
       const watch = new StallWatch(clock, timeouts.readMs, () => dialed.abort("read deadline exceeded"));
       response.stream(
         (chunk) => {
           if (this.#stopped || malformed !== undefined) return;
-          watch.touch();
           counters.receivedBytes += chunk.length;
           malformed = decoder.push(chunk, messages);
+          bytesSinceProgress += chunk.length;
+          if (messages.length > 0 || bytesSinceProgress >= timeouts.readMs * BYTES_PER_MS_MIN) {
+            bytesSinceProgress = 0;
+            watch.touch();
+          }
           for (const message of messages) if (!isLinkHeartbeat(message)) onMessage(message);
           messages.length = 0;
           if (malformed !== undefined) {
