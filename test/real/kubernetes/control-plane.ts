@@ -4,6 +4,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../../support/free-port.ts";
 import { absent, missing, type RunResult, reference, run } from "../reference.ts";
@@ -19,6 +20,18 @@ export type KubernetesVersion = (typeof KUBERNETES_VERSIONS)[number];
 export function missingKubernetes(version: KubernetesVersion): false | string {
   if (version === "1.34") return absent("kube-apiserver", "kube-controller-manager", "kubectl");
   return missing("kubernetes-1.37") || absent("kubectl");
+}
+
+/** Declares a test once for each version. */
+export function testEachKubernetes(
+  name: string,
+  options: { readonly skip?: false | string; readonly timeout: number },
+  body: (version: KubernetesVersion, t: TestContext) => Promise<void>,
+): void {
+  for (const version of KUBERNETES_VERSIONS) {
+    const skip = missingKubernetes(version) || (options.skip ?? false);
+    test(`${name} (Kubernetes ${version})`, { ...options, skip }, (t) => body(version, t));
+  }
 }
 
 export interface ControlPlaneOptions {

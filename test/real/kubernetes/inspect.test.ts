@@ -3,17 +3,14 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { parse } from "yaml";
 import { EtcdClient } from "../../../src/client/etcd-client.ts";
 import { parseObjectKey } from "../../../src/kubernetes/index.ts";
 import { inServedVersion } from "../../../src/kubernetes/served-version.ts";
 import { untilArchived } from "../../support/archived-revision.ts";
-import { absent, OUR_ETCD, repository, run, startMember, temporaryFolder } from "../reference.ts";
-import { ControlPlane } from "./control-plane.ts";
-
-const skip = absent("kube-apiserver", "kube-controller-manager", "kubectl");
+import { OUR_ETCD, repository, run, startMember, temporaryFolder } from "../reference.ts";
+import { ControlPlane, testEachKubernetes } from "./control-plane.ts";
 
 const TEMPLATE = `{metadata: {labels: {app: web}}, spec: {volumes: [{name: v, configMap: {name: settings}}], containers: [
   {name: web, image: nginx, resources: {limits: {cpu: 500m}}, readinessProbe: {httpGet: {port: http}}}]}}`;
@@ -50,7 +47,7 @@ interface Setup {
   readonly etcdctl: (line: string, code?: number) => string;
 }
 
-test("inspection under a real control plane", { skip, timeout: 600_000 }, async (t) => {
+testEachKubernetes("inspection under a real control plane", { timeout: 600_000 }, async (version, t) => {
   const folder = temporaryFolder("inspect");
   const url = `file://${folder.path}/backup`;
   const member = await startMember({
@@ -71,6 +68,7 @@ test("inspection under a real control plane", { skip, timeout: 600_000 }, async 
     "--feature-gates=CBORServingAndStorage=true",
   ];
   plane = await ControlPlane.start({
+    version,
     folder: join(folder.path, "plane"),
     etcdServers: [`http://${member.endpoint}`],
     args,

@@ -1,27 +1,16 @@
 /**
- * What this project is for: the API server of Kubernetes keeps its state in our members. Needs kube-apiserver, kube-controller-manager and kubectl
- * in the PATH; skipped where they are absent (docs/internals/testing.md says where they come from).
+ * What this project is for: the API server of Kubernetes keeps its state in our members. Each test runs on 1.34 and on 1.37,
+ * and is skipped where their programs are absent (docs/internals/testing.md says where they come from).
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../../support/free-port.ts";
 import { ProcessCluster } from "../process-cluster.ts";
-import {
-  absent,
-  type Member,
-  missing,
-  mustRun,
-  OUR_ETCD,
-  reference,
-  run,
-  startMember,
-  temporaryFolder,
-} from "../reference.ts";
-import { ControlPlane } from "./control-plane.ts";
+import { type Member, missing, mustRun, OUR_ETCD, reference, run, startMember, temporaryFolder } from "../reference.ts";
+import { ControlPlane, testEachKubernetes } from "./control-plane.ts";
 
-const skip = absent("kube-apiserver", "kube-controller-manager", "kubectl") || missing("etcd", "etcdctl", "etcdutl");
+const skip = missing("etcd", "etcdctl", "etcdutl");
 const timeout = 600_000;
 
 const DEFINITION = {
@@ -101,76 +90,93 @@ async function openShop(plane: ControlPlane): Promise<void> {
   await hasPods(plane, 3);
 }
 
+async function completedRangeStreams(member: Member): Promise<number> {
+  const metrics = await (await fetch(`http://${member.endpoint}/metrics`)).text();
+  const count = /^grpc_server_handled_total\{grpc_code="OK",grpc_method="RangeStream",.*\} (\d+)$/m.exec(metrics)?.[1];
+  assert.ok(count !== undefined, "the member counts RangeStream calls");
+  return Number(count);
+}
+
 /** Settings in pages of fifty: each page continues at the revision of the first. */
 function readSettings(plane: ControlPlane): string[] {
   const names = plane.must(["get", "configmaps", "-n", "shop", "--chunk-size=50", "-o", "name"]);
   return lines(names).filter((name) => name.includes("settings-"));
 }
 
-test("a control plane on one member lives through kill -9, defragmentation and a restored snapshot", {
-  skip,
-  timeout,
-}, async () => {
-  const folder = temporaryFolder("kubernetes");
-  const dataDir = join(folder.path, "data");
-  let member = await startMember({ command: OUR_ETCD, dataDir });
-  const { clientPort } = member;
-  const args = ["--etcd-compaction-interval=5s"];
-  let plane: ControlPlane | undefined;
-  try {
-    plane = await ControlPlane.start({
-      folder: join(folder.path, "plane"),
-      etcdServers: [`http://${member.endpoint}`],
-      args,
-    });
-    await openShop(plane);
-    assert.equal(readSettings(plane).length, 300);
+testEachKubernetes(
+  "a control plane on one member lives through kill -9, defragmentation and a restored snapshot",
+  {
+    skip,
+    timeout,
+  },
+  async (version) => {
+    const folder = temporaryFolder("kubernetes");
+    const dataDir = join(folder.path, "data");
+    let member = await startMember({ command: OUR_ETCD, dataDir });
+    const { clientPort } = member;
+    const args = ["--etcd-compaction-interval=5s"];
+    let plane: ControlPlane | undefined;
+    try {
+      plane = await ControlPlane.start({
+        version,
+        folder: join(folder.path, "plane"),
+        etcdServers: [`http://${member.endpoint}`],
+        args,
+      });
+      await openShop(plane);
+      assert.equal(readSettings(plane).length, 300);
 
-    await member.stop("SIGKILL");
-    member = await startMember({ command: OUR_ETCD, dataDir, clientPort });
-    await plane.until("ready again", ["get", "--raw", "/readyz"], (text) => text === "ok");
-    plane.must(["scale", "deployment", "web", "-n", "shop", "--replicas=5"]);
-    await hasPods(plane, 5);
-    assert.equal(readSettings(plane).length, 300);
+      await member.stop("SIGKILL");
+      member = await startMember({ command: OUR_ETCD, dataDir, clientPort });
+      await plane.until("ready again", ["get", "--raw", "/readyz"], (text) => text === "ok");
+      plane.must(["scale", "deployment", "web", "-n", "shop", "--replicas=5"]);
+      await hasPods(plane, 5);
+      assert.equal(readSettings(plane).length, 300);
 
-    plane.must(["create", "-f", "-"], settings(300, 400));
-    mustRun("etcdctl", `--endpoints=${member.endpoint}`, "defrag");
-    const snapshot = join(folder.path, "backup.db");
-    mustRun("etcdctl", `--endpoints=${member.endpoint}`, "snapshot", "save", snapshot);
-    plane.must(["delete", "namespace", "shop", "--wait=false"]);
-    await plane.until("no shop left", ["get", "namespaces", "-o", "name"], (text) => !text.includes("shop"));
-    assert.equal(keysOf(member).filter((key) => key.includes("/shop/")).length, 0);
+      plane.must(["create", "-f", "-"], settings(300, 400));
+      mustRun("etcdctl", `--endpoints=${member.endpoint}`, "defrag");
+      const snapshot = join(folder.path, "backup.db");
+      mustRun("etcdctl", `--endpoints=${member.endpoint}`, "snapshot", "save", snapshot);
+      plane.must(["delete", "namespace", "shop", "--wait=false"]);
+      await plane.until("no shop left", ["get", "namespaces", "-o", "name"], (text) => !text.includes("shop"));
+      assert.equal(keysOf(member).filter((key) => key.includes("/shop/")).length, 0);
 
-    // As an operator goes back to a backup: everything stops, the data is replaced, everything starts.
-    await plane.close();
-    await member.stop();
-    const restored = join(folder.path, "restored");
-    const peerPort = await freePort();
-    const peer = `http://127.0.0.1:${peerPort}`;
-    const restore = run([
-      process.execPath,
-      join(OUR_ETCD[1]!, "../etcdutl.js"),
-      ...["snapshot", "restore", snapshot, "--data-dir", restored, "--bump-revision=1000000", "--mark-compacted"],
-      ...["--name=default", `--initial-cluster=default=${peer}`, `--initial-advertise-peer-urls=${peer}`],
-    ]);
-    assert.equal(restore.code, 0, restore.stderr);
-    member = await startMember({ command: OUR_ETCD, dataDir: restored, clientPort, peerPort });
-    plane = await ControlPlane.start({
-      folder: join(folder.path, "plane2"),
-      etcdServers: [`http://${member.endpoint}`],
-      args,
-    });
-    assert.equal(readSettings(plane).length, 400);
-    plane.must(["create", "configmap", "after", "-n", "shop", "--from-literal=a=b"]);
-    await hasPods(plane, 5);
-  } finally {
-    await plane?.close();
-    await member.stop("SIGKILL");
-    folder.remove();
-  }
-});
+      // As an operator goes back to a backup: everything stops, the data is replaced, everything starts.
+      await plane.close();
+      await member.stop();
+      const restored = join(folder.path, "restored");
+      const peerPort = await freePort();
+      const peer = `http://127.0.0.1:${peerPort}`;
+      const restore = run([
+        process.execPath,
+        join(OUR_ETCD[1]!, "../etcdutl.js"),
+        ...["snapshot", "restore", snapshot, "--data-dir", restored, "--bump-revision=1000000", "--mark-compacted"],
+        ...["--name=default", `--initial-cluster=default=${peer}`, `--initial-advertise-peer-urls=${peer}`],
+      ]);
+      assert.equal(restore.code, 0, restore.stderr);
+      member = await startMember({ command: OUR_ETCD, dataDir: restored, clientPort, peerPort });
+      plane = await ControlPlane.start({
+        version,
+        folder: join(folder.path, "plane2"),
+        etcdServers: [`http://${member.endpoint}`],
+        args,
+      });
+      assert.equal(readSettings(plane).length, 400);
+      assert.equal(JSON.parse(plane.must(["get", "--raw", "/version"])).minor, version.slice(2));
+      // 1.37 has filled its caches through RangeStream. It would silently read pages if that call were not implemented.
+      const streams = await completedRangeStreams(member);
+      assert.ok(version === "1.37" ? streams >= 20 : streams === 0, `${streams} RangeStream calls`);
+      plane.must(["create", "configmap", "after", "-n", "shop", "--from-literal=a=b"]);
+      await hasPods(plane, 5);
+    } finally {
+      await plane?.close();
+      await member.stop("SIGKILL");
+      folder.remove();
+    }
+  },
+);
 
-test("a control plane keeps the same keys in ours and in etcd", { skip, timeout }, async () => {
+testEachKubernetes("a control plane keeps the same keys in ours and in etcd", { skip, timeout }, async (version) => {
   const folder = temporaryFolder("kubernetes-keys");
   const keys: string[][] = [];
   try {
@@ -180,6 +186,7 @@ test("a control plane keeps the same keys in ours and in etcd", { skip, timeout 
     ] as const) {
       const member = await startMember({ command, dataDir: join(folder.path, name) });
       const plane = await ControlPlane.start({
+        version,
         folder: join(folder.path, `${name}-plane`),
         etcdServers: [`http://${member.endpoint}`],
       });
@@ -209,44 +216,49 @@ async function keepCreating(plane: ControlPlane, isOver: () => boolean): Promise
   return created;
 }
 
-test("three members of etcd under a control plane are taken over by ours one by one, and go back", {
-  skip,
-  timeout,
-}, async () => {
-  const folder = temporaryFolder("kubernetes-takeover");
-  const cluster = await ProcessCluster.start(["real", "real", "real"]);
-  let plane: ControlPlane | undefined;
-  let isOver = false;
-  try {
-    plane = await ControlPlane.start({
-      folder: folder.path,
-      etcdServers: cluster.endpoints,
-    });
-    await openShop(plane);
-    const creating = keepCreating(plane, () => isOver);
-    for (const kind of ["ours", "real"] as const) {
-      for (const member of cluster.members) {
-        member.kind = kind;
-        await cluster.restart(member, "SIGTERM");
+testEachKubernetes(
+  "three members of etcd under a control plane are taken over by ours one by one, and go back",
+  {
+    skip,
+    timeout,
+  },
+  async (version) => {
+    const folder = temporaryFolder("kubernetes-takeover");
+    const cluster = await ProcessCluster.start(["real", "real", "real"]);
+    let plane: ControlPlane | undefined;
+    let isOver = false;
+    try {
+      plane = await ControlPlane.start({
+        version,
+        folder: folder.path,
+        etcdServers: cluster.endpoints,
+      });
+      await openShop(plane);
+      const creating = keepCreating(plane, () => isOver);
+      for (const kind of ["ours", "real"] as const) {
+        for (const member of cluster.members) {
+          member.kind = kind;
+          await cluster.restart(member, "SIGTERM");
+        }
+        const wanted = kind === "ours" ? 5 : 2;
+        plane.must(["scale", "deployment", "web", "-n", "shop", `--replicas=${wanted}`]);
+        await hasPods(plane, wanted);
       }
-      const wanted = kind === "ours" ? 5 : 2;
-      plane.must(["scale", "deployment", "web", "-n", "shop", `--replicas=${wanted}`]);
-      await hasPods(plane, wanted);
+      isOver = true;
+      const created = await creating;
+      assert.ok(created.length > 20, `only ${created.length} were created`);
+      const names = new Set(lines(plane.must(["get", "configmaps", "-n", "shop", "-o", "name"])));
+      assert.deepEqual(
+        created.filter((name) => !names.has(name)),
+        [],
+      );
+      assert.equal(readSettings(plane).length, 300);
+      assert.equal(new Set((await cluster.hashes()).hashes).size, 1);
+    } finally {
+      isOver = true;
+      await plane?.close();
+      await cluster.close();
+      folder.remove();
     }
-    isOver = true;
-    const created = await creating;
-    assert.ok(created.length > 20, `only ${created.length} were created`);
-    const names = new Set(lines(plane.must(["get", "configmaps", "-n", "shop", "-o", "name"])));
-    assert.deepEqual(
-      created.filter((name) => !names.has(name)),
-      [],
-    );
-    assert.equal(readSettings(plane).length, 300);
-    assert.equal(new Set((await cluster.hashes()).hashes).size, 1);
-  } finally {
-    isOver = true;
-    await plane?.close();
-    await cluster.close();
-    folder.remove();
-  }
-});
+  },
+);
