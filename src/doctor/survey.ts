@@ -96,6 +96,8 @@ export interface Survey {
   /** If false, `members` holds only those that responded, without names and peer URLs. */
   readonly hasMemberList: boolean;
   readonly members: readonly MemberSurvey[];
+  /** How the survey connected. A printed command may need the same. */
+  readonly access?: { readonly hasLogin: boolean; readonly skipsVerification: boolean };
   /** Added by a caller that has listed a backup archive. It takes the place of the members' backup metrics. */
   readonly archive?: ArchiveSurvey | undefined;
 }

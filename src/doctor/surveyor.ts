@@ -74,7 +74,9 @@ export class Surveyor {
         lagEntries: endpoint && (await this.#lag(endpoint, committedIndex)),
       })),
     );
-    const survey = { ...membership, atMs: Date.now(), endpoints, members };
+    const { auth, tls } = this.#options;
+    const access = { hasLogin: auth !== undefined, skipsVerification: tls?.rejectUnauthorized === false };
+    const survey = { ...membership, atMs: Date.now(), endpoints, members, access };
     return options.skipHashes === true ? survey : { ...survey, members: await this.#withHashes(members) };
   }
 
