@@ -84,6 +84,40 @@ export function replaceStep(survey: Survey, member: MemberSurvey, lead: string):
   const join = /^(https?|unixs?):/.test(url) ? url : `${isTls ? "https" : "http"}://${url}`;
   return {
     text: `${lead} start etcd-ts in its place on an empty data directory, with its usual flags and:`,
-    command: ["etcd", ...identityFlags(member), `--join=${join}`, "--join-replace"],
+    command: ["etcd", ...identityFlags(member), `--join=${join}`, "--join-replace", ...joinCredentials(survey, isTls)],
+  };
+}
+
+/** Undefined if the member does not report it: it is stock etcd, or does not join by itself. */
+export function rejoinRisk(member: RespondingMember, reason: string): boolean | undefined {
+  const metrics = metricsOf(member);
+  const value = metrics && metricValue(metrics, "etcd_ts_rejoin_risk", { reason });
+  return value === undefined ? undefined : value > 0;
+}
+
+/** The flags that a join needs beyond the usual ones. The survivors' flags stand in for those of the lost member. */
+function joinCredentials(survey: Survey, isTls: boolean): string[] {
+  const members = responding(survey);
+  const canJoin = (member: RespondingMember): boolean =>
+    rejoinRisk(member, "credentials") === false && rejoinRisk(member, "client-urls") === false;
+  if (members.every(canJoin)) return [];
+  const { hasLogin = false, skipsVerification = false } = survey.access ?? {};
+  const tls = isTls && skipsVerification ? ["--join-insecure-skip-tls-verify"] : [];
+  const reported = members.flatMap(
+    (member) => metricValue(metricsOf(member) ?? new Map(), "etcd_ts_auth_enabled") ?? [],
+  );
+  const isDenied = members.some(({ endpoint }) => !endpoint.list.ok && endpoint.list.kind === "denied");
+  if (!(reported.length > 0 ? reported.includes(1) : hasLogin || isDenied)) return tls;
+  // This survey got in without a login, so its certificate names a user.
+  if (isTls && !hasLogin && !isDenied) return [...tls, "--join-cert=ROOT_CERT_FILE", "--join-key=ROOT_KEY_FILE"];
+  return [...tls, "--join-user=root", "--join-password-file=PASSWORD_FILE"];
+}
+
+/** `member update` needs a quorum, which the stored peer URLs prevent once most members have moved. */
+export function movedMembersStep(name: string): Step {
+  const identity = [`--name=${name || "NAME"}`, "--initial-advertise-peer-urls=NEW_PEER_URL"];
+  return {
+    text: "If most members have new peer URLs, they cannot form a quorum. Stop them all, and print a plan for recovery:",
+    command: ["etcdutl", "recover", "DATA_DIR", "--data-dir=NEW_DATA_DIR", ...identity],
   };
 }

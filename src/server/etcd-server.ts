@@ -7,19 +7,25 @@ import { idHex } from "../base/bytes.ts";
 import { urlTexts } from "../base/go/go-url.ts";
 import { settlement } from "../base/settlement.ts";
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
+import { NONE } from "../core/raft/types.ts";
 import { AcceptingTurns } from "../io/accepting-turns.ts";
 import { closeAfterFailure } from "../io/closing.ts";
 import { memoryLimits } from "../io/node/memory-usage.ts";
+import { MemberRemovedError } from "../net/peer/peer-error.ts";
 import { ServingStatus } from "../proto/generated/health.ts";
 import { dataDir } from "../storage/data-dir.ts";
 import { walExists } from "../storage/wal/wal-reader.ts";
 import { SecondOpinionPolicy } from "../tls/second-opinion-policy.ts";
 import { prepareTls, type ServerTls } from "../tls/server-tls.ts";
+import { RecordedRemovalError } from "./bootstrap/own-membership.ts";
 import type { ServerConfig } from "./config.ts";
 import { planInitialCluster } from "./discovery/initial-cluster.ts";
 import { MACHINE_RESOLVER } from "./discovery/name-resolver.ts";
-import type { JoinPlan } from "./join/join-plan.ts";
-import { planNodeJoin } from "./join/node-join.ts";
+import { type JoinPlan, planJoin } from "./join/join-plan.ts";
+import { nodeJoinEnvironment } from "./join/node-join.ts";
+import { identityOf, rejoinIfReplaced } from "./join/rejoin.ts";
+import { rejoinCheck } from "./join/rejoin-check.ts";
+import type { FormerIdentity } from "./join/set-aside.ts";
 import {
   clientConnectionsMax,
   closePorts,
@@ -61,14 +67,26 @@ export async function startEtcdServer(settings: ServerConfig, machine: Outside):
   let ports = await reservePorts(settings, connectionsMax, logger);
   try {
     const config = await configAtStart(settings, hasData, outside);
-    let join: JoinPlan | undefined;
-    if (config.join.length > 0 || config.autoBootstrap === true) {
+    if (config.join.length === 0 && config.autoBootstrap !== true)
+      return await startOnPorts(config, outside, { ports, tls, connectionsMax, join: undefined });
+    const environment = nodeJoinEnvironment(config, outside, tls);
+    for (;;) {
       // The search has listeners of its own, and may take long: refused clients go on to other members.
       closePorts(ports);
-      join = await planNodeJoin(config, outside, tls);
+      const join = await planJoin(environment);
       ports = await reservePorts(settings, connectionsMax, logger);
+      let former: FormerIdentity | undefined;
+      const onRemoved = (identity: FormerIdentity): void => {
+        former = identity;
+      };
+      try {
+        return await startOnPorts(join.config, outside, { ports, tls, connectionsMax, join, onRemoved });
+      } catch (error) {
+        if (error instanceof RecordedRemovalError) former = error.identity;
+        closePorts(ports);
+        if (former === undefined || !(await rejoinIfReplaced(environment, former))) throw error;
+      }
     }
-    return await startOnPorts(join?.config ?? config, outside, { ports, tls, connectionsMax, join });
   } catch (error) {
     closePorts(ports);
     throw error;
@@ -78,7 +96,14 @@ export async function startEtcdServer(settings: ServerConfig, machine: Outside):
 async function startOnPorts(
   config: MemberConfig,
   outside: Outside,
-  parts: { ports: ReservedPorts; tls: ServerTls; connectionsMax: number; join: JoinPlan | undefined },
+  parts: {
+    ports: ReservedPorts;
+    tls: ServerTls;
+    connectionsMax: number;
+    join: JoinPlan | undefined;
+    /** Called if the start fails because the cluster has removed the member. */
+    onRemoved?: (identity: FormerIdentity) => void;
+  },
 ): Promise<EtcdServer> {
   const { ports, tls, connectionsMax, join } = parts;
   const { promise: ended, resolve: onEnd } = settlement<Error>();
@@ -96,9 +121,11 @@ async function startOnPorts(
   });
   const server = new EtcdServer({ running, ended, transports, tls, tracing });
   try {
+    if (join === undefined) running.member.upkeep.add(rejoinCheck(running.member, config, undefined));
     const joined = await join?.attach(running.member);
     await server.open(ports, joined?.voting);
   } catch (error) {
+    if (error instanceof MemberRemovedError) parts.onRemoved?.(identityOf(running.member));
     await closeAfterFailure(server);
     throw error;
   }
@@ -189,15 +216,12 @@ export class EtcdServer {
   /** Peer URLs are compared once the member list is current, or after a delay: wrong ones may prevent a quorum. */
   async #untilReady(ready: Promise<void>): Promise<void> {
     const { member } = this.running;
-    let isChecked = false;
-    const checkPeerUrls = (): void => {
-      isChecked = true;
-      warnOfStalePeerUrls(member.state.cluster.member(member.memberId), member.config, member.logger);
-    };
-    const timer = member.clock.setTimer(PEER_URL_CHECK_MS, checkPeerUrls);
+    const timer = member.clock.setTimer(PEER_URL_CHECK_MS, () => {
+      if (member.leader === NONE) warnOfStalePeerUrls(member, { hasQuorum: false });
+    });
     const early = await Promise.race([ready, this.ended]).finally(() => timer.cancel());
     if (early !== undefined) throw early;
-    if (!isChecked) checkPeerUrls();
+    warnOfStalePeerUrls(member, { hasQuorum: true });
   }
 
   close(): Promise<void> {

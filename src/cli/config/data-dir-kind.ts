@@ -2,6 +2,8 @@
 
 import { readdirSync } from "node:fs";
 import { codeOf, fileErrorText } from "../../io/node/file-error.ts";
+import { REJOIN_RECORD } from "../../server/join/rejoin-record.ts";
+import { SET_ASIDE_FOLDER } from "../../server/join/set-aside.ts";
 import { BOOTSTRAP_RECORD } from "../../storage/data-dir.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 
@@ -23,7 +25,7 @@ export function inspectDataDir(dir: string, logger: ServerLogger): boolean {
     }
   }
   for (const filename of names)
-    if (filename !== "member" && filename !== "proxy" && filename !== BOOTSTRAP_RECORD)
+    if (!["member", "proxy", BOOTSTRAP_RECORD, REJOIN_RECORD, SET_ASIDE_FOLDER].includes(filename))
       logger.warn("found invalid file under data directory", { filename, "data-dir": dir });
   const [hasMember, hasProxy] = [names.includes("member"), names.includes("proxy")];
   if (hasProxy) {

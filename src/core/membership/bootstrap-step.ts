@@ -5,7 +5,7 @@
  * report that. Once all have, the coordinator withdraws the offer and starts the cluster; the others follow when they
  * see that cluster's ID. A member that is wiped later has lost the proposal, and so cannot reuse its ID.
  */
-import type { Member } from "./member.ts";
+import type { ClusterSighting } from "./cluster-recognition.ts";
 
 export interface BootstrapProposal {
   readonly token: string;
@@ -25,7 +25,7 @@ export interface EmptyStatus {
 }
 
 export type PeerState =
-  | { readonly kind: "member"; readonly clusterId: bigint; readonly members: readonly Member[] }
+  | ({ readonly kind: "member" } & ClusterSighting)
   | { readonly kind: "empty"; readonly status: EmptyStatus }
   | { readonly kind: "silent"; readonly reason: string };
 

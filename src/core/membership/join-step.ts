@@ -22,7 +22,8 @@ export interface Joiner {
 export type JoinStep =
   | { readonly kind: "add" }
   | { readonly kind: "adopt" | "remove"; readonly id: bigint }
-  | { readonly kind: "wait" | "refuse"; readonly reason: string };
+  /** `conflictId`: a member whose removal would let the join go on. */
+  | { readonly kind: "wait" | "refuse"; readonly reason: string; readonly conflictId?: bigint };
 
 /** `members` must come from a linearizable read: that proves a quorum without the predecessor. */
 export function joinStep(joiner: Joiner, members: readonly Member[]): JoinStep {
@@ -31,8 +32,8 @@ export function joinStep(joiner: Joiner, members: readonly Member[]): JoinStep {
     const id = idHex(conflict.id);
     const reason =
       `member ${id} (name ${JSON.stringify(conflict.name)}, peer URLs ${conflict.peerURLs.join()}) matches this one only in part: ` +
-      `correct --name and --initial-advertise-peer-urls, or run "etcdctl member remove ${id}" if it is gone for good`;
-    return { kind: "refuse", reason };
+      "correct --name and --initial-advertise-peer-urls";
+    return { kind: "refuse", reason, conflictId: conflict.id };
   }
   if (joiner.urlOwner === "other")
     return { kind: "wait", reason: `another process responds at this member's peer URL ${joiner.peerUrls.join()}` };
@@ -67,6 +68,6 @@ function conflicts(joiner: Joiner, member: Member): boolean {
   return member.name === joiner.name || member.peerURLs.some((url) => joiner.peerUrls.includes(url));
 }
 
-function hasSameUrls({ peerUrls }: Joiner, member: Member): boolean {
+export function hasSameUrls({ peerUrls }: Pick<Joiner, "peerUrls">, member: Member): boolean {
   return sortedTexts(peerUrls).join() === sortedTexts(member.peerURLs).join();
 }

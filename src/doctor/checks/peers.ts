@@ -1,5 +1,13 @@
 /** Peer URLs that no longer lead to their member, and members that cannot reach each other. */
-import { isConnected, nameOf, namesOf, responding, workingEndpoint } from "../cluster-facts.ts";
+import {
+  isConnected,
+  isServing,
+  movedMembersStep,
+  nameOf,
+  namesOf,
+  responding,
+  workingEndpoint,
+} from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results } from "../finding.ts";
 import type { Failure, RespondingMember, Survey } from "../survey.ts";
 
@@ -35,10 +43,12 @@ function* checkPeerUrls(survey: Survey, member: RespondingMember, etcdctl: Etcdc
     summary: `member ${nameOf(member)} is running, but cannot be reached at its peer URL`,
     evidence,
     remedy: [
-      {
-        text: "If it has moved, register the URL at which it listens now. Otherwise check the firewall.",
-        command: [...etcdctl(workingEndpoint(survey)), "member", "update", member.id, "--peer-urls=PEER_URL"],
-      },
+      responding(survey).some(isServing)
+        ? {
+            text: "If it has moved, register the URL at which it listens now. Otherwise check the firewall.",
+            command: [...etcdctl(workingEndpoint(survey)), "member", "update", member.id, "--peer-urls=PEER_URL"],
+          }
+        : movedMembersStep(member.name),
     ],
   });
   const others = responding(survey).filter((other) => other !== member);

@@ -1,5 +1,5 @@
 /** Members and endpoints that do not respond, or respond for another cluster. */
-import { isAvailable, isHung, isServing, nameOf, replaceStep, responding } from "../cluster-facts.ts";
+import { isAvailable, isHung, isServing, movedMembersStep, nameOf, replaceStep, responding } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import { type EndpointSurvey, isResponding, type MemberSurvey, type Survey } from "../survey.ts";
 
@@ -8,12 +8,19 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
     if (isResponding(member) || member.endpoint === undefined) continue;
     yield { ...silentMember(survey, member, member.endpoint, etcdctl), memberId: member.id };
   }
+  // A member serves no client before it has had a quorum.
+  const firstHung = responding(survey).length === 0 ? survey.endpoints.find(isHung) : undefined;
   for (const endpoint of survey.endpoints) {
     if (survey.members.some((member) => member.endpoint === endpoint)) continue;
     const { state } = endpoint;
     if (state === undefined) {
       const severity = responding(survey).length === 0 ? "critical" : "warning";
-      yield { ...silentEndpoint(endpoint, endpoint.url, etcdctl), severity };
+      const finding = silentEndpoint(endpoint, endpoint.url, etcdctl);
+      yield {
+        ...finding,
+        severity,
+        remedy: [...finding.remedy, ...(endpoint === firstHung ? [movedMembersStep("")] : [])],
+      };
     } else if (isForeign(survey, endpoint)) yield foreignEndpoint(survey, endpoint, etcdctl);
   }
   yield* failedCalls(survey, etcdctl);

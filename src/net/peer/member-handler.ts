@@ -19,6 +19,9 @@ const PROMOTE_PREFIX = "/members/promote/";
 const HASH_REQUEST_BYTES_MAX = 64 * 1024;
 const JSON_TYPE = { "content-type": "application/json" };
 
+/** A `GET /members` with this header gets the member's token claim in it. etcd neither sends nor reads it. */
+export const TOKEN_CLAIM_HEADER = "x-etcd-ts-token";
+
 /** Texts that etcd's peers look for in an answer. */
 export const HASH_COMPACTED_TEXT = "mvcc: required revision has been compacted";
 export const HASH_FUTURE_TEXT = "mvcc: required revision is a future revision";
@@ -46,7 +49,13 @@ export async function serveMembers(exchange: HttpExchange, parts: MemberParts): 
 
 function answerMembers(exchange: HttpExchange, { local, server }: MemberParts): void {
   if (!isMethod(exchange, "GET")) return;
-  exchange.respond(200, { ...clusterHeader(local), ...JSON_TYPE }, `${membersText(server.members())}\n`);
+  const claim = exchange.header(TOKEN_CLAIM_HEADER) === undefined ? undefined : server.tokenClaim?.();
+  const headers = {
+    ...clusterHeader(local),
+    ...JSON_TYPE,
+    ...(claim === undefined ? {} : { [TOKEN_CLAIM_HEADER]: claim }),
+  };
+  exchange.respond(200, headers, `${membersText(server.members())}\n`);
 }
 
 async function promote(exchange: HttpExchange, { local, server, logger }: MemberParts): Promise<void> {

@@ -13,6 +13,8 @@ export interface PeerServer {
   /** True for IDs that were members and can never be again. */
   isRemoved(id: bigint): boolean;
   members(): readonly Member[];
+  /** See `core/membership/cluster-recognition.ts`. */
+  tokenClaim?(): string;
   /** Stores the database of the snapshot at that index, durably; resolves to its bytes. Keeps nothing when the chunks fail. */
   saveDatabase(index: number, chunks: AsyncIterable<Uint8Array>): Promise<number>;
   versions(): DataVersions;

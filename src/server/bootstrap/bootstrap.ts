@@ -13,7 +13,7 @@ import { learnersRefusal, staticMembers } from "../../core/membership/bootstrap-
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
 import type { Member } from "../../core/membership/member.ts";
 import { memberText } from "../../core/membership/member.ts";
-import { loadMembers } from "../../core/membership/membership-store.ts";
+import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
 import { MemoryStorage } from "../../core/raft/memory-storage.ts";
 import { type Entry, EntryType, type HardState, NONE, type Peer } from "../../core/raft/types.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
@@ -31,7 +31,7 @@ import type { MemberConfig } from "../member-config.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
 import { confStateOfSnapshot, correctMembers } from "./correct-members.ts";
-import { forceRefusal, holdsOnlyFirstMember, restartRefusal } from "./own-membership.ts";
+import { forceRefusal, holdsOnlyFirstMember, RecordedRemovalError, restartRefusal } from "./own-membership.ts";
 
 export interface BootstrappedRaft {
   readonly wal: Wal;
@@ -157,7 +157,11 @@ async function restartFromLog(
   const refusal = config.forceNewCluster
     ? forceRefusal(database, { memberId, entries: committedEntries(contents.entries, hardState, database) })
     : restartRefusal(database, { memberId, confState: start.confState, entries: contents.entries }, environment.dirs);
-  if (refusal !== undefined) throw new BootstrapError(refusal);
+  if (refusal !== undefined) {
+    if (config.forceNewCluster || !loadRemovedIds(database.backend).has(memberId)) throw new BootstrapError(refusal);
+    const members = [...loadMembers(database.backend).values()];
+    throw new RecordedRemovalError(refusal, { clusterId, memberId, members });
+  }
   correctMembers(database, { snapshot: start, entries: contents.entries, commit: hardState.commit }, memberId);
   const tooMany = learnersRefusal([...loadMembers(database.backend).values()], config.maxLearners);
   if (tooMany !== undefined) throw new BootstrapError(tooMany);

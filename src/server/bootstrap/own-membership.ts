@@ -3,11 +3,12 @@
  * said. Raft would wait for members that are not there, or find itself without a voter.
  */
 import { idHex } from "../../base/bytes.ts";
-import { sortedIds } from "../../core/membership/member.ts";
+import { type Member, sortedIds } from "../../core/membership/member.ts";
 import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
 import type { BackendReader } from "../../core/mvcc/backend.ts";
 import { type Entry, EntryType } from "../../core/raft/types.ts";
 import { ConfChange, ConfChangeType, type ConfState } from "../../proto/generated/raft.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { DataDir } from "../../storage/data-dir.ts";
 
 export interface KnownDatabase {
@@ -20,6 +21,16 @@ export interface KnownLog {
   /** Of the snapshot that the entries follow. */
   readonly confState: ConfState | undefined;
   readonly entries: readonly Entry[];
+}
+
+/** The member's own database records its removal. */
+export class RecordedRemovalError extends BootstrapError {
+  readonly identity: { readonly clusterId: bigint; readonly memberId: bigint; readonly members: readonly Member[] };
+
+  constructor(message: string, identity: RecordedRemovalError["identity"]) {
+    super(message);
+    this.identity = identity;
+  }
 }
 
 /** Why the member cannot go on in its cluster, or undefined. */

@@ -13,16 +13,18 @@ import { sleep } from "../../io/clock.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { InitialCluster } from "../bootstrap/bootstrap.ts";
 import { saveRecord } from "./bootstrap-record.ts";
+import { ClusterFinder, TRAFFIC_VETO_MS } from "./cluster-finder.ts";
 import { Enrollment, type EnrollmentResult } from "./enrollment.ts";
 import { type EmptyMember, type JoinEnvironment, voterEndpoints } from "./join-environment.ts";
+import type { RejoinRecord } from "./rejoin-record.ts";
 import { waitLog } from "./wait-log.ts";
 
 const SURVEY_RETRY_MS = 200;
 const JOIN_RETRY_MS = 1000;
 /** Members dial a missing peer every 100 ms. Those outside --initial-cluster get this long to show that they exist. */
 const LISTEN_FIRST_MS = 1000;
-/** Raft traffic rules out a new cluster for this long. */
-const TRAFFIC_VETO_MS = 10_000;
+/** A member that lists nobody else has no other protection, so it outwaits a dial that hung while its host was down. */
+const LISTEN_ALONE_MS = 3000;
 
 export type SearchResult =
   | { readonly kind: "joined"; readonly cluster: InitialCluster }
@@ -31,6 +33,7 @@ export type SearchResult =
 export class ClusterSearch implements EmptyMember {
   readonly enrollment: Enrollment;
   readonly #environment: JoinEnvironment;
+  readonly #finder: ClusterFinder;
   readonly #instance: string;
   readonly #isInitialMember: boolean;
   /** Stored in the data directory. */
@@ -41,15 +44,17 @@ export class ClusterSearch implements EmptyMember {
   #isDecided: boolean;
   #retryMs: number;
 
-  constructor(environment: JoinEnvironment, accepted: BootstrapProposal | undefined) {
+  constructor(environment: JoinEnvironment, accepted: BootstrapProposal | undefined, record: RejoinRecord | undefined) {
     const { config, random, clock } = environment;
     this.#environment = environment;
+    this.#finder = new ClusterFinder(environment, record);
     this.#instance = idHex(random.u64());
     this.enrollment = new Enrollment(environment, this.#instance);
-    this.#isInitialMember = config.autoBootstrap === true && config.initialCluster.has(config.name);
+    this.#isInitialMember =
+      config.autoBootstrap === true && config.join.length === 0 && config.initialCluster.has(config.name);
     this.#accepted = accepted;
     this.#reported = undefined;
-    this.#quietUntilMs = clock.now() + LISTEN_FIRST_MS;
+    this.#quietUntilMs = clock.now() + (config.initialCluster.size > 1 ? LISTEN_FIRST_MS : LISTEN_ALONE_MS);
     this.#isDecided = false;
     this.#retryMs = SURVEY_RETRY_MS;
   }
@@ -65,7 +70,8 @@ export class ClusterSearch implements EmptyMember {
     };
   }
 
-  onRaftTraffic(): void {
+  onRaftTraffic(peerUrls: readonly string[]): void {
+    this.#finder.onDialed(peerUrls);
     this.#quietUntilMs = this.#environment.clock.now() + TRAFFIC_VETO_MS;
   }
 
@@ -85,35 +91,22 @@ export class ClusterSearch implements EmptyMember {
     }
   }
 
-  #join(endpoints: readonly string[]): Promise<EnrollmentResult> {
+  #join(endpoints: readonly string[], clusterId?: bigint): Promise<EnrollmentResult> {
     this.#retryMs = JOIN_RETRY_MS;
-    return this.enrollment.advance(endpoints);
+    return this.enrollment.advance(endpoints, clusterId);
   }
 
   async #survey(): Promise<EnrollmentResult | SearchResult> {
     const { config } = this.#environment;
-    const others = [...config.initialCluster].filter(([name]) => name !== config.name);
-    const peers = new Map(
-      await Promise.all(others.map(async ([name, urls]) => [name, await this.#probe(urls)] as const)),
-    );
-    const running = [...peers.values()].filter((state) => state.kind === "member");
-    const clusterIds = new Set(running.map(({ clusterId }) => clusterId));
-    if (clusterIds.size === 0) return this.#bootstrap(peers);
-    if (clusterIds.size > 1)
-      return {
-        kind: "wait",
-        reason: `the initial members are in different clusters: ${[...clusterIds].map(idHex).join(", ")}`,
-      };
-    if (this.#accepted !== undefined) {
-      const planned = staticMembers(config.initialCluster, this.#accepted.token);
-      if (planned.ok && clusterIds.has(planned.clusterId)) return { kind: "start", proposal: this.#accepted };
-    }
-    return this.#join([...new Set(running.flatMap(({ members }) => voterEndpoints(members, config.name)))]);
-  }
-
-  async #probe(urls: readonly string[]): Promise<PeerState> {
-    const states = await Promise.all(urls.map((url) => this.#environment.peers.probe(url)));
-    return states.find(({ kind }) => kind === "member") ?? states.find(({ kind }) => kind === "empty") ?? states[0]!;
+    const proposal = this.#accepted;
+    const planned = proposal && staticMembers(config.initialCluster, proposal.token);
+    const plannedId = planned?.ok === true ? planned.clusterId : undefined;
+    const found = await this.#finder.find(plannedId);
+    if (found.kind === "wait") return found;
+    if (found.kind === "none") return this.#bootstrap(found.peers);
+    const { clusterId, members } = found.cluster;
+    if (proposal !== undefined && clusterId === plannedId) return { kind: "start", proposal };
+    return this.#join([...new Set(voterEndpoints(members, config.name))], clusterId);
   }
 
   async #bootstrap(peers: ReadonlyMap<string, PeerState>): Promise<EnrollmentResult | SearchResult> {

@@ -8,7 +8,9 @@ import type { Member } from "../../core/membership/member.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { InitialCluster } from "../bootstrap/bootstrap.ts";
 import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
-import type { JoinEnvironment } from "./join-environment.ts";
+import { findUrlOwner, type JoinEnvironment, mayReplace, otherPeerUrls } from "./join-environment.ts";
+import { etcdctlCommand } from "./printed-commands.ts";
+import { rejoinRecordOf, saveRejoinRecord } from "./rejoin-record.ts";
 
 export type EnrollmentResult =
   | { readonly kind: "joined"; readonly cluster: InitialCluster }
@@ -34,13 +36,16 @@ export class Enrollment {
     this.#failures = 0;
   }
 
-  /** Takes one step, through another endpoint after each failure. Rejects with BootstrapError. */
-  async advance(endpoints: readonly string[]): Promise<EnrollmentResult> {
+  /**
+   * Takes one step, through another endpoint after each failure. `expectedId`: the cluster that the endpoints must lead
+   * to, unless the operator has named them. Rejects with BootstrapError.
+   */
+  async advance(endpoints: readonly string[], expectedId: bigint | undefined): Promise<EnrollmentResult> {
     const endpoint = endpoints[this.#failures % endpoints.length];
     if (endpoint === undefined)
       return { kind: "wait", reason: "a cluster exists, but none of its voters serves clients" };
     try {
-      return await this.#advanceThrough(endpoint);
+      return await this.#advanceThrough(endpoint, expectedId);
     } catch (error) {
       if (error instanceof BootstrapError) throw error;
       this.#failures++;
@@ -48,14 +53,15 @@ export class Enrollment {
     }
   }
 
-  async #advanceThrough(endpoint: string): Promise<EnrollmentResult> {
+  async #advanceThrough(endpoint: string, expectedId: bigint | undefined): Promise<EnrollmentResult> {
     // In this order: the quorum that serves the list must not include a predecessor that has stopped since.
     const joiner = await this.#joiner();
     const { clusterId, members } = await this.#environment.admin.list(endpoint);
+    if (clusterId !== (expectedId ?? clusterId)) throw new Error(`it leads to another cluster, ${idHex(clusterId)}`);
     const step: JoinStep = joinStep(joiner, members);
     switch (step.kind) {
       case "refuse":
-        throw new BootstrapError(`cannot join: ${step.reason}`);
+        throw new BootstrapError(`cannot join: ${step.reason}${this.#removalAdvice(endpoint, step.conflictId)}`);
       case "wait":
         return { kind: "wait", reason: step.reason };
       case "adopt":
@@ -69,6 +75,7 @@ export class Enrollment {
         return { kind: "joined", cluster: { clusterId, members, localId: step.id } };
       case "remove":
         await this.#requireCompatible(members);
+        await this.#remember({ clusterId, members }, step.id);
         await this.#removePredecessor(endpoint, step.id);
         return { kind: "progress" };
       case "add":
@@ -82,17 +89,14 @@ export class Enrollment {
   }
 
   async #joiner(): Promise<Joiner> {
-    const { config, peers } = this.#environment;
-    const states = await Promise.all(this.#peerUrls.map((url) => peers.probe(url)));
-    const responses = states.filter((state) => state.kind !== "silent");
-    const isSelf = responses.every((state) => state.kind === "empty" && state.status.instance === this.#instance);
+    const { config } = this.#environment;
     return {
       name: config.name,
       peerUrls: this.#peerUrls,
-      mayReplace: config.joinReplace || config.autoBootstrap === true,
+      mayReplace: mayReplace(config),
       learnersMax: config.maxLearners,
       hasRequestedAdd: this.#hasRequestedAdd,
-      urlOwner: responses.length === 0 ? "unknown" : isSelf ? "self" : "other",
+      urlOwner: await findUrlOwner(this.#environment, this.#instance),
     };
   }
 
@@ -101,6 +105,25 @@ export class Enrollment {
     const others = members.filter(({ peerURLs }) => !peerURLs.some((url) => this.#peerUrls.includes(url)));
     if (!(await this.#environment.peers.isCompatible(others)))
       throw new Error("no peer URL reports a compatible cluster version; check the releases and the peer TLS flags");
+  }
+
+  #removalAdvice(endpoint: string, id: bigint | undefined): string {
+    if (id === undefined) return "";
+    const { config } = this.#environment;
+    const command = etcdctlCommand(config, { endpoint, needsLogin: config.joinUser !== "" }, [
+      "member",
+      "remove",
+      idHex(id),
+    ]);
+    return `, or, if that member is gone for good, run: ${command}`;
+  }
+
+  /** After the removal the cluster neither lists nor dials this member, and might not be recognized again. */
+  async #remember({ clusterId, members }: Omit<InitialCluster, "localId">, formerId: bigint): Promise<void> {
+    const environment = this.#environment;
+    const record = await rejoinRecordOf(environment, clusterId);
+    const formerIds = [...new Set([...record.formerIds, formerId])];
+    await saveRejoinRecord(environment, { ...record, peerUrls: otherPeerUrls(members, environment.config), formerIds });
   }
 
   async #removePredecessor(endpoint: string, id: bigint): Promise<void> {

@@ -15,6 +15,7 @@ import type { SecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import { TlsSettingsError } from "../../tls/tls-settings.ts";
 import { type MemberConfig, requestTimeoutMs } from "../member-config.ts";
 import type { ClusterAdmin } from "./join-environment.ts";
+import { joinTlsFiles } from "./printed-commands.ts";
 
 const DIAL_TIMEOUT_MS = 3000;
 /** etcd's errors differ only by their messages. */
@@ -55,6 +56,7 @@ export function grpcClusterAdmin(
       call(endpoint, memberAdd.path, rpc.MemberAddRequest.encode({ peerURLs: [...peerUrls], isLearner: true })),
     remove: (endpoint, id) => call(endpoint, memberRemove.path, rpc.MemberRemoveRequest.encode({ id })),
     promote: (endpoint, id) => call(endpoint, memberPromote.path, rpc.MemberPromoteRequest.encode({ id })),
+    requireRoot: (endpoint) => call(endpoint, rpc.AuthService.roleList.path, rpc.AuthRoleListRequest.encode({})),
   };
 }
 
@@ -75,16 +77,9 @@ function dial(
 }
 
 function dialTls(config: MemberConfig, clock: Clock, secondOpinions?: SecondOpinionPolicy): DialTls {
-  const own = config.clientTls;
-  const pairs = [
-    { cert: config.joinCert, key: config.joinKey },
-    { cert: own.clientCertFile, key: own.clientKeyFile },
-  ];
-  const pair = pairs.find(({ cert }) => cert !== "") ?? { cert: own.certFile, key: own.keyFile };
-  const cacert = config.joinCacert || own.trustedCaFile;
   try {
     return clientTls(
-      { ...pair, cacert, serverName: "", insecureSkipVerify: config.joinInsecureSkipTlsVerify },
+      { ...joinTlsFiles(config), serverName: "", insecureSkipVerify: config.joinInsecureSkipTlsVerify },
       clock,
       secondOpinions,
     );

@@ -7,8 +7,11 @@ import { isJsonObject, parseBigJson } from "../../base/text/big-json.ts";
 import type { EmptyStatus, PeerState } from "../../core/membership/bootstrap-step.ts";
 import { parseIdHex, parseMembers } from "../../core/membership/member.ts";
 import type { Clock } from "../../io/clock.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
 import { DialError, type PeerDialer } from "../../net/peer/dialer.ts";
 import { isCompatible } from "../../net/peer/join-cluster.ts";
+import { TOKEN_CLAIM_HEADER } from "../../net/peer/member-handler.ts";
+import { senderOf } from "../../net/peer/peer-headers.ts";
 import { PeerRequests } from "../../net/peer/peer-requests.ts";
 import { httpError } from "../../net/transport/http/http-answer.ts";
 import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
@@ -27,16 +30,25 @@ const WAITING = "this member is waiting to join or start a cluster";
 
 export function httpJoinPeers(config: MemberConfig, outside: Outside, tls: ServerTls): JoinPeers {
   const { clock, logger } = outside;
-  const dialer = peerDialer(config, outside, tls.dialPeers);
-  const requests = new PeerRequests({ dialer, clock, logger, timeoutMs: PROBE_TIMEOUT_MS });
+  // A running member probes too, so no connection outlasts its request.
+  const dialing = async <T>(use: (dialer: PeerDialer) => Promise<T>): Promise<T> => {
+    const dialer = peerDialer(config, { ...outside, logger: SILENT_LOGGER }, tls.dialPeers);
+    try {
+      return await use(dialer);
+    } finally {
+      dialer.close();
+    }
+  };
   return {
-    probe: (url) => probe(dialer, clock, url),
-    isCompatible: (members) => isCompatible(requests, members, 0n),
+    probe: (url) => dialing((dialer) => probe(dialer, clock, url)),
+    isCompatible: (members) =>
+      dialing((dialer) =>
+        isCompatible(new PeerRequests({ dialer, clock, logger, timeoutMs: PROBE_TIMEOUT_MS }), members, 0n),
+      ),
     async listen(member) {
       const peer = new Transport({ clock, logger, http: (exchange) => servePeer(exchange, member) });
       const health = new Transport({ clock, logger, http: serveHealth });
       const close = async (): Promise<void> => {
-        dialer.close();
         await Promise.all([peer.close(0), health.close(0)]);
       };
       const options = { reusePort: config.socketReusePort };
@@ -53,7 +65,7 @@ export function httpJoinPeers(config: MemberConfig, outside: Outside, tls: Serve
 }
 
 function servePeer(exchange: HttpExchange, member: EmptyMember): void {
-  if (exchange.header("x-etcd-cluster-id") !== undefined) member.onRaftTraffic();
+  if (exchange.header("x-etcd-cluster-id") !== undefined) member.onRaftTraffic(senderOf(exchange)?.urls ?? []);
   if (exchange.path !== "/members") httpError(exchange, 503, WAITING);
   else exchange.respond(503, { "content-type": "application/json" }, JSON.stringify(member.status()));
 }
@@ -65,13 +77,15 @@ function serveHealth(exchange: HttpExchange): void {
 }
 
 async function probe(dialer: PeerDialer, clock: Clock, url: string): Promise<PeerState> {
-  const dialed = dialer.dial({ method: "GET", url: `${url}/members`, headers: {}, body: undefined });
+  const headers = { [TOKEN_CLAIM_HEADER]: "?" };
+  const dialed = dialer.dial({ method: "GET", url: `${url}/members`, headers, body: undefined });
   const timer = clock.setTimer(PROBE_TIMEOUT_MS, () => dialed.abort("request timed out"));
   try {
     const response = await dialed.response;
     const body = utf8Text(await response.body(RESPONSE_BYTES_MAX));
     const clusterId = parseIdHex(response.header("x-etcd-cluster-id") ?? "");
-    if (clusterId !== undefined) return { kind: "member", clusterId, members: parseMembers(body) ?? [] };
+    const tokenClaim = response.header(TOKEN_CLAIM_HEADER);
+    if (clusterId !== undefined) return { kind: "member", clusterId, members: parseMembers(body) ?? [], tokenClaim };
     const status = response.status === 503 ? parseStatus(body) : undefined;
     return status === undefined
       ? { kind: "silent", reason: `HTTP status ${response.status}` }

@@ -1,5 +1,7 @@
 /** Everything outside its process that a joining member uses. Real: `node-join.ts`. Simulated: `test/sim/repair`. */
+import { urlTexts } from "../../base/go/go-url.ts";
 import type { EmptyStatus, PeerState } from "../../core/membership/bootstrap-step.ts";
+import type { Joiner } from "../../core/membership/join-step.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { FetchedCluster } from "../../net/peer/peer-requests.ts";
 import type { MemberConfig } from "../member-config.ts";
@@ -12,13 +14,15 @@ export interface ClusterAdmin {
   addLearner(endpoint: string, peerUrls: readonly string[]): Promise<unknown>;
   remove(endpoint: string, id: bigint): Promise<unknown>;
   promote(endpoint: string, id: bigint): Promise<unknown>;
+  /** A request that needs the root role, and changes nothing. */
+  requireRoot(endpoint: string): Promise<unknown>;
 }
 
 /** The member without data, as its peer listener sees it. */
 export interface EmptyMember {
   status(): EmptyStatus;
-  /** Raft traffic arrived: a cluster exists that counts this address as a member. */
-  onRaftTraffic(): void;
+  /** Raft traffic arrived: a cluster exists that counts this address as a member. `peerUrls`: the sender's, if given. */
+  onRaftTraffic(peerUrls: readonly string[]): void;
 }
 
 export interface JoinPeers {
@@ -50,4 +54,23 @@ export interface JoinEnvironment extends Outside {
 /** The client URLs of all voters but the one with this name. Learners refuse membership requests. */
 export function voterEndpoints(members: readonly Member[], ownName: string): string[] {
   return members.flatMap(({ isLearner, name, clientURLs }) => (isLearner || name === ownName ? [] : clientURLs));
+}
+
+/** The peer URLs of all members but those at this member's. */
+export function otherPeerUrls(members: readonly Member[], config: MemberConfig): string[] {
+  const own = urlTexts(config.advertisePeerUrls);
+  return members.flatMap(({ peerURLs }) => (peerURLs.some((url) => own.includes(url)) ? [] : peerURLs));
+}
+
+/** Whether the flags let this member remove an earlier identity of its own. */
+export function mayReplace(config: MemberConfig): boolean {
+  return config.joinReplace || config.autoBootstrap === true;
+}
+
+/** `instance`: as in the EmptyStatus that this process serves. */
+export async function findUrlOwner({ config, peers }: JoinEnvironment, instance: string): Promise<Joiner["urlOwner"]> {
+  const states = await Promise.all(urlTexts(config.advertisePeerUrls).map((url) => peers.probe(url)));
+  const responses = states.filter((state) => state.kind !== "silent");
+  if (responses.length === 0) return "unknown";
+  return responses.every((state) => state.kind === "empty" && state.status.instance === instance) ? "self" : "other";
 }

@@ -9,24 +9,30 @@ import { type DataDir, dataDir, prepareDataDir, RESTORE_MARK } from "../../stora
 import { walExists } from "../../storage/wal/wal-reader.ts";
 import type { InitialCluster } from "../bootstrap/bootstrap.ts";
 import { checkDatabase, requireNoHiddenLog } from "../bootstrap/database-file.ts";
+import type { Member } from "../member.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { MemberNetwork } from "../member-parts.ts";
 import { openDatabase } from "../member-state.ts";
 import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
 import { MemberMetrics } from "../monitoring/member-metrics.ts";
-import type { Upkeep } from "../upkeep/upkeep.ts";
+import type { Job } from "../upkeep/job.ts";
 import { loadRecord, removeRecord, saveRecord } from "./bootstrap-record.ts";
 import { ClusterSearch } from "./cluster-search.ts";
-import type { JoinEnvironment } from "./join-environment.ts";
-import { type Learner, SelfPromotion } from "./self-promotion.ts";
+import { formerAlarmsJob } from "./former-alarms.ts";
+import { type JoinEnvironment, mayReplace } from "./join-environment.ts";
+import { successorWatch } from "./rejoin.ts";
+import { rejoinCheck } from "./rejoin-check.ts";
+import { loadRejoinRecord, removeRejoinRecord } from "./rejoin-record.ts";
+import { SelfPromotion } from "./self-promotion.ts";
+import { finishSettingAside } from "./set-aside.ts";
 
 export interface JoinPlan {
   /** With the state and the token to start from. */
-  readonly config: MemberConfig;
+  readonly config: MemberConfig & { readonly givenClusterToken?: string };
   /** Replaces the checks of a first start, which the search has made. */
   readonly network: Pick<MemberNetwork, "verifyFirstStart"> & Partial<Pick<MemberNetwork, "joinExisting">>;
   /** Must resolve before the member starts. `voting` resolves once the member is published and a voter. */
-  attach(member: Learner & { readonly upkeep: Upkeep }): Promise<{ readonly voting: Promise<void> }>;
+  attach(member: Member): Promise<{ readonly voting: Promise<void> }>;
 }
 
 interface Outcome {
@@ -39,6 +45,7 @@ interface Outcome {
 export async function planJoin(environment: JoinEnvironment): Promise<JoinPlan> {
   const { config, fileSystem, archive } = environment;
   const dirs = dataDir(config.dataDir, config.walDir);
+  await finishSettingAside(environment);
   const record = await loadRecord(environment);
   const accepted = record?.hasRun === false ? record.proposal : undefined;
   // An interrupted restore may have left part of a log. The member has never run, so nothing is lost.
@@ -53,7 +60,7 @@ export async function planJoin(environment: JoinEnvironment): Promise<JoinPlan> 
 function requireUsableFlags(config: MemberConfig): void {
   if (config.discoverySrv !== "" || config.discovery.endpoints.length > 0)
     throw new BootstrapError("--join and --initial-cluster-state=auto cannot be combined with discovery");
-  if (config.autoBootstrap !== true) return;
+  if (config.autoBootstrap !== true || config.join.length > 0) return;
   const planned = staticMembers(config.initialCluster, config.initialClusterToken);
   if (!planned.ok) throw new BootstrapError(`--initial-cluster has a duplicate URL: ${planned.reason}`);
   const listed = config.initialCluster.get(config.name);
@@ -82,11 +89,14 @@ async function requireEmpty(environment: JoinEnvironment, dirs: DataDir): Promis
 }
 
 async function findCluster(environment: JoinEnvironment, accepted: BootstrapProposal | undefined): Promise<Outcome> {
-  const search = new ClusterSearch(environment, accepted);
+  const search = new ClusterSearch(environment, accepted, await loadRejoinRecord(environment));
   const stopListening = await environment.peers.listen(search);
   try {
     const result = await search.run();
-    if (result.kind === "start") return await startCluster(environment, result.proposal);
+    if (result.kind === "start") {
+      await removeRejoinRecord(environment);
+      return await startCluster(environment, result.proposal);
+    }
     await removeRecord(environment);
     return { cluster: result.cluster, actions: search.enrollment.actions };
   } finally {
@@ -113,7 +123,12 @@ function planOf(environment: JoinEnvironment, { proposal, cluster, actions }: Ou
     config:
       proposal === undefined
         ? { ...config, initialClusterState: "existing" }
-        : { ...config, initialClusterState: "new", initialClusterToken: proposal.token },
+        : {
+            ...config,
+            initialClusterState: "new",
+            initialClusterToken: proposal.token,
+            givenClusterToken: config.initialClusterToken,
+          },
     network: {
       verifyFirstStart: async () => config.initialCluster,
       ...(cluster === undefined ? {} : { joinExisting: async () => cluster }),
@@ -121,10 +136,19 @@ function planOf(environment: JoinEnvironment, { proposal, cluster, actions }: Ou
     async attach(member) {
       for (const action of actions) member.metrics.maintenance.count(action);
       const promotion = new SelfPromotion(environment, member);
-      member.upkeep.add(promotion);
+      member.upkeep.add(promotion, ...(await rejoinJobs(environment, member)));
       if (proposal === undefined) return promotion;
       await saveRecord(environment, { proposal, hasRun: true });
       return { voting: promotion.voting.then(() => removeRecord(environment)).catch(passFileError) };
     },
   };
+}
+
+async function rejoinJobs(environment: JoinEnvironment, member: Member): Promise<Job[]> {
+  const { config, admin } = environment;
+  const jobs = [rejoinCheck(member, config, admin)];
+  if (mayReplace(config)) jobs.push(successorWatch(environment, member));
+  const record = await loadRejoinRecord(environment);
+  if (record?.clusterId === member.clusterId) jobs.push(formerAlarmsJob(environment, member, record));
+  return jobs;
 }

@@ -1,19 +1,19 @@
-/** Plans a join over real sockets and a real archive. */
+/** The environment of a join, with real sockets and a real archive. */
 
 import type { ServerTls } from "../../tls/server-tls.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { Outside } from "../member-environment.ts";
 import { grpcClusterAdmin } from "./grpc-cluster-admin.ts";
 import { httpJoinPeers } from "./http-join-peers.ts";
-import { type JoinPlan, planJoin } from "./join-plan.ts";
+import type { JoinEnvironment } from "./join-environment.ts";
 import { workerArchive } from "./worker-archive.ts";
 
-export function planNodeJoin(config: MemberConfig, outside: Outside, tls: ServerTls): Promise<JoinPlan> {
-  return planJoin({
+export function nodeJoinEnvironment(config: MemberConfig, outside: Outside, tls: ServerTls): JoinEnvironment {
+  return {
     ...outside,
     config,
     admin: grpcClusterAdmin(config, outside.clock, outside.secondOpinions),
     peers: httpJoinPeers(config, outside, tls),
     archive: config.backupUrl === "" ? undefined : workerArchive(config, outside),
-  });
+  };
 }

@@ -2,7 +2,7 @@
 import type { Outside } from "../member-environment.ts";
 
 /** Shorter waits are normal when members start together. */
-const FIRST_WARNING_MS = 3000;
+const FIRST_WARNING_MS = 4000;
 const REPEAT_MS = 10_000;
 
 /** Call the result after each attempt. A line has the distinct reasons of the last attempts. */

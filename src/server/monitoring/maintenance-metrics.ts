@@ -5,17 +5,25 @@ const ACTIONS = ["defragment", "disarm", "compact", "join", "replace", "promote"
 
 export type MaintenanceAction = (typeof ACTIONS)[number];
 
+/** What would keep a member from rejoining after losing its data. */
+export type RejoinRisk = "initial-cluster" | "credentials" | "client-urls";
+
 export class MaintenanceMetrics {
   readonly actions: Map<MaintenanceAction, number>;
   failures: number;
   hashChecks: number;
   hasHashMismatch: boolean;
+  /** Those that were checked, and whether they are present. */
+  readonly rejoinRisks: Map<RejoinRisk, boolean>;
+  isAuthEnabled: () => boolean;
 
   constructor() {
     this.actions = new Map(ACTIONS.map((action) => [action, 0]));
     this.failures = 0;
     this.hashChecks = 0;
     this.hasHashMismatch = false;
+    this.rejoinRisks = new Map([["initial-cluster", false]]);
+    this.isAuthEnabled = () => false;
   }
 
   count(action: MaintenanceAction): void {
@@ -41,5 +49,13 @@ export function maintenanceFamilies(families: MetricFamilies, metrics: Maintenan
     "etcd_ts_maintenance_hash_mismatch",
     "1 if the members' compaction hashes differed when they were last compared.",
     () => Number(metrics.hasHashMismatch),
+  );
+  families.gauge(
+    "etcd_ts_rejoin_risk",
+    "1 if this member would start a second cluster, or fail to rejoin, after losing its data.",
+    () => [...metrics.rejoinRisks].map(([reason, isPresent]) => ({ labels: { reason }, value: Number(isPresent) })),
+  );
+  families.gauge("etcd_ts_auth_enabled", "1 if authentication is enabled, so that joining needs the root role.", () =>
+    Number(metrics.isAuthEnabled()),
   );
 }

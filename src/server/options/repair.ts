@@ -39,10 +39,8 @@ export const REPAIR_OPTIONS = {
     kind: "strings",
     default: "",
     help: "Client URLs of a running cluster. A member without data adds itself as a learner, catches up and becomes a voter.",
-    check: (urls: readonly string[], settings: ClusterSettings): string | undefined => {
+    check: (urls: readonly string[]): string | undefined => {
       if (urls.length === 0) return undefined;
-      if (isAuto(settings))
-        return "cannot be combined with --initial-cluster-state=auto, which finds the cluster through --initial-cluster";
       const parsed = parseUrls(urls);
       return parsed.ok ? undefined : `must be client URLs such as http://10.0.0.1:2379 (${parsed.reason})`;
     },

@@ -1,5 +1,6 @@
 /** What the other members may ask of this one, and tell it. */
 import { etcdError } from "../../base/errors/etcd-error.ts";
+import { tokenClaim } from "../../core/membership/cluster-recognition.ts";
 import { NONE } from "../../core/raft/types.ts";
 import { MemberRemovedError } from "../../net/peer/peer-error.ts";
 import type { PeerServer } from "../../net/peer/peer-server.ts";
@@ -14,6 +15,7 @@ export function peerServer(running: () => RunningMember): PeerServer {
     removedFromCluster: () => running().member.end(new MemberRemovedError()),
     isRemoved: (id) => running().member.state.cluster.isRemoved(id),
     members: () => running().member.state.cluster.members(),
+    tokenClaim: () => tokenClaim(running().member.config),
     saveDatabase: (index, chunks) => running().member.snapshotFiles.databases.receive(index, chunks),
     versions: () => running().member.state.versions(),
     // DIVERGES: with authentication on, etcd wants an administrator's token here. One who is known by a certificate has none, and a follower could not pass

@@ -1,0 +1,56 @@
+/** When a member may give up its data and rejoin, and whether its flags would lead it back after losing that data. */
+import { idHex } from "../../base/bytes.ts";
+import { hasSameUrls, type Joiner } from "./join-step.ts";
+import { isStarted, type Member } from "./member.ts";
+import { quorumOf } from "./reconfig-check.ts";
+
+type Place = Pick<Joiner, "name" | "peerUrls">;
+
+export type SetAsideStep =
+  | { readonly kind: "set-aside" | "stay-out" }
+  | { readonly kind: "wait"; readonly reason: string };
+
+/**
+ * The entry with this member's name and peer URLs: the member itself, or its successor. A successor that was stopped
+ * while it joined is a learner without a name. A voter without one was added by an operator, and does not count.
+ */
+export function placeHolder(place: Place, members: readonly Member[]): Member | undefined {
+  return members.find(
+    (member) => hasSameUrls(place, member) && (isStarted(member) ? member.name === place.name : member.isLearner),
+  );
+}
+
+/**
+ * `members` must come from a linearizable read in the data's own cluster, made after `urlOwner` was found. It proves
+ * that a quorum without this member has every acknowledged write.
+ */
+export function setAsideStep(own: Place & Pick<Joiner, "urlOwner">, members: readonly Member[]): SetAsideStep {
+  const holder = placeHolder(own, members);
+  if (holder === undefined) return { kind: "stay-out" };
+  if (own.urlOwner === "self") return { kind: "set-aside" };
+  const reason = `member ${idHex(holder.id)} may still run: its peer URL ${holder.peerURLs.join()} does not lead to this process`;
+  return { kind: "wait", reason };
+}
+
+export interface StartFlags {
+  readonly name: string;
+  readonly initialCluster: ReadonlyMap<string, readonly string[]>;
+  readonly initialClusterState: "new" | "existing";
+  readonly autoBootstrap?: boolean;
+  readonly join: readonly string[];
+}
+
+/** Why these flags could start a second cluster after the member `ownId` is wiped; undefined if they could not. */
+export function secondClusterRisk(flags: StartFlags, ownId: bigint, members: readonly Member[]): string | undefined {
+  const mayFound = flags.autoBootstrap === true || flags.initialClusterState === "new";
+  if (!mayFound || flags.join.length > 0 || !flags.initialCluster.has(flags.name)) return undefined;
+  const others = members.filter((member) => member.id !== ownId && isStarted(member));
+  if (others.length > 0 && flags.initialCluster.size === 1) return "--initial-cluster names only this member";
+  const urls = [...flags.initialCluster.values()].flat();
+  const unlisted = others.filter(
+    ({ name, isLearner, peerURLs }) =>
+      !isLearner && !flags.initialCluster.has(name) && !peerURLs.some((url) => urls.includes(url)),
+  );
+  if (unlisted.length < quorumOf(members.filter(({ isLearner }) => !isLearner).length)) return undefined;
+  return `--initial-cluster lacks ${unlisted.map(({ name }) => name).join(", ")}, which form a quorum by themselves`;
+}

@@ -1,0 +1,32 @@
+/** Commands in a member's log. They carry the endpoint and the credentials, so that they work when pasted. */
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import type { MemberConfig } from "../member-config.ts";
+
+/** The certificates that this member presents and trusts at the cluster's client URLs. Paths may be empty. */
+export function joinTlsFiles(config: MemberConfig): { cacert: string; cert: string; key: string } {
+  const own = config.clientTls;
+  const pairs = [
+    { cert: config.joinCert, key: config.joinKey },
+    { cert: own.clientCertFile, key: own.clientKeyFile },
+  ];
+  const pair = pairs.find(({ cert }) => cert !== "") ?? { cert: own.certFile, key: own.keyFile };
+  return { cacert: config.joinCacert || own.trustedCaFile, ...pair };
+}
+
+/**
+ * An etcdctl command for an administrator on this machine; with a user, etcdctl asks for the password.
+ * `needsLogin`: authentication is enabled, and the member's certificate is not known to have the root role.
+ */
+export function etcdctlCommand(
+  config: MemberConfig,
+  { endpoint, needsLogin }: { readonly endpoint: string; readonly needsLogin: boolean },
+  words: readonly string[],
+): string {
+  const flags = [`--endpoints=${endpoint}`];
+  if (/^(https|unixs):/.test(endpoint)) {
+    for (const [flag, path] of Object.entries(joinTlsFiles(config))) if (path !== "") flags.push(`--${flag}=${path}`);
+    if (config.joinInsecureSkipTlsVerify || config.clientTls.autoTls) flags.push("--insecure-skip-tls-verify");
+  }
+  if (needsLogin) flags.push(`--user=${config.joinUser || "root"}`);
+  return shellCommand(["etcdctl", ...flags, ...words]);
+}

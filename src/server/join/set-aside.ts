@@ -1,0 +1,113 @@
+/**
+ * Moves a stopped member's data out of the way, so that its next start finds an empty directory. Nothing is deleted.
+ *
+ *   <data>/member        ->  <data>/set-aside/N/member     set-aside/N is a data directory that etcdutl can read
+ *   <wal-dir>/*.wal      ->  <wal-dir>/set-aside/N/        only with --wal-dir, which may be another file system
+ *
+ * The rejoin record announces the move, so a start after a crash completes it and never runs on half of the data.
+ */
+import { resolve } from "node:path";
+import { idHex } from "../../base/bytes.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import type { Member } from "../../core/membership/member.ts";
+import { withClosing } from "../../io/closing.ts";
+import { passFileError } from "../../io/discard.ts";
+import type { FileSystem } from "../../io/file-system.ts";
+import { BoltLockedError } from "../../storage/bolt/errors.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { dataDir, makeDurableDirectory } from "../../storage/data-dir.ts";
+import { readSmallFile } from "../../storage/small-file.ts";
+import { removeRecord } from "./bootstrap-record.ts";
+import { loadRejoinRecord, type RejoinRecord, rejoinRecordOf, saveRejoinRecord } from "./rejoin-record.ts";
+
+export const SET_ASIDE_FOLDER = "set-aside";
+/** A fault that repeats must not fill the disk. */
+const COPIES_MAX = 3;
+
+/** Whose data the directory holds. */
+export interface FormerIdentity {
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+  /** As far as the data tells; may be empty. */
+  readonly members: readonly Member[];
+}
+
+interface Location {
+  readonly fileSystem: FileSystem;
+  readonly config: { readonly dataDir: string; readonly walDir: string };
+}
+
+export function asidePath(root: string, asideNumber: number): string {
+  return `${root}/${SET_ASIDE_FOLDER}/${asideNumber}`;
+}
+
+/** Resolves to the folder. Rejects with BootstrapError if there are too many, or with the errors of the storage. */
+export async function setDataAside(
+  location: Location,
+  { clusterId, memberId }: FormerIdentity,
+  peerUrls: readonly string[],
+): Promise<string> {
+  const { fileSystem, config } = location;
+  const dirs = dataDir(config.dataDir, config.walDir);
+  const asideNumber = await nextNumber(location);
+  await requireUnlocked(fileSystem, dirs.db);
+  const marker = await readSmallFile(fileSystem, `${dirs.member}/quota-alarm`).catch(passFileError);
+  const before = await rejoinRecordOf(location, clusterId);
+  const record: RejoinRecord = {
+    clusterId,
+    peerUrls,
+    formerIds: [...before.formerIds, memberId],
+    unalarmedIds: marker === idHex(memberId) ? before.unalarmedIds : [...before.unalarmedIds, memberId],
+    asideNumber,
+    isMoving: true,
+  };
+  await saveRejoinRecord(location, record);
+  await move(location, record);
+  return asidePath(config.dataDir, asideNumber);
+}
+
+/** Completes a move that a crash interrupted. Call it before anything else looks at the data directory. */
+export async function finishSettingAside(location: Location): Promise<void> {
+  const record = await loadRejoinRecord(location);
+  if (record?.isMoving === true) await move(location, record);
+}
+
+async function move(location: Location, record: RejoinRecord): Promise<void> {
+  const { fileSystem, config } = location;
+  const moveEntries = async (root: string, matches: (name: string) => boolean): Promise<void> => {
+    const target = asidePath(root, record.asideNumber);
+    await makeDurableDirectory(fileSystem, target, true);
+    for (const name of (await fileSystem.list(root)).filter(matches))
+      await fileSystem.rename(`${root}/${name}`, `${target}/${name}`);
+    await fileSystem.syncDirectory(target);
+    await fileSystem.syncDirectory(root);
+  };
+  await moveEntries(config.dataDir, (name) => name === "member");
+  // A --wal-dir inside member/ has moved with it.
+  if (config.walDir !== "" && (await fileSystem.stat(config.walDir)) !== undefined)
+    await moveEntries(config.walDir, (name) => name.endsWith(".wal"));
+  await removeRecord(location);
+  await saveRejoinRecord(location, { ...record, isMoving: false });
+}
+
+async function nextNumber({ fileSystem, config }: Location): Promise<number> {
+  const roots = config.walDir === "" ? [config.dataDir] : [config.dataDir, config.walDir];
+  const taken = new Set<number>();
+  for (const root of roots) {
+    const folder = `${root}/${SET_ASIDE_FOLDER}`;
+    if ((await fileSystem.stat(folder)) === undefined) continue;
+    for (const name of await fileSystem.list(folder)) if (/^[1-9]\d{0,8}$/.test(name)) taken.add(Number(name));
+  }
+  if (taken.size < COPIES_MAX) return Math.max(0, ...taken) + 1;
+  const oldest = roots.map((root) => resolve(asidePath(root, Math.min(...taken))));
+  throw new BootstrapError(
+    `cannot rejoin: this member has set its data aside ${taken.size} times. Find the cause, ` +
+      `then delete the oldest copy and start again: ${shellCommand(["rm", "-rf", ...oldest])}`,
+  );
+}
+
+async function requireUnlocked(fileSystem: FileSystem, path: string): Promise<void> {
+  if ((await fileSystem.stat(path)) === undefined) return;
+  const file = await fileSystem.open(path, "write");
+  if (!(await withClosing(file, () => file.lock({ flockOnly: true })))) throw new BoltLockedError(path);
+}
