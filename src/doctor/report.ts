@@ -5,6 +5,7 @@ import { checkBackup, checkCertificates } from "./checks/expiry.ts";
 import { checkDisks, checkPeerLatency } from "./checks/latency.ts";
 import { checkPeers } from "./checks/peers.ts";
 import { checkReachability } from "./checks/reachability.ts";
+import { checkRejoin } from "./checks/rejoin.ts";
 import { checkAlarms, checkSpace } from "./checks/storage.ts";
 import { isUnstarted, nameOf, type Quorum, quorumOf, responding } from "./cluster-facts.ts";
 import type { Check, Etcdctl, Finding, Results, Severity } from "./finding.ts";
@@ -39,6 +40,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   quorum: needsOneMember(checkQuorum),
   membership: needsOneMember(checkUnstarted),
   "peer-urls": needsEachMember(checkPeers),
+  rejoin: needsEachMember(checkRejoin),
   lag: needsEachMember(checkLag),
   alarms: needsOneMember(checkAlarms),
   space: needsEachMember(checkSpace),
