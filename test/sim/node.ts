@@ -266,6 +266,16 @@ export class SimulatedNode {
     this.disk = new SimulatedDisk({ clock: this.#next!, random: this.#random.fork(), latencyMs: 2 });
   }
 
+  /** Kills the process and gives it another disk, by default an empty one. Returns the disk that it had. */
+  swapDisk(disk?: SimulatedDisk): SimulatedDisk {
+    this.kill({ powerLoss: false });
+    const [before, clock] = [this.disk, this.#next!];
+    this.disk =
+      disk?.crash({ powerLoss: false, clock }) ??
+      new SimulatedDisk({ clock, random: this.#random.fork(), latencyMs: 2 });
+    return before;
+  }
+
   /** Stops the member gracefully, as a program does that runs the server as a library: the process goes on, and may start it again. */
   async stopInProcess(): Promise<void> {
     const { running, process } = this;

@@ -1,6 +1,7 @@
 /** The client and peer ports that a joining member uses, over the simulated network. */
 
 import type { PeerState } from "../../../src/core/membership/bootstrap-step.ts";
+import { tokenClaim } from "../../../src/core/membership/cluster-recognition.ts";
 import { createMember, memberId } from "../../../src/core/membership/member.ts";
 import type { ClusterAdmin, EmptyMember, JoinPeers } from "../../../src/server/join/join-environment.ts";
 import type { RunningMember } from "../../../src/server/running-member.ts";
@@ -32,7 +33,7 @@ export class JoinNetwork {
         const { process } = node;
         this.#listeners.set(process, member);
         const timer = process.setRepeating(DIAL_MS, () => {
-          if (this.#isDialed(node)) member.onRaftTraffic();
+          for (const { peerUrls } of this.#dialers(node)) member.onRaftTraffic(peerUrls);
         });
         return async () => {
           timer.cancel();
@@ -66,11 +67,12 @@ export class JoinNetwork {
         ),
       remove: (endpoint, id) => call(endpoint, ({ cluster }) => cluster.removeMember(id)),
       promote: (endpoint, id) => call(endpoint, ({ cluster }) => cluster.promoteMember(id, undefined)),
+      requireRoot: (endpoint) => call(endpoint, async () => undefined),
     };
   }
 
-  #isDialed(node: SimulatedNode): boolean {
-    return this.#cluster.alive.some(
+  #dialers(node: SimulatedNode): SimulatedNode[] {
+    return this.#cluster.alive.filter(
       ({ name, running }) =>
         this.#cluster.network.isOpen(name, node.name) &&
         running!.cluster.members().some(({ peerURLs }) => peerURLs[0] === node.peerUrls[0]),
@@ -80,7 +82,12 @@ export class JoinNetwork {
   #stateOf(node: SimulatedNode): PeerState {
     const { running } = node;
     if (running !== undefined)
-      return { kind: "member", clusterId: running.member.clusterId, members: running.cluster.members() };
+      return {
+        kind: "member",
+        clusterId: running.member.clusterId,
+        members: running.cluster.members(),
+        tokenClaim: tokenClaim(running.member.config),
+      };
     const status = this.emptyMember(node)?.status();
     return status === undefined ? { kind: "silent", reason: "connection refused" } : { kind: "empty", status };
   }

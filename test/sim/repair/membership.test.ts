@@ -79,6 +79,33 @@ for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
     });
   });
 
+  test(`auto: volumes are unmounted, wiped and returned (seed ${seed})`, async () => {
+    const cluster = new RepairCluster({ seed, members: 3, busy: true });
+    await supervise(cluster, async () => {
+      cluster.startAll();
+      await cluster.requireRepaired();
+      for (const node of cluster.nodes) {
+        const { memberId } = node.running!.member;
+        const volume = cluster.mount(node);
+        await cluster.require(
+          "a successor is added",
+          () =>
+            cluster.leader?.running?.cluster
+              .members()
+              .some(({ id, peerURLs }) => id !== memberId && peerURLs[0] === node.peerUrls[0]) === true,
+        );
+        await cluster.harm(cluster.random.chance(0.5) ? 0 : 20_000);
+        await cluster.require("the successor has its place", () => node.running !== undefined);
+        const interim = cluster.mount(node, volume);
+        await survive(cluster);
+        assert.ok(await cluster.await(node.disk.stat("data/set-aside/1/member/snap/db"), 5000, "stat"));
+        if (cluster.random.chance(0.5)) cluster.mount(node, interim);
+        else cluster.wipe(node);
+        await cluster.requireRepaired();
+      }
+    });
+  });
+
   test(`--join: two members join one at once, then one is wiped (seed ${seed})`, async () => {
     const cluster = new RepairCluster({ seed, members: 1, busy: true, config: { autoBootstrap: false } });
     const join = ["http://n1:2379", "http://n2:2379", "http://n3:2379"];

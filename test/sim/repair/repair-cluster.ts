@@ -4,14 +4,19 @@
  * removed, that a majority of the voters has data, and that acknowledged writes stay.
  */
 import { quorumOf } from "../../../src/core/membership/reconfig-check.ts";
+import { MemberRemovedError } from "../../../src/net/peer/peer-error.ts";
+import { RecordedRemovalError } from "../../../src/server/bootstrap/own-membership.ts";
 import type { JoinEnvironment } from "../../../src/server/join/join-environment.ts";
 import { planJoin } from "../../../src/server/join/join-plan.ts";
+import { identityOf, rejoinIfReplaced } from "../../../src/server/join/rejoin.ts";
+import type { FormerIdentity } from "../../../src/server/join/set-aside.ts";
 import type { MemberConfig } from "../../../src/server/member-config.ts";
 import type { Outside } from "../../../src/server/member-environment.ts";
 import type { RunningMember } from "../../../src/server/running-member.ts";
-import { type ClusterOptions, SimulatedCluster } from "../cluster.ts";
+import { type ClusterOptions, CONFIG, SimulatedCluster } from "../cluster.ts";
+import type { SimulatedDisk } from "../disk.ts";
 import { memberNetwork } from "../member-network.ts";
-import type { SimulatedNode } from "../node.ts";
+import { SimulatedNode } from "../node.ts";
 import { requestPut } from "../serving-cluster.ts";
 import { Violation } from "../violation.ts";
 import { JoinNetwork } from "./join-network.ts";
@@ -27,10 +32,14 @@ export class RepairCluster extends SimulatedCluster {
   /** Flags for the next start of a node. */
   readonly flags: Map<SimulatedNode, Partial<MemberConfig>> = new Map();
   readonly acknowledged: string[] = [];
+  /** Nodes that were removed, and have exited. */
+  readonly stayingOut: Set<SimulatedNode> = new Set();
   change: EnvironmentChange | undefined = undefined;
   /** The member that each disk holds. */
   readonly #ids = new Map<SimulatedNode, bigint>();
   readonly #wipedIds = new Set<bigint>();
+  /** May be removed although a disk holds them: it was unmounted, or an operator has asked for it. */
+  readonly #releasedIds = new Set<bigint>();
   #clusterId: bigint | undefined = undefined;
   #writes = 0;
 
@@ -39,22 +48,43 @@ export class RepairCluster extends SimulatedCluster {
     super({ ...options, config: { ...config, autoBootstrap: true, autoMaintenance: true, ...options.config } });
   }
 
-  override start(node: SimulatedNode): void {
+  /** `former`: the identity that the node's last life was refused under, as `startEtcdServer()` passes it on. */
+  override start(node: SimulatedNode, former?: FormerIdentity): void {
     const config = { ...node.config, ...this.flags.get(node) };
-    const plan = (_: MemberConfig, outside: Outside): ReturnType<typeof planJoin> => {
-      const environment = {
+    const plan = async (_: MemberConfig, outside: Outside): ReturnType<typeof planJoin> => {
+      const usual = {
         ...outside,
         config,
         admin: this.joins.admin(node),
         peers: this.joins.peers(node),
         archive: undefined,
       };
-      return planJoin({ ...environment, ...this.change?.(environment, node, this) });
+      const environment = { ...usual, ...this.change?.(usual, node, this) };
+      if (former !== undefined && !(await rejoinIfReplaced(environment, former))) throw new MemberRemovedError();
+      return planJoin(environment);
     };
     const joins = config.autoBootstrap === true || config.join.length > 0;
+    const restart = (identity: FormerIdentity): void => {
+      const { process } = node;
+      // Not within the event that ended it.
+      process.setTimer(1, () => {
+        node.kill({ powerLoss: false });
+        this.start(node, identity);
+      });
+    };
+    this.stayingOut.delete(node);
+    node.onEnd = (reason) => {
+      if (!(reason instanceof MemberRemovedError)) this.findings.report(`${node.name} ended: ${String(reason)}`);
+      else if (joins && node.running?.member.isPublished === false) restart(identityOf(node.running.member));
+      else this.stayingOut.add(node);
+    };
     node.start({ network: memberNetwork(this.network, node), config, planJoin: joins ? plan : undefined }).then(
       (running) => this.#started(node, running),
-      (error: unknown) => this.findings.report(`${node.name} does not start: ${String(error)}`),
+      (error: unknown) => {
+        if (error instanceof MemberRemovedError) this.stayingOut.add(node);
+        else if (joins && error instanceof RecordedRemovalError) restart(error.identity);
+        else this.findings.report(`${node.name} does not start: ${String(error)}`);
+      },
     );
   }
 
@@ -66,7 +96,10 @@ export class RepairCluster extends SimulatedCluster {
     this.#ids.set(node, member.memberId);
     member.onApplied.add(() => {
       for (const [{ name }, id] of this.#ids)
-        findings.check(!member.state.cluster.isRemoved(id), () => `${name} was removed, though it has its data`);
+        findings.check(
+          this.#releasedIds.has(id) || !member.state.cluster.isRemoved(id),
+          () => `${name} was removed, though it has its data`,
+        );
       if (!member.isLeader || member.appliedIndex < this.raft.committedIndex) return;
       const { voters } = member.confState;
       const withData = [...this.#ids.values()].filter((id) => voters.includes(id));
@@ -80,6 +113,48 @@ export class RepairCluster extends SimulatedCluster {
     this.#ids.delete(node);
     node.wipe();
     this.start(node);
+  }
+
+  /** The node starts again on `volume`, or without one on an empty directory. Returns the volume that it had. */
+  mount(node: SimulatedNode, volume?: SimulatedDisk): SimulatedDisk {
+    this.#releasedIds.add(this.#ids.get(node) ?? 0n);
+    this.#ids.delete(node);
+    const before = node.swapDisk(volume);
+    this.start(node);
+    return before;
+  }
+
+  /** As `etcdctl member remove`. */
+  async remove(node: SimulatedNode): Promise<void> {
+    const id = this.#ids.get(node)!;
+    this.#releasedIds.add(id);
+    await this.run(6000);
+    const { cluster } = this.alive.find((other) => other !== node)!.running!;
+    await this.await(cluster.removeMember(id), 10_000, "a removal");
+  }
+
+  /** A cluster of one that is none of this one's nodes, at the address of `host`. */
+  async startStranger(host: string, { name, token }: { name: string; token: string }): Promise<SimulatedNode> {
+    const config = {
+      ...CONFIG,
+      name,
+      initialClusterToken: token,
+      initialCluster: new Map([[name, [`http://${host}:2380`]]]),
+    };
+    const node = new SimulatedNode({
+      name: host,
+      world: this.world,
+      log: this.log,
+      random: this.random.fork(),
+      config,
+    });
+    this.network.add(node);
+    const { member } = await this.await(node.start({ network: memberNetwork(this.network, node) }), 10_000, "a start");
+    member.onApplied.add(() =>
+      this.findings.check(member.state.cluster.members().length <= 1, () => "a member was added to a foreign cluster"),
+    );
+    await this.require("the stranger serves", () => member.isPublished);
+    return node;
   }
 
   /** Every node runs, and knows exactly these nodes as the voters. */

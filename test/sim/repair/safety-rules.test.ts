@@ -1,30 +1,6 @@
 /** Each safety rule of joining holds in the situation that it is for, and the simulation fails once the rule is defeated. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
-import type { ClusterOptions } from "../cluster.ts";
-import { supervise } from "../scenario.ts";
-import { type EnvironmentChange, RepairCluster } from "./repair-cluster.ts";
-
-interface Rule {
-  readonly name: string;
-  readonly members: number;
-  readonly situation: (cluster: RepairCluster) => Promise<void>;
-  /** Falsifies the evidence that the rule depends on. */
-  readonly defeat: { readonly change?: EnvironmentChange; readonly plant?: ClusterOptions["plant"] };
-  readonly violation: RegExp;
-}
-
-/** A silent address seems to be an empty member that agrees with everything. */
-const trustSilence: EnvironmentChange = ({ peers }, node, cluster) => ({
-  peers: {
-    ...peers,
-    async probe(url) {
-      const state = await peers.probe(url);
-      const status = { ...cluster.joins.emptyMember(node)!.status(), name: new URL(url).hostname };
-      return state.kind === "silent" ? { kind: "empty", status } : state;
-    },
-  },
-});
+import { type Rule, testRules, trustSilence } from "./safety-rule.ts";
 
 const RULES: readonly Rule[] = [
   {
@@ -128,19 +104,4 @@ const RULES: readonly Rule[] = [
   },
 ];
 
-function run({ members, situation }: Rule, { change, plant }: Rule["defeat"]): Promise<void> {
-  const cluster = new RepairCluster({ seed: 1, members, ...(plant === undefined ? {} : { plant }) });
-  return supervise(cluster, async () => {
-    cluster.startAll();
-    await cluster.requireRepaired();
-    cluster.change = change;
-    await situation(cluster);
-  });
-}
-
-for (const rule of RULES) {
-  test(rule.name, async () => {
-    await run(rule, {});
-    await assert.rejects(run(rule, rule.defeat), (error: Error) => rule.violation.test(String(error.cause)));
-  });
-}
+testRules(RULES);
