@@ -139,6 +139,34 @@ test("a difference that the members found is reported without hashing", () => {
   assert.deepEqual(codes(member("1", "etcd_ts_maintenance_hash_mismatch 1")), ["compaction-hash-mismatch"]);
 });
 
+test("a member that could not come back after losing its data is named", () => {
+  const risky = (reason: string, value = 1): MemberSurvey =>
+    member("1", `etcd_ts_rejoin_risk{reason="${reason}"} ${value}`);
+  assert.deepEqual(codes(risky("initial-cluster", 0)), []);
+  assert.deepEqual(
+    [...codes(risky("credentials")), ...codes(risky("client-urls"))],
+    ["cannot-rejoin", "cannot-rejoin"],
+  );
+  assert.deepEqual(report(risky("initial-cluster")).findings[0]!.remedy[0]!.command, [
+    "etcd",
+    "--initial-cluster=m1=http://m1:2380,m2=http://m2:2380,m3=http://m3:2380",
+  ]);
+});
+
+test("a replacement gets a login if there are users, unless the members' usual flags have one", () => {
+  const lastFlag = (metrics: string): string | undefined => {
+    const alarms = [{ memberId: "1", type: "CORRUPT" }];
+    const { findings } = report(member("1", metrics, { alarms }), member("2", metrics), member("3", metrics));
+    return findings[0]!.remedy[1]!.command!.at(-1);
+  };
+  const checked = ["credentials", "client-urls"]
+    .map((reason) => `etcd_ts_rejoin_risk{reason="${reason}"} 0\n`)
+    .join("");
+  assert.equal(lastFlag("etcd_ts_auth_enabled 0"), "--join-replace");
+  assert.equal(lastFlag("etcd_ts_auth_enabled 1"), "--join-password-file=PASSWORD_FILE");
+  assert.equal(lastFlag(`${checked}etcd_ts_auth_enabled 1`), "--join-replace");
+});
+
 test("the text fits 100 columns and has no control characters, whatever the names are", () => {
   const name = `it's $(x) \x1b[2J\n${"n".repeat(200)}`;
   const state = { alarms: [{ memberId: "1", type: "CORRUPT" }], errors: [name], version: name };

@@ -21,14 +21,15 @@ import { RecordedRemovalError } from "./bootstrap/own-membership.ts";
 import type { ServerConfig } from "./config.ts";
 import { planInitialCluster } from "./discovery/initial-cluster.ts";
 import { MACHINE_RESOLVER } from "./discovery/name-resolver.ts";
-import { type JoinPlan, planJoin } from "./join/join-plan.ts";
+import type { JoinPlan } from "./join/join-plan.ts";
+import { JoinPorts } from "./join/join-ports.ts";
+import { mayJoin, planStart, prepareRestart } from "./join/joining-start.ts";
 import { nodeJoinEnvironment } from "./join/node-join.ts";
-import { identityOf, rejoinIfReplaced } from "./join/rejoin.ts";
+import { identityOf } from "./join/rejoin.ts";
 import { rejoinCheck } from "./join/rejoin-check.ts";
 import type { FormerIdentity } from "./join/set-aside.ts";
 import {
   clientConnectionsMax,
-  closePorts,
   type Listening,
   listenAll,
   logPeerTraffic,
@@ -64,31 +65,29 @@ export async function startEtcdServer(settings: ServerConfig, machine: Outside):
   // As in etcd, the certificates of peers must name the domain only when the peers were found there.
   const tls = prepareTls(hasData ? { ...settings, discoverySrv: "" } : settings, outside);
   requireSeparate(settings.listenClientUrls, settings.listenClientHttpUrls);
-  let ports = await reservePorts(settings, connectionsMax, logger);
+  const joinPorts = new JoinPorts(settings, outside.clock, () => reservePorts(settings, connectionsMax, logger));
+  await joinPorts.reserved();
   try {
     const config = await configAtStart(settings, hasData, outside);
-    if (config.join.length === 0 && config.autoBootstrap !== true)
-      return await startOnPorts(config, outside, { ports, tls, connectionsMax, join: undefined });
-    const environment = nodeJoinEnvironment(config, outside, tls);
+    const environment = mayJoin(config) ? nodeJoinEnvironment(config, outside, tls) : undefined;
     for (;;) {
-      // The search has listeners of its own, and may take long: refused clients go on to other members.
-      closePorts(ports);
-      const join = await planJoin(environment);
-      ports = await reservePorts(settings, connectionsMax, logger);
+      const join = environment && (await planStart(environment, joinPorts));
+      const ports = await joinPorts.reserved();
       let former: FormerIdentity | undefined;
       const onRemoved = (identity: FormerIdentity): void => {
         former = identity;
       };
       try {
-        return await startOnPorts(join.config, outside, { ports, tls, connectionsMax, join, onRemoved });
+        return await startOnPorts(join?.config ?? config, outside, { ports, tls, connectionsMax, join, onRemoved });
       } catch (error) {
         if (error instanceof RecordedRemovalError) former = error.identity;
-        closePorts(ports);
-        if (former === undefined || !(await rejoinIfReplaced(environment, former))) throw error;
+        joinPorts.release();
+        if (environment === undefined || former === undefined || !(await prepareRestart(environment, former)))
+          throw error;
       }
     }
   } catch (error) {
-    closePorts(ports);
+    joinPorts.release();
     throw error;
   }
 }
@@ -102,7 +101,7 @@ async function startOnPorts(
     connectionsMax: number;
     join: JoinPlan | undefined;
     /** Called if the start fails because the cluster has removed the member. */
-    onRemoved?: (identity: FormerIdentity) => void;
+    onRemoved: (identity: FormerIdentity) => void;
   },
 ): Promise<EtcdServer> {
   const { ports, tls, connectionsMax, join } = parts;
@@ -125,7 +124,7 @@ async function startOnPorts(
     const joined = await join?.attach(running.member);
     await server.open(ports, joined?.voting);
   } catch (error) {
-    if (error instanceof MemberRemovedError) parts.onRemoved?.(identityOf(running.member));
+    if (error instanceof MemberRemovedError) parts.onRemoved(identityOf(running.member));
     await closeAfterFailure(server);
     throw error;
   }

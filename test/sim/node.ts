@@ -204,7 +204,7 @@ export class SimulatedNode {
     options: {
       network?: MemberNetwork | undefined;
       config?: Partial<MemberConfig>;
-      planJoin?: ((config: MemberConfig, outside: Outside) => Promise<JoinPlan>) | undefined;
+      planJoin?: ((config: MemberConfig, outside: Outside) => Promise<JoinPlan | undefined>) | undefined;
     } = {},
   ): Promise<RunningMember> {
     if (!this.#isVacant) throw new Error(`${this.name} runs already`);

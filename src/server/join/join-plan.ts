@@ -150,5 +150,6 @@ async function rejoinJobs(environment: JoinEnvironment, member: Member): Promise
   if (mayReplace(config)) jobs.push(successorWatch(environment, member));
   const record = await loadRejoinRecord(environment);
   if (record?.clusterId === member.clusterId) jobs.push(formerAlarmsJob(environment, member, record));
+  else if (record !== undefined) await removeRejoinRecord(environment);
   return jobs;
 }

@@ -26,9 +26,10 @@ const UNREACHABLE_ROUNDS = 5;
 export function rejoinCheck(member: Member, flags: StartFlags, admin: ClusterAdmin | undefined): Job {
   const credentials = admin && new CredentialsCheck(member, admin);
   const failureMessage = "failed to check whether this member could rejoin";
+  let warnedList: string | undefined;
   const check = periodicJob(member, { periodMs: CHECK_MS, failureMessage }, async () => {
     if (!member.isPublished) return;
-    checkList(member, flags);
+    warnedList = checkList(member, flags, warnedList);
     await credentials?.runIfDue();
   });
   return {
@@ -40,18 +41,22 @@ export function rejoinCheck(member: Member, flags: StartFlags, admin: ClusterAdm
   };
 }
 
-function checkList(member: Member, flags: StartFlags): void {
+/** Warns again when the members change. Returns the list that the log has advised, if there is a risk. */
+function checkList(member: Member, flags: StartFlags, warnedList: string | undefined): string | undefined {
   const { config, memberId, logger, state } = member;
   // A discovery service or DNS names the members instead.
-  if (config.discoverySrv !== "" || config.discovery.endpoints.length > 0) return;
+  if (config.discoverySrv !== "" || config.discovery.endpoints.length > 0) return undefined;
   const members = state.cluster.members();
   const reason = secondClusterRisk(flags, memberId, members);
-  if (!isNewRisk(member, "initial-cluster", reason !== undefined)) return;
+  member.metrics.maintenance.rejoinRisks.set("initial-cluster", reason !== undefined);
+  if (reason === undefined) return undefined;
   const list = urlsMapText(new Map(members.filter(isStarted).map(({ name, peerURLs }) => [name, peerURLs])));
+  if (list === warnedList) return list;
   logger.warn("this member could start a second cluster if it lost its data", {
     reason,
     hint: `list all members for its next start: ${shellCommand([`--initial-cluster=${list}`])}`,
   });
+  return list;
 }
 
 function isNewRisk({ metrics }: Member, risk: RejoinRisk, isPresent: boolean): boolean {

@@ -33,7 +33,7 @@ export class JoinNetwork {
         const { process } = node;
         this.#listeners.set(process, member);
         const timer = process.setRepeating(DIAL_MS, () => {
-          for (const { peerUrls } of this.#dialers(node)) member.onRaftTraffic(peerUrls);
+          for (const { peerUrls } of this.dialers(node)) member.onRaftTraffic(peerUrls);
         });
         return async () => {
           timer.cancel();
@@ -71,7 +71,8 @@ export class JoinNetwork {
     };
   }
 
-  #dialers(node: SimulatedNode): SimulatedNode[] {
+  /** The running members that list this node and reach it. */
+  dialers(node: SimulatedNode): SimulatedNode[] {
     return this.#cluster.alive.filter(
       ({ name, running }) =>
         this.#cluster.network.isOpen(name, node.name) &&

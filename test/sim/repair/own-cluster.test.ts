@@ -1,6 +1,7 @@
 /** A member recognizes its cluster, gives up its data only for a successor, and clears only its own alarms. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { hostUrl } from "../../../src/base/go/go-url.ts";
 import type { PeerState } from "../../../src/core/membership/bootstrap-step.ts";
 import { createMember, type Member } from "../../../src/core/membership/member.ts";
 import { AlarmAction, AlarmType } from "../../../src/proto/generated/rpc.ts";
@@ -138,6 +139,31 @@ testRules([
     },
     defeat: { change: changeSightings(() => ({ kind: "silent", reason: "not seen" })) },
     violation: /in a second cluster/,
+  },
+  {
+    name: "a founder without auto rejoins its running cluster, empty and with its late volume",
+    members: 1,
+    config: { autoBootstrap: false, listenPeerUrls: [hostUrl("http", "0.0.0.0:2380")] },
+    async situation(cluster) {
+      const founder = cluster.nodes[0]!;
+      for (const node of [cluster.prepareJoin(), cluster.prepareJoin()]) {
+        cluster.flags.set(node, { join: ["http://n1:2379"] });
+        cluster.start(node);
+      }
+      await cluster.requireRepaired();
+      const { memberId } = founder.running!.member;
+      const volume = cluster.mount(founder);
+      await cluster.world.runWhile(() => founder.running === undefined);
+      assert.notEqual(idOf(founder), memberId, "it founded the cluster again");
+      // A learner that restarts must still ask for its promotion.
+      cluster.crash(founder, false);
+      cluster.start(founder);
+      await cluster.requireRepaired();
+      cluster.mount(founder, volume);
+      await cluster.requireRepaired();
+    },
+    defeat: { change: changeSightings(() => ({ kind: "silent", reason: "not seen" })) },
+    violation: /founded the cluster again/,
   },
   {
     name: "a member that an operator removed stays out, with its data",

@@ -7,8 +7,8 @@ import { quorumOf } from "../../../src/core/membership/reconfig-check.ts";
 import { MemberRemovedError } from "../../../src/net/peer/peer-error.ts";
 import { RecordedRemovalError } from "../../../src/server/bootstrap/own-membership.ts";
 import type { JoinEnvironment } from "../../../src/server/join/join-environment.ts";
-import { planJoin } from "../../../src/server/join/join-plan.ts";
-import { identityOf, rejoinIfReplaced } from "../../../src/server/join/rejoin.ts";
+import { mayJoin, planStart, prepareRestart } from "../../../src/server/join/joining-start.ts";
+import { identityOf } from "../../../src/server/join/rejoin.ts";
 import type { FormerIdentity } from "../../../src/server/join/set-aside.ts";
 import type { MemberConfig } from "../../../src/server/member-config.ts";
 import type { Outside } from "../../../src/server/member-environment.ts";
@@ -51,7 +51,7 @@ export class RepairCluster extends SimulatedCluster {
   /** `former`: the identity that the node's last life was refused under, as `startEtcdServer()` passes it on. */
   override start(node: SimulatedNode, former?: FormerIdentity): void {
     const config = { ...node.config, ...this.flags.get(node) };
-    const plan = async (_: MemberConfig, outside: Outside): ReturnType<typeof planJoin> => {
+    const plan = async (_: MemberConfig, outside: Outside): ReturnType<typeof planStart> => {
       const usual = {
         ...outside,
         config,
@@ -60,10 +60,10 @@ export class RepairCluster extends SimulatedCluster {
         archive: undefined,
       };
       const environment = { ...usual, ...this.change?.(usual, node, this) };
-      if (former !== undefined && !(await rejoinIfReplaced(environment, former))) throw new MemberRemovedError();
-      return planJoin(environment);
+      if (former !== undefined && !(await prepareRestart(environment, former))) throw new MemberRemovedError();
+      return planStart(environment, { isDialed: async () => this.joins.dialers(node).length > 0, release() {} });
     };
-    const joins = config.autoBootstrap === true || config.join.length > 0;
+    const joins = mayJoin(config);
     const restart = (identity: FormerIdentity): void => {
       const { process } = node;
       // Not within the event that ended it.
