@@ -24,7 +24,7 @@ export function closeAfterFailure(resource: Closable): Promise<void> {
 }
 
 /** Closes each file, as {@link allTried}. Rejects with FileError. */
-export async function closeAll(holders: readonly { readonly file: File }[]): Promise<void> {
+export async function closeAll(holders: readonly { readonly file: Pick<File, "close"> }[]): Promise<void> {
   await allTried(holders.map(({ file }) => file.close.bind(file)));
 }
 

@@ -56,6 +56,8 @@ export interface LockOptions {
   readonly reserveBytes?: number;
 }
 
+export type FileReader = Readonly<Pick<File, "path">> & Pick<File, "read" | "readSync" | "size" | "close">;
+
 export interface File {
   /** The name that errors give. Whoever renames an open file sets it. */
   path: string;
@@ -63,6 +65,8 @@ export interface File {
   read(into: Uint8Array, position: number): Promise<number>;
   /** As {@link read} but holds the loop: for single cold pages only. */
   readSync(into: Uint8Array, position: number): number;
+  /** A reader that bypasses the system's cache, for one read at a time. Undefined, or no such method, where there is none. */
+  openUncached?(): FileReader | undefined;
   writev(parts: readonly Uint8Array[], position: number): Promise<void>;
   /**
    * Writes and makes durable in one trip off the main thread (write + fdatasync). Whole blocks ({@link BLOCK_BYTES}) may go past the system's cache.

@@ -9,6 +9,7 @@ import { type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
 import { AlarmType } from "../../src/proto/generated/rpc.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
+import { withoutChecksums } from "../support/page-checksums.ts";
 
 const BEFORE = "a value that is the same everywhere";
 const AFTER = "a value that is not same everywhere";
@@ -31,7 +32,7 @@ async function alterDatabase(cluster: LocalCluster, at: number): Promise<void> {
     found++;
   }
   assert.ok(found > 0, "the value is in the database");
-  await writeFile(path, bytes);
+  await writeFile(path, withoutChecksums(bytes));
 }
 
 async function corruptMembers(cluster: LocalCluster, at: number): Promise<readonly bigint[]> {

@@ -11,6 +11,7 @@ import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
 import { AlarmAction, AlarmRequest, AlarmResponse, AlarmType } from "../../src/proto/generated/rpc.ts";
+import { withoutChecksums } from "../support/page-checksums.ts";
 import { type Kind, ProcessCluster, type ProcessMember } from "./process-cluster.ts";
 import { missing } from "./reference.ts";
 
@@ -36,7 +37,7 @@ async function alterDatabase(cluster: ProcessCluster, member: ProcessMember, fro
     found++;
   }
   assert.ok(found > 0, `"${from}" is in the database of ${member.name}`);
-  writeFileSync(path, bytes);
+  writeFileSync(path, withoutChecksums(bytes));
 }
 
 async function alarms(member: ProcessMember, action: AlarmAction, named = 0n): Promise<AlarmResponse["alarms"]> {

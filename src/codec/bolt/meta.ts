@@ -12,8 +12,15 @@
  *          64  txid      u64
  *          72  checksum  u64  FNV-1a of offsets 16 to 71
  *
+ * Our seal follows, in bytes that bbolt does not read, and clears whenever it writes the page (ADR 0057):
+ *
+ *   offset 80  magic     u32  0x31435354
+ *          84  root      u32  checksum of the root page (`page-checksum.ts`)
+ *          88  checksum  u32  CRC32C of offsets 16 to 87, which binds the seal to this transaction
+ *
  * It fits in the first 512-byte sector of its page, so that it is written whole or not at all.
  */
+import { crc32c } from "../crc32c.ts";
 import { fnv1a64 } from "./checksum.ts";
 import {
   flagsAndCount,
@@ -30,6 +37,8 @@ import {
 export const META_BYTES = 80;
 const MAGIC = 0xed0cdaed;
 const VERSION = 2;
+export const SEALED_META_BYTES = 92;
+const SEAL_MAGIC = 0x31435354;
 
 export interface Meta {
   readonly pageSize: number;
@@ -41,13 +50,15 @@ export interface Meta {
   /** High-water mark: pages in the file, used or free. */
   readonly pageCount: number;
   readonly txid: number;
+  /** Undefined without a valid seal: nothing is known about the checksums of the pages then. */
+  readonly rootChecksum?: number | undefined;
 }
 
 export type MetaResult =
   | { readonly ok: true; readonly meta: Meta }
   | { readonly ok: false; readonly reason: string; readonly magicIsRight: boolean };
 
-/** Reads the meta page at the start of `bytes` (at least {@link META_BYTES} long). */
+/** Reads the meta page at the start of `bytes` (at least {@link META_BYTES} long), and its seal if that is there too. */
 export function decodeMeta(bytes: Uint8Array): MetaResult {
   if (bytes.length < META_BYTES) return bad("shorter than a meta page");
   const words = new Uint32Array(bytes.slice(0, META_BYTES).buffer);
@@ -71,12 +82,23 @@ export function decodeMeta(bytes: Uint8Array): MetaResult {
     return bad(`freelist page ${freelist} is not below the page count ${pageCount}`, true);
   if (!Number.isSafeInteger(txid)) return bad(`txid ${txid} is out of range`, true);
   const meta = { pageSize, root, sequence: u64At(words, 10), freelist: none ? undefined : freelist, pageCount, txid };
-  return { ok: true, meta };
+  const rootChecksum = decodeSeal(bytes);
+  return { ok: true, meta: rootChecksum === undefined ? meta : { ...meta, rootChecksum } };
+}
+
+function decodeSeal(bytes: Uint8Array): number | undefined {
+  if (bytes.length < SEALED_META_BYTES) return undefined;
+  const words = new Uint32Array(new Uint8Array(bytes.subarray(0, SEALED_META_BYTES)).buffer);
+  return words[20] === SEAL_MAGIC && words[22] === sealChecksum(bytes) ? words[21] : undefined;
+}
+
+function sealChecksum(bytes: Uint8Array): number {
+  return crc32c(bytes.subarray(PAGE_HEADER_BYTES, SEALED_META_BYTES - 4), 0);
 }
 
 /** Fills a whole meta page (of `meta.pageSize` bytes, zeros before) for the slot that the txid chooses, or the given slot. */
 export function encodeMeta(meta: Meta, into: Uint8Array, slot: number = meta.txid % 2): void {
-  const words = new Uint32Array(META_BYTES / 4);
+  const words = new Uint32Array(SEALED_META_BYTES / 4);
   putU64(words, 0, slot);
   words[2] = flagsAndCount(PageFlag.Meta, 0);
   words[4] = MAGIC;
@@ -92,6 +114,11 @@ export function encodeMeta(meta: Meta, into: Uint8Array, slot: number = meta.txi
   const sum = fnv1a64(bytes.subarray(PAGE_HEADER_BYTES, META_BYTES - 8));
   words[18 + LOW_WORD] = sum.low;
   words[19 - LOW_WORD] = sum.high;
+  if (meta.rootChecksum !== undefined) {
+    words[20] = SEAL_MAGIC;
+    words[21] = meta.rootChecksum;
+    words[22] = sealChecksum(bytes);
+  }
   into.set(bytes);
 }
 

@@ -9,6 +9,10 @@ export const ALIGNED_BYTES_MAX: number = 4 << 20;
 /** ES2024, which Node 20 has. */
 const ResizableBuffer = ArrayBuffer as new (length: number, options: { maxByteLength: number }) => ArrayBuffer;
 
+export function alignedBytes(length: number): Uint8Array {
+  return new Uint8Array(new ResizableBuffer(length, { maxByteLength: length }));
+}
+
 /** Serves one write at a time. */
 export class AlignedMemory {
   #bytes: Uint8Array | undefined;
@@ -22,7 +26,7 @@ export class AlignedMemory {
   /** A copy of the parts, of `length` bytes in all, until {@link giveBack}. Undefined when they are too long, or another write has the memory. */
   lend(parts: readonly Uint8Array[], length: number): Uint8Array | undefined {
     if (this.#isLent || length > ALIGNED_BYTES_MAX) return undefined;
-    this.#bytes ??= new Uint8Array(new ResizableBuffer(ALIGNED_BYTES_MAX, { maxByteLength: ALIGNED_BYTES_MAX }));
+    this.#bytes ??= alignedBytes(ALIGNED_BYTES_MAX);
     this.#isLent = true;
     let at = 0;
     for (const part of parts) {

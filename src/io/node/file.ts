@@ -8,7 +8,7 @@
 import * as fs from "node:fs";
 import { assert } from "../../base/assert.ts";
 import { allEnded } from "../all-ended.ts";
-import { type File, FileError, type LockOptions } from "../file-system.ts";
+import { type File, FileError, type FileReader, type LockOptions } from "../file-system.ts";
 import type { Logger } from "../logger.ts";
 import type { AlignedMemory } from "./aligned-memory.ts";
 import { type ProgramThread, runOnDescriptor } from "./descriptor-program.ts";
@@ -17,6 +17,7 @@ import { codeOf, fileError, isAbsent } from "./file-error.ts";
 import { type HeldLock, type LockTarget, releaseLock, takeLock } from "./file-lock.ts";
 import { freeBytes, mayFit } from "./free-space.ts";
 import { systemPath } from "./system-path.ts";
+import { UncachedReader } from "./uncached-reader.ts";
 import { writeAll } from "./write-all.ts";
 
 /** What the files of one file system share. */
@@ -97,6 +98,10 @@ export class NodeFile implements File {
       }
     }
     return done;
+  }
+
+  openUncached(): FileReader | undefined {
+    return UncachedReader.open(this.#fd, this);
   }
 
   writev(parts: readonly Uint8Array[], position: number): Promise<void> {

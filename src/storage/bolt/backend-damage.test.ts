@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { clock, countOf, options, PATH, put } from "../../../test/support/disk-backend.ts";
 import { fuzzRounds } from "../../../test/support/fuzz-rounds.ts";
 import { MemoryDisk } from "../../../test/support/memory-disk.ts";
+import { withoutChecksums } from "../../../test/support/page-checksums.ts";
 import { Prng } from "../../../test/support/prng.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
@@ -76,7 +77,7 @@ function flipped(bytes: Uint8Array, at: number): Uint8Array {
 test("a page in two trees is refused: a write to one of them would change the other", async () => {
   const { backend, image: sound } = await soundDatabase();
   const { buckets } = backend.file.state;
-  const image = Buffer.from(sound);
+  const image = withoutChecksums(Buffer.from(sound));
   // A bucket is its name, and the number of its root page.
   const bucket = (name: string, root: Bucket): Buffer =>
     Buffer.concat([utf8(name), new Uint8Array(Uint32Array.of(buckets.get(root)!.root).buffer)]);
@@ -113,7 +114,8 @@ test("damage anywhere gives a typed error or goes unnoticed, but never a crash, 
   const { image: sound } = await soundDatabase();
   let refused = 0;
   for (let i = 0; i < fuzzRounds(600); i++) {
-    const image = sound.slice();
+    // Without checksums the structure alone has to be safe to read.
+    const image = i % 4 === 0 ? sound.slice() : withoutChecksums(sound.slice());
     const words = new Uint32Array(image.buffer);
     const page = 2 + random.integer(image.length / 1024 - 2);
     for (let changes = 1 + random.integer(3); changes > 0; changes--) {
@@ -142,5 +144,6 @@ test("a page of a large file that claims more pages than memory has is refused b
   const file = await new MemoryDisk().open(PATH, "write");
   const pager = new Pager(file, new PageCache({ clock, cacheBytes: 0, pageSize: 4096 }), 2 ** 21);
   const header = new Uint32Array([3, 0, 0, 2 ** 20]);
-  assert.throws(() => pager.overflowOf(header, 0, 3), /page 3 at offset 12288: 1048576 overflow pages are more than/);
+  await file.writev([new Uint8Array(header.buffer), new Uint8Array(4080)], 3 * 4096);
+  assert.throws(() => pager.page(3), /page 3 at offset 12288: 1048576 overflow pages are more than/);
 });

@@ -2,6 +2,7 @@
 import type { Clock } from "../../io/clock.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
+import type { BoltDamagedError } from "./errors.ts";
 
 /** Durations in seconds, as etcd's histograms take them. */
 export interface BackendObserver {
@@ -39,6 +40,8 @@ export interface BackendOptions {
   readonly pageSize?: number;
   /** The disk failed: nothing is written any more. */
   readonly onFatal?: (error: Error) => void;
+  /** The file in use is damaged. Called in the middle of the read that found it, which then throws. */
+  readonly onDamage?: (error: BoltDamagedError) => void;
   /** The disk is full (true), or has space again (false). */
   readonly onOutOfSpace?: (outOfSpace: boolean) => void;
   readonly observer?: BackendObserver;

@@ -23,7 +23,7 @@ import type { WriteBuffer } from "./commit/write-buffer.ts";
 import { removeLeftovers, wasNeverCreated } from "./database-path.ts";
 import { Defragmenter } from "./defrag/defragmenter.ts";
 import { DEFAULT_PAGE_BYTES } from "./empty-database.ts";
-import { BackendOutOfSpaceError, BoltLockedError } from "./errors.ts";
+import { BackendOutOfSpaceError, type BoltDamagedError, BoltLockedError } from "./errors.ts";
 import { BoltPinnedReader } from "./pinned-reader.ts";
 import { BoltSnapshot } from "./snapshot.ts";
 import type { Visit } from "./tree/tree-read.ts";
@@ -51,10 +51,24 @@ export class BoltBackend implements Backend {
     this.#clock = options.clock;
     this.#log = options.logger;
     this.#writes = new GroupCommit(file, options, (buffer) => this.#defragmenter.note(buffer));
-    this.#defragmenter = new Defragmenter(this.#writes, options, (old) => this.#closeIfUnused(old));
+    this.#defragmenter = new Defragmenter(this.#writes, options, (old) => {
+      old.pager.verifier.listener = undefined;
+      this.#listenForDamage();
+      this.#closeIfUnused(old);
+    });
     this.#retired = false;
     this.#isLeftToReaders = false;
     this.#closing = undefined;
+    this.#listenForDamage();
+  }
+
+  #listenForDamage(): void {
+    const { path } = this;
+    this.#writes.file.pager.verifier.listener = {
+      damaged: (error) => this.#options.onDamage?.(error),
+      misread: (page) =>
+        this.#log.warn("a database page was wrong when read, and right when read again", { path, page }),
+    };
   }
 
   /**
@@ -129,6 +143,16 @@ export class BoltBackend implements Backend {
   /** Why the backend takes no more writes. */
   get fatalError(): Error | undefined {
     return this.#writes.fatalError;
+  }
+
+  /** Whether every page has a checksum. A file that another program wrote last has none until it is defragmented. */
+  get hasChecksums(): boolean {
+    return this.#writes.file.state.meta.rootChecksum !== undefined;
+  }
+
+  /** The first damage that was found in the file in use. */
+  get damage(): BoltDamagedError | undefined {
+    return this.#writes.file.pager.verifier.damage;
   }
 
   /** The file in use; for checks and tests. */

@@ -298,7 +298,7 @@ export class BoltFile {
         writing.catch(() => undefined);
       }
     } catch (error) {
-      // Nothing may be under way when the commit is undone. A page that could not be written looks damaged when it is read back: the failed write is the cause.
+      // Nothing may be under way when the commit is undone. A failed write goes before other errors.
       const [written] = await Promise.allSettled([writing]);
       throw written.status === "rejected" ? written.reason : error;
     } finally {

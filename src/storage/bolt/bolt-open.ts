@@ -2,7 +2,7 @@
 import { utf8Text } from "../../base/bytes.ts";
 import { decodeBucketValue } from "../../codec/bolt/bucket-value.ts";
 import { PAGE_HEADER_BYTES } from "../../codec/bolt/layout.ts";
-import { decodeMeta, META_BYTES, type Meta } from "../../codec/bolt/meta.ts";
+import { decodeMeta, type Meta, SEALED_META_BYTES } from "../../codec/bolt/meta.ts";
 import { type NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
 import { StoredEntry } from "../../core/mvcc/stored-entry.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -58,7 +58,7 @@ export async function readMeta(file: File, fileBytes: number): Promise<FoundMeta
 }
 
 async function readMetaAt(file: File, offset: number): Promise<ReturnType<typeof decodeMeta>> {
-  const bytes = new Uint8Array(META_BYTES);
+  const bytes = new Uint8Array(SEALED_META_BYTES);
   const got = await file.read(bytes, offset);
   return decodeMeta(bytes.subarray(0, got));
 }
@@ -80,13 +80,17 @@ export async function walkColdFile(
   }
 }
 
-/** Visits every page that the transaction reaches: what is not reached is free. */
-export async function walkFile(
-  pager: Pager,
-  clock: Clock,
-  meta: Meta,
-  visit: EntryVisitor | undefined,
-): Promise<{ free: FreePages; buckets: Map<string, BucketState> }> {
+interface WalkedFile {
+  readonly free: FreePages;
+  readonly buckets: Map<string, BucketState>;
+}
+
+/** Visits and verifies every page that the transaction reaches, with a new pager: what is not reached is free. */
+export function walkFile(pager: Pager, clock: Clock, meta: Meta, visit: EntryVisitor | undefined): Promise<WalkedFile> {
+  return pager.verifier.learn(meta, () => walkTrees(pager, clock, meta, visit));
+}
+
+async function walkTrees(pager: Pager, clock: Clock, meta: Meta, visit: EntryVisitor | undefined): Promise<WalkedFile> {
   // 1: used, as the two meta pages are. Pages beyond the file read as undefined.
   const used = new Uint8Array(meta.pageCount).fill(1, 0, 2);
   const path = pager.file.path;

@@ -3,6 +3,8 @@ import { assert } from "../../base/assert.ts";
 import { isPageSize } from "../../codec/bolt/layout.ts";
 import { encodeMeta } from "../../codec/bolt/meta.ts";
 import { NodePage } from "../../codec/bolt/node-page.ts";
+import { sealPage } from "../../codec/bolt/page-checksum.ts";
+import { crc32c } from "../crc32c.ts";
 import { writeEmptyBuckets } from "./tree/bucket-state.ts";
 
 /** Of a new file, unless another size is asked for. */
@@ -12,8 +14,9 @@ export const DEFAULT_PAGE_BYTES = 4096;
 export function emptyDatabase(pageSize: number, buckets: readonly string[]): Uint8Array {
   assert(isPageSize(pageSize), "a page size that bbolt knows");
   const bytes = new Uint8Array(pageSize * 3);
-  writeEmptyBuckets(buckets, new NodePage(2, bytes, new Uint32Array(bytes.buffer), pageSize * 2, pageSize));
-  const meta = { pageSize, root: 2, sequence: 0, freelist: undefined, pageCount: 3 };
+  const root = new NodePage(2, bytes, new Uint32Array(bytes.buffer), pageSize * 2, pageSize);
+  const rootChecksum = sealPage(root, writeEmptyBuckets(buckets, root), crc32c);
+  const meta = { pageSize, root: 2, sequence: 0, freelist: undefined, pageCount: 3, rootChecksum };
   encodeMeta({ ...meta, txid: 0 }, bytes);
   encodeMeta({ ...meta, txid: 1 }, bytes.subarray(pageSize));
   return bytes;

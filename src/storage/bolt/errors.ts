@@ -1,22 +1,17 @@
 /** What can go wrong with a bbolt file, as types: callers decide by class and field, never by text. */
+import { DamageError } from "../../base/errors/damage-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 
 /** The file is not what it should be. Names file, page and reason. */
-export class BoltDamagedError extends Error {
+export class BoltDamagedError extends DamageError {
   override readonly name = "BoltDamagedError";
-  readonly path: string;
   /** Page number, -1 when it is about the file as a whole. */
   readonly page: number;
-  /** Byte offset in the file. */
-  readonly offset: number;
-  readonly reason: string;
 
   constructor(path: string, page: number, offset: number, reason: string) {
-    super(page < 0 ? `${path}: ${reason}` : `${path}: page ${page} at offset ${offset}: ${reason}`);
-    this.path = path;
+    const place = page < 0 ? path : `${path}: page ${page} at offset ${offset}`;
+    super(`${place}: ${reason}`, { part: "database", path, offset, reason });
     this.page = page;
-    this.offset = offset;
-    this.reason = reason;
   }
 }
 

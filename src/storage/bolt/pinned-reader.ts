@@ -35,6 +35,10 @@ export class BoltPinnedReader implements PinnedReader {
     return this.state.meta.pageCount * this.state.meta.pageSize;
   }
 
+  get isReleased(): boolean {
+    return this.#released;
+  }
+
   /** Names in byte order, also of buckets that etcd does not know. */
   get bucketNames(): readonly string[] {
     return [...this.state.buckets.keys()];

@@ -1,14 +1,16 @@
 /**
  * A whole database as a stream while writes go on: two meta pages of the pinned transaction (the second one transaction older, as bbolt's
  * Tx.WriteTo has it), then the pages up to its high-water mark as they are in the file. Pages that the transaction does not use come along
- * with whatever they hold.
+ * with whatever they hold. The others are verified, so a stream with a wrong byte in them never reaches its end.
  */
 import { encodeMeta } from "../../codec/bolt/meta.ts";
 import { FileError } from "../../io/file-system.ts";
 import { type EntryVisitor, walkFile } from "./bolt-open.ts";
 import { PageCache } from "./cache/page-cache.ts";
 import { Pager } from "./cache/pager.ts";
+import { BoltDamagedError } from "./errors.ts";
 import type { BoltPinnedReader } from "./pinned-reader.ts";
+import { StreamCheck } from "./stream-check.ts";
 
 /** Usual bytes of a piece of the stream: for 128 KiB each, sending a database took twice the CPU time. */
 export const SNAPSHOT_PIECE_BYTES = 524288;
@@ -20,9 +22,10 @@ export class BoltSnapshot {
   readonly reader: BoltPinnedReader;
   /** Where the memory of pieces comes from; a piece is used up when the next one is asked for. Fresh memory unless set. */
   allocate: (bytes: number) => Uint8Array;
-  /** Bytes of the pieces behind the meta pages; the last may have fewer. */
+  /** Bytes of the pieces behind the meta pages; a multiple of the page size. The last may have fewer. */
   pieceBytes: number;
   readonly #onClose: () => void;
+  #check: StreamCheck | undefined;
   #at: number;
   #hasFailed: boolean;
   #closed: boolean;
@@ -33,6 +36,7 @@ export class BoltSnapshot {
     this.pieceBytes = SNAPSHOT_PIECE_BYTES;
     this.#onClose = onClose;
     this.sizeBytes = reader.sizeBytes;
+    this.#check = undefined;
     this.#at = 0;
     this.#hasFailed = false;
     this.#closed = false;
@@ -48,6 +52,7 @@ export class BoltSnapshot {
     const meta = this.reader.state.meta;
     if (this.#closed || this.#at >= this.sizeBytes) return undefined;
     if (this.#at === 0) {
+      this.#check = await StreamCheck.of(this.reader);
       const pages = new Uint8Array(meta.pageSize * 2);
       const written = { ...meta, freelist: undefined };
       encodeMeta(written, pages, 0);
@@ -58,8 +63,20 @@ export class BoltSnapshot {
     const piece = this.allocate(Math.min(this.pieceBytes, this.sizeBytes - this.#at));
     const got = await this.reader.file.file.read(piece, this.#at);
     if (got < piece.length) throw new FileError("read", this.reader.file.file.path, "EOF");
+    if (!this.#closed) this.#verify(piece);
     this.#at += piece.length;
-    return piece;
+    return this.#closed ? undefined : piece;
+  }
+
+  #verify(piece: Uint8Array): void {
+    const { verifier, pageSize, file } = this.reader.file.pager;
+    for (const id of this.#check?.add(piece, this.#at) ?? []) {
+      const { bytes } = verifier.reread(id);
+      const at = id * pageSize - this.#at;
+      // The disk has the right bytes, but they cannot be put in place of wrong ones in another piece.
+      if (at < 0 || at + bytes.length > piece.length) throw new FileError("read", file.path, "EIO");
+      piece.set(bytes, at);
+    }
   }
 
   /**
@@ -72,6 +89,7 @@ export class BoltSnapshot {
       if (check !== undefined && !this.#closed) await this.#walk(check);
     } catch (error) {
       this.#hasFailed = true;
+      if (error instanceof BoltDamagedError && !this.#closed) this.reader.file.pager.verifier.record(error);
       throw error;
     } finally {
       this.close();

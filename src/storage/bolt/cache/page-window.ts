@@ -4,9 +4,11 @@
  *
  *     await window.load([17, 18, 19, 40]);      4: one read of 17..19, one of 40; cached pages are not read
  *     window.page(18);                          good until the next load
+ *
+ * Only `page()` verifies: a load that reads ahead may outlast its walk, and the pinned transaction with it.
  */
 import { wordsOf } from "../../../codec/bolt/layout.ts";
-import { checkNodePage, NodePage } from "../../../codec/bolt/node-page.ts";
+import { NodePage } from "../../../codec/bolt/node-page.ts";
 import type { File } from "../../../io/file-system.ts";
 import { readMemory } from "../../../io/read-memory.ts";
 import type { Pager } from "./pager.ts";
@@ -23,6 +25,8 @@ const LONG_BYTES = 2 << 20;
 /** A load with more reads than this is scattered. Fewer are left to the thread pool, beside which the loop can work. */
 const POOLED_READS_MAX = 2;
 
+const MISREAD = -1;
+
 type Source = Pick<File, "read">;
 
 interface Group {
@@ -36,7 +40,7 @@ export class PageWindow {
   readonly #pager: Pager;
   #bytes: Uint8Array;
   #words: Uint32Array;
-  /** Where each page begins in the memory. */
+  /** Where each page begins in the memory; {@link MISREAD} if it was cut, or its header is wrong. */
   readonly #offsets: Map<number, number>;
   /** Runs that were longer than the read that met them. */
   readonly #long: Map<number, NodePage>;
@@ -62,7 +66,7 @@ export class PageWindow {
 
   /**
    * Forgets what was loaded and reads those of the pages that are not cached. Resolves to how many of them are loaded, from the first on: fewer than all, but
-   * at least one, when they turn out to be long. Rejects with BoltDamagedError or FileError.
+   * at least one, when they turn out to be long. Rejects with FileError.
    */
   load(ids: readonly number[]): Promise<number> {
     const loading = this.#load(ids);
@@ -108,19 +112,26 @@ export class PageWindow {
       if (overflow === undefined) continue;
       if (bytes >= LONG_BYTES) return i;
       const page = await this.#readLong(source, id, overflow);
-      this.#long.set(id, page);
-      bytes += page.length;
+      if (page === undefined) this.#offsets.set(id, MISREAD);
+      else this.#long.set(id, page);
+      bytes += page?.length ?? 0;
     }
     return ids.length;
   }
 
-  /** One of the pages that were loaded. */
+  /** One of the pages that were loaded. Throws BoltDamagedError or FileError. */
   page(id: number): NodePage {
+    const { verifier } = this.#pager;
     const at = this.#offsets.get(id);
+    const page = at === undefined ? this.#long.get(id) : this.#pageAt(at, id);
     // Cached when the window was loaded; if not any more it is read now.
-    if (at === undefined) return this.#long.get(id) ?? this.#pager.peek(id);
-    const length = (this.#pager.overflowOf(this.#words, at, id) + 1) * this.#pager.pageSize;
-    return this.#checked(new NodePage(id, this.#bytes, this.#words, at, length));
+    if (at === undefined && page === undefined) return this.#pager.peek(id);
+    return page !== undefined && verifier.isSound(page) ? page : verifier.reread(id);
+  }
+
+  #pageAt(at: number, id: number): NodePage | undefined {
+    const length = at === MISREAD ? undefined : this.#pager.verifier.lengthOf(this.#words, at, id);
+    return length === undefined ? undefined : new NodePage(id, this.#bytes, this.#words, at, length);
   }
 
   #groups(ids: readonly number[]): Group[] {
@@ -158,26 +169,23 @@ export class PageWindow {
     const got = await source.read(this.#bytes.subarray(at, at + length), first * pageSize);
     for (const id of ids) {
       const offset = (id - first) * pageSize;
-      if (offset + pageSize > got) throw this.#pager.damaged(id, `the file ends at ${first * pageSize + got}`);
-      this.#overflow = this.#pager.overflowOf(this.#words, at + offset, id);
-      if (offset + (this.#overflow + 1) * pageSize <= got) this.#offsets.set(id, at + offset);
+      const nodeBytes = offset + pageSize > got ? undefined : this.#pager.lengthOf(this.#words, at + offset, id);
+      if (nodeBytes === undefined) {
+        this.#offsets.set(id, MISREAD);
+        continue;
+      }
+      this.#overflow = nodeBytes / pageSize - 1;
+      if (offset + nodeBytes <= got) this.#offsets.set(id, at + offset);
       else this.#unread.set(id, this.#overflow);
     }
   }
 
-  async #readLong(source: Source, id: number, overflow: number): Promise<NodePage> {
+  async #readLong(source: Source, id: number, overflow: number): Promise<NodePage | undefined> {
     const { pageSize } = this.#pager;
     const length = (overflow + 1) * pageSize;
     let bytes = this.#spare.pop();
     if (bytes === undefined || bytes.length < length) bytes = readMemory(length);
     const got = await source.read(bytes.subarray(0, length), id * pageSize);
-    if (got < length) throw this.#pager.damaged(id, `the file ends at ${id * pageSize + got}`);
-    return this.#checked(new NodePage(id, bytes, wordsOf(bytes), 0, length));
-  }
-
-  #checked(page: NodePage): NodePage {
-    const reason = checkNodePage(page, this.#pager.bounds);
-    if (reason !== undefined) throw this.#pager.damaged(page.id, reason);
-    return page;
+    return got < length ? undefined : new NodePage(id, bytes, wordsOf(bytes), 0, length);
   }
 }

@@ -1,18 +1,19 @@
 /**
  * The pages of one bbolt file: looks them up in the cache, reads what is missing, checks what it read.
  *
- * A page that entered the cache has passed `checkNodePage`, so that later reads stay inside of it whatever the file holds.
+ * A page that entered the cache has passed the verifier (`page-verifier.ts`), so that later reads stay inside of it whatever the file holds.
  * Cold single pages are read synchronously, with their neighbours of the same 16 kB where those are likely to be of use; whoever walks many
  * pages has them read before (`page-window.ts`).
  */
 
 import { SpareMemory } from "../../../base/memory/spare-memory.ts";
 import { LOW_WORD } from "../../../codec/bolt/layout.ts";
-import { checkNodePage, type NodeBounds, type NodePage, overflowOf } from "../../../codec/bolt/node-page.ts";
+import { NodePage, overflowOf } from "../../../codec/bolt/node-page.ts";
 import type { File } from "../../../io/file-system.ts";
 import { readMemory } from "../../../io/read-memory.ts";
 import { Slices } from "../../../io/slices.ts";
-import { BoltDamagedError } from "../errors.ts";
+import type { BoltDamagedError } from "../errors.ts";
+import { PageVerifier } from "../page-verifier.ts";
 import type { CachedPage, PageOwner } from "./cached-page.ts";
 import type { PageCache } from "./page-cache.ts";
 import { PageTable } from "./page-table.ts";
@@ -21,8 +22,6 @@ import { ScatteredReads } from "./scattered-reads.ts";
 
 /** What one synchronous read takes (64-kB reads cost a cold get 24 us, 16 kB 11 us). */
 const SYNC_READ_BYTES = 16384;
-/** What one read takes; bbolt's values are shorter (MaxValueSize). */
-const RUN_BYTES_MAX = 2 ** 31 - 1;
 /** Pages between two looks at the clock. */
 const FORGOTTEN_AT_ONCE = 1024;
 
@@ -30,13 +29,12 @@ export class Pager implements PageOwner {
   readonly pageSize: number;
   readonly cache: PageCache;
   readonly file: File;
+  readonly verifier: PageVerifier;
   /** For pages that walks read past the cache. A compaction begins a walk each second. */
   readonly windowMemory: SpareMemory;
   readonly scatteredReads: ScatteredReads;
   readonly #table: PageTable;
   readonly #passing: PassingLeaves;
-  /** Page numbers are below this; grows with commits. */
-  #bounds: NodeBounds;
   readonly #scratchBytes: Uint8Array;
   readonly #scratchWords: Uint32Array;
   /** The first page of the scratch memory. */
@@ -52,11 +50,11 @@ export class Pager implements PageOwner {
     this.pageSize = cache.pageSize;
     this.cache = cache;
     this.file = file;
+    this.verifier = new PageVerifier(file, { pageSize: this.pageSize, pageCount });
     this.windowMemory = new SpareMemory(readMemory);
     this.scatteredReads = new ScatteredReads(file, cache.clock);
     this.#table = new PageTable();
     this.#table.reserve(pageCount);
-    this.#bounds = { pageCount, inline: false };
     this.#scratchBytes = new Uint8Array(Math.max(SYNC_READ_BYTES, this.pageSize));
     this.#scratchWords = new Uint32Array(this.#scratchBytes.buffer);
     this.#scratchPage = this.#scratchBytes.subarray(0, this.pageSize);
@@ -66,12 +64,13 @@ export class Pager implements PageOwner {
     this.waitedMs = 0;
   }
 
+  /** Page numbers are below this; grows with commits. */
   get pageCount(): number {
-    return this.#bounds.pageCount;
+    return this.verifier.pageCount;
   }
 
   set pageCount(pageCount: number) {
-    this.#bounds = { pageCount, inline: false };
+    this.verifier.pageCount = pageCount;
     this.#table.reserve(pageCount);
   }
 
@@ -167,12 +166,12 @@ export class Pager implements PageOwner {
   }
 
   damaged(page: number, reason: string): BoltDamagedError {
-    return new BoltDamagedError(this.file.path, page, page * this.pageSize, reason);
+    return this.verifier.damaged(page, reason);
   }
 
-  /** Copies a page that was read elsewhere into the cache. */
+  /** Copies a page that was read and verified elsewhere into the cache. */
   keep(page: NodePage): void {
-    if (this.#table.slotOf(page.id) < 0) this.#install(page.bytes, page.at, page.id, page.length / this.pageSize - 1);
+    if (this.#table.slotOf(page.id) < 0) this.#install(page);
   }
 
   #readSync(into: Uint8Array, position: number): number {
@@ -195,7 +194,7 @@ export class Pager implements PageOwner {
     this.pagesRead += pages;
     this.#table.noteBypass(leaf.id, pages);
     if (got < leaf.length || overflowOf(leaf.words, 0) !== pages - 1) return false;
-    return checkNodePage(leaf, this.#bounds) === undefined && leaf.isLeaf;
+    return this.verifier.isSound(leaf) && leaf.isLeaf;
   }
 
   /** `passing` gets the neighbours that came along. */
@@ -217,26 +216,14 @@ export class Pager implements PageOwner {
     const first = id - (id % perRead);
     const got = this.#readSync(scratch, first * pageSize);
     const at = (id - first) * pageSize;
-    if (at + pageSize > got) throw this.damaged(id, `the file ends at ${first * pageSize + got}`);
-    const overflow = this.overflowOf(this.#scratchWords, at, id);
-    let page: CachedPage;
-    if (at + (overflow + 1) * pageSize <= got) page = this.#install(this.#scratchBytes, at, id, overflow);
-    else {
-      page = this.cache.allocate(this, id, (overflow + 1) * pageSize);
-      const view = page.bytes.subarray(page.at, page.at + page.length);
-      let read: number;
-      try {
-        read = this.#readSync(view, id * pageSize);
-      } catch (error) {
-        this.cache.drop(page);
-        throw error;
-      }
-      if (read < page.length) {
-        this.cache.drop(page);
-        throw this.damaged(id, `the file ends at ${id * pageSize + read}`);
-      }
-      this.#admit(page);
+    const length = at + pageSize > got ? undefined : this.lengthOf(this.#scratchWords, at, id);
+    let page: CachedPage | undefined;
+    if (length !== undefined && at + length > got) page = this.#readLong(id, length);
+    else if (length !== undefined) {
+      const read = new NodePage(id, this.#scratchBytes, this.#scratchWords, at, length);
+      if (this.verifier.isSound(read)) page = this.#install(read);
     }
+    if (page === undefined) return this.#install(this.verifier.reread(id));
     // The neighbours came along: keep those that are pages in their own right.
     page.pins++;
     for (let other = first; other < first + perRead && other < this.pageCount; other++) {
@@ -247,7 +234,7 @@ export class Pager implements PageOwner {
       const neighbour = this.cache.tryAllocate(this, other);
       if (neighbour === undefined) break;
       neighbour.bytes.set(this.#scratchBytes.subarray(otherAt, otherAt + pageSize), neighbour.at);
-      if (checkNodePage(neighbour, this.#bounds) === undefined) {
+      if (this.verifier.isSound(neighbour)) {
         this.#table.setSlot(other, neighbour.slot);
         passing?.add(neighbour);
       } else this.cache.drop(neighbour);
@@ -261,37 +248,36 @@ export class Pager implements PageOwner {
     return this.#table.spanOf(id);
   }
 
-  /** What a sound page of the file keeps to. */
-  get bounds(): NodeBounds {
-    return this.#bounds;
+  /** As {@link PageVerifier.lengthOf}. The length is noted for the next read of the page. */
+  lengthOf(words: Uint32Array, at: number, id: number): number | undefined {
+    const length = this.verifier.lengthOf(words, at, id);
+    if (length !== undefined) this.#table.setSpan(id, length / this.pageSize);
+    return length;
   }
 
-  /** Overflow pages as the header says, checked against the file. They are noted for the next read of the page. */
-  overflowOf(words: Uint32Array, at: number, id: number): number {
-    const overflow = overflowOf(words, at);
-    if (overflow >= this.pageCount || id + overflow >= this.pageCount)
-      throw this.damaged(id, `${overflow} overflow pages go beyond the page count ${this.pageCount}`);
-    if ((overflow + 1) * this.pageSize > RUN_BYTES_MAX)
-      throw this.damaged(id, `${overflow} overflow pages are more than any value takes`);
-    this.#table.setSpan(id, overflow + 1);
-    return overflow;
-  }
-
-  #install(from: Uint8Array, at: number, id: number, overflow: number): CachedPage {
-    const length = (overflow + 1) * this.pageSize;
+  /** Reads a node straight into the cache. Undefined if it is not sound. */
+  #readLong(id: number, length: number): CachedPage | undefined {
     const page = this.cache.allocate(this, id, length);
-    page.bytes.set(from.subarray(at, at + length), page.at);
-    this.#admit(page);
-    return page;
+    let isSound = false;
+    try {
+      const got = this.#readSync(page.bytes.subarray(page.at, page.at + length), id * this.pageSize);
+      isSound = got === length && this.verifier.isSound(page);
+    } finally {
+      if (!isSound) this.cache.drop(page);
+    }
+    return isSound ? this.#admit(page) : undefined;
   }
 
-  #admit(page: CachedPage): void {
-    const reason = checkNodePage(page, this.#bounds);
-    if (reason !== undefined) {
-      this.cache.drop(page);
-      throw this.damaged(page.id, reason);
-    }
+  #install({ id, bytes, at, length }: NodePage): CachedPage {
+    const page = this.cache.allocate(this, id, length);
+    page.bytes.set(bytes.subarray(at, at + length), page.at);
+    page.readHeader();
+    return this.#admit(page);
+  }
+
+  #admit(page: CachedPage): CachedPage {
     this.#table.setSlot(page.id, page.slot);
     this.pagesRead += page.length / this.pageSize;
+    return page;
   }
 }

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { options, PATH, put } from "../../../../test/support/disk-backend.ts";
 import { MemoryDisk } from "../../../../test/support/memory-disk.ts";
+import { withoutChecksums } from "../../../../test/support/page-checksums.ts";
 import { utf8 } from "../../../base/bytes.ts";
 import { decodeBucketValue } from "../../../codec/bolt/bucket-value.ts";
 import { wordsOf } from "../../../codec/bolt/layout.ts";
@@ -40,14 +41,14 @@ test("a bucket keeps the sequence that another program gave it, whether it is in
     await backend.close();
     return disk.contents(PATH);
   };
-  const image = await write("old");
+  const image = withoutChecksums(await write("old"));
   for (const value of bucketValues(image)) value[8] = 7;
   disk.setContents(PATH, image);
   const kinds = bucketsOf(await write("new")).map(({ root, sequence }) => `${root ? "pages" : "inline"} ${sequence}`);
   assert.deepEqual(new Set(kinds), new Set(["pages 7", "inline 7"]));
 });
 
-test("behind its last entry a page holds zeros, not what its memory held before", async () => {
+test("behind its last entry a page holds zeros and checksums, not what its memory held before", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk, { cacheBytes: 64 * PAGE_BYTES }));
   for (const length of [60, 47, 31, 13, 1]) {
@@ -60,8 +61,9 @@ test("behind its last entry a page holds zeros, not what its memory held before"
   for (const id of ids) {
     const page = pageOf(image, id);
     const end = page.keyStart(page.count - 1) + page.dataSize(page.count - 1);
+    const checksumBytes = 4 * (page.isLeaf ? 1 : 1 + page.count);
     assert.ok(
-      image.subarray(end, page.at + PAGE_BYTES).every((byte) => byte === 0),
+      image.subarray(end, page.at + PAGE_BYTES - checksumBytes).every((byte) => byte === 0),
       `page ${id}`,
     );
     if (!page.isLeaf) for (let i = 0; i < page.count; i++) ids.push(page.child(i));

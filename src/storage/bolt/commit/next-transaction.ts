@@ -53,6 +53,8 @@ export function* nextTransaction(
       freelist: undefined,
       pageCount: transaction.pageCount,
       txid: meta.txid + 1,
+      // Pages that another program wrote have no checksums until a defragmentation has copied them.
+      rootChecksum: meta.rootChecksum === undefined ? undefined : transaction.pager.verifier.checksumOf(root.id),
     },
     buckets: buckets.size === before.size ? buckets : inByteOrder(buckets),
   };

@@ -54,14 +54,15 @@ export class PageWriter {
     const last = pages.findLast(isLarge);
     const runs = this.#runs(pages.sort((a, b) => a.id - b.id));
     const written = await Promise.allSettled(runs.map((run) => this.#file.writev(run.parts, run.position)));
+    const failed = written.find((outcome) => outcome.status === "rejected");
+    // They stay pinned until the commit is undone: read back from the file, they would pass for damage.
+    if (failed !== undefined) throw failed.reason;
     for (const page of pages) {
       page.pins--;
       // Its memory serves the next large value. A later read of this one goes to the file.
       if (isLarge(page) && page !== last && page.pins === 0) this.#pager.forget(page.id);
       else this.#pager.cache.putOnProbation(page);
     }
-    const failed = written.find((outcome) => outcome.status === "rejected");
-    if (failed !== undefined) throw failed.reason;
   }
 
   #runs(pages: readonly CachedPage[]): WriteRun[] {

@@ -5,6 +5,7 @@ import { writeBucketHeader } from "../../../codec/bolt/bucket-value.ts";
 import { BUCKET_ELEMENT_FLAG, BUCKET_HEADER_BYTES, PAGE_HEADER_BYTES, PageFlag } from "../../../codec/bolt/layout.ts";
 import type { Meta } from "../../../codec/bolt/meta.ts";
 import { NodePage, writePageHeader } from "../../../codec/bolt/node-page.ts";
+import { trailerBytes } from "../../../codec/bolt/page-checksum.ts";
 import { encodeEntries } from "./entry-encoding.ts";
 import { NodeContent } from "./node-content.ts";
 import type { TreeOps } from "./tree-ops.ts";
@@ -68,16 +69,16 @@ export function bucketValue(bucket: BucketState): Uint8Array {
   return value;
 }
 
-/** Fills a page with the root tree of a database whose buckets are empty. */
-export function writeEmptyBuckets(names: readonly string[], page: NodePage): void {
+/** Fills a page with the root tree of a database whose buckets are empty. Returns where its data ends. */
+export function writeEmptyBuckets(names: readonly string[], page: NodePage): number {
   const keys = names.map(utf8).sort(compareBytes);
   const value = bucketValue({ name: "", root: 0, sequence: 0, inline: EMPTY_BUCKET.inline });
   const ops = { keys, values: keys.map(() => value) };
   const content = new NodeContent(0);
   for (let i = 0; i < keys.length; i++) content.addOp(ops, i);
-  assert(content.size <= page.length, "the names of the buckets fit into a page");
+  assert(content.size + trailerBytes(keys.length) <= page.length, "the names of the buckets fit into a page");
   writePageHeader(page.words, page.at, page.id, PageFlag.Leaf, keys.length, 0);
-  encodeEntries(page, content, { from: 0, count: keys.length, ops, elementFlags: BUCKET_ELEMENT_FLAG });
+  return encodeEntries(page, content, { from: 0, count: keys.length, ops, elementFlags: BUCKET_ELEMENT_FLAG });
 }
 
 export function inByteOrder(buckets: ReadonlyMap<string, BucketState>): Map<string, BucketState> {

@@ -5,6 +5,7 @@
 
 import { ELEMENT_BYTES, KEYS_PER_PAGE_MIN, PAGE_HEADER_BYTES } from "../../../codec/bolt/layout.ts";
 import { NodePage } from "../../../codec/bolt/node-page.ts";
+import { CHECKSUM_BYTES, trailerBytes } from "../../../codec/bolt/page-checksum.ts";
 import type { CachedPage } from "../cache/cached-page.ts";
 import { lengthOfKey, lengthOfValue, type TreeOps } from "./tree-ops.ts";
 
@@ -143,21 +144,23 @@ function firstKeyOnly(page: NodePage): NodePage {
 /**
  * How many of the entries from `from` on go into the next page: bbolt's split rule (node.go splitTwo, splitIndex). Up to four entries are
  * never split, nor what is smaller than a page; else a page takes at least two entries, fills up to the threshold and leaves at least two.
+ * With `hasLinks` the checksums of the children count too.
  */
 export function entriesOfNextPage(
   dataSize: readonly number[],
   from: number,
   sizeLeft: number,
-  rule: { readonly pageSize: number; readonly fillPercent: number },
+  rule: { readonly pageSize: number; readonly fillPercent: number; readonly hasLinks?: boolean },
 ): number {
   const left = dataSize.length - from;
-  if (left <= KEYS_PER_PAGE_MIN * 2 || sizeLeft < rule.pageSize) return left;
+  const hasLinks = rule.hasLinks === true;
+  if (left <= KEYS_PER_PAGE_MIN * 2 || sizeLeft + trailerBytes(hasLinks ? left : 0) < rule.pageSize) return left;
   const threshold = Math.floor(rule.pageSize * rule.fillPercent);
   let size = PAGE_HEADER_BYTES;
   let taken = 0;
   for (let i = 0; i < left - KEYS_PER_PAGE_MIN; i++) {
     taken = i;
-    const entry = ELEMENT_BYTES + dataSize[from + i]!;
+    const entry = ELEMENT_BYTES + dataSize[from + i]! + (hasLinks ? CHECKSUM_BYTES : 0);
     if (i >= KEYS_PER_PAGE_MIN && size + entry > threshold) break;
     size += entry;
   }

@@ -3,8 +3,15 @@
  * A node of a lower level than its place, a *stub* (see `tree-merge.ts`), is grafted onto its neighbour's edge.
  */
 import { assert } from "../../../base/assert.ts";
-import { ELEMENT_BYTES, KEYS_PER_PAGE_MIN, PAGE_HEADER_BYTES, PageFlag } from "../../../codec/bolt/layout.ts";
+import {
+  BUCKET_ELEMENT_FLAG,
+  ELEMENT_BYTES,
+  KEYS_PER_PAGE_MIN,
+  PAGE_HEADER_BYTES,
+  PageFlag,
+} from "../../../codec/bolt/layout.ts";
 import { writePageHeader } from "../../../codec/bolt/node-page.ts";
+import { trailerBytes } from "../../../codec/bolt/page-checksum.ts";
 import type { CachedPage } from "../cache/cached-page.ts";
 import type { ColdPages } from "../cache/cold-pages.ts";
 import type { Pager } from "../cache/pager.ts";
@@ -81,7 +88,8 @@ export class NodeWriter {
 
   /** Cuts a node into pages, encodes them and adds them to its parent. Returns the last page. */
   *write(content: NodeContent, parent: NodeContent): Merge<CachedPage> {
-    const rule = { pageSize: this.#pager.pageSize, fillPercent: this.#fillPercent };
+    const hasLinks = content.level > 0 || this.#elementFlags === BUCKET_ELEMENT_FLAG;
+    const rule = { pageSize: this.#pager.pageSize, fillPercent: this.#fillPercent, hasLinks };
     assert(content.level === parent.level - 1, "children are one level below their parent");
     let from = 0;
     let sizeLeft = content.size;
@@ -89,7 +97,7 @@ export class NodeWriter {
       const count = entriesOfNextPage(content.dataSize, from, sizeLeft, rule);
       let size = PAGE_HEADER_BYTES;
       for (let i = from; i < from + count; i++) size += ELEMENT_BYTES + content.dataSize[i]!;
-      const page = this.#encode(content, from, count, size);
+      const page = this.#encode(content, from, count, size + trailerBytes(hasLinks ? count : 0));
       parent.addWritten(page);
       from += count;
       sizeLeft -= size - PAGE_HEADER_BYTES;
@@ -114,6 +122,7 @@ export class NodeWriter {
     writePageHeader(page.words, page.at, page.id, flags, count, pages - 1);
     const end = encodeEntries(page, content, { from, count, ops: this.#ops, elementFlags: this.#elementFlags });
     page.bytes.fill(0, end, page.at + page.length);
+    this.#pager.verifier.seal(page, end);
     return page;
   }
 

@@ -1,0 +1,33 @@
+/** A file holds other bytes than were written to it. The storage layer throws subclasses; callers decide by field. */
+
+export type DamagedPart = "database" | "wal";
+
+export interface DamagePlace {
+  readonly part: DamagedPart;
+  readonly path: string;
+  /** Byte offset in the file. Negative if the damage has no single place. */
+  readonly offset: number;
+  readonly reason: string;
+}
+
+export class DamageError extends Error implements DamagePlace {
+  override readonly name: string = "DamageError";
+  readonly part: DamagedPart;
+  readonly path: string;
+  readonly offset: number;
+  readonly reason: string;
+
+  constructor(message: string, place: DamagePlace) {
+    super(message);
+    this.part = place.part;
+    this.path = place.path;
+    this.offset = place.offset;
+    this.reason = place.reason;
+  }
+}
+
+/** The damage that an error goes back to, through its causes. */
+export function damageOf(error: unknown): DamageError | undefined {
+  if (error instanceof DamageError) return error;
+  return error instanceof Error ? damageOf(error.cause) : undefined;
+}

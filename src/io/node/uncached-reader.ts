@@ -1,0 +1,94 @@
+/** Reads a file from its disk, past the system's cache, through a second descriptor with O_DIRECT (Linux). */
+import * as fs from "node:fs";
+import { BLOCK_BYTES, type FileReader } from "../file-system.ts";
+import { alignedBytes } from "./aligned-memory.ts";
+import { codeOf, fileError } from "./file-error.ts";
+
+const READ_BYTES = 256 * 1024;
+/** The file system refuses O_DIRECT or this alignment, or a signal interrupted the call. */
+const RETRIED_THROUGH_CACHE: readonly (string | undefined)[] = ["EINVAL", "EINTR"];
+
+/** Serves one read at a time. What a direct read does not deliver, as at the end of the file, comes from the cache. */
+export class UncachedReader implements FileReader {
+  readonly path: string;
+  readonly #cached: FileReader;
+  readonly #fd: number;
+  readonly #blocks: Uint8Array;
+  #isClosed: boolean;
+
+  private constructor(cached: FileReader, fd: number) {
+    this.path = cached.path;
+    this.#cached = cached;
+    this.#fd = fd;
+    this.#blocks = alignedBytes(READ_BYTES + BLOCK_BYTES);
+    this.#isClosed = false;
+  }
+
+  /** Undefined where that is not possible. Synchronous: a turn later `fd` might belong to another file. */
+  static open(fd: number, cached: FileReader): UncachedReader | undefined {
+    if (process.platform !== "linux") return undefined;
+    try {
+      const directFd = fs.openSync(`/proc/self/fd/${fd}`, fs.constants.O_RDONLY | fs.constants.O_DIRECT);
+      return new UncachedReader(cached, directFd);
+    } catch {
+      return undefined; // No /proc, or a file system without O_DIRECT.
+    }
+  }
+
+  async read(into: Uint8Array, position: number): Promise<number> {
+    for (let done = 0; done < into.length; ) {
+      const rest = into.subarray(done);
+      const { start, length } = blocksAround(position + done, rest.length);
+      const got = await new Promise<number>((resolve, reject) => {
+        fs.read(this.#fd, this.#blocks, 0, length, start, (error, bytes) => {
+          if (!error || RETRIED_THROUGH_CACHE.includes(error.code)) resolve(error ? 0 : bytes);
+          else reject(fileError("read", this.path, error));
+        });
+      });
+      const copied = this.#copy(rest, position + done - start, got);
+      if (copied === 0) return done + (await this.#cached.read(rest, position + done));
+      done += copied;
+    }
+    return into.length;
+  }
+
+  readSync(into: Uint8Array, position: number): number {
+    for (let done = 0; done < into.length; ) {
+      const rest = into.subarray(done);
+      const { start, length } = blocksAround(position + done, rest.length);
+      let got = 0;
+      try {
+        got = fs.readSync(this.#fd, this.#blocks, 0, length, start);
+      } catch (error) {
+        if (!RETRIED_THROUGH_CACHE.includes(codeOf(error)))
+          throw fileError("read", this.path, error as NodeJS.ErrnoException);
+      }
+      const copied = this.#copy(rest, position + done - start, got);
+      if (copied === 0) return done + this.#cached.readSync(rest, position + done);
+      done += copied;
+    }
+    return into.length;
+  }
+
+  #copy(into: Uint8Array, from: number, end: number): number {
+    const bytes = this.#blocks.subarray(from, Math.min(end, from + into.length));
+    into.set(bytes);
+    return bytes.length;
+  }
+
+  size(): Promise<number> {
+    return this.#cached.size();
+  }
+
+  close(): Promise<void> {
+    if (this.#isClosed) return Promise.resolve();
+    this.#isClosed = true;
+    // Nothing was written, so a failure loses nothing.
+    return new Promise((resolve) => fs.close(this.#fd, () => resolve()));
+  }
+}
+
+function blocksAround(position: number, bytes: number): { readonly start: number; readonly length: number } {
+  const start = position - (position % BLOCK_BYTES);
+  return { start, length: Math.ceil((position - start + Math.min(bytes, READ_BYTES)) / BLOCK_BYTES) * BLOCK_BYTES };
+}

@@ -1,0 +1,170 @@
+/**
+ * The one check that every branch and leaf page passes on its way from the file into memory (ADR 0057).
+ *
+ * It knows the checksum of each page in use, four bytes a page: from the page's parent when the file is opened, or from
+ * the commit that wrote it. So a page can be verified without its parent.
+ *
+ * Readers fetch bytes in whichever way suits them and ask {@link PageVerifier.isSound}. If anything is wrong they call
+ * {@link PageVerifier.reread}, which alone decides that a page is damaged. Only a reader whose transaction is still
+ * pinned may call it: other pages may have been written again.
+ */
+import { wordsOf } from "../../codec/bolt/layout.ts";
+import type { Meta } from "../../codec/bolt/meta.ts";
+import { checkNodePage, type NodeBounds, NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
+import { hasLinks, linkedPage, linkWord, NO_CHECKSUM, pageChecksum, sealPage } from "../../codec/bolt/page-checksum.ts";
+import type { File } from "../../io/file-system.ts";
+import { crc32c } from "../crc32c.ts";
+import { BoltDamagedError } from "./errors.ts";
+
+/** What one read takes; bbolt's values are shorter (MaxValueSize). */
+const RUN_BYTES_MAX = 2 ** 31 - 1;
+
+export interface DamageListener {
+  /** Called once for a file, in the middle of the read that failed: it must not use the database. */
+  damaged(error: BoltDamagedError): void;
+  /** A page was wrong at the first read and right at the second. */
+  misread(page: number): void;
+}
+
+type PageSource = Pick<File, "path" | "readSync">;
+
+export class PageVerifier {
+  listener: DamageListener | undefined;
+  readonly #file: PageSource;
+  readonly #pageSize: number;
+  #bounds: NodeBounds;
+  /** By the first page of a node. Those of free pages are stale. */
+  #checksums: Uint32Array;
+  /** Every page in use has a checksum. Otherwise only those have one that this process wrote. */
+  #isCovered: boolean;
+  #isLearning: boolean;
+  #damage: BoltDamagedError | undefined;
+
+  constructor(file: PageSource, size: { readonly pageSize: number; readonly pageCount: number }) {
+    this.listener = undefined;
+    this.#file = file;
+    this.#pageSize = size.pageSize;
+    this.#bounds = { pageCount: size.pageCount, inline: false };
+    this.#checksums = new Uint32Array(size.pageCount);
+    this.#isCovered = false;
+    this.#isLearning = false;
+    this.#damage = undefined;
+  }
+
+  /** Page numbers are below this. */
+  get pageCount(): number {
+    return this.#bounds.pageCount;
+  }
+
+  set pageCount(pageCount: number) {
+    this.#bounds = { pageCount, inline: false };
+    if (pageCount <= this.#checksums.length) return;
+    const checksums = new Uint32Array(pageCount + (pageCount >> 1));
+    checksums.set(this.#checksums);
+    this.#checksums = checksums;
+  }
+
+  /** The first damage that was found in the file. */
+  get damage(): BoltDamagedError | undefined {
+    return this.#damage;
+  }
+
+  /** Runs the first walk over a transaction, in which each verified page gives the checksums of its children. */
+  async learn<T>({ root, rootChecksum }: Meta, walk: () => Promise<T>): Promise<T> {
+    this.#isCovered = rootChecksum !== undefined;
+    this.#isLearning = this.#isCovered;
+    this.#checksums[root] = rootChecksum ?? NO_CHECKSUM;
+    try {
+      return await walk();
+    } finally {
+      this.#isLearning = false;
+    }
+  }
+
+  checksumOf(id: number): number {
+    return this.#checksums[id] ?? NO_CHECKSUM;
+  }
+
+  /** Completes a page that is about to be written, after its children. Its data ends at `dataEnd` in `page.bytes`. */
+  seal(page: NodePage, dataEnd: number): void {
+    if (hasLinks(page))
+      for (let i = 0; i < page.count; i++) page.words[linkWord(page, i)] = this.checksumOf(linkedPage(page, i));
+    this.#checksums[page.id] = sealPage(page, dataEnd, crc32c);
+  }
+
+  /** Bytes of the node whose header is at `at`, overflow pages included; undefined if the header cannot be right. */
+  lengthOf(words: Uint32Array, at: number, id: number): number | undefined {
+    const overflow = overflowOf(words, at);
+    return this.#overflowFault(id, overflow) === undefined ? (overflow + 1) * this.#pageSize : undefined;
+  }
+
+  /** Whether the page is what was written, and reads of its elements stay inside it. */
+  isSound(page: NodePage): boolean {
+    return this.#fault(page) === undefined;
+  }
+
+  /** Reads a page a second time, into memory of its own. Throws BoltDamagedError or FileError. */
+  reread(id: number, source: PageSource = this.#file): NodePage {
+    let page = this.#read(source, id, 1);
+    const overflow = overflowOf(page.words, 0);
+    const wrongLength = this.#overflowFault(id, overflow);
+    if (wrongLength !== undefined) throw this.damaged(id, wrongLength);
+    if (overflow > 0) page = this.#read(source, id, overflow + 1);
+    const fault = this.#fault(page);
+    if (fault !== undefined) throw this.damaged(id, fault);
+    this.listener?.misread(id);
+    return page;
+  }
+
+  /** Records that a page is damaged, and returns the error to throw. */
+  damaged(id: number, reason: string): BoltDamagedError {
+    return this.record(new BoltDamagedError(this.#file.path, id, id * this.#pageSize, reason));
+  }
+
+  /** Records damage that was found in this file in another way. */
+  record(error: BoltDamagedError): BoltDamagedError {
+    if (this.#damage !== undefined) return error;
+    this.#damage = error;
+    this.listener?.damaged(error);
+    return error;
+  }
+
+  #read(source: PageSource, id: number, pages: number): NodePage {
+    const bytes = new Uint8Array(pages * this.#pageSize);
+    const got = source.readSync(bytes, id * this.#pageSize);
+    if (got < bytes.length) throw this.damaged(id, `the file ends at ${id * this.#pageSize + got}`);
+    return new NodePage(id, bytes, wordsOf(bytes), 0, bytes.length);
+  }
+
+  #overflowFault(id: number, overflow: number): string | undefined {
+    if (id + overflow >= this.pageCount) return `${overflow} overflow pages go beyond the page count ${this.pageCount}`;
+    if ((overflow + 1) * this.#pageSize > RUN_BYTES_MAX)
+      return `${overflow} overflow pages are more than any value takes`;
+    return undefined;
+  }
+
+  #fault(page: NodePage): string | undefined {
+    const malformed = checkNodePage(page, this.#bounds);
+    if (malformed !== undefined) return malformed;
+    const expected = this.checksumOf(page.id);
+    if (expected === NO_CHECKSUM && !this.#isCovered) return undefined;
+    const found = pageChecksum(page, crc32c);
+    if (found !== expected) return mismatchText(page, { found, expected });
+    if (this.#isLearning && hasLinks(page)) this.#learnLinks(page);
+    return undefined;
+  }
+
+  #learnLinks(page: NodePage): void {
+    for (let i = 0; i < page.count; i++) {
+      const id = linkedPage(page, i);
+      if (id !== 0) this.#checksums[id] = page.words[linkWord(page, i)]!;
+    }
+  }
+}
+
+function mismatchText(page: NodePage, { found, expected }: { found: number; expected: number }): string {
+  const hex = (checksum: number): string => checksum.toString(16).padStart(8, "0");
+  const isIntact = page.words[((page.at + page.length) >>> 2) - 1] === found;
+  const cause = isIntact ? ": the page is an older version, so a write was lost" : "";
+  return `checksum is ${hex(found)}, not ${hex(expected)}${cause}`;
+}
