@@ -5,12 +5,15 @@
  */
 
 import { readFileSync } from "node:fs";
+import { damageOf } from "../base/errors/damage-error.ts";
 import { reasonOf } from "../base/errors/failure-reason.ts";
+import type { FileSystem } from "../io/file-system.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { NodeFileSystem } from "../io/node/file-system.ts";
 import { NodeRandom } from "../io/node/random.ts";
 import { MemberRemovedError } from "../net/peer/peer-error.ts";
 import type { ServerConfig } from "../server/config.ts";
+import { nextStep } from "../server/damage/next-step.ts";
 import { DiscoveryError } from "../server/discovery/join-cluster.ts";
 import { startEtcdServer } from "../server/etcd-server.ts";
 import { dataDir } from "../storage/data-dir.ts";
@@ -86,6 +89,7 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
     server = await startEtcdServer(config, outside);
   } catch (error) {
     if (isStopping) return;
+    await endIfDamaged(error, config, outside);
     endAfterFailedStart(error, config, logger);
   }
   notifySystemd(process.env, logger);
@@ -98,7 +102,23 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
     logger.flushSync();
     process.exit(0);
   }
+  await endIfDamaged(reason, config, outside);
   endAfterFailure(reason, logger);
+}
+
+/** DIVERGES: etcd's last line is "discovery failed", or a panic. */
+async function endIfDamaged(
+  error: unknown,
+  config: ServerConfig,
+  { fileSystem, logger }: { fileSystem: FileSystem; logger: ServerLogger },
+): Promise<void> {
+  const damage = damageOf(error);
+  if (damage === undefined) return;
+  logger.fatal("the member's data is damaged, and it stops", {
+    error: reasonOf(error),
+    "next-step": await nextStep(damage, config, fileSystem),
+  });
+  process.exit(1);
 }
 
 function endAfterFailure(reason: unknown, logger: ServerLogger): never {

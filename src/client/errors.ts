@@ -2,6 +2,7 @@
  * What a call of the client can fail with: one class, told apart by `kind`. etcd's refusals keep the names of etcd's own error table
  * ("Compacted", "LeaseNotFound", "PermissionDenied", ...), what happens on this side has kinds of its own.
  */
+import { WRITE_ELSEWHERE } from "../base/errors/damage-refusal.ts";
 import { ETCD_ERRORS, type EtcdErrorName } from "../base/errors/etcd-error.ts";
 import { reasonOf } from "../base/errors/failure-reason.ts";
 import { GrpcCode } from "../base/errors/grpc-code.ts";
@@ -86,6 +87,9 @@ export function errorOfStatus(status: CallStatus): EtcdError {
   if (known === "AuthOldRevision") return new EtcdError(known, code, message, { unprocessed: true });
   if (known !== undefined) return new EtcdError(known, code, message, options);
   if (message === PROPOSAL_DROPPED) return new EtcdError("ProposalDropped", code, message, { unprocessed: true });
+  // A member with a damaged disk has refused the call.
+  if (code === GrpcCode.Unavailable && message === WRITE_ELSEWHERE)
+    return new EtcdError("Other", code, message, { unprocessed: true });
   // The server knows the timeout too, and may be the first to say that it has passed.
   if (code === GrpcCode.DeadlineExceeded) return new EtcdError("CallTimeout", code, message, options);
   // Without trailers it was not the server who ended the call.

@@ -134,6 +134,8 @@ export interface Member {
 }
 
 export interface Finding {
+  code: string;
+  memberId?: string;
   severity: "critical" | "warning";
   summary: string;
   evidence: readonly string[];

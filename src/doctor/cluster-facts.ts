@@ -1,6 +1,7 @@
 /** Conclusions from a survey that several checks share. */
+import { DAMAGED_PREFIX } from "../base/errors/damage-refusal.ts";
 import type { Step } from "./finding.ts";
-import { type Metrics, metricValue } from "./metrics.ts";
+import { activeLabels, type Metrics, metricValue } from "./metrics.ts";
 import { type EndpointSurvey, isResponding, type MemberSurvey, type RespondingMember, type Survey } from "./survey.ts";
 
 export interface Quorum {
@@ -30,6 +31,14 @@ export function isUnstarted(member: MemberSurvey): boolean {
 
 export function metricsOf({ endpoint }: RespondingMember): Metrics | undefined {
   return endpoint.metrics.ok ? endpoint.metrics.value : undefined;
+}
+
+/** The damage that a member has found on its disk, from its status or else from its metrics. */
+export function damageOf(member: RespondingMember): string[] {
+  const reported = member.state.errors.filter((text) => text.startsWith(DAMAGED_PREFIX));
+  if (reported.length > 0) return reported.map((text) => text.slice(DAMAGED_PREFIX.length));
+  const parts = activeLabels(metricsOf(member) ?? new Map(), "etcd_ts_disk_damaged");
+  return parts.map(({ part }) => `etcd_ts_disk_damaged is set for its ${part}`);
 }
 
 /** Whether `from` reports a peer connection to `to`; undefined without its metrics. */
@@ -67,7 +76,8 @@ export function quorumOf(survey: Survey): Quorum | undefined {
 /** An endpoint for commands that concern the whole cluster. */
 export function workingEndpoint(survey: Survey, except?: MemberSurvey): string {
   const voters = responding(survey).filter((member) => !member.isLearner && member !== except);
-  return ((voters.find(isServing) ?? voters[0])?.endpoint ?? survey.endpoints[0]!).url;
+  const intact = voters.filter((member) => damageOf(member).length === 0);
+  return ((intact.find(isServing) ?? voters.find(isServing) ?? voters[0])?.endpoint ?? survey.endpoints[0]!).url;
 }
 
 export function identityFlags(member: MemberSurvey): string[] {

@@ -167,6 +167,15 @@ test("a replacement gets a login if there are users, unless the members' usual f
   assert.equal(lastFlag(`${checked}etcd_ts_auth_enabled 1`), "--join-replace");
 });
 
+test("a damaged disk is one finding, from the status or from the metric, and its remedy uses another member", () => {
+  const errors = ["etcdserver: this member's disk is damaged: db: page 4"];
+  const [finding, ...others] = report(member("1", "", { errors })).findings;
+  assert.deepEqual([finding!.code, finding!.evidence, others], ["disk-damaged", ["db: page 4"], []]);
+  assert.ok(finding!.remedy[0]!.command!.includes("--join=http://m2:2379"));
+  assert.deepEqual(codes(member("1", 'etcd_ts_disk_damaged{part="wal"} 1')), ["disk-damaged"]);
+  assert.deepEqual(codes(member("1", 'etcd_ts_disk_damaged{part="wal"} 0')), []);
+});
+
 test("the text fits 100 columns and has no control characters, whatever the names are", () => {
   const name = `it's $(x) \x1b[2J\n${"n".repeat(200)}`;
   const state = { alarms: [{ memberId: "1", type: "CORRUPT" }], errors: [name], version: name };

@@ -22,4 +22,6 @@ export interface MemberEnvironment extends Outside {
   readonly metrics: MemberMetrics;
   /** The database takes no more writes, for good. */
   readonly onFatal: (error: Error) => void;
+  /** A database that was opened has turned out to be damaged. */
+  readonly onDamage?: () => void;
 }

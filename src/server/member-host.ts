@@ -9,6 +9,7 @@ import type { WatchHub } from "../core/watch/watch-hub.ts";
 import type { Clock } from "../io/clock.ts";
 import type { Logger } from "../io/logger.ts";
 import type { Tracer } from "../net/tracing/tracer.ts";
+import type { MemberDamage } from "./damage/member-damage.ts";
 import type { MemberConfig } from "./member-config.ts";
 import type { MemberState } from "./member-state.ts";
 import type { MemberMetrics } from "./monitoring/member-metrics.ts";
@@ -42,6 +43,7 @@ export interface MemberHost {
   /** Somebody may have lost a right. Changes that only give rights are not told. */
   readonly onAuthChange: Set<() => void>;
   readonly state: MemberState;
+  readonly damage: MemberDamage;
   readonly leader: bigint;
   readonly isLeader: boolean;
   readonly appliedIndex: number;

@@ -75,6 +75,7 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
     unsafeNoFsync: config.unsafeNoFsync,
     cacheBytes: config.backendCacheBytes,
     onFatal: environment.onFatal,
+    onDamage: () => environment.onDamage?.(),
     onOutOfSpace: (outOfSpace) => {
       if (outOfSpace) logger.warn("the disk is full: writes are refused until there is space again", { path });
       else logger.info("the disk has space again: writes are accepted", { path });
@@ -89,6 +90,8 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
   };
   const backend = await BoltBackend.open(options, entryCheck(path, restore));
   logger.info("opened backend db", { path, took: `${(clock.now() - startMs).toFixed(3)}ms` });
+  if (!backend.hasChecksums)
+    logger.info("the database is not covered by checksums yet; its next defragmentation adds them", { path });
   try {
     return await loadDatabase(environment, backend, restore, parts);
   } catch (error) {

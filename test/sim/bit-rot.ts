@@ -1,5 +1,5 @@
-/** Bits that turn over on the disk of a member that is down. */
-import { decodeMeta } from "../../src/codec/bolt/meta.ts";
+/** Bits that turn over on the disk of a member, and writes that it gets wrong. */
+import { decodeMeta, META_BYTES } from "../../src/codec/bolt/meta.ts";
 import { FileError } from "../../src/io/file-system.ts";
 import type { SimulatedDisk } from "./disk.ts";
 import type { SeededRandom } from "./random.ts";
@@ -24,6 +24,34 @@ export function damageMetaPage(disk: SimulatedDisk, random: SeededRandom): boole
     if (bytes.length < 2 * PAGE_BYTES || !decodeMeta(bytes.subarray(slot * PAGE_BYTES)).ok) return false;
   disk.flipBit(DATABASE, random.integer(2) * PAGE_BYTES + 16 + random.integer(64), random.integer(8));
   return true;
+}
+
+/** As if bbolt had written the database last: changes to its pages then pass for that program's. */
+export function dropChecksums(disk: SimulatedDisk): void {
+  const bytes = databaseBytes(disk);
+  for (const at of [0, PAGE_BYTES]) {
+    const result = decodeMeta(bytes.subarray(at));
+    if (result.ok && result.meta.rootChecksum !== undefined) disk.flipBit(DATABASE, at + META_BYTES, 0);
+  }
+}
+
+export const LIES = ["flips", "zeroes", "loses", "misplaces"] as const;
+export type Lie = (typeof LIES)[number];
+
+/** From now on, some writes of the database's pages go wrong without an error. */
+export function lieAboutWrites(disk: SimulatedDisk, lie: Lie, random: SeededRandom): void {
+  disk.alterWrite = (path, write) => {
+    const { position } = write;
+    if (!path.startsWith(DATABASE) || position < 2 * PAGE_BYTES || !random.chance(0.2)) return write;
+    const bytes = Buffer.concat(write.parts);
+    if (lie === "loses") return { parts: [], position };
+    if (lie === "misplaces")
+      return { parts: [bytes], position: PAGE_BYTES * (2 + random.integer(position / PAGE_BYTES)) };
+    const at = random.integer(bytes.length);
+    if (lie === "flips") bytes[at]! ^= 1 << random.integer(8);
+    else bytes.fill(0, at - (at % 512), at - (at % 512) + 512);
+    return { parts: [bytes], position };
+  };
 }
 
 /** Turns one bit over in every copy of the text in the database file; returns how many there were. */

@@ -9,7 +9,7 @@ import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { AlarmType, CompactionRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
 import type { MemberConfig } from "../../src/server/member-config.ts";
-import { damageText } from "./bit-rot.ts";
+import { damageText, dropChecksums } from "./bit-rot.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import type { Fault } from "./faults.ts";
 import { memberNetwork } from "./member-network.ts";
@@ -99,6 +99,7 @@ class Rot {
     assert.ok(await cluster.runUntil(() => member.appliedIndex >= cluster.raft.committedIndex, 5000));
     await cluster.await(member.state.backend.commit(), 5000, "a commit");
     cluster.crash(victim, true);
+    dropChecksums(victim.disk);
     assert.ok(damageText(victim.disk, TEXT) > 0);
   }
 

@@ -302,9 +302,7 @@ test("a flipped bit at rest is named with its file and written over by nothing, 
     try {
       const running = await world.runUntil(node.start());
       await world.runUntil(running.member.ready);
-      // bbolt has no checksums on data pages: what a flip does there is for the comparison of members to find.
-      if (kind !== "db" || position < META_PAGES_BYTES)
-        assert.ok(states.lastIndexOf(dumpState(running)) >= progress.answered, "nothing acknowledged is lost");
+      assert.ok(states.lastIndexOf(dumpState(running)) >= progress.answered, "nothing acknowledged is lost");
     } catch (error) {
       if (
         !(error instanceof BootstrapError || error instanceof BoltDamagedError || error instanceof BoltUnsupportedError)

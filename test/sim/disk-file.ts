@@ -19,6 +19,13 @@ export interface FileDisk {
   freeBytes(): number;
   isAt(path: string, node: FileNode): boolean;
   closed(file: SimulatedFile): void;
+  /** What a write that succeeds really does. */
+  altered(path: string, write: DiskWrite): DiskWrite;
+}
+
+export interface DiskWrite {
+  readonly parts: readonly Uint8Array[];
+  readonly position: number;
 }
 
 export class SimulatedFile implements File {
@@ -65,7 +72,8 @@ export class SimulatedFile implements File {
       "write",
       () => {
         this.#check("write", true);
-        this.#put(bytes, position);
+        const write = this.#disk.altered(this.path, { parts: bytes, position });
+        this.#put(write.parts, write.position);
         return () => undefined;
       },
       () => this.#putPart(bytes, position),

@@ -11,7 +11,7 @@
  */
 import type { Clock } from "../../src/io/clock.ts";
 import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../../src/io/file-system.ts";
-import { type FileDisk, FileNode, SimulatedFile } from "./disk-file.ts";
+import { type DiskWrite, type FileDisk, FileNode, SimulatedFile } from "./disk-file.ts";
 import { type DiskFault, DiskOperations } from "./disk-operations.ts";
 import type { SeededRandom } from "./random.ts";
 
@@ -44,6 +44,8 @@ interface NameChange {
 export class SimulatedDisk implements FileSystem {
   /** Somebody has moved everything elsewhere: open files work, and no path names anything. It is back after a crash. */
   isMovedAway: boolean;
+  /** Makes the disk lie: it reports success, and writes what this returns. Until the next crash. */
+  alterWrite: ((path: string, write: DiskWrite) => DiskWrite) | undefined;
   readonly #options: SimulatedDiskOptions;
   readonly #random: SeededRandom;
   #root: FolderNode;
@@ -67,6 +69,7 @@ export class SimulatedDisk implements FileSystem {
       random: options.random,
       freeBytes: () => this.freeBytes(),
       isAt: (path, node) => this.#node(path) === node,
+      altered: (path, write) => this.alterWrite?.(path, write) ?? write,
       closed: (file) => this.#openFiles.delete(file),
     };
   }

@@ -4,6 +4,8 @@
  */
 import { latin1Bytes, utf8TextStrict } from "../../base/bytes.ts";
 import { TransientSet } from "../../base/collections/transient-set.ts";
+import { damageOf } from "../../base/errors/damage-error.ts";
+import { damageRefusal } from "../../base/errors/damage-refusal.ts";
 import { EtcdError, etcdError, textError } from "../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -43,6 +45,8 @@ export interface GateSource {
   hasLeader(): boolean;
   /** True while this member is a learner of the cluster. */
   isLearner(): boolean;
+  /** Why this member leaves calls of this method to the others. */
+  refusal?(method: string): EtcdError | undefined;
 }
 
 /** The checks that need no identity. */
@@ -51,15 +55,19 @@ export class CallAdmission {
   readonly clientVersions: ClientVersions;
   /** Streams whose clients want to be told when the leader stays away. */
   readonly #leaderStreams: TransientSet<ServerCall>;
+  readonly #streams: TransientSet<ServerCall>;
 
   constructor(source: GateSource) {
     this.#source = source;
     this.clientVersions = new ClientVersions();
     this.#leaderStreams = new TransientSet();
+    this.#streams = new TransientSet();
   }
 
   admit(call: ServerCall, type: CallType, learnerMay: boolean = false): EtcdError | undefined {
     if (!learnerMay && this.#source.isLearner()) return etcdError("NotSupportedForLearner");
+    const refusal = this.#source.refusal?.(call.method);
+    if (refusal !== undefined) return refusal;
     const version = call.metadata("client-api-version") ?? "unknown";
     // What was counted before is valid. Headers come as one character per byte.
     if (
@@ -73,12 +81,24 @@ export class CallAdmission {
       if (!this.#source.hasLeader()) return etcdError("NoLeader");
       if (type === "stream") this.#leaderStreams.add(call);
     }
+    if (type === "stream" && this.#source.refusal !== undefined) this.#streams.add(call);
     return undefined;
   }
 
   /** Forgets streams that ended; to be called now and then. */
   sweep(): void {
     for (const call of this.#leaderStreams) if (call.finished) this.#leaderStreams.delete(call);
+    for (const call of this.#streams) if (call.finished) this.#streams.delete(call);
+  }
+
+  /** Ends the streams that would not be admitted any more. */
+  failRefusedStreams(): void {
+    for (const call of this.#streams) {
+      const refusal = call.finished ? undefined : this.#source.refusal?.(call.method);
+      if (refusal === undefined) continue;
+      call.onCancel?.();
+      call.fail(refusal);
+    }
   }
 
   /** No leader for three election timeouts: ends the streams that asked for it. */
@@ -91,8 +111,10 @@ export class CallAdmission {
   }
 }
 
-/** The refusal that goes onto the wire for anything thrown: expected ones as they are, the rest with code Unknown and its text. */
+/** The refusal that goes onto the wire for anything thrown: expected ones as they are, damage as Unavailable, the rest with code Unknown and its text. */
 export function wireError(error: unknown): EtcdError {
   if (error instanceof EtcdError) return error;
+  const damage = damageOf(error);
+  if (damage !== undefined) return damageRefusal(damage);
   return textError(GrpcCode.Unknown, reasonOf(error));
 }

@@ -13,6 +13,8 @@ export interface HealthSource {
   hasLeader(): boolean;
   isLearner(): boolean;
   alarms(): readonly { readonly alarm: number }[];
+  /** What is damaged on the member's disk, and where. */
+  damage?(): string | undefined;
   /** A read of one key through the whole path; resolves to the error's text, or undefined when it was served. */
   probeRead(serializable: boolean): Promise<string | undefined>;
 }
@@ -57,8 +59,11 @@ export class HealthPages {
       new Map<string, Check>([
         [
           "data_corruption",
-          async () =>
-            source.alarms().some((a) => a.alarm === AlarmType.CORRUPT) ? "alarm activated: CORRUPT" : undefined,
+          async () => {
+            if (source.alarms().some((a) => a.alarm === AlarmType.CORRUPT)) return "alarm activated: CORRUPT";
+            const damage = source.damage?.();
+            return damage === undefined ? undefined : `the disk is damaged: ${damage}`;
+          },
         ],
         ["serializable_read", reads.serializable],
         ["linearizable_read", reads.linearizable],
@@ -166,6 +171,9 @@ async function healthReason(source: HealthSource, logger: Logger, asked: HealthQ
     logger.warn("serving /health false due to an alarm", { alarm: name });
     return `ALARM ${alarm === AlarmType.NOSPACE || alarm === AlarmType.CORRUPT ? name : "UNKNOWN"}`;
   }
+  // Not for `serializable`, which liveness probes use: a damaged member still votes, and would not start again.
+  const damage = asked.serializable ? undefined : source.damage?.();
+  if (damage !== undefined) return `DISK DAMAGED:${damage}`;
   if (!asked.serializable && !source.hasLeader()) {
     logger.warn("serving /health false; no leader");
     return "RAFT NO LEADER";

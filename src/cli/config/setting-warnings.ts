@@ -94,7 +94,8 @@ function unusedReason(name: string, draft: ConfigDraft): string | undefined {
     case "metrics":
       return draft.metrics === "extensive" ? undefined : "the choices are basic and extensive";
     case "compact-hash-check-time":
-      return draft.features.enabled("CompactHashCheck") ? undefined : "it needs the feature gate CompactHashCheck";
+      if (draft.features.enabled("CompactHashCheck") || draft.autoMaintenance) return undefined;
+      return "it needs the feature gate CompactHashCheck, or --auto-maintenance";
     case "cert-file":
     case "client-cert-auth":
     case "trusted-ca-file":

@@ -1,4 +1,5 @@
 /** Alarms, and the size of the databases. */
+import { DAMAGED_PREFIX } from "../../base/errors/damage-refusal.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { nameOf, replaceStep, responding, workingEndpoint } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
@@ -18,7 +19,7 @@ export function* checkAlarms(survey: Survey, etcdctl: Etcdctl): Results {
   ];
   if (raised("NOSPACE").length > 0) yield noSpace(survey, raised("NOSPACE"), etcdctl);
   for (const id of raised("CORRUPT")) yield corrupt(survey, id, etcdctl);
-  for (const member of members.filter(({ state }) => state.errors.length > 0))
+  for (const member of members.filter(({ state }) => state.errors.some((text) => !text.startsWith(DAMAGED_PREFIX))))
     yield {
       code: "member-error",
       severity: "critical",

@@ -15,6 +15,7 @@ import { OfflineBolt, type OfflineOptions } from "../../storage/bolt/offline.ts"
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { type DataDir, dataDir } from "../../storage/data-dir.ts";
 import { walExists } from "../../storage/wal/wal-reader.ts";
+import { damagedAtStart } from "../damage/start-damage.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
 
@@ -67,8 +68,9 @@ export async function requireDatabase(fileSystem: FileSystem, dirs: DataDir, sna
 
 function databaseMissing(dirs: DataDir): BootstrapError {
   // etcd's guide to corrupt data says to move the folder away and start: that works only before the first snapshot.
-  return new BootstrapError(
+  return damagedAtStart(
     `database file (${dirs.db}) of the backend is missing: put it back, or remove this member from the cluster, empty ${dirs.root} and add it again`,
+    { part: "database", path: dirs.db },
   );
 }
 
@@ -120,8 +122,9 @@ export function checkDatabase(
   const { consistent, backend } = database;
   const path = dirs.db;
   if (!haveWal && consistent.index > 0)
-    throw new BootstrapError(
+    throw damagedAtStart(
       `wal: ${dirs.wal}: no segment file, but the database (${path}) holds what was in the log up to entry ${consistent.index}`,
+      { part: "wal", path: dirs.wal },
     );
   if (haveWal && snapshot !== undefined && consistent.index < snapshot.index) {
     const { damagedMeta } = backend.file;
@@ -133,8 +136,9 @@ export function checkDatabase(
       damagedMeta === undefined
         ? ": failed to find database snapshot file (snap: snapshot file doesn't exist)"
         : `: its meta page at offset ${damagedMeta.offset} is damaged (${damagedMeta.reason}), and the other one names an older transaction`;
-    throw new BootstrapError(
+    throw damagedAtStart(
       `database file (${path} index ${consistent.index}) does not match with snapshot (index ${snapshot.index})${cause}`,
+      { part: "database", path },
     );
   }
   const valid = validateStorageVersion(backend);

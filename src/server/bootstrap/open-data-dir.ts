@@ -2,6 +2,7 @@
 
 import { closeAfterFailure } from "../../io/closing.ts";
 import { prepareDataDir, removeUnfinished } from "../../storage/data-dir.ts";
+import { withLogDamage } from "../damage/start-damage.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { MemberNetwork } from "../member-parts.ts";
 import { type OpenDatabase, openDatabase } from "../member-state.ts";
@@ -14,7 +15,7 @@ import {
   requireNoHiddenLog,
 } from "./database-file.ts";
 
-/** Rejects with BootstrapError, or with the typed errors of the storage. */
+/** Rejects with BootstrapError, or with the typed errors of the storage. `damageOf()` tells whether damage is the cause. */
 export async function openDataDir(
   environment: MemberEnvironment,
   network: MemberNetwork,
@@ -22,9 +23,12 @@ export async function openDataDir(
   const { config, dirs, fileSystem, logger } = environment;
   const haveWal = await prepareDataDir(fileSystem, dirs, logger);
   const initialCluster = haveWal ? config.initialCluster : await network.verifyFirstStart(config);
-  const snapshot = haveWal ? await newestSnapshot(environment) : undefined;
+  const failOnLog = async (error: unknown): Promise<never> => {
+    throw await withLogDamage(error, environment, 0);
+  };
+  const snapshot = haveWal ? await newestSnapshot(environment).catch(failOnLog) : undefined;
   if (snapshot !== undefined) {
-    await adoptReceivedDatabase(environment, snapshot.index, () => syncLog(environment, snapshot));
+    await adoptReceivedDatabase(environment, snapshot.index, () => syncLog(environment, snapshot).catch(failOnLog));
     await requireDatabase(fileSystem, dirs, snapshot.index);
   }
   const database = await openDatabase(environment, true);
@@ -39,6 +43,6 @@ export async function openDataDir(
     return { database, raft, isRestarted: haveWal };
   } catch (error) {
     await closeAfterFailure(database.backend);
-    throw error;
+    throw haveWal ? await withLogDamage(error, environment, database.consistent.index) : error;
   }
 }

@@ -17,6 +17,7 @@ export class MemberMetrics {
   snapshotApplyInProgress: number;
   learnerPromotions: number;
   readonly maintenance: MaintenanceMetrics;
+  readonly disk: { scrubs: number; scrubbedBytes: number };
   readonly walSyncSeconds: Histogram;
   readonly backendCommitSeconds: Histogram;
   readonly backendSpillSeconds: Histogram;
@@ -51,6 +52,7 @@ export class MemberMetrics {
     this.snapshotApplyInProgress = 0;
     this.learnerPromotions = 0;
     this.maintenance = new MaintenanceMetrics();
+    this.disk = { scrubs: 0, scrubbedBytes: 0 };
     this.walSyncSeconds = new Histogram(SECONDS);
     this.backendCommitSeconds = new Histogram(SECONDS);
     this.backendSpillSeconds = new Histogram(SECONDS);

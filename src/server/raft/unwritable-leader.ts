@@ -1,5 +1,6 @@
 /**
  * A leader whose disk takes no writes hands its leadership over: it can neither make durable nor apply what it proposes, and its clients wait.
+ * So does one whose disk is damaged.
  * DIVERGES: etcd's leader stays, as heartbeats need no disk (ADR 0032).
  *
  * The database may be on another disk than the log. It is given more time: a commit writes much more, and nobody waits for it until the backlog is full.
@@ -57,7 +58,8 @@ export class UnwritableLeader {
     this.#late.tick(member.node, member.isLeader, heartbeatIntervalMs);
     const electionTimeoutMs = electionTicks * heartbeatIntervalMs;
     const isLogStalled = writeStallMs >= electionTimeoutMs;
-    const refusesWrites = member.outOfSpace || member.misplacement !== undefined;
+    const isDamaged = member.damage.current !== undefined;
+    const refusesWrites = isDamaged || member.outOfSpace || member.misplacement !== undefined;
     const isDatabaseStalled = commitStallMs >= (isBacklogFull ? electionTimeoutMs : requestTimeoutMs(member.config));
     this.#keptUpMs = isDatabaseStalled && isBacklogFull ? 0 : this.#keptUpMs + heartbeatIntervalMs;
     const hasFollowedLong = this.#followedMs > FORGET_TRIED_MS;
@@ -71,12 +73,15 @@ export class UnwritableLeader {
     const transferee = successorOf(member, isLogStalled && !refusesWrites ? this.#leftOut(writeStallMs) : this.#tried);
     if (transferee === NONE) return;
     this.#tried.add(transferee);
-    member.logger.warn("the leader's disk takes no writes; handing the leadership over", {
-      "local-member-id": idHex(member.memberId),
-      "transferee-member-id": idHex(transferee),
-      "write-stall": goDurationTextMs(Math.round(Math.max(writeStallMs, commitStallMs))),
-      "out-of-space": member.outOfSpace,
-    });
+    member.logger.warn(
+      `the leader's disk ${isDamaged ? "is damaged" : "takes no writes"}; handing the leadership over`,
+      {
+        "local-member-id": idHex(member.memberId),
+        "transferee-member-id": idHex(transferee),
+        "write-stall": goDurationTextMs(Math.round(Math.max(writeStallMs, commitStallMs))),
+        "out-of-space": member.outOfSpace,
+      },
+    );
     member.transferLeader(transferee);
   }
 

@@ -6,6 +6,7 @@ import { NONE } from "../../core/raft/types.ts";
 import type { Timer } from "../../io/clock.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { Authenticator } from "../auth/authenticator.ts";
+import { refuseOnDamage } from "../damage/damaged-calls.ts";
 import type { Member } from "../member.ts";
 
 /** Election timeouts without a leader after which streams that insist on one are ended. */
@@ -29,7 +30,9 @@ export class GateServer implements CallGate {
     this.admission = new CallAdmission({
       hasLeader: () => member.leader !== NONE && this.#stuckTimeouts < NO_LEADER_TIMEOUTS,
       isLearner: () => member.state.cluster.isLocalMemberLearner,
+      refusal: (method) => refuseOnDamage(member, method),
     });
+    member.damage.onChange.add(() => this.admission.failRefusedStreams());
     this.timing = {
       now: () => member.clock.now(),
       warningMs: member.slowRequests.limits.unaryMs,
@@ -44,6 +47,8 @@ export class GateServer implements CallGate {
       this.#stuckTimeouts = this.#isStuck() ? this.#stuckTimeouts + 1 : 0;
       this.#appliedIndex = member.appliedIndex;
       this.admission.sweep();
+      // Notices that a damaged database was replaced.
+      member.damage.refresh();
       if (Math.max(this.#withoutLeader, this.#stuckTimeouts) >= NO_LEADER_TIMEOUTS) this.admission.failLeaderStreams();
     });
   }

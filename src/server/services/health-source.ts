@@ -13,6 +13,7 @@ export function healthSource(member: Member): HealthSource {
     hasLeader: () => member.leader !== NONE,
     isLearner: () => member.state.cluster.isLocalMemberLearner,
     alarms: () => toldAlarms(member, AlarmType.NONE),
+    damage: () => member.damage.current?.message,
     probeRead: (serializable) => probeRead(member, serializable),
   };
 }

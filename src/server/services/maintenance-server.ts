@@ -5,6 +5,7 @@ import type { MaintenanceServer } from "../../api/grpc/maintenance.ts";
 import type { DatabaseSnapshot } from "../../api/grpc/snapshot-call.ts";
 import { EMPTY_BYTES, utf8Text } from "../../base/bytes.ts";
 import type { Asker } from "../../base/cancellation.ts";
+import { damageRefusal } from "../../base/errors/damage-refusal.ts";
 import { etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import { minorVersionText, versionText } from "../../base/text/semver.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
@@ -64,6 +65,8 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     const { downgradeInfo } = cluster;
     const errors = toldAlarms(member, AlarmType.NONE).map((alarm) => alarmText(alarm.memberID, alarm.alarm));
     if (member.misplacement !== undefined) errors.unshift(member.misplacement.message);
+    for (const damage of [member.damage.wal, member.damage.database])
+      if (damage !== undefined) errors.unshift(damageRefusal(damage).message);
     if (member.leader === NONE) errors.unshift("etcdserver: no leader");
     return {
       version: SERVER_VERSION_TEXT,

@@ -48,7 +48,8 @@ export function maintenanceJobs(
   ];
 }
 
-/** Under CORRUPT the files are evidence, and stay as they are. */
-function mayMaintain({ isPublished, leader, misplacement, state }: Member): boolean {
+/** Under CORRUPT, or on a damaged disk, the files are evidence, and stay as they are. */
+function mayMaintain({ isPublished, leader, misplacement, state, damage }: Member): boolean {
+  if (damage.current !== undefined) return false;
   return isPublished && leader !== NONE && misplacement === undefined && !state.alarms.isRaised(AlarmType.CORRUPT);
 }

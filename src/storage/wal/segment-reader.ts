@@ -19,6 +19,11 @@ export interface SegmentFile {
   readonly path: string;
 }
 
+interface ReadableSegment {
+  readonly file: Pick<File, "read" | "size">;
+  readonly path: string;
+}
+
 /** Sees every record. The data is bytes[start, end): a view of memory that is not used again, so it may be kept. */
 export interface RecordVisitor {
   /** Returns what is wrong with the record, if anything. */
@@ -44,7 +49,7 @@ export interface ReadEnd {
  * Rejects with FileError.
  */
 export async function readSegments(
-  segments: readonly SegmentFile[],
+  segments: readonly ReadableSegment[],
   crc32c: Crc32c,
   visitor: RecordVisitor,
   endsLog = true,
@@ -62,7 +67,7 @@ export async function readSegments(
 }
 
 async function readSegment(
-  segment: SegmentFile,
+  segment: ReadableSegment,
   decoder: RecordDecoder,
   visitor: RecordVisitor,
 ): Promise<WalProblem | undefined> {

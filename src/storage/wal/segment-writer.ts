@@ -34,6 +34,13 @@ export interface Segment {
   readonly reservedBytes: number;
 }
 
+/** `bytes`: how much of the segment is durable, if it is still written to. */
+export interface DurableSegment {
+  readonly file: File;
+  readonly path: string;
+  readonly bytes: number | undefined;
+}
+
 /** Encoded bytes on their way to a place in a segment. */
 export interface Chunk {
   readonly segment: Segment;
@@ -94,6 +101,16 @@ export class SegmentWriter {
     return this.#segments.at(-1)!;
   }
 
+  /** See `Wal.durableSegments`. */
+  get durableSegments(): DurableSegment[] {
+    const { file: tailFile } = this.tail;
+    return this.#segments.map(({ file, path }) => ({
+      file,
+      path,
+      bytes: file === tailFile ? this.#tailEnd : undefined,
+    }));
+  }
+
   get bytesWritten(): number {
     return this.#bytesWritten;
   }
@@ -152,7 +169,7 @@ export class SegmentWriter {
     if (this.#mayHoldRemains) await this.#zeroTo(segment.file, Math.min(filledTo, segment.reservedBytes));
     const { parts, position } = this.#inBlocks(chunk, this.#mayHoldRemains ? blockEnd(end, segment) : filledTo);
     await this.#writeParts(segment.file, parts, position);
-    if (segment !== tail) await this.#publish(segment);
+    if (segment !== tail) await this.#publish(segment, end);
     this.#filledTo = Math.max(this.#filledTo, filledTo);
     this.#written(end, batch);
   }
@@ -205,12 +222,13 @@ export class SegmentWriter {
     if (this.#options.noSync !== true) await tail.file.datasync();
   }
 
-  async #publish(segment: Segment): Promise<void> {
+  async #publish(segment: Segment, end: number): Promise<void> {
     const { fileSystem, directory, log } = this.#options;
     await fileSystem.rename(segment.file.path, segment.path);
     segment.file.path = segment.path;
     if (this.#options.noSync !== true) await fileSystem.syncDirectory(directory);
     this.#segments.push(segment);
+    this.#tailEnd = end;
     log.info("created a new WAL segment", { path: segment.path });
   }
 

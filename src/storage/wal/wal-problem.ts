@@ -1,4 +1,5 @@
 /** What can be wrong with a write-ahead log: results of reading it, and the error of a write that failed. */
+import { DamageError } from "../../base/errors/damage-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 
 /**
@@ -39,6 +40,16 @@ export interface WalProblem {
 export function problemText(problem: WalProblem): string {
   const place = problem.offset === undefined ? problem.path : `${problem.path} at byte ${problem.offset}`;
   return `wal: ${place}: ${problem.reason}`;
+}
+
+export class WalDamagedError extends DamageError {
+  override readonly name = "WalDamagedError";
+  readonly kind: WalProblemKind;
+
+  constructor(problem: WalProblem) {
+    super(problemText(problem), { ...problem, part: "wal", offset: problem.offset ?? -1 });
+    this.kind = problem.kind;
+  }
 }
 
 /**

@@ -27,7 +27,7 @@ import { crc32c } from "../crc32c.ts";
 import type { ReadTail } from "./newest-snapshot.ts";
 import { type AppliedEntry, createLog, type OpenedLog, openLog } from "./opened-log.ts";
 import { type PreparedSegment, SegmentPipeline } from "./segment-pipeline.ts";
-import { type Chunk, type Segment, SegmentWriter } from "./segment-writer.ts";
+import { type Chunk, type DurableSegment, type Segment, SegmentWriter } from "./segment-writer.ts";
 import { SEGMENT_BYTES, type WalOptions } from "./wal-options.ts";
 import { type WalProblem, WalWriteError } from "./wal-problem.ts";
 import type { WalContents, WalStart } from "./wal-reader.ts";
@@ -112,6 +112,11 @@ export class Wal {
   /** The last segment that has its name. */
   get tailFile(): File {
     return this.#writer.tail.file;
+  }
+
+  /** The segments that a start would read, oldest first. Their durable records do not change any more. */
+  get durableSegments(): DurableSegment[] {
+    return this.#writer.durableSegments;
   }
 
   /** While held, no write begins, as on a disk that stands still. {@link endWaits} and {@link close} end that. */

@@ -7,7 +7,7 @@ import { DEFAULT_SERVER_CONFIG } from "../../../src/server/default-config.ts";
 import type { MemberConfig } from "../../../src/server/member-config.ts";
 import type { MaintenanceAction } from "../../../src/server/monitoring/maintenance-metrics.ts";
 import { QuotaAlarm } from "../../../src/server/upkeep/space/quota-alarm.ts";
-import { damageText } from "../bit-rot.ts";
+import { damageText, dropChecksums } from "../bit-rot.ts";
 import { SimulatedDisk } from "../disk.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";
@@ -212,6 +212,7 @@ test("every member reports differing hashes without an alarm, until the damaged 
       await put(cluster, leader, "key", "a value that rots");
       await cluster.run(1000);
       cluster.crash(victim, false);
+      dropChecksums(victim.disk);
       assert.ok(damageText(victim.disk, "a value that rots") > 0);
       cluster.start(victim);
       await cluster.requireRepaired();

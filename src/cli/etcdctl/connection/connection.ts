@@ -4,6 +4,7 @@
  * What scripts see of that, down to the words, is kept here; the library in `src/client` is free of it.
  */
 import type { ConnectionOptions } from "node:tls";
+import { WRITE_ELSEWHERE } from "../../../base/errors/damage-refusal.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { hasRawBytes } from "../../../base/text/raw-text.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
@@ -139,6 +140,7 @@ export class Connection {
         const failure = clientError(error, isLate);
         if (attempt + 1 >= RETRIES_MAX) throw failure;
         if (error.unprocessed) continue;
+        if (error.code === GrpcCode.Unavailable && error.details === WRITE_ELSEWHERE) continue;
         if (await this.renewToken(failure, deadline)) continue;
         if (isKind(failure, "NotSupportedForLearner") && this.#endpoints.count > 1) continue;
         // A member without a leader gives up after a time of its own. The original repeats writes then too, and may write twice.

@@ -41,6 +41,8 @@ export function Members(overview: Overview): VNode {
   const { health, processes } = overview;
   const rows = memberRows(overview);
   const control = useWrite("controlMember");
+  const isDamaged = ({ member }: Row): boolean =>
+    health.findings.some(({ code, memberId }) => code === "disk-damaged" && memberId === member?.id);
   return (
     <Card title="Members" note={health.clusterId && `Cluster ${health.clusterId}`}>
       {rows.length === 0 ? (
@@ -61,7 +63,15 @@ export function Members(overview: Overview): VNode {
                 </span>
               ),
             },
-            { title: "Role", cell: (row) => <Badge tone={TONES[roleOf(row)] ?? "bad"}>{roleOf(row)}</Badge> },
+            {
+              title: "Role",
+              cell: (row) => (
+                <span class="row">
+                  <Badge tone={TONES[roleOf(row)] ?? "bad"}>{roleOf(row)}</Badge>
+                  {isDamaged(row) && <Badge tone="bad">damaged</Badge>}
+                </span>
+              ),
+            },
             { title: "Endpoint", kind: "wide", cell: ({ member }) => <Name text={member?.endpoint ?? "–"} /> },
             { title: "Version", cell: ({ member }) => terminalText(member?.state?.version ?? "–") },
             {

@@ -1,6 +1,7 @@
-/** Defragments this member when `core/space/space-policy.ts` says so, it is its turn, and the disk has room. */
+/** Defragments this member when `core/space` says so, it is its turn, and the disk has room. */
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { NONE } from "../../../core/raft/types.ts";
+import { checksumNeed } from "../../../core/space/checksum-policy.ts";
 import { defragmentationNeed, staggerRank } from "../../../core/space/space-policy.ts";
 import { AlarmType } from "../../../proto/generated/rpc.ts";
 import type { Member } from "../../member.ts";
@@ -22,6 +23,7 @@ export class AutoDefragmentation {
   #dueSinceMs: number | undefined;
   /** After the last run. Another one on an unchanged database would gain nothing. */
   #last: { readonly compactRevision: number; readonly sizeBytes: number };
+  #hasFailed: boolean;
 
   constructor(member: Parts, freeDiskBytes: () => Promise<number>) {
     this.#member = member;
@@ -29,6 +31,7 @@ export class AutoDefragmentation {
     this.#lastRunMs = member.clock.now();
     this.#dueSinceMs = undefined;
     this.#last = { compactRevision: -1, sizeBytes: 0 };
+    this.#hasFailed = false;
   }
 
   async runIfDue(): Promise<void> {
@@ -36,21 +39,27 @@ export class AutoDefragmentation {
     const { store, alarms, cluster, backend } = member.state;
     if (store.compaction !== undefined || backend.defragmentsInFlight > 0) return;
     const isCompactedSinceLastRun = store.compactRevision > this.#last.compactRevision;
-    if (!isCompactedSinceLastRun && backend.sizeBytes === this.#last.sizeBytes) return;
-    const need = defragmentationNeed(spaceUsage(member.state), {
-      isAlarmed: alarms.isRaised(AlarmType.NOSPACE),
-      isCompactedSinceLastRun,
-      isHealthy: this.#isHealthy(),
-    });
+    const isUnchanged = !isCompactedSinceLastRun && backend.sizeBytes === this.#last.sizeBytes;
+    const { hasChecksums } = backend;
+    if (isUnchanged && hasChecksums) return;
+    const usage = spaceUsage(member.state);
+    const isHealthy = this.#isHealthy();
+    const isAlarmed = alarms.isRaised(AlarmType.NOSPACE);
     const nowMs = member.clock.now();
-    if (need === undefined || nowMs - this.#lastRunMs < need.pauseMs) {
+    const need = [
+      isUnchanged ? undefined : defragmentationNeed(usage, { isAlarmed, isCompactedSinceLastRun, isHealthy }),
+      checksumNeed(usage, { hasChecksums, isHealthy, hasFailed: this.#hasFailed }),
+    ].find((each) => each !== undefined && nowMs - this.#lastRunMs >= each.pauseMs);
+    if (need === undefined) {
       this.#dueSinceMs = undefined;
       return;
     }
     this.#dueSinceMs ??= nowMs;
     if (nowMs - this.#dueSinceMs < need.staggerMs * staggerRank(cluster.memberIds(), member)) return;
     try {
+      this.#hasFailed = true;
       await this.#run(need.reason);
+      this.#hasFailed = false;
     } finally {
       this.#lastRunMs = member.clock.now();
       this.#dueSinceMs = undefined;

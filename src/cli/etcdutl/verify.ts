@@ -1,0 +1,127 @@
+/** Runs `etcdutl verify`: one line for each file, and a failure if any is damaged. */
+import { verifySnapshot } from "../../backup/snapshot/snapshot-copy.ts";
+import { withUnpacked } from "../../backup/snapshot/unpack.ts";
+import {
+  type CommandSurroundings,
+  joinPath,
+  requireFile,
+  type ToolEnvironment,
+  ToolError,
+} from "../../backup/tool-environment.ts";
+import { ExitCode } from "../../base/errors/exit-code.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { terminalText } from "../../base/text/terminal-text.ts";
+import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
+import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
+import { withClosing } from "../../io/closing.ts";
+import { entryCheck } from "../../server/entry-check.ts";
+import { BoltDamagedError, BoltUnsupportedError } from "../../storage/bolt/errors.ts";
+import { OfflineBolt } from "../../storage/bolt/offline.ts";
+import { scrubDatabase } from "../../storage/bolt/scrub.ts";
+import { type DataDir, dataDir } from "../../storage/data-dir.ts";
+import { checkStoppedLog } from "../../storage/wal/wal-check.ts";
+import { problemText } from "../../storage/wal/wal-problem.ts";
+import type { Invocation } from "../cobra/command.ts";
+
+interface Verdict {
+  readonly isDamaged: boolean;
+  readonly text: string;
+}
+
+const damaged = (text: string): Verdict => ({ isDamaged: true, text: `damaged: ${text}` });
+
+export async function runVerify(
+  { environment, stdout }: CommandSurroundings,
+  { args, flags }: Invocation,
+): Promise<void> {
+  const [path] = args;
+  if (path === undefined || args.length > 1)
+    throw new ToolError("verify needs exactly one data directory or snapshot file", ExitCode.BadArgs);
+  const { fileSystem } = environment;
+  await requireFile(fileSystem, path);
+  const isDirectory = (await fileSystem.stat(path))?.isDirectory === true;
+  if (!isDirectory && flags.text("wal-dir") !== "")
+    throw new ToolError(`--wal-dir needs a data directory, but ${goQuote(path)} is a file`, ExitCode.BadArgs);
+  const verdicts = isDirectory
+    ? await verifyDirectory(environment, dataDir(joinPath(path), flags.text("wal-dir")))
+    : { database: await verifyFile(environment, path) };
+  for (const [part, { text }] of Object.entries(verdicts)) stdout(`${part}: ${terminalText(text)}\n`);
+  if (!Object.values(verdicts).some(({ isDamaged }) => isDamaged)) return;
+  throw new ToolError(`${goQuote(path)} is damaged`).withHint(
+    isDirectory
+      ? "replace the member with `etcd --join URL --join-replace` on an empty directory, or restore a backup."
+      : "copy the backup again from its source, or use an earlier one.",
+  );
+}
+
+function verifyFile(environment: ToolEnvironment, path: string): Promise<Verdict> {
+  return withUnpacked(environment, path, async (plainPath) => {
+    const { verdict } = await whileLocked(environment, plainPath, () => verifyDatabase(environment, plainPath));
+    if (!verdict.isDamaged) await verifySnapshot(environment.fileSystem, plainPath);
+    return verdict;
+  });
+}
+
+async function verifyDirectory(environment: ToolEnvironment, dirs: DataDir): Promise<Record<string, Verdict>> {
+  const { fileSystem } = environment;
+  if ((await fileSystem.stat(dirs.db)) === undefined)
+    throw new ToolError(`${goQuote(dirs.root)} is not a data directory: it has no member/snap/db`);
+  return await whileLocked(environment, dirs.db, async () => {
+    const log = await checkStoppedLog(fileSystem, dirs.wal);
+    let { verdict, appliedIndex } = await verifyDatabase(environment, dirs.db);
+    if (!log.ok) return { database: verdict, wal: damaged(problemText(log.problem)) };
+    const { index } = log.start;
+    // A start would put the database that came with that snapshot in its place.
+    const received = `${dirs.snap}/${databaseFileName(index)}`;
+    if (appliedIndex < index && (await fileSystem.stat(received)) !== undefined)
+      ({ verdict, appliedIndex } = await verifyDatabase(environment, received));
+    if (!verdict.isDamaged && appliedIndex < index)
+      verdict = damaged(`${dirs.db} ends at entry ${appliedIndex}, but the WAL resumes after entry ${index}`);
+    const end = `up to entry ${log.lastIndex}`;
+    const lag = log.lastIndex < appliedIndex ? `; the database is ahead of it, at entry ${appliedIndex}` : "";
+    return { database: verdict, wal: { isDamaged: false, text: `ok, checksums verified ${end}${lag}` } };
+  });
+}
+
+/** A running member would change pages under the reader. */
+async function whileLocked<T>({ fileSystem }: ToolEnvironment, path: string, read: () => Promise<T>): Promise<T> {
+  const file = await fileSystem.open(path, "read");
+  return await withClosing(file, async () => {
+    if (!(await file.lock({ shared: true })))
+      throw new ToolError(`${goQuote(path)} is in use`).withHint("stop the member first. A running one scrubs itself.");
+    return await read();
+  });
+}
+
+async function verifyDatabase(
+  { fileSystem, clock }: ToolEnvironment,
+  path: string,
+): Promise<{ verdict: Verdict; appliedIndex: number }> {
+  try {
+    const bolt = await OfflineBolt.open({ fileSystem, clock, path, lock: false, visit: entryCheck(path) });
+    return await withClosing(bolt, async () => ({
+      verdict: await judge(bolt),
+      appliedIndex: loadConsistentIndex(bolt.reader).index,
+    }));
+  } catch (error) {
+    if (error instanceof BoltUnsupportedError) throw new ToolError(error.message);
+    if (!(error instanceof BoltDamagedError)) throw error;
+    return { verdict: damaged(error.message), appliedIndex: 0 };
+  }
+}
+
+async function judge(bolt: OfflineBolt): Promise<Verdict> {
+  const { reader } = bolt;
+  const { damagedMeta, file } = reader.file;
+  const { problems } = await bolt.check();
+  // A start takes the other meta page, and the WAL has what that lacks.
+  const [problem] = problems.slice(damagedMeta?.offset === 0 ? 1 : 0);
+  if (problem !== undefined) return damaged(`${file.path}: ${problem}`);
+  await scrubDatabase(reader, { from: 0, isOver: () => false, pause: () => Promise.resolve() });
+  const coverage =
+    reader.state.meta.rootChecksum === undefined
+      ? "not covered by checksums yet; its structure is sound"
+      : "ok, checksums verified";
+  const meta = damagedMeta === undefined ? "" : `; one meta page is invalid (${damagedMeta.reason}), the other counts`;
+  return { isDamaged: false, text: coverage + meta };
+}

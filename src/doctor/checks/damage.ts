@@ -1,0 +1,45 @@
+/** Members that have found damage on their own disk. */
+import { damageOf, identityFlags, nameOf, replaceStep, responding } from "../cluster-facts.ts";
+import type { Etcdctl, Results, Step } from "../finding.ts";
+import type { RespondingMember, Survey } from "../survey.ts";
+
+export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
+  for (const member of responding(survey)) {
+    const evidence = damageOf(member);
+    if (evidence.length === 0) continue;
+    const isAlone = survey.hasMemberList && survey.members.every((other) => other === member || other.isLearner);
+    yield {
+      code: "disk-damaged",
+      severity: "critical",
+      memberId: member.id,
+      summary: `the disk of member ${nameOf(member)} is damaged`,
+      evidence,
+      remedy: isAlone
+        ? rescueSteps(member, etcdctl)
+        : [replaceStep(survey, member, "Check its disk. While the others have a quorum, stop it, and")],
+    };
+  }
+}
+
+function rescueSteps(member: RespondingMember, etcdctl: Etcdctl): Step[] {
+  const own = etcdctl(member.endpoint.url);
+  const cluster = (member.peerUrls.length > 0 ? member.peerUrls : ["PEER_URL"]).map((url) => `${member.name}=${url}`);
+  return [
+    {
+      text: "Do not stop it: it would not start again. Rewrite its database, which works while the damaged pages are cached:",
+      command: [...own, "defrag"],
+    },
+    {
+      text: "Save its data, which works if the database is intact:",
+      command: [...own, "snapshot", "save", "rescue.db"],
+    },
+    {
+      text: "If the damage stays, stop it, and restore that file or else a backup:",
+      command: [
+        ...["etcdutl", "snapshot", "restore", "rescue.db", "--data-dir=NEW_DATA_DIR"],
+        ...identityFlags(member),
+        `--initial-cluster=${cluster.join(",")}`,
+      ],
+    },
+  ];
+}

@@ -1,0 +1,23 @@
+/** The metrics of checksums, scrubbing and damage. etcd has none of these families. */
+import type { MetricFamilies } from "../../api/http/metric-families.ts";
+import type { MemberHost } from "../member-host.ts";
+
+export function damageFamilies(families: MetricFamilies, member: MemberHost): void {
+  const { damage, metrics } = member;
+  families.gauge("etcd_ts_disk_damaged", "1 if this member has found damage in its database or its WAL.", () =>
+    (["database", "wal"] as const).map((part) => ({ labels: { part }, value: Number(damage[part] !== undefined) })),
+  );
+  families.gauge("etcd_ts_disk_database_checksummed", "1 if every page of the database has a checksum.", () =>
+    Number(member.state.backend.hasChecksums),
+  );
+  families.counter(
+    "etcd_ts_disk_scrubs_total",
+    "Passes of the scrubber over the database and the WAL.",
+    () => metrics.disk.scrubs,
+  );
+  families.counter(
+    "etcd_ts_disk_scrubbed_bytes_total",
+    "Bytes that the scrubber has read.",
+    () => metrics.disk.scrubbedBytes,
+  );
+}

@@ -1,0 +1,71 @@
+/** What the operator of a member that damage has stopped can do, as commands for its last log line. */
+import type { DamageError } from "../../base/errors/damage-error.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import { FileError, type FileSystem } from "../../io/file-system.ts";
+import { dataDir } from "../../storage/data-dir.ts";
+import { checkStoppedLog } from "../../storage/wal/wal-check.ts";
+import type { ServerConfig } from "../config.ts";
+import { redactUrls } from "../options/secrets.ts";
+
+type Settings = Pick<
+  ServerConfig,
+  "name" | "dataDir" | "walDir" | "advertisePeerUrls" | "autoBootstrap" | "join" | "backupUrl"
+>;
+
+const quoted = (words: readonly string[]): string => `\`${shellCommand(words)}\``;
+
+/** The member's files may be unreadable, so it is not known whether it has peers: both cases are named. */
+export async function nextStep(damage: DamageError, config: Settings, fileSystem: FileSystem): Promise<string> {
+  const dirs = dataDir(config.dataDir, config.walDir);
+  // A name of its own, or `mv` would move a directory into the one from an earlier time.
+  const aside = async (path: string): Promise<string> => {
+    let target = `${path}.damaged`;
+    for (let n = 2; await exists(fileSystem, target); n++) target = `${path}.damaged${n}`;
+    return quoted(["mv", path, target]);
+  };
+  if (damage.part === "database" && (await hasWholeHistory(fileSystem, dirs.wal)))
+    return `the WAL holds the whole history: run ${await aside(dirs.db)} and start the member again, which restores the database`;
+  // Not the data directory itself, which is often a mount point.
+  const moves = [await aside(dirs.member), ...(config.walDir === "" ? [] : [await aside(dirs.wal)])].join(" and ");
+  const joinFlags = config.join?.length ? "--join-replace" : "--join=CLIENT_URL_OF_ANOTHER_MEMBER --join-replace";
+  const rejoin = config.autoBootstrap === true ? "start it again" : `start it with \`${joinFlags}\``;
+  const alone = damage.part === "wal" ? "recover what is intact" : "restore a backup";
+  return (
+    `if the other members have a quorum, run ${moves}, and ${rejoin}. ` +
+    `If this is the only member, ${alone} with ${quoted(rebuildCommand(damage, config))}`
+  );
+}
+
+function rebuildCommand({ part }: DamageError, config: Settings): string[] {
+  const { root } = dataDir(config.dataDir, config.walDir);
+  const peerUrls = config.advertisePeerUrls.map(({ text }) => text);
+  const target = [
+    `--data-dir=${root.replace(/\/+$/, "")}.new`,
+    `--name=${config.name}`,
+    `--initial-advertise-peer-urls=${peerUrls.join(",")}`,
+  ];
+  const archive = config.backupUrl ? redactUrls(config.backupUrl) : undefined;
+  if (part === "wal") {
+    const walDir = config.walDir === "" ? [] : [`--source-wal-dir=${config.walDir}`];
+    const backup = archive === undefined ? [] : [`--backup-url=${archive}`];
+    return ["etcdutl", "recover", root, ...walDir, ...backup, ...target];
+  }
+  const source = archive === undefined ? ["snapshot", "restore", "SNAPSHOT_FILE"] : ["backup", "restore", archive];
+  const cluster = peerUrls.map((url) => `${config.name}=${url}`).join(",");
+  return ["etcdutl", ...source, ...target, `--initial-cluster=${cluster}`];
+}
+
+async function hasWholeHistory(fileSystem: FileSystem, walDirectory: string): Promise<boolean> {
+  const log = await checkStoppedLog(fileSystem, walDirectory).catch(unlessFileError);
+  return log?.ok === true && log.start.index === 0;
+}
+
+async function exists(fileSystem: FileSystem, path: string): Promise<boolean> {
+  return (await fileSystem.stat(path).catch(unlessFileError)) !== undefined;
+}
+
+/** The disk may be failing, and the advice must still be given. */
+function unlessFileError(error: unknown): undefined {
+  if (!(error instanceof FileError)) throw error;
+  return undefined;
+}

@@ -1,0 +1,84 @@
+/** Looks for damage in a log without changing it: in a stopped member's directory, or in the segments of a running one. */
+import { closeAll } from "../../io/closing.ts";
+import type { FileReader, FileSystem } from "../../io/file-system.ts";
+import { isUnreadable, uncached } from "../../io/uncached.ts";
+import { crc32c } from "../crc32c.ts";
+import { newestSnapshotEntry } from "./newest-snapshot.ts";
+import { tooShort } from "./opened-log.ts";
+import { type RecordVisitor, readSegments } from "./segment-reader.ts";
+import type { DurableSegment } from "./segment-writer.ts";
+import type { WalProblem } from "./wal-problem.ts";
+import { ContentsCollector, reading, selectSegments, type WalStart } from "./wal-reader.ts";
+
+const LOG_START: WalStart = { index: 0, term: 0 };
+const NO_VISITOR: RecordVisitor = { record: () => undefined };
+
+export type StoppedLog =
+  /** `start`: its newest snapshot. */
+  | { readonly ok: true; readonly start: WalStart; readonly lastIndex: number }
+  | { readonly ok: false; readonly problem: WalProblem };
+
+/**
+ * Reads the segments that a start needs, from the disk. A torn last write is no problem, unless the log then ends
+ * before `requiredIndex`. Rejects with FileError.
+ */
+export async function checkStoppedLog(
+  fileSystem: FileSystem,
+  directory: string,
+  requiredIndex = 0,
+): Promise<StoppedLog> {
+  const newest = await newestSnapshotEntry(fileSystem, directory, LOG_START);
+  if (!newest.ok) return newest;
+  const start = newest.snapshot ?? LOG_START;
+  const selected = await selectSegments(fileSystem, directory, start.index);
+  if (!selected.ok) return selected;
+  return await reading(fileSystem, selected.paths, async (opened) => {
+    const segments = opened.map(({ file, path }) => ({ path, file: uncached(file) }));
+    const collector = new ContentsCollector(start);
+    const end = await readSegments(segments, crc32c, collector).finally(() => closeAll(segments));
+    const { lastIndex } = collector;
+    const damage = end.problem?.kind === "torn" ? undefined : end.problem;
+    const problem = tooShort(end, lastIndex, requiredIndex) ?? damage ?? collector.missing(directory);
+    return problem === undefined ? { ok: true, start, lastIndex } : { ok: false, problem };
+  });
+}
+
+/**
+ * Reads the durable records of a running log from the disk, calling `pause` after each read. Resolves to what is wrong
+ * with them. Rejects with FileError, as when a segment is released meanwhile.
+ */
+export async function scrubLog(
+  durable: readonly DurableSegment[],
+  pause: (bytes: number) => Promise<void>,
+): Promise<WalProblem | undefined> {
+  const segments = durable.map(({ file, path, bytes }) => ({ path, file: paced(uncached(file), bytes, pause) }));
+  try {
+    const { problem, path, offset } = await readSegments(segments, crc32c, NO_VISITOR);
+    // All of it was durable, so no part of it is a torn write.
+    if (problem !== undefined) return { ...problem, kind: "damaged" };
+    const { bytes = offset } = durable.at(-1)!;
+    if (offset >= bytes) return undefined;
+    return { kind: "short", path, offset, reason: `the records end here, but were written up to byte ${bytes}` };
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+    return { kind: "damaged", path: error.path, offset: undefined, reason: "the disk cannot read it" };
+  } finally {
+    await closeAll(segments);
+  }
+}
+
+function paced(
+  disk: FileReader,
+  bytes: number | undefined,
+  pause: (bytes: number) => Promise<void>,
+): Pick<FileReader, "read" | "size" | "close"> {
+  return {
+    async read(into, position) {
+      const got = await disk.read(into, position);
+      await pause(got);
+      return got;
+    },
+    size: async () => Math.min(await disk.size(), bytes ?? Number.POSITIVE_INFINITY),
+    close: () => disk.close(),
+  };
+}
