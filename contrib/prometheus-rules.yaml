@@ -61,6 +61,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The etcd members hold different data: replace the member that their logs name."
+      - alert: EtcdDiskDamaged
+        expr: etcd_ts_disk_damaged{job="etcd"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The {{ $labels.part }} of {{ $labels.instance }} is damaged: etcdctl doctor prints the next step."
       - alert: EtcdMaintenanceFails
         expr: increase(etcd_ts_maintenance_failures_total{job="etcd"}[15m]) > 0
         for: 20m

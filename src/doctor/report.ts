@@ -1,6 +1,7 @@
 /** Runs all checks on a survey. The report is plain data that `JSON.stringify` accepts. */
 import { checkHashes, checkVersions } from "./checks/agreement.ts";
 import { checkLag, checkQuorum, checkUnstarted } from "./checks/consensus.ts";
+import { checkDamage } from "./checks/damage.ts";
 import { checkBackup, checkCertificates } from "./checks/expiry.ts";
 import { checkDisks, checkPeerLatency } from "./checks/latency.ts";
 import { checkPeers } from "./checks/peers.ts";
@@ -43,6 +44,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   rejoin: needsEachMember(checkRejoin),
   lag: needsEachMember(checkLag),
   alarms: needsOneMember(checkAlarms),
+  damage: needsEachMember(checkDamage),
   space: needsEachMember(checkSpace),
   hashes: needsEachMember(checkHashes),
   "disk-latency": needsEachMember(checkDisks),

@@ -4,6 +4,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { idHex } from "../base/bytes.ts";
+import { DAMAGED_PREFIX } from "../base/errors/damage-refusal.ts";
 import { asEtcdError, type ErrorKind } from "../client/errors.ts";
 import { EtcdClient, type EtcdClientOptions } from "../client/etcd-client.ts";
 import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
@@ -114,7 +115,9 @@ export class Surveyor {
     const status = await this.#call(url, (client) => client.maintenance.status());
     const list = status.ok ? await this.#call(url, listMembers) : status;
     for (const member of list.ok ? list.value : []) this.#visitMember(member, round);
-    const canRead = status.ok && status.value.leader !== 0n && !status.value.isLearner;
+    // A damaged member refuses reads, although it takes part in Raft.
+    const isDamaged = status.ok && status.value.errors.some((text) => text.startsWith(DAMAGED_PREFIX));
+    const canRead = status.ok && status.value.leader !== 0n && !status.value.isLearner && !isDamaged;
     const read = canRead ? await this.#call(url, readLinearizably) : undefined;
     const [metrics, port] = await sockets;
     const samples = metrics.ok ? metrics.value : undefined;

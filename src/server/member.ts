@@ -29,6 +29,8 @@ import { StoreEvents } from "./apply/store-events.ts";
 import type { BootstrappedRaft } from "./bootstrap/bootstrap.ts";
 import { correctMembers } from "./bootstrap/correct-members.ts";
 import { installReceivedDatabase } from "./bootstrap/database-file.ts";
+import { MemberDamage } from "./damage/member-damage.ts";
+import { scrubberJob } from "./damage/scrubber.ts";
 import type { MemberConfig } from "./member-config.ts";
 import type { MemberHost } from "./member-host.ts";
 import type { MemberParts } from "./member-parts.ts";
@@ -71,6 +73,7 @@ export class Member implements MemberHost {
   readonly proposer: Proposer;
   readonly compactions: CompactionRunner;
   readonly defragmentation: Defragmentation;
+  readonly damage: MemberDamage;
   readonly upkeep: Upkeep;
   readonly peers: PeerTransport;
   /** Called for every change of the leader, and every slice of applied entries. */
@@ -113,6 +116,7 @@ export class Member implements MemberHost {
     this.onApplied = new Set();
     this.onAuthChange = new Set();
     this.onEntriesApplied = undefined;
+    this.damage = new MemberDamage(this);
     this.isRemoved = false;
     this.quotaAlarm = undefined;
     this.#ready = settlement();
@@ -178,6 +182,7 @@ export class Member implements MemberHost {
     this.defragmentation = new Defragmentation(this);
     this.upkeep = new Upkeep(logger);
     this.upkeep.add(...memberJobs(this, versions, () => parts.dataDirWatch.look(raft.wal, this.state.backend)));
+    this.upkeep.add(scrubberJob(this, raft.wal));
     this.peers = network.connect(this);
   }
 

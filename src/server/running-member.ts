@@ -69,6 +69,7 @@ export async function runMember(
     dirs,
     metrics: new MemberMetrics(),
     onFatal: (error) => member?.fail(error),
+    onDamage: () => member?.damage.refresh(),
   };
   const passwords = new PasswordHasher({ bcrypt, random, logger, cost: config.bcryptCost });
   const tokens = await createTokenProvider({

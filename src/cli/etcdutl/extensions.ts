@@ -3,10 +3,12 @@ import type { CommandSurroundings } from "../../backup/tool-environment.ts";
 import { etcdutlBackup } from "../backup/backup-commands.ts";
 import type { Extension } from "../cobra/extension.ts";
 import { recoverCommand } from "./recover-command.ts";
+import { verifyCommand } from "./verify-command.ts";
 
 export const ETCDUTL_EXTENSIONS: readonly ((surroundings: CommandSurroundings) => Extension | readonly Extension[])[] =
   [
     // A spec file holds only data, and imports its code inside `run`.
     etcdutlBackup,
     recoverCommand,
+    verifyCommand,
   ];

@@ -8,6 +8,7 @@ import type { TransportMetrics } from "../../net/transport/server/transport-metr
 import { auditFamilies } from "../audit/audit-families.ts";
 import { backupFamilies } from "../backup/backup-families.ts";
 import type { FeatureName } from "../config.ts";
+import { damageFamilies } from "../damage/disk-metrics.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { RunningMember } from "../running-member.ts";
 import { maintenanceFamilies } from "./maintenance-metrics.ts";
@@ -34,6 +35,7 @@ export function memberMetricFamilies(running: RunningMember, sources: MetricSour
   featureFamilies(families, running.member.config);
   watchFamilies(families, running);
   maintenanceFamilies(families, running.member.metrics.maintenance);
+  damageFamilies(families, running.member);
   auditFamilies(families, running.audit);
   backupFamilies(families, running.backup);
   v2Families(families);

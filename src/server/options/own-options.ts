@@ -3,6 +3,7 @@
 import { AUDIT_OPTIONS } from "./audit.ts";
 import { BACKUP_OPTIONS } from "./backup.ts";
 import { CERTIFICATE_OPTIONS } from "./certificates.ts";
+import { DISK_OPTIONS } from "./disk.ts";
 import type { Options, SettingsOf } from "./option.ts";
 import { REPAIR_OPTIONS } from "./repair.ts";
 
@@ -11,10 +12,15 @@ export const OWN_GROUPS: Readonly<Record<string, Options>> = {
   "Audit log": AUDIT_OPTIONS,
   "Continuous backup": BACKUP_OPTIONS,
   "Certificate verification": CERTIFICATE_OPTIONS,
+  "Damage detection": DISK_OPTIONS,
   "Self-repair": REPAIR_OPTIONS,
 };
 
 /** The settings that etcd-ts adds to etcd's. */
 export type OwnSettings = SettingsOf<
-  typeof AUDIT_OPTIONS & typeof BACKUP_OPTIONS & typeof CERTIFICATE_OPTIONS & typeof REPAIR_OPTIONS
+  typeof AUDIT_OPTIONS &
+    typeof BACKUP_OPTIONS &
+    typeof CERTIFICATE_OPTIONS &
+    typeof DISK_OPTIONS &
+    typeof REPAIR_OPTIONS
 >;
