@@ -5,7 +5,6 @@
  */
 
 import { readFileSync } from "node:fs";
-import { damageOf } from "../base/errors/damage-error.ts";
 import { reasonOf } from "../base/errors/failure-reason.ts";
 import type { FileSystem } from "../io/file-system.ts";
 import { NodeClock } from "../io/node/clock.ts";
@@ -13,7 +12,7 @@ import { NodeFileSystem } from "../io/node/file-system.ts";
 import { NodeRandom } from "../io/node/random.ts";
 import { MemberRemovedError } from "../net/peer/peer-error.ts";
 import type { ServerConfig } from "../server/config.ts";
-import { nextStep } from "../server/damage/next-step.ts";
+import { fatalDamage, nextStep } from "../server/damage/next-step.ts";
 import { DiscoveryError } from "../server/discovery/join-cluster.ts";
 import { startEtcdServer } from "../server/etcd-server.ts";
 import { dataDir } from "../storage/data-dir.ts";
@@ -112,7 +111,7 @@ async function endIfDamaged(
   config: ServerConfig,
   { fileSystem, logger }: { fileSystem: FileSystem; logger: ServerLogger },
 ): Promise<void> {
-  const damage = damageOf(error);
+  const damage = fatalDamage(error, config);
   if (damage === undefined) return;
   logger.fatal("the member's data is damaged, and it stops", {
     error: reasonOf(error),

@@ -4,7 +4,14 @@ import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
 import { WRITE_ELSEWHERE } from "../../src/base/errors/damage-refusal.ts";
 import { GrpcCode } from "../../src/base/errors/grpc-code.ts";
-import { AlarmType, KVService, PutRequest, RangeRequest, WatchService } from "../../src/proto/generated/rpc.ts";
+import {
+  AlarmType,
+  KVService,
+  MaintenanceService,
+  PutRequest,
+  RangeRequest,
+  WatchService,
+} from "../../src/proto/generated/rpc.ts";
 import type { MemberConfig } from "../../src/server/member-config.ts";
 import { DATABASE, damageText, dropChecksums } from "./bit-rot.ts";
 import type { SimulatedCluster } from "./cluster.ts";
@@ -56,6 +63,16 @@ test("the only member reports damage, and serves what is intact", async () => {
   assert.ok(damageText(leader.disk, TEXT) > 0);
   assert.ok(await cluster.runUntil(() => member.damage.current !== undefined, 5000));
   assert.ok(Buffer.from((await unaryCall(cluster, leader, KVService.range.path, READ)).sent[0]!).includes(TEXT));
+});
+
+test("a read that meets damage is Unavailable, and a hash of this member is not", async () => {
+  const { cluster, leader } = await withValue(1, { backendCacheBytes: 1, corruptCheckTimeMs: 0 });
+  await put(cluster, leader, "key", TEXT.repeat(100));
+  await cluster.run(500);
+  assert.ok(damageText(leader.disk, TEXT) > 0);
+  const hash = await unaryCall(cluster, leader, MaintenanceService.hashKV.path, new Uint8Array(0));
+  const read = await unaryCall(cluster, leader, KVService.range.path, READ);
+  assert.deepEqual([hash.error?.code, read.error?.code], [GrpcCode.Unknown, GrpcCode.Unavailable]);
 });
 
 test("a database that the disk cannot read is damaged, and one failed read is not", async () => {

@@ -112,9 +112,10 @@ export class CallAdmission {
 }
 
 /** The refusal that goes onto the wire for anything thrown: expected ones as they are, damage as Unavailable, the rest with code Unknown and its text. */
-export function wireError(error: unknown): EtcdError {
+export function wireError(error: unknown, method: string = ""): EtcdError {
   if (error instanceof EtcdError) return error;
   const damage = damageOf(error);
-  if (damage !== undefined) return damageRefusal(damage);
+  // Maintenance calls are meant for this member: after Unavailable a client would repeat them here.
+  if (damage !== undefined && !method.startsWith("/etcdserverpb.Maintenance/")) return damageRefusal(damage);
   return textError(GrpcCode.Unknown, reasonOf(error));
 }

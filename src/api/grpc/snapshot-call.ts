@@ -89,7 +89,7 @@ async function streamSnapshot(
     await send(snapshot.digest());
     call.end();
   } catch (error) {
-    call.fail(wireError(error));
+    call.fail(wireError(error, call.method));
   } finally {
     snapshot?.close();
   }

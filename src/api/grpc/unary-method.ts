@@ -73,7 +73,7 @@ async function reply(call: ServerCall, answer: () => Promise<Uint8Array>): Promi
     call.reply(response);
     return response;
   } catch (error) {
-    call.fail(wireError(error));
+    call.fail(wireError(error, call.method));
     return undefined;
   }
 }

@@ -9,6 +9,7 @@ import { promisify } from "node:util";
 import { etcdPart } from "../../../test/support/etcd-part.ts";
 import { etcdutl } from "../../../test/support/etcdutl.ts";
 import { LocalCluster } from "../../../test/support/local-cluster.ts";
+import { withoutChecksums } from "../../../test/support/page-checksums.ts";
 import { repository } from "../../../test/support/repository.ts";
 import { until } from "../../../test/support/until.ts";
 import { EtcdClient } from "../../client/index.ts";
@@ -129,7 +130,7 @@ test("a revision is not bumped beyond what a member can count", async () => {
 });
 
 test("a status finds keys that are out of order, and a value that is no KeyValue", async () => {
-  const whole = (await readFile(at("snapshot.db"))).toString("latin1");
+  const whole = withoutChecksums(await readFile(at("snapshot.db"))).toString("latin1");
   const key = Buffer.from(revisionKey(revision, 0)).toString("latin1");
   for (const [good, bad, reason] of [
     [`${key}\n\x04last`, `${"\0".repeat(8)}${key.slice(8)}\n\x04last`, /integrity check failed/],
@@ -204,7 +205,7 @@ test("a backup of zeros is no empty cluster, and one with a damaged entry ends n
   // The flag of the first revision: a bucket below the bucket of the keys. Free pages may hold older copies, in front of the one in use.
   for (let page = 0; page < whole.length; page += 4096)
     if (whole.readUInt16LE(page + 8) === 2 && whole.readUInt32LE(page + 24) === 17) whole[page + 16] = 1;
-  await writeFile(at("nested.db"), whole);
+  await writeFile(at("nested.db"), withoutChecksums(whole));
   for (const [name, reason] of [
     ["zeros.db", /^Error: invalid database\n$/],
     ["nested.db", /^Error: .*bucket key holds a nested bucket\n$/],

@@ -7,6 +7,7 @@
  */
 import { AssertionError, assert } from "../../base/assert.ts";
 import { entriesSize, entrySize, limitedEnd } from "./entry-size.ts";
+import { LostEntriesError } from "./lost-entries-error.ts";
 import { COMPACTED, RaftError, UNAVAILABLE } from "./raft-error.ts";
 import type { RaftLogger } from "./raft-logger.ts";
 import type { Storage } from "./storage.ts";
@@ -214,7 +215,7 @@ export class RaftLog {
   commitTo(index: number): void {
     if (this.committed >= index) return;
     if (this.lastIndex() < index)
-      throw new AssertionError(
+      throw new LostEntriesError(
         `tocommit(${index}) is out of range [lastIndex(${this.lastIndex()})]. Was the raft log corrupted, truncated, or lost? ` +
           "Then remove this member from the cluster, and add it again without its data",
       );

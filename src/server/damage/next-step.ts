@@ -1,6 +1,7 @@
 /** What the operator of a member that damage has stopped can do, as commands for its last log line. */
-import type { DamageError } from "../../base/errors/damage-error.ts";
+import { DamageError, damageOf } from "../../base/errors/damage-error.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
+import { LostEntriesError } from "../../core/raft/lost-entries-error.ts";
 import { FileError, type FileSystem } from "../../io/file-system.ts";
 import { dataDir } from "../../storage/data-dir.ts";
 import { checkStoppedLog } from "../../storage/wal/wal-check.ts";
@@ -13,6 +14,13 @@ type Settings = Pick<
 >;
 
 const quoted = (words: readonly string[]): string => `\`${shellCommand(words)}\``;
+
+/** The damage for which a member has ended or refused to start; undefined if it had another reason. */
+export function fatalDamage(error: unknown, config: Settings): DamageError | undefined {
+  if (!(error instanceof LostEntriesError)) return damageOf(error);
+  const path = dataDir(config.dataDir, config.walDir).wal;
+  return new DamageError(error.message, { part: "wal", path, offset: -1, reason: "acknowledged entries are missing" });
+}
 
 /** The member's files may be unreadable, so it is not known whether it has peers: both cases are named. */
 export async function nextStep(damage: DamageError, config: Settings, fileSystem: FileSystem): Promise<string> {

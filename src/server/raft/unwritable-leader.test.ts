@@ -25,6 +25,7 @@ function leaderWhen(written: number) {
       withProgress: members.forEach.bind(members),
     },
     state: { backend: { stallMs: () => 0 }, cluster: { votingMembers: () => members } },
+    damage: { current: undefined },
     peers: { activeSinceMs: () => 0 },
     transferLeader: (id: bigint) => void asked.push(id),
   };

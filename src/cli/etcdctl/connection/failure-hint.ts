@@ -65,6 +65,10 @@ const ERROR_RULES: Rules = [
       "Run `etcdctl endpoint health --cluster`, and remove a dead member first.",
   ],
   [
+    /this member's disk is damaged|desc = there is no connection available$/,
+    "the member refuses requests because its disk is damaged. Add other members to --endpoints, and run `etcdctl doctor`.",
+  ],
+  [
     /code = Unavailable desc = .*(EOF|connection|ECONNRESET)/,
     "the connection broke, so a write may or may not have been applied. Check the member's log and `etcdctl endpoint health`.",
   ],
