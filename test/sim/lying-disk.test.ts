@@ -58,7 +58,7 @@ async function story(seed: number, lie: Lie | undefined, scrubIntervalMs = 1000)
     const { member } = victim.running!;
     const revision = 1 + random.integer(member.state.store.revision);
     for (const each of [revision, member.state.store.revision]) {
-      const answer = victim.alive ? await read(victim, each) : undefined;
+      const answer: RangeResponse | undefined = victim.alive ? await read(victim, each) : undefined;
       assert.ok(await cluster.runUntil(() => intact.running!.member.state.store.revision >= each, 5000));
       if (answer !== undefined) assert.deepEqual(answer.kvs, (await read(intact, each))!.kvs, "a wrong answer");
     }

@@ -22,6 +22,7 @@ import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { OUR_ETCD } from "../real/reference.ts";
 import { http1 } from "../support/http-client.ts";
+import { withoutChecksums } from "../support/page-checksums.ts";
 
 const root = mkdtempSync(join(tmpdir(), "etcd-ts-damage-"));
 
@@ -79,11 +80,11 @@ const zeros =
     writeFileSync(join(dataDir, file), bytes);
   };
 
-/** Wherever it stands. */
+/** Wherever it stands in a database, as another program would. */
 function replaceIn(path: string, text: string, by: string): void {
   const bytes = readFileSync(path, "latin1");
   assert.ok(bytes.includes(text));
-  writeFileSync(path, bytes.replaceAll(text, by), "latin1");
+  writeFileSync(path, withoutChecksums(Buffer.from(bytes.replaceAll(text, by), "latin1")));
 }
 
 const AT_WAL = String.raw`wal: .*/member/wal/0{16}-0{16}\.wal at byte`;
