@@ -25,7 +25,12 @@ testEachKubernetes(
     });
     const { endpoint, clientPort } = member;
     await archived(url, 1);
-    plane = await ControlPlane.start({ version, folder: `${path}/plane`, etcdServers: [`http://${endpoint}`] });
+    plane = await ControlPlane.start({
+      version,
+      folder: `${path}/plane`,
+      etcdServers: [`http://${endpoint}`],
+      withoutLeaderElection: true,
+    });
     plane.must(["create", "namespace", "shop"]);
     plane.must(["-n", "shop", "create", "configmap", "prices", "--from-literal=bread=3"]);
     const read = ["-n", "shop", "get", "configmap", "prices", "-o=json"];

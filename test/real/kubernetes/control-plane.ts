@@ -45,6 +45,8 @@ export interface ControlPlaneOptions {
   readonly args?: readonly string[];
   /** The controller manager exits when it cannot write for a while. */
   readonly withoutControllers?: boolean;
+  /** Without a lease to renew, the controller manager outlives a long outage. */
+  readonly withoutLeaderElection?: boolean;
 }
 
 export class ControlPlane {
@@ -109,7 +111,7 @@ export class ControlPlane {
       `--kubeconfig=${config}`,
       `--service-account-private-key-file=${join(folder, "accounts.key")}`,
       "--use-service-account-credentials=false",
-      "--leader-elect=true",
+      `--leader-elect=${options.withoutLeaderElection !== true}`,
       `--secure-port=${await freePort()}`,
       "--bind-address=127.0.0.1",
       `--cert-dir=${join(folder, "controllers")}`,
