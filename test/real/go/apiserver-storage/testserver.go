@@ -1,14 +1,14 @@
 // Package testserver stands in for the one of k8s.io/apiserver, which starts etcd inside the test: this one starts the program that
-// SERVER_COMMAND names.
+// SERVER_PROGRAM names.
 package testserver
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/url"
 	"os"
 	"os/exec"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -16,7 +16,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/kubernetes"
 	"go.etcd.io/etcd/server/v3/embed"
-	"google.golang.org/grpc"
 	storagetesting "k8s.io/apiserver/pkg/storage/testing"
 )
 
@@ -41,14 +40,13 @@ func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
 		cfg = NewTestConfig(t)
 	}
 	client, peer := cfg.ListenClientUrls[0].String(), cfg.ListenPeerUrls[0].String()
-	command := append(strings.Fields(os.Getenv("SERVER_COMMAND")),
+	server := exec.Command(os.Getenv("SERVER_PROGRAM"),
 		"--data-dir", cfg.Dir, "--unsafe-no-fsync", "--log-level", "error",
 		"--listen-client-urls", client, "--advertise-client-urls", client,
 		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer,
 		"--watch-progress-notify-interval", cfg.WatchProgressNotifyInterval.String(),
 		"--cert-file", cfg.ClientTLSInfo.CertFile, "--key-file", cfg.ClientTLSInfo.KeyFile,
 		"--trusted-ca-file", cfg.ClientTLSInfo.TrustedCAFile, fmt.Sprintf("--client-cert-auth=%t", cfg.ClientTLSInfo.ClientCertAuth))
-	server := exec.Command(command[0], command[1:]...)
 	server.Stderr = os.Stderr
 	if err := server.Start(); err != nil {
 		t.Fatal(err)
@@ -57,17 +55,36 @@ func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
 		server.Process.Signal(syscall.SIGTERM)
 		server.Wait()
 	})
+	awaitListener(t, cfg.ListenClientUrls[0].Host)
 	tls, err := cfg.ClientTLSInfo.ClientConfig()
 	if err != nil {
 		t.Fatal(err)
 	}
-	connected, err := kubernetes.New(clientv3.Config{
-		Endpoints: []string{client}, TLS: tls, DialTimeout: time.Minute, DialOptions: []grpc.DialOption{grpc.WithBlock()},
-	})
+	connected, err := kubernetes.New(clientv3.Config{Endpoints: []string{client}, TLS: tls, DialTimeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
-	connected.KV = storagetesting.NewKVRecorder(connected.KV)
-	connected.Kubernetes = storagetesting.NewKubernetesRecorder(connected.Kubernetes)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	if _, err := connected.KV.Get(ctx, "ready"); err != nil {
+		t.Fatal(err)
+	}
+	recorder := storagetesting.NewKubernetesRecorder(connected.Kubernetes)
+	connected.KV = storagetesting.NewKVRecorder(connected.KV, recorder)
+	connected.Kubernetes = recorder
 	return connected
+}
+
+// awaitListener spares the client a refused connection, after which it would wait for a second.
+func awaitListener(t testing.TB, address string) {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		connection, err := net.Dial("tcp", address)
+		if err == nil {
+			connection.Close()
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
+	}
 }
