@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isSuccess, judge, splitPattern, summary } from "./results.ts";
 
-const status = (...lines) => judge("TestA", `${lines.join("\n")}\n`).status;
+const status = (...lines: string[]) => judge("TestA", `${lines.join("\n")}\n`).status;
 
 test("only a Go test that ran to its end passes", () => {
   assert.equal(status("--- PASS: TestA (0.1s)", "PASS"), "passed");
@@ -23,7 +23,7 @@ test("a test whose subtests all skipped themselves is skipped", () => {
 
 test("the test of metrics is a known failure only for those of Go", () => {
   const name = "TestNoMetricsMissing";
-  const metrics = (...lists) => {
+  const metrics = (...lists: string[]) => {
     const messages = lists.map((list) => `Messages: Some metrics are missing: [${list}]`);
     const results = [`--- FAIL: ${name} (1s)`, `    --- FAIL: ${name}/a (1s)`, `    --- FAIL: ${name}/b (1s)`];
     return judge(name, [...messages, ...results, "FAIL"].join("\n"));

@@ -42,7 +42,7 @@ async function stream(kind: StreamKind) {
   const response = {
     status: 200,
     header: () => "3.7.1",
-    stream: (...callbacks) => {
+    stream: (...callbacks: Parameters<DialResponse["stream"]>) => {
       [onChunk, onEnd] = callbacks;
     },
   } as unknown as DialResponse;
