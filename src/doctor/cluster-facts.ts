@@ -101,7 +101,7 @@ export function replaceStep(survey: Survey, member: MemberSurvey, lead: string):
 /** Undefined if the member does not report it: it is stock etcd, or does not join by itself. */
 export function rejoinRisk(member: RespondingMember, reason: string): boolean | undefined {
   const metrics = metricsOf(member);
-  const value = metrics && metricValue(metrics, "etcd_ts_rejoin_risk", { reason });
+  const value = metrics && metricValue(metrics, "etcd_ts_maintenance_rejoin_risk", { reason });
   return value === undefined ? undefined : value > 0;
 }
 
@@ -114,7 +114,7 @@ function joinCredentials(survey: Survey, isTls: boolean): string[] {
   const { hasLogin = false, skipsVerification = false } = survey.access ?? {};
   const tls = isTls && skipsVerification ? ["--join-insecure-skip-tls-verify"] : [];
   const reported = members.flatMap(
-    (member) => metricValue(metricsOf(member) ?? new Map(), "etcd_ts_auth_enabled") ?? [],
+    (member) => metricValue(metricsOf(member) ?? new Map(), "etcd_ts_maintenance_join_needs_root") ?? [],
   );
   const isDenied = members.some(({ endpoint }) => !endpoint.list.ok && endpoint.list.kind === "denied");
   if (!(reported.length > 0 ? reported.includes(1) : hasLogin || isDenied)) return tls;

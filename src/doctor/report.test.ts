@@ -141,7 +141,7 @@ test("a difference that the members found is reported without hashing", () => {
 
 test("a member that could not come back after losing its data is named", () => {
   const risky = (reason: string, value = 1): MemberSurvey =>
-    member("1", `etcd_ts_rejoin_risk{reason="${reason}"} ${value}`);
+    member("1", `etcd_ts_maintenance_rejoin_risk{reason="${reason}"} ${value}`);
   assert.deepEqual(codes(risky("initial-cluster", 0)), []);
   assert.deepEqual(
     [...codes(risky("credentials")), ...codes(risky("client-urls"))],
@@ -160,11 +160,11 @@ test("a replacement gets a login if there are users, unless the members' usual f
     return findings[0]!.remedy[1]!.command!.at(-1);
   };
   const checked = ["credentials", "client-urls"]
-    .map((reason) => `etcd_ts_rejoin_risk{reason="${reason}"} 0\n`)
+    .map((reason) => `etcd_ts_maintenance_rejoin_risk{reason="${reason}"} 0\n`)
     .join("");
-  assert.equal(lastFlag("etcd_ts_auth_enabled 0"), "--join-replace");
-  assert.equal(lastFlag("etcd_ts_auth_enabled 1"), "--join-password-file=PASSWORD_FILE");
-  assert.equal(lastFlag(`${checked}etcd_ts_auth_enabled 1`), "--join-replace");
+  assert.equal(lastFlag("etcd_ts_maintenance_join_needs_root 0"), "--join-replace");
+  assert.equal(lastFlag("etcd_ts_maintenance_join_needs_root 1"), "--join-password-file=PASSWORD_FILE");
+  assert.equal(lastFlag(`${checked}etcd_ts_maintenance_join_needs_root 1`), "--join-replace");
 });
 
 test("a damaged disk is one finding, from the status or from the metric, and its remedy uses another member", () => {

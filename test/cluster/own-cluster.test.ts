@@ -122,7 +122,9 @@ describe("a member knows its own cluster", { concurrency: 2, skip: SKIP_WITHOUT_
     const { members } = await operator.client(a).cluster.list({ linearizable: true });
     assert.deepEqual(members.find(({ name }) => name === b.name)!.peerURLs, [b.address.peerUrl]);
     const isChecked = async (): Promise<boolean> =>
-      (await (await fetch(`${b.url}/metrics`)).text()).includes('etcd_ts_rejoin_risk{reason="credentials"} 0');
+      (await (await fetch(`${b.url}/metrics`)).text()).includes(
+        'etcd_ts_maintenance_rejoin_risk{reason="credentials"} 0',
+      );
     await until(isChecked, "the credentials are accepted", LIMIT_MS);
 
     await cluster.stop(b, "SIGKILL");

@@ -51,11 +51,13 @@ export function maintenanceFamilies(families: MetricFamilies, metrics: Maintenan
     () => Number(metrics.hasHashMismatch),
   );
   families.gauge(
-    "etcd_ts_rejoin_risk",
+    "etcd_ts_maintenance_rejoin_risk",
     "1 if this member would start a second cluster, or fail to rejoin, after losing its data.",
     () => [...metrics.rejoinRisks].map(([reason, isPresent]) => ({ labels: { reason }, value: Number(isPresent) })),
   );
-  families.gauge("etcd_ts_auth_enabled", "1 if authentication is enabled, so that joining needs the root role.", () =>
-    Number(metrics.isAuthEnabled()),
+  families.gauge(
+    "etcd_ts_maintenance_join_needs_root",
+    "1 if authentication is enabled, so that joining needs the root role.",
+    () => Number(metrics.isAuthEnabled()),
   );
 }

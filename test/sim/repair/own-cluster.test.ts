@@ -360,3 +360,16 @@ test("refused credentials and unreachable client URLs are reported before they a
     failure = undefined;
     assert.deepEqual(await risks(), []);
   }));
+
+test("a volume whose member never received an entry learns of its successor by asking", () =>
+  simulate(3, async (cluster) => {
+    const node = cluster.nodes[2]!;
+    const volume = cluster.mount(node);
+    await cluster.world.runWhile(() => node.running === undefined);
+    assert.equal(node.running!.member.appliedIndex, 0);
+    const interim = cluster.mount(node, volume);
+    await cluster.requireRepaired();
+    cluster.mount(node, interim);
+    await cluster.requireRepaired();
+    assert.ok(await has(cluster, node, "set-aside/1/member"));
+  }));
