@@ -26,6 +26,7 @@ import { EtcdClient } from "../../src/client/index.ts";
 import { decodeMeta, encodeMeta } from "../../src/codec/bolt/meta.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { startEtcd } from "../../src/server/index.ts";
+import { withoutChecksums } from "../support/page-checksums.ts";
 import { until } from "../support/until.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "etcd-ts-restore-"));
@@ -135,7 +136,9 @@ test("status and restore refuse the same files, and name the cause", async () =>
     for (const said of [await etcdutl("snapshot", "status", path), await restore(path, at("refused"))])
       assert.match(said, new RegExp(`^1 .*${cause}`, "s"));
   }
-  assert.match(await etcdutl("snapshot", "status", "--skip-hash-check", saved(changed)), /^0 /);
+  const unchecked = (content: Buffer) => etcdutl("snapshot", "status", "--skip-hash-check", saved(content));
+  assert.match(await unchecked(changed), /^1 .*page \d+ at offset \d+: checksum is/);
+  assert.match(await unchecked(withoutChecksums(changed)), /^0 /);
   const padded = Buffer.concat([gzipSync(snapshot), ...Array<Buffer>(1000).fill(gzipSync(Buffer.alloc(1 << 20)))]);
   assert.match(await etcdutl("hashkv", saved(padded)), /^1 .*far more than its database/);
   assert.deepEqual([readdirSync(at("tmp")), readdirSync(at("refused"))], [[], ["restore.unfinished"]]);
@@ -143,7 +146,10 @@ test("status and restore refuse the same files, and name the cause", async () =>
 
 test("--skip-hash-check does not restore a database on which no member would start", async () => {
   const damaged = Buffer.from(snapshot.toString("latin1").replaceAll("\n\x03key", "\n\x7fkey"), "latin1");
-  assert.match(await restore(saved(damaged), at("damaged"), "--skip-hash-check"), /^1 .*no KeyValue/s);
+  assert.match(
+    await restore(saved(withoutChecksums(damaged)), at("damaged"), "--skip-hash-check"),
+    /^1 .*no KeyValue/s,
+  );
 });
 
 test("fresh volumes take the data and the log, and keep their lost+found", async () => {

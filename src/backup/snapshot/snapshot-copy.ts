@@ -96,7 +96,7 @@ function requireHash(expected: Uint8Array, found: Uint8Array): void {
   if (equalBytes(expected, found)) return;
   throw new ToolError(`expected sha256 [${expected.join(" ")}], got [${found.join(" ")}]`).withHint(
     "the checksum is wrong: the file was damaged or changed after it was saved. Use another backup; " +
-      "--skip-hash-check accepts this one as it is.",
+      "--skip-hash-check accepts this one as it is, unless the checksum of a page is wrong too.",
   );
 }
 

@@ -11,6 +11,7 @@ import { KeyValueReader } from "../../core/mvcc/key-value.ts";
 import { isRevisionKey, isTombstoneKey, mainOf } from "../../core/mvcc/revision-key.ts";
 import { loadStorageVersion } from "../../core/version/storage-version.ts";
 import { withClosing } from "../../io/closing.ts";
+import { BoltChecksumError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { crc32c } from "../../storage/crc32c.ts";
 import { requireFile, type ToolEnvironment, ToolError, withLockWait, withOpenErrors } from "../tool-environment.ts";
@@ -37,7 +38,12 @@ export async function snapshotStatus(
   await requireFile(environment.fileSystem, path);
   environment.makeRoomForKeys?.(path);
   return await withUnpacked(environment, path, async (plainPath) => {
-    const status = await databaseStatus(environment, plainPath);
+    const status = await databaseStatus(environment, plainPath).catch(async (error: unknown) => {
+      // A wrong SHA-256 says more: the file was damaged after it was saved.
+      if (!skipHashCheck && error instanceof ToolError && error.cause instanceof BoltChecksumError)
+        await verifySnapshot(environment.fileSystem, plainPath);
+      throw error;
+    });
     // DIVERGES: etcdutl passes a backup here that its restore refuses.
     if (!skipHashCheck) await verifySnapshot(environment.fileSystem, plainPath);
     return status;

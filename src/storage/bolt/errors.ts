@@ -15,6 +15,9 @@ export class BoltDamagedError extends DamageError {
   }
 }
 
+/** The page is well formed, but is not what was written. */
+export class BoltChecksumError extends BoltDamagedError {}
+
 /** A sound file with something in it that etcd never writes (nested buckets). */
 export class BoltUnsupportedError extends Error {
   override readonly name = "BoltUnsupportedError";

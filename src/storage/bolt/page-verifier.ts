@@ -14,7 +14,7 @@ import { checkNodePage, type NodeBounds, NodePage, overflowOf } from "../../code
 import { hasLinks, linkedPage, linkWord, NO_CHECKSUM, pageChecksum, sealPage } from "../../codec/bolt/page-checksum.ts";
 import type { File } from "../../io/file-system.ts";
 import { crc32c } from "../crc32c.ts";
-import { BoltDamagedError } from "./errors.ts";
+import { BoltChecksumError, BoltDamagedError } from "./errors.ts";
 
 /** What one read takes; bbolt's values are shorter (MaxValueSize). */
 const RUN_BYTES_MAX = 2 ** 31 - 1;
@@ -111,7 +111,10 @@ export class PageVerifier {
     if (wrongLength !== undefined) throw this.damaged(id, wrongLength);
     if (overflow > 0) page = this.#read(source, id, overflow + 1);
     const fault = this.#fault(page);
-    if (fault !== undefined) throw this.damaged(id, fault);
+    if (fault !== undefined) {
+      const kind = checkNodePage(page, this.#bounds) === undefined ? BoltChecksumError : BoltDamagedError;
+      throw this.record(new kind(this.#file.path, id, id * this.#pageSize, fault));
+    }
     this.listener?.misread(id);
     return page;
   }
