@@ -122,6 +122,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "One in a hundred round trips from {{ $labels.instance }} to member {{ $labels.To }} takes more than {{ $value }}s."
+      - alert: EtcdCannotRejoin
+        expr: etcd_ts_maintenance_rejoin_risk{job="etcd"} == 1
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} might not find its way back after losing its disk. Run etcdctl doctor."
       - alert: EtcdBackupStale
         expr: time() - max without (instance, pod, node) (etcd_ts_backup_restorable_timestamp_seconds{job="etcd"}) > 300
         for: 5m

@@ -8,6 +8,7 @@
  *   <data>/fixtures/               certificates of --auto-tls
  *   <data>/restore.unfinished      ours: `etcdutl snapshot restore` has not come to its end
  *   <data>/bootstrap.json          ours: the new cluster that --initial-cluster-state=auto has agreed on
+ *   <data>/member/backup-origin    ours: the backup history that the data continues
  *   <data>/member/quota-alarm      ours: the quota, not an operator, raised this member's NOSPACE alarm
  */
 import { goQuote } from "../base/go/go-quote.ts";

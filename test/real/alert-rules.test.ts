@@ -56,6 +56,7 @@ const CASES: Readonly<Record<string, Case>> = {
   EtcdMemberReplaced: oneMember("process_start_time_seconds", level(-3600), perMinute(60), {
     'etcd_ts_maintenance_actions_total{action="replace"}': level(1),
   }),
+  EtcdCannotRejoin: oneMember('etcd_ts_maintenance_rejoin_risk{reason="credentials"}', level(0), level(1)),
   EtcdBackupStale: {
     firing: { etcd_ts_backup_restorable_timestamp_seconds: level(60) },
     quiet: { etcd_ts_backup_restorable_timestamp_seconds: [0, 0, 60].map(perMinute) },
