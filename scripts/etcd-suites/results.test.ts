@@ -16,6 +16,7 @@ test("only a Go test that ran to its end passes", () => {
 test("a test whose subtests all skipped themselves is skipped", () => {
   const parents = ["--- PASS: TestA (0s)", "    --- PASS: TestA/x (0s)", "        --- SKIP: TestA/x/y (0s)"];
   assert.equal(status("--- SKIP: TestA (0s)", "PASS"), "skipped");
+  assert.equal(status("--- PASS: TestEarlier (0s)", "--- SKIP: TestA (0s)", "PASS"), "skipped");
   assert.equal(status(...parents, "PASS"), "skipped");
   const mixed = [...parents, "    --- PASS: TestA/z (0s)", "PASS"].join("\n");
   assert.deepEqual(judge("TestA", mixed), { status: "passed", skippedParts: 1 });

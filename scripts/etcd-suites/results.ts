@@ -23,7 +23,9 @@ const STATUSES: readonly Status[] = ["passed", "failed", "known failure", "skipp
  * test as passed when all its subtests skipped themselves, or when the pattern matched none of them.
  */
 export function judge(name: string, output: string): Verdict {
-  const results = [...output.matchAll(/^ *--- (PASS|FAIL|SKIP): (\S+)/gm)].map(([, word, path]) => ({ word, path }));
+  const results = [...output.matchAll(/^ *--- (PASS|FAIL|SKIP): (\S+)/gm)]
+    .map(([, word, path]) => ({ word, path }))
+    .filter(({ path }) => path!.split("/")[0] === name);
   const leaves = results.filter(({ path }) => !results.some((other) => other.path!.startsWith(`${path}/`)));
   const count = (word: string): number => leaves.filter((leaf) => leaf.word === word).length;
   const own = results.find(({ path }) => path === name)?.word;

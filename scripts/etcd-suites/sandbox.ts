@@ -9,7 +9,7 @@ import { closeSync, cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { goModuleDirectory, REFERENCE_FOLDER } from "../../test/real/programs.ts";
-import { copyWritable } from "./suites.ts";
+import { copyWritable, SUITES } from "./suites.ts";
 
 /** Some tests need a default route. It leads to the other end of a pair of devices, inside the namespace. */
 const NETWORK = [
@@ -87,7 +87,8 @@ export class Sandbox {
       E2E_TEST_MINIMAL: String(!this.#isFull),
       SERVER_PROGRAM: join(this.#folder, "bin/etcd"),
     };
-    const flags = ["-test.v", "-test.timeout=15m", `-test.run=^${name}$${subtests}`, ...this.#flags(suite)];
+    const names = [SUITES[suite]!.prerequisites?.[name] ?? [], name].flat().join("|");
+    const flags = ["-test.v", "-test.timeout=15m", `-test.run=^(${names})$${subtests}`, ...this.#flags(suite)];
     const child = spawn("unshare", [...UNSHARE, program, ...flags], { cwd, env, stdio: ["ignore", log, log] });
     this.#children.add(child);
     try {

@@ -18,6 +18,8 @@ export interface Suite {
   readonly substitute?: { readonly module: string; readonly path: string; readonly by: string };
   /** Tests that cannot run against a program that is not written in Go, with the reason. */
   readonly leftOut?: Readonly<Record<string, string>>;
+  /** Tests that depend on global state, with an earlier test that sets it in the same process. */
+  readonly prerequisites?: Readonly<Record<string, string>>;
 }
 
 const ETCD = { module: "tools/etcd", buildFlags: ["-tags=e2e", "-ldflags=-s -w"] };
@@ -35,6 +37,8 @@ export const SUITES: Readonly<Record<string, Suite>> = {
     packages: ["etcd3", "storagebackend/factory", "cacher"].map((name) => `k8s.io/apiserver/pkg/storage/${name}`),
     buildFlags: KUBERNETES_BUILD_FLAGS,
     programs: [],
+    // It has no server, and expects that an earlier test found one that supports watch progress.
+    prerequisites: { TestWatchListIsSynchronisedWhenNoEventsFromStoreReceived: "TestCreate" },
     substitute: {
       module: "k8s.io/apiserver",
       path: "pkg/storage/etcd3/testserver/test_server.go",
