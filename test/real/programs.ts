@@ -86,6 +86,11 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
     module: "tools/kubernetes-1.36",
     paths: ["k8s.io/api", "k8s.io/apimachinery"],
   },
+  "kubernetes-1.35-source": {
+    from: "go-source",
+    module: "tools/kubernetes-1.35",
+    paths: ["k8s.io/api", "k8s.io/apimachinery"],
+  },
   kubernetes: {
     from: "conda-forge",
     folder: cache("kubernetes"),
