@@ -1,4 +1,5 @@
 /** `etcdctl doctor` against staged faults in clusters of processes, ours and stock etcd. */
+
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -15,6 +16,7 @@ import {
 } from "../../src/proto/generated/rpc.ts";
 import { CertificateAuthority, type TestCertificate } from "../support/certificate-authority.ts";
 import { freePort } from "../support/free-port.ts";
+import { withoutChecksums } from "../support/page-checksums.ts";
 import { until } from "../support/until.ts";
 import { NamespaceNetwork, namespacesMissing } from "./member-network.ts";
 import { type Kind, ProcessCluster, type ProcessClusterOptions, type ProcessMember } from "./process-cluster.ts";
@@ -150,7 +152,8 @@ for (const kind of ["ours", "real"] as const) {
 
     await t.test("a changed value in one database", async () => {
       const path = join(first.dataDir, "member/snap/db");
-      writeFileSync(path, readFileSync(path, "latin1").replaceAll("original-value", "modified-value"), "latin1");
+      const changed = readFileSync(path, "latin1").replaceAll("original-value", "modified-value");
+      writeFileSync(path, withoutChecksums(Buffer.from(changed, "latin1")));
       cluster.spawn(first, "existing");
       await cluster.ready();
       const report = await expectFindings(["hash-mismatch"], url);
