@@ -10,7 +10,7 @@ import { DirectoryStore } from "../../src/backup/store/directory-store.ts";
 import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { etcdutl } from "../support/etcdutl.ts";
-import { filesIn, scratchFolder, writeBase, writeLog } from "./sample-archive.ts";
+import { filesIn, scratchFolder, writeBase, writeCompaction, writeLog } from "./sample-archive.ts";
 
 async function sample(t: TestContext, recipients: string[] = []) {
   const folder = scratchFolder(t);
@@ -98,6 +98,17 @@ test("verify --replay finds a base or a revision that the log does not lead to",
   assert.match((await archive.backup("verify", "--replay")).stdout, /its keys differ/);
   reseal(archive, { marks: [{ index: 3, timeMs: 0, revision: 9 }] });
   assert.match((await archive.backup("verify", "--replay")).stdout, /revision 4 at entry 3, but the member had 9/);
+});
+
+test("a wrong key hash of the writer is a warning for a restore, and a problem for verify --replay", async (t) => {
+  const { writer, backup, folder } = await sample(t);
+  await writeCompaction(writer, { index: 6, revision: 4, hash: 123 });
+  const { code, stdout, stderr } = await backup("restore", `--output=${folder}/db`);
+  assert.equal(code, 0, stderr);
+  assert.match(stdout, /revision 6\)/);
+  assert.match(stderr, /Warning: .*but the member had 123\. The log is intact/);
+  const verified = await backup("verify", "--replay");
+  assert.deepEqual([verified.code, /but the member had 123/.test(verified.stdout)], [1, true]);
 });
 
 test("stray files are listed and do no harm", async (t) => {

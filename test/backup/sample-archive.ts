@@ -13,7 +13,7 @@ import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.
 import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
 import { withTemporaryDirectory } from "../../src/io/node/temporary-directory.ts";
 import { Entry } from "../../src/proto/generated/raft.ts";
-import { PutRequest } from "../../src/proto/generated/rpc.ts";
+import { CompactionRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
 
 export const HISTORY = "20270101T140000Z-c1-log-00000001";
 const START_MS = Date.UTC(2027, 0, 1, 14);
@@ -51,6 +51,28 @@ export async function writeLog(writer: ArchiveWriter, lastIndex: number): Promis
   };
   const segments = Array.from({ length: lastIndex - 1 }, (_, i) => ({ index: i + 2, bytes: 0 }));
   for await (const _ of prefetched(segments, write));
+}
+
+/** The segment after {@link writeLog}: a first compaction, for which the writer recorded `hash`. */
+export async function writeCompaction(
+  writer: ArchiveWriter,
+  { index, revision, hash }: { index: number; revision: number; hash: number },
+): Promise<void> {
+  const request = CompactionRequest.encode({ revision, physical: false });
+  const entry = Entry.create({
+    index,
+    term: 1,
+    data: encodeRaftRequest(RequestField.Compaction, request, BigInt(index)),
+  });
+  const [previousAnchor, anchor] = [anchorAfter("", [putAt(index - 1)]), anchorAfter("", [entry])];
+  const point = { ...pointAt(index), revision: index };
+  const name = { ...point, afterIndex: index - 1, startIndex: 1, anchor, writer: "1.1", isRestorable: true };
+  const hashes = [{ revision, compactRevision: -1, hash }];
+  await writer.putSegment(
+    HISTORY,
+    { name, previousAnchor, marks: [point], hashes, minLeaseTtlSeconds: 2 },
+    encodeEntries([entry]),
+  );
 }
 
 /** Removed after the test. */

@@ -20,6 +20,8 @@ export interface LogRange extends ProgressOptions {
   readonly base: BaseManifest;
   readonly untilIndex: number;
   readonly untilRevision?: number | undefined;
+  /** Without it, a key hash that differs from the writer's is an error. */
+  readonly onWrongHash?: (problem: ObjectError) => void;
 }
 
 /** Downloads a base to `path` and opens it. The caller closes the database and removes the file. */
@@ -104,10 +106,12 @@ async function applySegment(
   }
   for (const { revision, compactRevision, hash } of hashes) {
     const own = database.store.hashes.get(revision);
-    if (own?.compactRevision === compactRevision && own.isAmbiguous !== true && own.hash !== hash)
-      throw new ObjectError(
-        key,
-        `replay gives key hash ${own.hash} at revision ${revision}, but the member had ${hash}`,
-      );
+    if (own?.compactRevision !== compactRevision || own.isAmbiguous === true || own.hash === hash) continue;
+    const problem = new ObjectError(
+      key,
+      `replay gives key hash ${own.hash} at revision ${revision}, but the member had ${hash}`,
+    );
+    if (range.onWrongHash === undefined) throw problem;
+    range.onWrongHash(problem);
   }
 }

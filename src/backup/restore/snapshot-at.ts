@@ -64,16 +64,25 @@ export async function buildDatabase(
       continue;
     }
     return await withClosing(database, async () => {
+      let wrongHash: string | undefined;
       await replayLog(archive, database, {
         history: history.id,
         base,
         untilIndex: point.index,
         untilRevision,
         onProgress,
+        onWrongHash: ({ message }) => {
+          wrongHash ??= message;
+        },
       });
       database.clearSpaceAlarms();
       if (revisionBump > 0) database.bumpRevision(revisionBump);
       const warnings = [...plan.warnings, ...damaged.map((problem) => `${problem}; another base was used`)];
+      if (wrongHash !== undefined)
+        warnings.push(
+          `${wrongHash}. The log is intact, so the database of that member was probably damaged, or the one that the ` +
+            "base came from; `etcdutl backup verify --replay` compares the bases with the log",
+        );
       if (database.isMarkedCorrupt)
         warnings.push(
           "a CORRUPT alarm was raised at this moment: restore an earlier one, or check the data and run `etcdctl alarm disarm`",
