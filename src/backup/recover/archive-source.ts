@@ -12,14 +12,14 @@ import type { ArchiveSource, RecoveryPlan } from "./recovery-plan.ts";
 import { readDatabase } from "./stopped-member.ts";
 
 /**
- * `plan` is the plan without the archive. If the archive may be newer, its state is built at `scratchPath`, because
- * only the entries tell their term. Throws ToolError.
+ * `plan` is the plan without the archive. If the archive may be newer, or with `fetchesOlder`, its state is built at
+ * `scratchPath`, because only the entries tell their term. Throws ToolError.
  */
 export async function readArchiveSource(
   environment: ToolEnvironment,
   archive: Archive,
   plan: RecoveryPlan,
-  options: { readonly history: string | undefined; readonly scratchPath: string },
+  options: { readonly history: string | undefined; readonly scratchPath: string; readonly fetchesOlder: boolean },
 ): Promise<ArchiveSource> {
   const { clusterId, chosen } = plan;
   if (clusterId === undefined && options.history === undefined)
@@ -35,7 +35,8 @@ export async function readArchiveSource(
   const { index, timeMs, revision } = restore.point;
   const revisionsAhead = Math.max(...catalog.histories.map(({ end }) => end.revision)) - revision;
   const source = { history: restore.history.id, index, timeMs, revisionsAhead, origin: restore.origin };
-  if (index <= chosen.commitIndex) return { ...source, warnings: restore.warnings, state: undefined };
+  if (index <= chosen.commitIndex && !options.fetchesOlder)
+    return { ...source, warnings: restore.warnings, state: undefined };
   const { warnings } = await buildDatabase(environment, archive, restore, options.scratchPath, {});
   const database = await readDatabase(environment, options.scratchPath);
   // Replay skips membership changes, so the database lacks the members that were added after its base.

@@ -11,7 +11,7 @@ import type { RestoreOrigin } from "../lineage/origin.ts";
 import { ToolError } from "../tool-environment.ts";
 import type { MemberFiles } from "./stopped-member.ts";
 
-export type SourceState = Pick<MemberFiles, "databasePath" | "members" | "commitIndex" | "last" | "entries">;
+export type SourceState = Pick<MemberFiles, "databasePath" | "members" | "commitIndex" | "last" | "entries" | "loss">;
 
 /** The newest point of a backup archive. */
 export interface ArchiveSource {
@@ -37,13 +37,18 @@ export interface RecoveryPlan {
   readonly absentVoters: readonly Member[];
   /** Every majority includes a member whose WAL was read, so no acknowledged write is missing. */
   readonly isComplete: boolean;
+  /** What the comparison of the sources has shown. */
+  readonly findings?: readonly string[];
 }
 
-/** Of equally new sources, the first one wins. Throws ToolError if the directories belong to different clusters. */
+/** Of equally new sources, the first intact one wins. Throws ToolError if the directories belong to different clusters. */
 export function planRecovery(directories: readonly MemberFiles[], archive?: ArchiveSource): RecoveryPlan {
   requireOneCluster(directories);
   const sources: readonly SourceState[] = archive?.state === undefined ? directories : [...directories, archive.state];
-  const chosen = sources.toSorted((a, b) => b.last.term - a.last.term || b.last.index - a.last.index)[0]!;
+  const damage = ({ loss }: SourceState): number => (loss === undefined ? 0 : 1);
+  const chosen = sources.toSorted(
+    (a, b) => b.last.term - a.last.term || b.last.index - a.last.index || damage(a) - damage(b),
+  )[0]!;
   const read = directories
     .filter(({ logProblem }) => logProblem === undefined)
     .map(({ identity }) => identity?.memberId);
@@ -53,14 +58,16 @@ export function planRecovery(directories: readonly MemberFiles[], archive?: Arch
   const areVotersKnown =
     chosen !== archive?.state && chosen.entries.every(({ type }) => type === EntryType.EntryNormal);
   const clusterId = directories.find(({ identity }) => identity !== undefined)?.identity?.clusterId;
+  const ends = sources.map(({ last }) => `${last.term}/${last.index}`);
   return {
-    id: idHex(sha1Id(utf8(`${clusterId} ${sources.map(({ last }) => `${last.term}/${last.index}`).join(" ")}`))),
+    id: idHex(sha1Id(utf8(`${clusterId} ${ends.join(" ")}${chosen.loss ? JSON.stringify(chosen.loss) : ""}`))),
     clusterId,
     directories,
     archive,
     chosen,
     absentVoters,
-    isComplete: areVotersKnown && absentVoters.length <= voters.length / 2,
+    isComplete:
+      areVotersKnown && chosen.loss === undefined && voters.length > 0 && absentVoters.length <= voters.length / 2,
   };
 }
 
@@ -74,6 +81,7 @@ function requireOneCluster(directories: readonly MemberFiles[]): void {
 
 function isSameCluster(a: MemberFiles, b: MemberFiles): boolean {
   if (a.identity !== undefined && b.identity !== undefined) return a.identity.clusterId === b.identity.clusterId;
+  if ([a, b].some(({ loss, members }) => loss !== undefined && members.length === 0)) return true;
   // The cluster ID is only in the WAL.
   return a.members.some(({ id }) => b.members.some((member) => member.id === id));
 }

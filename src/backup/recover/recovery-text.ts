@@ -2,6 +2,8 @@
 import { idHex } from "../../base/bytes.ts";
 import { wrappedCommand, wrappedText } from "../../base/text/wrapped-text.ts";
 import type { Member } from "../../core/membership/member.ts";
+import { lossSentences } from "../salvage/loss-report.ts";
+import { knownLoss } from "./chosen-sources.ts";
 import type { NewMember } from "./new-member.ts";
 import type { ArchiveSource, RecoveryPlan } from "./recovery-plan.ts";
 import type { MemberFiles } from "./stopped-member.ts";
@@ -10,6 +12,8 @@ export function planText(plan: RecoveryPlan, member: NewMember): string {
   const { directories, archive, chosen, clusterId } = plan;
   const sources = directories.map(directoryText);
   if (archive !== undefined) sources.push(archiveText(archive));
+  sources.push(...(plan.findings ?? []));
+  const loss = knownLoss(plan);
   const directory = directories.find((each) => each === chosen);
   return [
     section(clusterId === undefined ? "Sources" : `Sources of cluster ${idHex(clusterId)}`, sources),
@@ -22,6 +26,7 @@ export function planText(plan: RecoveryPlan, member: NewMember): string {
       `Raise the revision by ${member.revisionBump} and compact the history, so that watchers list again.`,
     ]),
     section("What may be lost", risks(plan)),
+    loss === undefined ? "" : section("What the damage has cost", lossSentences(loss)),
   ].join("");
 }
 
@@ -33,10 +38,10 @@ function nameOf({ name, id }: Member): string {
   return name || idHex(id);
 }
 
-function directoryText({ dataDir, members, identity, last, commitIndex }: MemberFiles): string {
+function directoryText({ dataDir, members, identity, last, commitIndex, repair }: MemberFiles): string {
   const own = members.find(({ id }) => id === identity?.memberId);
   const owner = own === undefined ? "" : ` (${own.isLearner ? "learner" : "member"} ${nameOf(own)})`;
-  return `${dataDir}${owner}: term ${last.term}, last entry ${last.index}, committed ${commitIndex}`;
+  return `${dataDir}${owner}: term ${last.term}, last entry ${last.index}, committed ${commitIndex}${repair ? `; ${repair}` : ""}`;
 }
 
 function archiveText({ history, index, timeMs, state }: ArchiveSource): string {
@@ -53,10 +58,13 @@ function risks({ archive, chosen, directories, absentVoters, isComplete }: Recov
         "Add every directory that is still readable.",
     ...(archive?.warnings ?? []).map((warning) => `In the backup archive: ${warning}`),
   ];
-  for (const { dataDir, logProblem, corruptIds, identity } of directories) {
+  for (const { dataDir, logProblem, corruptIds, identity, entries, last, loss } of directories) {
+    const from = entries.length === 0 ? "" : ` after entry ${last.index}`;
+    if (chosen.loss !== undefined && loss === undefined)
+      items.push(`Keys that ${dataDir} still has. It is older but intact: to use it, leave out the damaged directory.`);
     if (logProblem !== undefined)
       items.push(
-        `The last writes in ${dataDir}, because its WAL is unusable (${logProblem}). ` +
+        `The last writes in ${dataDir}, because its WAL is unusable${from} (${logProblem}). ` +
           "If the member had a --wal-dir, give it as --source-wal-dir.",
       );
     if (identity !== undefined && corruptIds.includes(identity.memberId))

@@ -96,13 +96,14 @@ function requireHash(expected: Uint8Array, found: Uint8Array): void {
   if (equalBytes(expected, found)) return;
   throw new ToolError(`expected sha256 [${expected.join(" ")}], got [${found.join(" ")}]`).withHint(
     "the checksum is wrong: the file was damaged or changed after it was saved. Use another backup; " +
-      "--skip-hash-check accepts this one as it is, unless the checksum of a page is wrong too.",
+      "--skip-hash-check accepts this one as it is, unless the checksum of a page is wrong too. " +
+      "--salvage then takes the intact pages.",
   );
 }
 
 async function whyNoHash(file: File, size: number): Promise<string> {
   if (declaredBytes(await readHead(file)) === undefined)
-    return "the file is not an etcd snapshot, or is damaged or truncated at its start.";
+    return "the file is not an etcd snapshot, or is damaged or truncated at its start. --salvage looks for intact pages.";
   const extra = size % SECTOR_BYTES;
   if (extra > HASH_BYTES)
     return "bytes were added to the file, as by a terminal or a transfer in text mode. Copy it again.";

@@ -54,7 +54,7 @@ export function refuseOtherFormat(path: string, head: Uint8Array): void {
 
 export function truncated(path: string, detail: string): ToolError {
   return new ToolError(`invalid database: ${path} is truncated: ${detail}`).withHint(
-    "copy the backup again from its source, or use an earlier one.",
+    "copy the backup again from its source, or use an earlier one. Otherwise restore or read it with --salvage.",
   );
 }
 

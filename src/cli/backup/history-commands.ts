@@ -29,7 +29,10 @@ export async function withHistoryCommands<T>(
 }
 
 /** Without passwords, for which etcdctl then asks. */
-function repeatedCommand({ command, flags, args }: Invocation, fixed: Readonly<Record<string, string>>): string[] {
+export function repeatedCommand(
+  { command, flags, args }: Invocation,
+  fixed: Readonly<Record<string, string>>,
+): string[] {
   // etcdctl refuses a flag whose variable is set too.
   const isInEnvironment = (name: string): boolean =>
     command.root.name === "etcdctl" && Boolean(process.env[environmentName("ETCDCTL", name)]);
@@ -50,6 +53,6 @@ function flagWord(flag: Flag): string {
   return `--${spec.name}=${spec.name === "user" ? flag.valueText().split(":", 1)[0] : flag.valueText()}`;
 }
 
-function csvField(text: string): string {
+export function csvField(text: string): string {
   return /[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

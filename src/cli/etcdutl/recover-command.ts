@@ -3,6 +3,7 @@ import type { CommandSurroundings } from "../../backup/tool-environment.ts";
 import { ARCHIVE_FLAGS } from "../backup/archive-flags.ts";
 import type { Extension } from "../cobra/extension.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";
+import { SALVAGE_FLAGS } from "./salvage-flags.ts";
 
 const text = (name: string, usage: string): FlagSpec => ({ name, kind: "string", default: "", usage });
 const list = (name: string, usage: string): FlagSpec => ({ name, kind: "stringSlice", default: "[]", usage });
@@ -27,6 +28,7 @@ may be lost. With --yes it writes a one-member cluster with a new ID. The inputs
           ...ARCHIVE_FLAGS,
           list("source-wal-dir", "The stopped members' --wal-dir, one for each data directory and in the same order"),
           list("assume-down", "URLs of old members at which a proxy or another program accepts connections"),
+          ...SALVAGE_FLAGS,
           { name: "bump-revision", kind: "uint64", default: "1000000000", usage: "How much to increase the revision" },
         ],
         run: async (invocation) => (await import("./recover.ts")).runRecover(surroundings, invocation),

@@ -1,20 +1,30 @@
 /** Runs `etcdutl recover`. The sources stay locked from the moment they are read until the new member is written. */
 
+import { ConflictError } from "../../backup/recover/agreement.ts";
 import { readArchiveSource } from "../../backup/recover/archive-source.ts";
+import { ARCHIVE_NAME, knownLoss, planFromSources, witnessName } from "../../backup/recover/chosen-sources.ts";
 import { requireClusterDown } from "../../backup/recover/live-members.ts";
 import { checkNewMember, type NewMember, writeNewMember } from "../../backup/recover/new-member.ts";
 import { planRecovery, type RecoveryPlan } from "../../backup/recover/recovery-plan.ts";
 import { nextStepsText, planText } from "../../backup/recover/recovery-text.ts";
 import { openStoppedMember, type StoppedMember } from "../../backup/recover/stopped-member.ts";
-import { type CommandSurroundings, databasePath, ToolError } from "../../backup/tool-environment.ts";
+import { saveLossReport } from "../../backup/salvage/loss-report.ts";
+import { type Scratch, withScratch } from "../../backup/salvage/scratch.ts";
+import {
+  type CommandSurroundings,
+  databasePath,
+  type ToolEnvironment,
+  ToolError,
+} from "../../backup/tool-environment.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
-import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
 import { entryCheck } from "../../server/entry-check.ts";
 import { historyOf, withArchive } from "../backup/archive-flags.ts";
-import { withHistoryCommands } from "../backup/history-commands.ts";
+import { csvField, repeatedCommand, withHistoryCommands } from "../backup/history-commands.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
+import { wantsSalvage } from "./salvage-flags.ts";
 
 const REVISION_BUMP_MAX = 2 ** 50;
 
@@ -30,35 +40,85 @@ export async function runRecover(surroundings: CommandSurroundings, invocation: 
     throw badArgs("--source-wal-dir needs one entry for each data directory");
   const member = newMember(flags);
   await checkNewMember(environment, member, [...args, ...walDirs.filter((path) => path !== "")]);
-  const directories: StoppedMember[] = [];
-  try {
-    for (const [at, path] of args.entries())
-      directories.push(await openStoppedMember(environment, path, { walDir: walDirs[at] }));
-    for (const path of args) environment.makeRoomForKeys?.(databasePath(path));
-    const url = flags.text("backup-url");
-    const follow = url === "" ? followPlan : followPlanWithArchive;
-    await withHistoryCommands(invocation, { url }, () =>
-      follow(surroundings, planRecovery(directories), member, flags),
-    );
-  } finally {
-    await Promise.all(directories.map((directory) => directory.close()));
+  wantsSalvage(flags);
+  for (const path of args) {
+    const { fileSystem } = environment;
+    if ((await fileSystem.stat(path))?.isDirectory && (await fileSystem.stat(databasePath(path))))
+      environment.makeRoomForKeys?.(databasePath(path));
   }
+  await withScratch(async (scratch) => {
+    const directories: StoppedMember[] = [];
+    try {
+      for (const [at, path] of args.entries()) {
+        const options = { walDir: walDirs[at], scratch, entryCheck, keepsLog: args.length > 1 };
+        directories.push(await openStoppedMember(environment, path, options));
+      }
+      const plan = await withHistoryCommands(invocation, { url: flags.text("backup-url") }, () =>
+        makePlan(environment, directories, flags, scratch),
+      );
+      const revisionBump = member.revisionBump + (plan.archive?.revisionsAhead ?? 0);
+      await followPlan(surroundings, plan, { ...member, revisionBump }, flags);
+    } catch (error) {
+      throw error instanceof ConflictError ? withCommands(error, invocation, directories) : error;
+    } finally {
+      await Promise.all(directories.map((directory) => directory.close()));
+    }
+  });
 }
 
-async function followPlanWithArchive(
-  surroundings: CommandSurroundings,
-  plan: RecoveryPlan,
-  member: NewMember,
+async function makePlan(
+  environment: ToolEnvironment,
+  directories: readonly StoppedMember[],
   flags: FlagSet,
-): Promise<void> {
-  await withTemporaryDirectory(async (scratch) => {
-    const options = { history: historyOf(flags), scratchPath: `${scratch}/db` };
-    const source = await withArchive(flags.text("backup-url"), flags, (archive) =>
-      readArchiveSource(surroundings.environment, archive, plan, options),
+  scratch: Scratch,
+): Promise<RecoveryPlan> {
+  const alone = planRecovery(directories);
+  const url = flags.text("backup-url");
+  if (url === "") return await planFromSources(environment, directories, undefined);
+  const withBackup = async (fetchesOlder: boolean): Promise<RecoveryPlan> => {
+    const options = { history: historyOf(flags), scratchPath: await scratch(), fetchesOlder };
+    const source = await withArchive(url, flags, (archive) => readArchiveSource(environment, archive, alone, options));
+    return await planFromSources(environment, directories, source);
+  };
+  // An older archive can still replace a damaged database, or decide a conflict.
+  const needsOlder = await planFromSources(environment, directories, undefined).then(
+    (plan) => knownLoss(plan) !== undefined,
+    (error: unknown) => error instanceof ConflictError || Promise.reject(error),
+  );
+  return await withBackup(needsOlder);
+}
+
+/** Adds the command line for each set of sources that agree. */
+function withCommands(error: ConflictError, invocation: Invocation, directories: readonly StoppedMember[]): ToolError {
+  const { flags } = invocation;
+  const walDirs = flags.list("source-wal-dir");
+  const choices = error.groups.map((group) => {
+    const has = (name: string): boolean => group.some((each) => each.name === name);
+    const isKept = (_: string, at: number): boolean => has(witnessName(directories[at]!));
+    const args = invocation.args.filter(isKept);
+    if (args.length === 0) return shellCommand(archiveRestore(flags));
+    const fixed = { "source-wal-dir": walDirs.filter(isKept).map(csvField).join(",") };
+    const dropped = ["--plan=", "--yes", ...(has(ARCHIVE_NAME) ? [] : ["--backup-url=", "--history=", "--identity="])];
+    const words = repeatedCommand({ ...invocation, args }, fixed).filter(
+      (word) => word !== "--source-wal-dir=" && !dropped.some((start) => word.startsWith(start)),
     );
-    const revisionBump = member.revisionBump + source.revisionsAhead;
-    await followPlan(surroundings, planRecovery(plan.directories, source), { ...member, revisionBump }, flags);
+    return shellCommand(words);
   });
+  const message = `${error.message}. Each of these commands uses sources that agree:\n  ${choices.join("\n  ")}`;
+  return new ToolError(message).withHint("`etcdctl diff PREFIX --from DIR --to DIR` shows the keys that differ.");
+}
+
+function archiveRestore(flags: FlagSet): string[] {
+  const { name, peerURLs } = newMember(flags);
+  const given = ["data-dir", "wal-dir", "name", "initial-advertise-peer-urls", "history"].filter((each) =>
+    flags.changed(each),
+  );
+  return [
+    ...["etcdutl", "backup", "restore", flags.text("backup-url")],
+    ...given.map((each) => `--${each}=${flags.text(each)}`),
+    ...flags.list("identity").map((path) => `--identity=${csvField(path)}`),
+    `--initial-cluster=${peerURLs.map((url) => `${name}=${url}`).join(",")}`,
+  ];
 }
 
 async function followPlan(
@@ -71,12 +131,22 @@ async function followPlan(
   stdout(planText(plan, member));
   if (flags.changed("plan") && flags.text("plan") !== plan.id)
     throw new ToolError(`the sources have changed since that plan. The one above is --plan=${plan.id}`);
+  const loss = knownLoss(plan);
+  const lacksConsent = loss !== undefined && !flags.bool("salvage");
+  await saveLossReport(flags.text("salvage-report"), loss);
+  if (lacksConsent && (flags.bool("yes") || plan.chosen.loss !== undefined))
+    throw new ToolError("the sources are damaged, and this plan loses data: --salvage accepts that").withHint(
+      "first add every other directory that is left, and --backup-url if there is a backup.",
+    );
   if (!flags.bool("yes")) {
-    stdout(`Nothing was written. To go ahead, repeat the command with: --yes --plan=${plan.id}\n`);
+    const consent = lacksConsent ? "--salvage " : "";
+    stdout(`Nothing was written. To go ahead, repeat the command with: ${consent}--yes --plan=${plan.id}\n`);
     return;
   }
   const checkEntry = entryCheck(plan.chosen.databasePath);
   const revision = await writeNewMember(environment, plan, { ...member, checkEntry });
+  await saveLossReport(flags.text("salvage-report"), knownLoss(plan, revision));
+  if (loss !== plan.chosen.loss) stdout(`Revisions after ${revision} are lost.\n`);
   stdout(nextStepsText(plan, member, revision));
 }
 

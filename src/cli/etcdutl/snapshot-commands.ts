@@ -1,18 +1,15 @@
 /** `etcdutl snapshot status|restore` as data for the command-line parser. Source of behaviour: etcd etcdutl/snapshot_command.go. */
 
 import { DEFAULT_PEER_URL, logRestoreAdvice } from "../../backup/snapshot/restore-advice.ts";
-import {
-  type CommandSurroundings,
-  requireFile,
-  type ToolEnvironment,
-  ToolError,
-} from "../../backup/tool-environment.ts";
+import { type CommandSurroundings, requireFile, ToolError } from "../../backup/tool-environment.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
+import { terminalText } from "../../base/text/terminal-text.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
 import type { CommandSpec, Invocation } from "../cobra/command.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { outputForm, resultText } from "./result-output.ts";
+import { SALVAGE_FLAGS, wantsSalvage } from "./salvage-flags.ts";
 
 /** Size that bbolt's memory map would begin with: shown, without effect. */
 const INITIAL_MAP_BYTES = 10_737_418_240n;
@@ -121,16 +118,16 @@ export const RESTORE_FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-function restoreCommand({ environment }: CommandSurroundings): CommandSpec {
+function restoreCommand(surroundings: CommandSurroundings): CommandSpec {
   return {
     use: "restore <filename> --data-dir {output dir} [options]",
     short: "Restores an etcd member snapshot to an etcd directory",
-    flags: RESTORE_FLAGS,
-    run: (invocation) => restore(environment, invocation),
+    flags: [...RESTORE_FLAGS, ...SALVAGE_FLAGS],
+    run: (invocation) => restore(surroundings, invocation),
   };
 }
 
-async function restore(environment: ToolEnvironment, { args, flags }: Invocation): Promise<void> {
+async function restore({ environment, stderr }: CommandSurroundings, { args, flags }: Invocation): Promise<void> {
   if (args.length !== 1) throw new ToolError("snapshot restore requires exactly one argument", ExitCode.BadArgs);
   const bump = flags.bigint("bump-revision");
   if (bump > 0n !== flags.bool("mark-compacted"))
@@ -141,7 +138,7 @@ async function restore(environment: ToolEnvironment, { args, flags }: Invocation
     throw new ToolError(`revisions above ${Number.MAX_SAFE_INTEGER} are not supported`, ExitCode.BadArgs);
   const name = flags.text("name");
   const dataDir = flags.text("data-dir");
-  const { restoreSnapshot } = await import("../../backup/snapshot/snapshot-restore.ts");
+  const { restoreDatabase, restoreSnapshot } = await import("../../backup/snapshot/snapshot-restore.ts");
   const skipHashCheck = flags.bool("skip-hash-check");
   const options = {
     snapshotPath: args[0]!,
@@ -156,6 +153,19 @@ async function restore(environment: ToolEnvironment, { args, flags }: Invocation
     initialMemoryMapBytes: flags.bigint("initial-memory-map-size"),
     revisionBump: Number(bump),
   };
-  await restoreSnapshot(environment, options);
+  if (wantsSalvage(flags)) {
+    const { salvageSnapshot } = await import("../../backup/salvage/salvaged-snapshot.ts");
+    const { lossSentences, saveLossReport } = await import("../../backup/salvage/loss-report.ts");
+    const { entryCheck } = await import("../../server/entry-check.ts");
+    await requireFile(environment.fileSystem, args[0]!);
+    await restoreDatabase(environment, options, async (path) => {
+      const { report } = await salvageSnapshot(environment, { path: args[0]!, entryCheck }, path);
+      for (const sentence of lossSentences(report)) stderr(`Warning: ${terminalText(sentence)}\n`);
+      await saveLossReport(flags.text("salvage-report"), report);
+    });
+  } else
+    await restoreSnapshot(environment, options).catch(async (error: unknown) => {
+      throw (await import("../../backup/salvage/salvaged-snapshot.ts")).withSalvageHint(error);
+    });
   logRestoreAdvice(environment.logger, options);
 }

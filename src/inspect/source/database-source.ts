@@ -58,6 +58,11 @@ export class DatabaseSource implements Source {
     this.warnings = (options.warnings ?? []).concat(
       this.damage === undefined ? [] : `${this.damage}; keys and values may be wrong`,
     );
+    // The two meta pages of a snapshot are alike, but one of a copied database is older.
+    if (options.kind === "snapshot" && bolt.reader.file.damagedMeta !== undefined)
+      this.warnings = this.warnings.concat(
+        "a meta page is damaged, so the last writes may be missing; --salvage looks for them",
+      );
     this.compactRevision = Math.max(scheduled, finished);
     this.revision = Math.max(1, index.lastRevision, this.compactRevision);
     this.#bolt = bolt;

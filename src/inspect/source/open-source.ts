@@ -1,12 +1,17 @@
 /** Opens a snapshot file, a stopped data directory or a backup archive as a source, and leaves it unchanged. */
+import { knownLoss } from "../../backup/recover/chosen-sources.ts";
 import { writeMemberDatabase } from "../../backup/recover/member-state.ts";
 import { openStoppedMember } from "../../backup/recover/stopped-member.ts";
+import type { EntryCheck } from "../../backup/salvage/damaged-database.ts";
+import { lossSentences, NO_LOSS, SALVAGE_HINT, saveLossReport } from "../../backup/salvage/loss-report.ts";
+import { salvageSnapshot, withSalvageHint } from "../../backup/salvage/salvaged-snapshot.ts";
+import { type Scratch, withScratch } from "../../backup/salvage/scratch.ts";
 import { verifySnapshot } from "../../backup/snapshot/snapshot-copy.ts";
 import { withUnpacked } from "../../backup/snapshot/unpack.ts";
 import { isArchiveUrl } from "../../backup/store/archive-url.ts";
-import { joinPath, type ToolEnvironment, ToolError } from "../../backup/tool-environment.ts";
-import { withClosing } from "../../io/closing.ts";
-import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
+import { type ToolEnvironment, ToolError } from "../../backup/tool-environment.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { closeAfterFailure, withClosing } from "../../io/closing.ts";
 import { BoltLockedError } from "../../storage/bolt/errors.ts";
 import type { ArchiveOptions } from "./archive-source.ts";
 import { DatabaseSource } from "./database-source.ts";
@@ -15,7 +20,13 @@ import type { Source } from "./source.ts";
 export interface OpenOptions extends ArchiveOptions {
   /** Of a data directory whose member had a `--wal-dir`. */
   readonly walDir?: string | undefined;
+  /** Accepts a database that has lost data. `reportPath` is empty, or the file for the complete lists. */
+  readonly salvage?: { readonly entryCheck?: EntryCheck; readonly reportPath: string } | undefined;
 }
+
+type FileOptions = OpenOptions & { readonly scratch: Scratch };
+
+const UNVERIFIED = "the database is damaged and has no checksums";
 
 /** `location` is a path or a backup URL. Temporary copies are unlinked as soon as they are open. Throws ToolError. */
 export async function openSource(
@@ -29,9 +40,14 @@ export async function openSource(
     throw new ToolError(`${location} has no times: only a backup URL, such as file:///var/backups/etcd, has them`);
   const isDirectory = (await environment.fileSystem.stat(location))?.isDirectory;
   try {
-    return await (isDirectory ? openDataDirectory : openSnapshotFile)(environment, location, options);
+    const openFile = options.salvage === undefined ? openSnapshotFile : openSalvagedFile;
+    return await withScratch((scratch) =>
+      (isDirectory ? openDataDirectory : openFile)(environment, location, { ...options, scratch }),
+    );
   } catch (error) {
-    throw error instanceof BoltLockedError ? new ToolError(`${location} is in use: stop its member first`) : error;
+    throw error instanceof BoltLockedError
+      ? new ToolError(`${location} is in use: stop its member first`)
+      : withSalvageHint(error);
   }
 }
 
@@ -51,28 +67,48 @@ function openSnapshotFile(
   });
 }
 
+async function openSalvagedFile(
+  environment: ToolEnvironment,
+  location: string,
+  { salvage, scratch, onProgress }: FileOptions,
+): Promise<Source> {
+  const path = await scratch();
+  const { report, isUnverified } = await salvageSnapshot(environment, { ...salvage, path: location }, path);
+  await saveLossReport(salvage?.reportPath ?? "", report);
+  const options = { warnings: lossSentences(report), damage: isUnverified ? UNVERIFIED : undefined, onProgress };
+  return await DatabaseSource.open(environment, path, { ...options, kind: "snapshot" });
+}
+
 async function openDataDirectory(
   environment: ToolEnvironment,
   location: string,
-  { walDir, onProgress }: OpenOptions,
+  { walDir, salvage, scratch, onProgress }: FileOptions,
 ): Promise<Source> {
-  const member = await openStoppedMember(environment, location, { walDir });
-  const { logProblem, members, commitIndex } = member;
-  // The WAL records the commit index late. A sole voter commits its whole log when it starts again.
-  const isSoleVoter = members.length === 1;
-  const entries = member.entries.filter(({ index }) => isSoleVoter || index <= commitIndex);
-  const leftOut = member.entries.length - entries.length;
-  const warnings = logProblem === undefined ? [] : [`the last writes may be missing: ${logProblem}`];
-  if (leftOut > 0)
-    warnings.push(`left out the last ${leftOut} WAL entries: this member did not record them as committed`);
-  const open = (path: string): Promise<Source> =>
-    DatabaseSource.open(environment, path, { kind: "data-dir", warnings, onProgress });
-  return await withClosing(member, () => {
-    if (entries.length === 0) return open(member.databasePath);
-    return withTemporaryDirectory(async (directory) => {
-      const path = joinPath(directory, "db");
-      await writeMemberDatabase(environment, { ...member, entries }, path);
-      return await open(path);
+  const member = await openStoppedMember(environment, location, { walDir, scratch, entryCheck: salvage?.entryCheck });
+  return await withClosing(member, async () => {
+    const { logProblem, members, commitIndex, repair, loss } = member;
+    const isShort = (member.knownIndex ?? 0) > member.last.index;
+    if ((loss !== undefined || (isShort && member.damage !== undefined)) && salvage === undefined)
+      throw new ToolError(`cannot read all of ${goQuote(location)}: ${member.damage}`).withHint(SALVAGE_HINT);
+    // The WAL records the commit index late. A sole voter commits its whole log when it starts again.
+    const isSoleVoter = members.length === 1;
+    const entries = member.entries.filter(({ index }) => isSoleVoter || index <= commitIndex);
+    const leftOut = member.entries.length - entries.length;
+    const warnings = repair === undefined ? [] : [`${location}: ${repair}`];
+    if (salvage !== undefined)
+      warnings.push(...lossSentences(knownLoss({ chosen: member, directories: [member] }) ?? NO_LOSS));
+    if (logProblem !== undefined) warnings.push(`the last writes may be missing: ${logProblem}`);
+    if (leftOut > 0)
+      warnings.push(`left out the last ${leftOut} WAL entries: this member did not record them as committed`);
+    const path = entries.length === 0 ? member.databasePath : await scratch();
+    if (entries.length > 0) await writeMemberDatabase(environment, { ...member, entries }, path);
+    const damage = member.isUnverified ? UNVERIFIED : undefined;
+    const source = await DatabaseSource.open(environment, path, { kind: "data-dir", warnings, damage, onProgress });
+    const report = knownLoss({ chosen: member, directories: [member] }, source.revision);
+    await saveLossReport(salvage?.reportPath ?? "", report).catch(async (error: unknown) => {
+      await closeAfterFailure(source);
+      throw error;
     });
+    return source;
   });
 }

@@ -3,6 +3,7 @@ import { ARCHIVE_FLAGS } from "../../../backup/archive-flags.ts";
 import type { CommandSpec } from "../../../cobra/command.ts";
 import type { Extension } from "../../../cobra/extension.ts";
 import type { FlagSpec } from "../../../cobra/flag-set.ts";
+import { SALVAGE_FLAGS } from "../../../etcdutl/salvage-flags.ts";
 import { bool, int64 } from "../key-value/flag-specs.ts";
 
 const text = (name: string, usage: string): FlagSpec => ({ name, kind: "string", default: "", usage });
@@ -17,6 +18,7 @@ export const SOURCE_FLAGS: readonly FlagSpec[] = [
   text("from", "Read a snapshot file, a stopped data directory or a backup URL instead of the cluster"),
   text("at", "With a backup URL: the moment to read (default: the newest)"),
   text("wal-dir", "With a data directory: the member's --wal-dir, if it had one"),
+  ...SALVAGE_FLAGS,
   ...ARCHIVE_FLAGS,
 ];
 const DECODE = bool("decode", "Show values as kubectl does: YAML, or JSON with -w json");

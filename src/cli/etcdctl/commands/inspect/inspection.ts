@@ -12,6 +12,7 @@ import { withHistoryCommands } from "../../../backup/history-commands.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { processSurroundings } from "../../../etcdutl/process-surroundings.ts";
+import { wantsSalvage } from "../../../etcdutl/salvage-flags.ts";
 import { toolExit } from "../../../etcdutl/tool-exit.ts";
 import { writeError, writeOut } from "../../../print/output.ts";
 import { clientOptions } from "../../connection/flag-client.ts";
@@ -102,6 +103,7 @@ export class Inspection {
       ...choice,
       timeMs,
       walDir: locationFlag === "from" ? flags.text("wal-dir") : undefined,
+      salvage: await salvageOptions(flags, locationFlag),
       identityFiles: flags.list("identity"),
       history: historyOf(flags),
       onProgress: this.onProgress,
@@ -115,6 +117,15 @@ export class Inspection {
     for (const warning of source.warnings) this.warn(warning);
     return source;
   }
+}
+
+async function salvageOptions(flags: Invocation["flags"], locationFlag: string): Promise<OpenOptions["salvage"]> {
+  if (!wantsSalvage(flags)) return undefined;
+  const { entryCheck } = await import("../../../../server/entry-check.ts");
+  const path = flags.text("salvage-report");
+  // The second source of a diff has a report of its own.
+  const isSecond = path !== "" && locationFlag !== "from" && flags.changed("from");
+  return { entryCheck, reportPath: isSecond ? `${path}.${locationFlag}` : path };
 }
 
 function exitFor(error: unknown): unknown {

@@ -1,0 +1,81 @@
+/**
+ * Fills a hole in the `key` bucket from leaves that may have been freed.
+ *
+ * The record of a revision never changes, and new records are only appended. So any intact leaf holds records that were
+ * really written, and between its first and last one it lacks only those that a compaction removed.
+ */
+import { equalBytes } from "../../base/bytes.ts";
+import type { NodePage } from "../../codec/bolt/node-page.ts";
+import { isTombstoneKey, mainOf, subOf } from "../../core/mvcc/revision-key.ts";
+import type { Hole, Leaf } from "../../storage/bolt/salvage-reader.ts";
+import type { RevisionRange } from "./loss-report.ts";
+
+const FIRST_WRITTEN_REVISION = 2;
+
+/** What filling the holes has shown. */
+export interface Findings {
+  readonly lost: RevisionRange[];
+  /** A compaction has reached at least this revision. */
+  compactRevision: number;
+}
+
+interface Cursor {
+  readonly page: NodePage;
+  at: number;
+}
+
+/** The revisions that a hole may have held. */
+export function revisionsOf({ from, to }: Hole): RevisionRange {
+  return {
+    from: from === undefined ? FIRST_WRITTEN_REVISION : mainOf(from),
+    to: to === undefined ? Number.POSITIVE_INFINITY : mainOf(to) - (subOf(to) === 0 ? 1 : 0),
+  };
+}
+
+/** Yields the records in order, and adds to `findings`. */
+export function* holeRecords(
+  hole: Hole,
+  leaves: readonly Leaf[],
+  findings: Findings,
+): Generator<[key: Uint8Array, value: Uint8Array], void, void> {
+  const isBefore = (key: Uint8Array): boolean => hole.from !== undefined && Buffer.compare(key, hole.from) < 0;
+  const isAfter = (key: Uint8Array): boolean => hole.to !== undefined && Buffer.compare(key, hole.to) >= 0;
+  const waiting = leaves.filter(({ first, last }) => !isBefore(last) && !isAfter(first));
+  waiting.sort((a, b) => Buffer.compare(b.first, a.first));
+  let previous: Uint8Array | undefined;
+  const noteGap = (next: Uint8Array | undefined): void => {
+    if (previous !== undefined && next !== undefined && follows(previous, next)) return;
+    const { from, to } = revisionsOf({ from: hole.from, to: next });
+    const start = previous === undefined ? from : Math.min(mainOf(previous) + 1, to);
+    if (start <= to && !(previous === undefined && next !== undefined && hole.from && equalBytes(hole.from, next)))
+      findings.lost.push({ from: start, to });
+  };
+  let open: Cursor[] = [];
+  while (open.length > 0 || waiting.length > 0) {
+    const keys = [...open.map(({ page, at }) => page.key(at)), ...waiting.slice(-1).map(({ first }) => first)];
+    const key = keys.sort(Buffer.compare)[0]!;
+    const isJoined = open.length > 0;
+    if (isJoined && previous !== undefined && !follows(previous, key))
+      findings.compactRevision = Math.max(findings.compactRevision, mainOf(key));
+    if (isAfter(key)) return;
+    while (waiting.length > 0 && equalBytes(waiting.at(-1)!.first, key))
+      open.push({ page: waiting.pop()!.read(), at: 0 });
+    const holders = open.filter(({ page, at }) => page.compareKey(at, key) === 0);
+    const [value, ...copies] = holders.map((cursor) => cursor.page.value(cursor.at++));
+    const isCompacted = holders.length < open.length;
+    open = open.filter(({ page, at }) => at < page.count);
+    if (isBefore(key)) continue;
+    if (!isJoined) noteGap(key);
+    previous = key;
+    if (isCompacted) findings.compactRevision = Math.max(findings.compactRevision, mainOf(key));
+    if (copies.some((copy) => !equalBytes(copy, value!))) findings.lost.push({ from: mainOf(key), to: mainOf(key) });
+    // A compacted deletion is kept, because an older leaf may still hold the value that it deleted.
+    else if (!isCompacted || isTombstoneKey(key)) yield [key, value!];
+  }
+  noteGap(hole.to);
+}
+
+function follows(previous: Uint8Array, next: Uint8Array): boolean {
+  const step = mainOf(next) - mainOf(previous);
+  return step === 0 ? subOf(next) === subOf(previous) + 1 : step === 1 && subOf(next) === 0;
+}

@@ -1,0 +1,232 @@
+/**
+ * Reads everything that is intact in a WAL, as runs of consecutive entries. A run ends at damage, at a missing segment,
+ * or where a snapshot from the leader replaced the log.
+ *
+ * Each record stores the running CRC (`codec/wal/record.ts`). After damage, the next well-formed record is not used,
+ * but gives the CRC with which those after it are verified.
+ */
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
+import { FRAME_LENGTH_BYTES, paddingBytes, RecordType } from "../../codec/wal/record.ts";
+import { decodeEntry, decodeHardState, decodeSnapshot } from "../../codec/wal/record-data.ts";
+import type { ConsistentIndex } from "../../core/apply/consistent-index.ts";
+import { withClosing } from "../../io/closing.ts";
+import type { FileSystem } from "../../io/file-system.ts";
+import { isUnreadable } from "../../io/uncached.ts";
+import { type Entry, EntryType } from "../../proto/generated/raft.ts";
+import { crc32c } from "../../storage/crc32c.ts";
+
+const BLOCK_BYTES = 4096;
+
+export interface LoggedEntry extends Entry {
+  /** Of its data. */
+  readonly crc: number;
+}
+
+export interface ReadOptions {
+  /** Segments that end before it are skipped. */
+  readonly fromIndex?: number;
+  /** Leaves the data of the entries empty, which is enough to compare logs. */
+  readonly dropsData?: boolean;
+}
+
+export interface LogRun {
+  /** The index before its first entry. */
+  readonly after: number;
+  readonly entries: LoggedEntry[];
+  /** As recorded while the run was written. */
+  commitIndex: number;
+}
+
+export interface LogTail {
+  readonly entries: readonly Entry[];
+  readonly commitIndex: number;
+  /** No damage and no other run follows. */
+  readonly endsLog: boolean;
+}
+
+interface Frame {
+  readonly type: number;
+  readonly crc: number;
+  readonly data: Uint8Array;
+  readonly end: number;
+}
+
+export class LogRuns {
+  readonly runs: LogRun[] = [];
+  metadata: Uint8Array | undefined;
+  /** The highest that any record names. */
+  commitIndex = 0;
+  /** The log was created by a restore, so its first entry does not apply to an empty database. */
+  isRestored = false;
+  #open: LogRun | undefined;
+  #dropsData = false;
+
+  /** Rejects with FileError. */
+  static async read(
+    fileSystem: FileSystem,
+    directory: string,
+    { fromIndex = 0, dropsData = false }: ReadOptions = {},
+  ): Promise<LogRuns> {
+    const log = new LogRuns();
+    log.#dropsData = dropsData;
+    const names = (await fileSystem.stat(directory))?.isDirectory ? await fileSystem.list(directory) : [];
+    const segments = names.flatMap((name) => {
+      const parsed = parseSegmentFileName(name);
+      return parsed === undefined ? [] : [{ ...parsed, name }];
+    });
+    const first = segments.findLastIndex(({ index }) => index <= fromIndex);
+    let crc: number | undefined;
+    for (const { name } of segments.slice(Math.max(0, first)))
+      crc = log.#addSegment(await readSegment(fileSystem, `${directory}/${name}`), crc);
+    return log;
+  }
+
+  /** Of the entry that was written last. */
+  get lastIndex(): number {
+    const run = this.runs.findLast(({ entries }) => entries.length > 0);
+    return run === undefined ? 0 : endOf(run);
+  }
+
+  /** Takes whatever follows this entry for a torn write, unless it proves that later entries were committed. */
+  endAt(index: number): void {
+    const at = this.runs.findLastIndex((run) => run.entries.length > 0 && endOf(run) === index);
+    if (at < 0 || this.commitIndex > index) return;
+    this.runs.length = at + 1;
+    this.#open = this.runs[at];
+  }
+
+  /** The entries that continue a database; undefined if none do. A term of 0 is unknown. */
+  tailAfter({ index, term }: ConsistentIndex): LogTail | undefined {
+    const at = this.runs.findLastIndex((run) => run.after <= index && index <= endOf(run) && run.entries.length > 0);
+    const run = this.runs[at];
+    if (run === undefined) return undefined;
+    const own = run.entries[index - run.after - 1];
+    if (term !== 0 && (own === undefined ? run.entries[0]!.term < term : own.term !== term)) return undefined;
+    // A later run that overlaps this one comes from a later leader.
+    const later = this.runs.slice(at + 1).filter(({ entries }) => entries.length > 0);
+    const end = Math.min(endOf(run), ...later.map(({ after }) => Math.max(after, run.commitIndex)));
+    const entries = run.entries.slice(index - run.after, Math.max(index, end) - run.after);
+    return { entries, commitIndex: Math.min(end, run.commitIndex), endsLog: run === this.#open };
+  }
+
+  #addSegment(bytes: Buffer, previousCrc: number | undefined): number | undefined {
+    let crc = previousCrc;
+    let isAfterZeros = false;
+    for (let at = 0; at + FRAME_LENGTH_BYTES <= bytes.length; ) {
+      const frame = frameAt(bytes, at);
+      if (frame === undefined) {
+        if (bytes.readInt32LE(at) === 0) isAfterZeros = true;
+        else this.#open = undefined;
+        at += FRAME_LENGTH_BYTES;
+        continue;
+      }
+      const isHead = at === 0 && frame.type === RecordType.Crc;
+      const isVerified = crc !== undefined && (isHead ? crc : crc32c(frame.data, crc)) === frame.crc;
+      if (isAfterZeros || !isVerified) this.#open = undefined;
+      if (isVerified && !isHead && !this.#add(frame)) this.#open = undefined;
+      isAfterZeros = false;
+      crc = frame.crc;
+      at = frame.end;
+    }
+    return crc;
+  }
+
+  /** False for a malformed record. */
+  #add({ type, data }: Frame): boolean {
+    if (type === RecordType.Entry) {
+      const entry = decodeEntry(data, 0, data.length);
+      if (entry !== undefined) this.#addEntry(entry);
+      return entry !== undefined;
+    }
+    if (type === RecordType.State) {
+      const commit = decodeHardState(data, 0, data.length)?.commit;
+      this.commitIndex = Math.max(this.commitIndex, commit ?? 0);
+      if (this.#open !== undefined && commit !== undefined) this.#open.commitIndex = commit;
+      return commit !== undefined;
+    }
+    if (type === RecordType.Snapshot) {
+      const snapshot = decodeSnapshot(data, 0, data.length);
+      if (snapshot !== undefined) this.#addSnapshot(snapshot);
+      return snapshot !== undefined;
+    }
+    if (type === RecordType.Metadata) this.metadata ??= data.slice();
+    return type === RecordType.Metadata;
+  }
+
+  #addEntry(entry: Entry): void {
+    const last = this.runs.at(-1);
+    // Two neighbours of one term are from one leader's log, whatever was between their records.
+    if (last !== undefined && endOf(last) === entry.index - 1 && last.entries.at(-1)?.term === entry.term)
+      this.#open = last;
+    let run = this.#open;
+    if (run === undefined || entry.index <= run.after || entry.index > endOf(run) + 1)
+      run = this.#begin(entry.index - 1);
+    run.entries.length = entry.index - run.after - 1;
+    run.entries.push({ ...entry, data: this.#dropsData ? EMPTY_BYTES : entry.data, crc: crc32c(entry.data, 0) });
+  }
+
+  #addSnapshot({ index, term }: ConsistentIndex): void {
+    const run = this.#open;
+    if (run === undefined || index <= run.after) return;
+    if (run.entries[index - run.after - 1]?.term !== term) this.#begin(index);
+    else if (run.after === 0 && term === 1)
+      this.isRestored ||= run.entries.slice(0, index).every(({ type }) => type === EntryType.EntryConfChange);
+  }
+
+  #begin(after: number): LogRun {
+    this.#open = { after, entries: [], commitIndex: 0 };
+    this.runs.push(this.#open);
+    return this.#open;
+  }
+}
+
+function endOf({ after, entries }: LogRun): number {
+  return after + entries.length;
+}
+
+/** Blocks that the disk cannot read become zeros. */
+async function readSegment(fileSystem: FileSystem, path: string): Promise<Buffer> {
+  const file = await fileSystem.open(path, "read");
+  return await withClosing(file, async () => {
+    const bytes = Buffer.alloc(await file.size());
+    const read = (from: number, to: number): Promise<boolean> =>
+      file.read(bytes.subarray(from, to), from).then(
+        () => true,
+        (error: unknown) => (isUnreadable(error) ? false : Promise.reject(error)),
+      );
+    if (!(await read(0, bytes.length)))
+      for (let at = 0; at < bytes.length; at += BLOCK_BYTES) await read(at, at + BLOCK_BYTES);
+    return bytes;
+  });
+}
+
+/** Undefined unless the bytes have the form of a frame. Its CRC is not checked. */
+function frameAt(bytes: Buffer, start: number): Frame | undefined {
+  let at = start + FRAME_LENGTH_BYTES;
+  if (bytes[at] !== 0x08 || bytes[at + 2] !== 0x10) return undefined;
+  const length = bytes.readUInt32LE(start);
+  const padding = paddingBytes(length);
+  const recordEnd = at + length;
+  if (bytes.readUInt32BE(start + 4) !== (padding === 0 ? 0 : 0x80 | padding) || recordEnd > bytes.length)
+    return undefined;
+  const type = bytes[at + 1]!;
+  at += 3;
+  const varint = (): number => {
+    let value = 0;
+    for (let scale = 1; at < recordEnd; scale *= 128) {
+      value += (bytes[at]! & 0x7f) * scale;
+      if (bytes[at++]! < 0x80) break;
+    }
+    return value;
+  };
+  const crc = varint();
+  if (at !== recordEnd && (bytes[at++] !== 0x1a || varint() !== recordEnd - at)) return undefined;
+  if (crc > 0xffffffff) return undefined;
+  return {
+    type,
+    crc,
+    data: new Uint8Array(bytes.buffer, bytes.byteOffset + at, recordEnd - at),
+    end: recordEnd + padding,
+  };
+}

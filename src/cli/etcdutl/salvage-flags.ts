@@ -1,0 +1,28 @@
+/** The flags of the commands that can salvage a damaged source. */
+import { ToolError } from "../../backup/tool-environment.ts";
+import { ExitCode } from "../../base/errors/exit-code.ts";
+import type { FlagSet, FlagSpec } from "../cobra/flag-set.ts";
+
+export const SALVAGE_FLAGS: readonly FlagSpec[] = [
+  {
+    name: "salvage",
+    kind: "bool",
+    default: "false",
+    usage: "Take what is intact in a damaged source, and list what is lost",
+    isExtension: true,
+  },
+  {
+    name: "salvage-report",
+    kind: "string",
+    default: "",
+    usage: "With --salvage: write the complete lists to this JSON file",
+    isExtension: true,
+  },
+];
+
+/** Throws ToolError. */
+export function wantsSalvage(flags: FlagSet): boolean {
+  if (!flags.bool("salvage") && flags.text("salvage-report") !== "")
+    throw new ToolError("--salvage-report needs --salvage", ExitCode.BadArgs);
+  return flags.bool("salvage");
+}
