@@ -68,7 +68,7 @@ export async function salvageSnapshot(
 /** Names --salvage in an error that goes back to a damaged database. */
 export function withSalvageHint(error: unknown): unknown {
   const failure = storageFailure(error);
-  if (!(failure instanceof BoltDamagedError || isUnreadable(failure))) return error;
+  if (!(failure instanceof BoltDamagedError)) return error;
   const refusal = error instanceof ToolError ? error : new ToolError(failure.message);
   return refusal.withHint(refusal.hint ?? SALVAGE_HINT);
 }
