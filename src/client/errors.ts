@@ -82,7 +82,8 @@ const PROPOSAL_DROPPED = "raft proposal dropped";
 export function errorOfStatus(status: CallStatus): EtcdError {
   const { code, message, unprocessed } = status;
   const options = { unprocessed };
-  const known = KIND_BY_TEXT.get(message);
+  // etcd-ts goes on to name the resource or prefix that it refuses.
+  const known = message.startsWith(`${ETCD_ERRORS.NoSpace.message}: `) ? "NoSpace" : KIND_BY_TEXT.get(message);
   // Users or roles changed after the caller was identified. The next attempt identifies it anew, also by a certificate.
   if (known === "AuthOldRevision") return new EtcdError(known, code, message, { unprocessed: true });
   if (known !== undefined) return new EtcdError(known, code, message, options);

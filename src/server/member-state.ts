@@ -19,6 +19,8 @@ import type { CompactionJob } from "../core/mvcc/compaction.ts";
 import type { LeaseHooks } from "../core/mvcc/lease-hooks.ts";
 import type { Store, StoreParts } from "../core/mvcc/store.ts";
 import { StoreRestore } from "../core/mvcc/store-restore.ts";
+import type { Admission } from "../core/space/admission.ts";
+import { UsageTrend } from "../core/space/usage-trend.ts";
 import { detectStorageVersion } from "../core/version/storage-version.ts";
 import { inTurns } from "../io/clock.ts";
 import { closeAfterFailure } from "../io/closing.ts";
@@ -26,6 +28,7 @@ import type { ResponseHeader } from "../proto/generated/rpc.ts";
 import { BoltBackend } from "../storage/bolt/backend.ts";
 import type { BackendOptions } from "../storage/bolt/backend-options.ts";
 import { crc32c } from "../storage/crc32c.ts";
+import { createAdmission, prefixLimits } from "./admission-setup.ts";
 import { entryCheck } from "./entry-check.ts";
 import { type MemberConfig, minLeaseTtlSeconds } from "./member-config.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
@@ -45,9 +48,11 @@ class LateParts implements StoreParts {
   leases!: LeaseHooks;
   readonly crc32c: Crc32c = crc32c;
   readonly responseBytesMax: number;
+  readonly watchedPrefixes: readonly string[];
 
-  constructor(responseBytesMax: number) {
-    this.responseBytesMax = responseBytesMax;
+  constructor(config: MemberConfig) {
+    this.responseBytesMax = config.writeResponseBytes;
+    this.watchedPrefixes = prefixLimits(config).map(({ prefix }) => prefix);
   }
 }
 
@@ -59,7 +64,7 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
   const { config, clock, fileSystem, logger, metrics } = environment;
   const path = environment.dirs.db;
   const startMs = clock.now();
-  const parts = new LateParts(config.writeResponseBytes);
+  const parts = new LateParts(config);
   const restore = new StoreRestore(parts);
   const options: BackendOptions = {
     fileSystem,
@@ -134,6 +139,8 @@ export class MemberState {
   readonly alarms: AlarmStore;
   readonly cluster: RaftCluster;
   readonly quota: BackendQuota;
+  readonly trend: UsageTrend;
+  readonly admission: Admission | undefined;
   readonly header: ResponseHeaderEncoder;
   readonly applier: Applier;
   readonly resumedCompaction: CompactionJob | undefined;
@@ -174,7 +181,9 @@ export class MemberState {
     });
     if (options.seed === undefined) this.cluster.recover();
     else this.cluster.seed(options.seed);
-    this.quota = new BackendQuota(config.quotaBackendBytes);
+    this.trend = new UsageTrend(this.store.usage);
+    this.admission = createAdmission(config, this.store, this.trend);
+    this.quota = new BackendQuota(config.quotaBackendBytes, this.admission?.guard);
     this.header = options.header;
     this.applier = new Applier({
       store: this.store,

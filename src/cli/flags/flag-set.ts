@@ -81,7 +81,8 @@ export class FlagSet {
           return { kind: "refused", name, reason: `invalid value ${goQuote(value)} for flag -${name}: ${reason}` };
       }
       value ??= "true";
-      if (definition.kind !== "feature-gates" && (earlier.get(name) ?? value) !== value) this.overridden.add(name);
+      const accumulates = definition.kind === "feature-gates" || definition.repeatable === true;
+      if (!accumulates && (earlier.get(name) ?? value) !== value) this.overridden.add(name);
       earlier.set(name, value);
       this.#given.add(name);
     }
@@ -182,7 +183,7 @@ export class FlagSet {
       case "origins":
         return this.#assignUrls(definition, text);
       case "strings":
-        this.#values.set(name, text.split(","));
+        this.#values.set(name, [...(definition.repeatable === true ? this.list(name) : []), ...text.split(",")]);
         return undefined;
       case "unique-strings":
         this.#values.set(name, [...new Set(text.split(","))].sort());

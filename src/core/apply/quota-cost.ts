@@ -24,16 +24,32 @@ function opsCostBytes(ops: readonly RequestOp[]): number {
   return bytes;
 }
 
+/** Space above the quota (`core/space/quota-guard.ts`). */
+export interface QuotaReserve {
+  readonly reserveBytes: number;
+  readonly isRestricting: boolean;
+  /** Whether a write that exceeds the quota fits into the reserve. */
+  hasRoom(costBytes: number): boolean;
+}
+
 /** The quota on the size of the database file; disabled when negative. */
 export class BackendQuota {
   readonly bytesMax: number;
+  readonly #reserve: QuotaReserve | undefined;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, reserve?: QuotaReserve) {
     this.bytesMax = bytesMax;
+    this.#reserve = reserve;
+  }
+
+  /** The size at which more writes would be refused than now: the quota, or during a restriction the reserve's end. */
+  get ceilingBytes(): number {
+    return this.bytesMax + (this.#reserve?.isRestricting === true ? this.#reserve.reserveBytes : 0);
   }
 
   /** Requests that add nothing always fit. */
   hasRoom(sizeBytes: number, costBytes: number): boolean {
-    return costBytes === 0 || this.bytesMax < 0 || sizeBytes + costBytes < this.bytesMax;
+    if (costBytes === 0 || this.bytesMax < 0 || sizeBytes + costBytes < this.bytesMax) return true;
+    return this.#reserve?.hasRoom(costBytes) === true;
   }
 }

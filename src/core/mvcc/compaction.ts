@@ -8,6 +8,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../codec/crc32c.ts";
+import type { ResourceUsage } from "../space/resource-usage.ts";
 import { type Backend, Bucket } from "./backend.ts";
 import { writeFinishedCompact } from "./compaction-marks.ts";
 import { type KeyValueHash, KeyValueHasher } from "./hash.ts";
@@ -42,6 +43,8 @@ export interface CompactedStore {
   readonly counts: { readonly puts: number };
   readonly backend: Backend;
   readonly index: KeyIndex;
+  readonly usage: ResourceUsage;
+  readonly compactionSpanBytes: number;
   /** The compaction whose steps may run. */
   readonly compaction: CompactionJob | undefined;
   isHeldBelow(revision: number): boolean;
@@ -68,6 +71,8 @@ export class CompactionJob {
   #batchEntries: number;
   readonly #doomed: Uint8Array[];
   #deleted: number;
+  /** Of the entries from the first one to delete on, since {@link beginSpan}. */
+  #spanBytes: number;
   /** An entry was seen that HashKV counts as kept. */
   #keepsAny: boolean;
   #hash: KeyValueHash | undefined;
@@ -82,6 +87,7 @@ export class CompactionJob {
     this.#batchEntries = 0;
     this.#doomed = [];
     this.#deleted = 0;
+    this.#spanBytes = 0;
     this.#keepsAny = false;
     this.#hash = undefined;
   }
@@ -121,6 +127,18 @@ export class CompactionJob {
     return this.#batchEntries;
   }
 
+  /**
+   * The deletions so far should be committed, and their reader released, before more entries are added. A commit copies
+   * each page that loses an entry, so small deletions between large values can double the file.
+   */
+  get isSpanFull(): boolean {
+    return this.#spanBytes >= this.#store.compactionSpanBytes;
+  }
+
+  beginSpan(): void {
+    this.#spanBytes = 0;
+  }
+
   /** One short step of work on the index, or what else is to be done. */
   step(): CompactionStep {
     if (this.isDone) return CompactionStep.Done;
@@ -138,7 +156,9 @@ export class CompactionJob {
   /** The next entry of the backend, from the first one on. */
   add(key: Uint8Array, value: Uint8Array): void {
     this.#batchEntries++;
-    if (this.#visit(key, value)) this.#doomed.push(key.slice());
+    const isDoomed = this.#visit(key, value);
+    if (isDoomed) this.#doomed.push(key.slice());
+    if (isDoomed || this.#spanBytes > 0) this.#spanBytes += key.length + value.length;
   }
 
   /** Deletes what was found since the last time, as a batch of the backend. `isLast`: all entries before {@link end} were added. */
@@ -168,7 +188,7 @@ export class CompactionJob {
   #visit(key: Uint8Array, value: Uint8Array): boolean {
     const main = mainOf(key);
     assert(main <= this.revision, "compaction stays below its target");
-    const stays = this.#kv.parse(value) && this.#stays(key, main);
+    const stays = this.#kv.parse(value) && this.#stays(key, main, value.length);
     const { previous } = this.#plan;
     if (main <= previous) {
       if (!stays && this.#found.kept > 0) return true;
@@ -180,13 +200,17 @@ export class CompactionJob {
   }
 
   /** Of the entry whose value was parsed last. */
-  #stays(key: Uint8Array, main: number): boolean {
+  #stays(key: Uint8Array, main: number, valueBytes: number): boolean {
     if (this.#found.history!.isSolePut(key, this.#kv)) {
       this.#keepsAny = true;
       return true;
     }
     const entry = this.#store.index.getStored(this.#kv);
-    if (entry?.retains(main, subOf(key)) !== true) return false;
+    if (entry?.retains(main, subOf(key)) !== true) {
+      // A restore ignores entries at revision 0, so they were never counted.
+      if (main > 0) this.#store.usage.drop(entry?.key ?? this.#kv.key, valueBytes);
+      return false;
+    }
     this.#keepsAny ||= entry.keepsAt(this.revision, main, subOf(key));
     return true;
   }

@@ -80,11 +80,11 @@ export class StagedWrite {
   }
 
   #deleteSlice(slice: EntrySlice, endingLease: bigint): void {
-    const { index, leases } = this.store;
+    const { leases } = this.store;
     for (const entry of slice) {
       const tombstone = new Tombstone(entry.key, this.#revision, this.#changes.length);
       if (entry.modMain === this.#revision) this.#newLeases.delete(entry.key);
-      tombstone.record(index, entry);
+      tombstone.record(this.store, entry);
       this.#add(tombstone);
       const lease = leases.leaseOf(entry.key);
       if (lease === 0n) continue;

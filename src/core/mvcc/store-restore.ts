@@ -11,6 +11,7 @@
  */
 import { ChunkedList } from "../../base/collections/chunked-list.ts";
 import { sortKeys } from "../../base/collections/key-sort.ts";
+import { NOT_LIVE, ResourceUsage } from "../space/resource-usage.ts";
 import type { CompactionJob } from "./compaction.ts";
 import { readCompactionMarks } from "./compaction-marks.ts";
 import { EntryTable } from "./entry-table.ts";
@@ -39,6 +40,7 @@ export interface RestoredStore {
 
 export class StoreRestore {
   readonly #parts: StoreParts;
+  readonly #usage: ResourceUsage;
   readonly #revisions: StoredRevisions = new StoredRevisions();
   readonly #entries: EntryTable = new EntryTable();
   /** Keys whose first entry has a lease, and those leases. Most keys have no other entry, and a list is quicker than a map. */
@@ -49,6 +51,7 @@ export class StoreRestore {
 
   constructor(parts: StoreParts) {
     this.#parts = parts;
+    this.#usage = new ResourceUsage(parts.watchedPrefixes);
   }
 
   /** Takes the next entry; nothing of it is kept. False when it is damaged: no revision, no KeyValue or out of order. */
@@ -62,6 +65,9 @@ export class StoreRestore {
     const isTombstone = isTombstoneKey(stored.keyMemory, stored.keyStart, stored.keyEnd);
     const kvBytes = stored.valueEnd - stored.valueStart;
     const lease = isTombstone ? 0n : kv.lease;
+    const previousBytes = entry?.isLive === true ? entry.newestBytes : NOT_LIVE;
+    if (isTombstone) this.#usage.tombstone(key, kvBytes, previousBytes);
+    else this.#usage.restore(key, kvBytes, previousBytes);
     if (entry === undefined) {
       if (isTombstone) this.#create(KeyEntry.ofTombstone(key, main, sub), hash, lease);
       else this.#create(new KeyEntry(key, main, sub, kv.createRevision, kv.version, kvBytes), hash, lease);
@@ -89,7 +95,7 @@ export class StoreRestore {
     const { scheduled = 0, finished } = readCompactionMarks(this.#parts.backend);
     const compactRevision = finished ?? -1;
     const revision = Math.max(this.#revisions.main, compactRevision, scheduled);
-    const store = new Store(this.#parts, { index, revision, compactRevision });
+    const store = new Store(this.#parts, { index, revision, compactRevision, usage: this.#usage });
     const resumed = scheduled > compactRevision && scheduled > 0 ? store.scheduleCompaction(scheduled) : undefined;
     return { store, resumed, orphans };
   }

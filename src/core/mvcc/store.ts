@@ -14,6 +14,7 @@ import { etcdError } from "../../base/errors/etcd-error.ts";
 import { ByteSlab } from "../../base/memory/byte-slab.ts";
 import { SpareMemory, uncountedMemory } from "../../base/memory/spare-memory.ts";
 import type { Crc32c } from "../../codec/crc32c.ts";
+import { NOT_LIVE, ResourceUsage } from "../space/resource-usage.ts";
 import { type Backend, Bucket, type KeyReader, type LazyEntry, type SortedEntries } from "./backend.ts";
 import { CompactionJob } from "./compaction.ts";
 import { readCompactionMarks, writeScheduledCompact } from "./compaction-marks.ts";
@@ -34,6 +35,8 @@ export interface StoreParts {
   readonly crc32c: Crc32c;
   /** The most memory for the response of one write; default: no limit. What is written does not depend on it. */
   readonly responseBytesMax?: number;
+  /** Prefixes whose live bytes are counted beside the resources. */
+  readonly watchedPrefixes?: readonly string[];
 }
 
 /** What a restart knows beyond the parts; {@link StoreRestore} makes it. */
@@ -41,6 +44,7 @@ export interface StoreState {
   readonly index: KeyIndex;
   readonly revision: number;
   readonly compactRevision: number;
+  readonly usage?: ResourceUsage;
 }
 
 export class Store {
@@ -51,6 +55,9 @@ export class Store {
   /** Hashes of the last compactions. */
   readonly hashes: HashHistory = new HashHistory();
   readonly counts: StoreCounts = new StoreCounts();
+  readonly usage: ResourceUsage;
+  /** See {@link CompactionJob.isSpanFull}. */
+  compactionSpanBytes: number = Number.POSITIVE_INFINITY;
   /** For what long ranges note of each key. */
   readonly rangeMemory: SpareMemory = new SpareMemory(uncountedMemory);
   /** For the chunks of RangeStreams. */
@@ -73,6 +80,7 @@ export class Store {
   constructor(parts: StoreParts, state: StoreState = { index: new KeyIndex(), revision: 1, compactRevision: -1 }) {
     this.backend = parts.backend;
     this.index = state.index;
+    this.usage = state.usage ?? new ResourceUsage(parts.watchedPrefixes);
     this.leases = parts.leases;
     this.responseBytesMax = parts.responseBytesMax ?? Number.POSITIVE_INFINITY;
     this.#crc32c = parts.crc32c;
@@ -187,6 +195,7 @@ export class Store {
     const created = exists ? entry.created : main;
     const version = exists ? entry.version + 1 : 1;
     const kv = encodeKeyValue(this.#slab, keyBytes, created, main, version, value, lease);
+    this.usage.put(key, kv.length, exists ? entry.newestBytes : NOT_LIVE);
     if (entry === undefined) this.index.create(new KeyEntry(key, main, sub, main, 1, kv.length));
     else this.index.put(entry, main, sub, kv.length);
     return { key, isDelete: false, isCreate: created === main, modRevision: main, subRevision: sub, kv };
@@ -219,7 +228,7 @@ export class Store {
     tombstone.writeValue(value, 0);
     this.backend.put(Bucket.Key, key, value);
     this.#events.push(tombstone);
-    tombstone.record(this.index, entry);
+    tombstone.record(this, entry);
     tombstone.release(this.leases);
   }
 

@@ -3,6 +3,7 @@
  * millions of keys, and views for the three encodings of each took more memory than all the rest (bench/stalls.ts).
  */
 import { assert } from "../../base/assert.ts";
+import type { ResourceUsage } from "../space/resource-usage.ts";
 import type { LazyEntry } from "./backend.ts";
 import type { KeyEntry } from "./key-entry.ts";
 import type { KeyIndex } from "./key-index.ts";
@@ -50,7 +51,8 @@ export class Tombstone implements WatchEvent, LazyEntry {
   }
 
   /** Ends the current generation of the key, whose entry this is. */
-  record(index: KeyIndex, entry: KeyEntry): void {
+  record({ index, usage }: { readonly index: KeyIndex; readonly usage: ResourceUsage }, entry: KeyEntry): void {
+    usage.tombstone(this.key, this.valueBytes, entry.newestBytes);
     assert(index.tombstone(entry, this.modRevision, this.subRevision), "a live key takes a tombstone");
   }
 

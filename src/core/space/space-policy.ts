@@ -7,12 +7,22 @@ const NEAR_QUOTA_FREE_RATIO = 0.1;
 const ROUTINE_FREE_RATIO = 0.45;
 const ROUTINE_BYTES_MIN = 100 * 1024 * 1024;
 const ADVICE_RATIO = 0.7;
+/** During a restriction, less expired history than this share of the quota is left to the next regular compaction. */
+const RESCUE_RATIO = 0.025;
+
+/**
+ * The least duration of an alarm or a restriction. It limits the flapping that a request larger than the remaining room
+ * causes, and lets monitoring see it.
+ */
+export const ALARM_MS_MIN = 15_000;
 
 export interface SpaceUsage {
   readonly sizeBytes: number;
   readonly inUseBytes: number;
   /** Infinity without a quota. */
   readonly quotaBytes: number;
+  /** Set while the quota guard refuses resources. `packedBytes` estimates the size after a defragmentation. */
+  readonly restriction?: { readonly packedBytes: number; readonly reserveBytes: number } | undefined;
 }
 
 export interface DefragmentationNeed {
@@ -35,6 +45,11 @@ export function hasRoom({ sizeBytes, quotaBytes }: SpaceUsage): boolean {
   return sizeBytes < ROOM_RATIO * quotaBytes;
 }
 
+/** With a reserve the alarm stands for its end, and the guard goes on refusing the culprits. */
+export function mayEndAlarm(usage: SpaceUsage, reserveBytes: number): boolean {
+  return reserveBytes > 0 ? usage.sizeBytes < usage.quotaBytes + reserveBytes / 2 : hasRoom(usage);
+}
+
 /** Whether the operator should hear what fills the database. */
 export function needsAdvice({ inUseBytes, quotaBytes }: SpaceUsage): boolean {
   return inUseBytes >= ADVICE_RATIO * quotaBytes;
@@ -43,6 +58,11 @@ export function needsAdvice({ inUseBytes, quotaBytes }: SpaceUsage): boolean {
 /** Under an alarm: whether a defragmentation alone would leave the file close to the quota. */
 export function needsCompaction({ inUseBytes, quotaBytes }: SpaceUsage): boolean {
   return inUseBytes >= NEAR_QUOTA_RATIO * quotaBytes;
+}
+
+/** During a restriction writes go on, so some history always expires. Each compaction reads the whole database. */
+export function isWorthRescue({ quotaBytes }: SpaceUsage, expiredBytes: number): boolean {
+  return expiredBytes >= RESCUE_RATIO * quotaBytes;
 }
 
 export function hasFreePages({ sizeBytes, inUseBytes }: Omit<SpaceUsage, "quotaBytes">): boolean {
@@ -58,12 +78,24 @@ export function defragmentationNeed(
   const mayMakeRoom = context.isCompactedSinceLastRun || hasRoom({ ...usage, sizeBytes: inUseBytes });
   if (context.isAlarmed && (hasFreePages(usage) || (!hasRoom(usage) && mayMakeRoom)) && sizeBytes >= quotaBytes / 2)
     return { reason: "the NOSPACE alarm is raised", staggerMs: 0, pauseMs: 10_000 };
+  if (!hasRoom(usage) && relievesRestriction(usage))
+    return { reason: "the quota guard refuses writes", staggerMs: 4000, pauseMs: 10_000 };
   const free = `${Math.round(100 * (1 - inUseBytes / sizeBytes))}% of the file is free`;
   if (sizeBytes >= NEAR_QUOTA_RATIO * quotaBytes && hasFreePages(usage))
     return { reason: `${free}, and it is close to the quota`, staggerMs: 10_000, pauseMs: 60_000 };
   if (context.isHealthy && sizeBytes >= ROUTINE_BYTES_MIN && inUseBytes <= (1 - ROUTINE_FREE_RATIO) * sizeBytes)
     return { reason: free, staggerMs: 36_000, pauseMs: 600_000 };
   return undefined;
+}
+
+/** The cluster is still serving, so a defragmentation must promise more than under an alarm. */
+function relievesRestriction(usage: SpaceUsage): boolean {
+  const { sizeBytes, quotaBytes, restriction } = usage;
+  if (restriction === undefined) return false;
+  const { packedBytes, reserveBytes } = restriction;
+  if (hasRoom({ ...usage, sizeBytes: packedBytes }) || hasFreePages({ sizeBytes, inUseBytes: packedBytes }))
+    return true;
+  return sizeBytes >= quotaBytes + reserveBytes / 2 && sizeBytes - packedBytes >= reserveBytes / 4;
 }
 
 /** How many members go before this one: by ID, and the leader last. All see the same compaction at the same time. */

@@ -53,6 +53,8 @@ export interface Option {
   readonly values?: readonly string[];
   /** The unit of an integer of etcd's. The option then also accepts a size or a duration. */
   readonly unit?: "bytes" | "megabytes" | "milliseconds" | "seconds";
+  /** For `strings`: a repeated flag adds to the list instead of replacing it. */
+  readonly repeatable?: boolean;
   /** The value is never printed. */
   readonly secret?: boolean;
   /** The name of an option without which this one has no effect. Setting this one alone causes a warning. */

@@ -6,7 +6,7 @@ import type { KvServer, TimedRead, WaitingCall } from "../../api/grpc/kv-server.
 import { earlyIfCancelled } from "../../base/cancellation.ts";
 import { type EtcdError, etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import { canonicalRequest } from "../../core/apply/canonical-request.ts";
-import { KEY_VALUE_OVERHEAD_BYTES, putCostBytes, txnCostBytes } from "../../core/apply/quota-cost.ts";
+import { KEY_VALUE_OVERHEAD_BYTES, txnCostBytes } from "../../core/apply/quota-cost.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { type AuthInfo, NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
 import { refuseRange, refuseTxn } from "../../core/auth/request-permission.ts";
@@ -18,6 +18,7 @@ import { RangeStream } from "../../core/kv/range-stream.ts";
 import type { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import type { BackendReader, PinnedReader } from "../../core/mvcc/backend.ts";
 import type { Store } from "../../core/mvcc/store.ts";
+import { txnOf } from "../../core/space/admission.ts";
 import { sleep, type Timer } from "../../io/clock.ts";
 import { LongJobs } from "../../io/long-jobs.ts";
 import { TurnBudget } from "../../io/turn-budget.ts";
@@ -28,6 +29,7 @@ import { fits, noSpaceRefusal } from "../apply/no-space-alarm.ts";
 import type { Member } from "../member.ts";
 import type { AskingCall } from "../raft/pending-requests.ts";
 import { mayDropRanges, needsPrecheck, precheck } from "./txn-precheck.ts";
+import { WriteAdmission } from "./write-admission.ts";
 
 const COMPACTION_POLL_MS = 5;
 /** Quicker reads are not counted: for single keys the count would cost more than it brings. */
@@ -41,6 +43,7 @@ const PINNED_MS_MAX = 20_000;
 
 export class MemberKvServer implements KvServer {
   readonly txnOpsMax: number;
+  readonly admission: WriteAdmission;
   readonly #member: Member;
   /** For reads that are answered at once. They do not wait behind the pieces of long ones. */
   readonly #reads: TurnBudget;
@@ -52,6 +55,7 @@ export class MemberKvServer implements KvServer {
 
   constructor(member: Member) {
     this.#member = member;
+    this.admission = new WriteAdmission(member);
     this.#reads = new TurnBudget(member.clock, READS_MS_MIN);
     this.#overtaking = new TurnBudget(member.clock);
     this.#longReads = new LongJobs(member.clock);
@@ -70,6 +74,7 @@ export class MemberKvServer implements KvServer {
   propose(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined, waiting: WaitingCall): void {
     const { proposer, state } = this.#member;
     const canonical = canonicalRequest(field, request);
+    this.admission.admit(field, canonical, identity);
     const isAtRisk = field === RequestField.Txn && mayDropRanges(state.cluster.version);
     if (isAtRisk && needsPrecheck(this, identity, TxnRequest.decode(canonical)))
       this.#proposeAfterPrecheck(new Uint8Array(canonical), identity, waiting);
@@ -127,11 +132,11 @@ export class MemberKvServer implements KvServer {
   hasRoomForPut(request: Uint8Array): boolean {
     // The whole message stands for key and value at first: only near the quota is the exact sum worth decoding.
     if (fits(this.#member, KEY_VALUE_OVERHEAD_BYTES + request.length)) return true;
-    return fits(this.#member, putCostBytes(PutRequest.decode(request)));
+    return this.hasRoomForTxn(txnOf(PutRequest.decode(request)));
   }
 
   hasRoomForTxn(request: TxnRequest): boolean {
-    return fits(this.#member, txnCostBytes(request));
+    return fits(this.#member, txnCostBytes(request)) || this.admission.willRefuse(request);
   }
 
   noSpaceRefusal(): Promise<EtcdError> {

@@ -167,6 +167,8 @@ export class MemberLeaseServer implements LeaseServer {
 
   /** Likewise, as `PeerServer.renewLeases`. */
   async renewBatch(ids: readonly bigint[]): Promise<number[]> {
+    // Any member answers this: it is how the others tell etcd-ts from etcd (`upkeep/space/member-kinds.ts`).
+    if (ids.length === 0) return [];
     const member = this.#member;
     if (!member.config.features.FastLeaseKeepAlive) await committedApplied(member);
     const leads = member.isLeader && (await member.leadership.confirm());

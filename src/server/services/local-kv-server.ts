@@ -50,7 +50,9 @@ export class MemberLocalKv implements LocalKv {
   async txn(request: TxnRequest, identity: AuthInfo | undefined, span?: Span, call?: ServerCall): Promise<TxnResponse> {
     checkTxnRequest(request, this.#kv.txnOpsMax);
     if (!this.#kv.hasRoomForTxn(request)) throw await this.#kv.noSpaceRefusal();
-    const { response } = await this.#member.proposer.request(RequestField.Txn, TxnRequest.encode(request), {
+    const encoded = TxnRequest.encode(request);
+    this.#kv.admission.admit(RequestField.Txn, encoded, identity);
+    const { response } = await this.#member.proposer.request(RequestField.Txn, encoded, {
       identity,
       span,
       call,

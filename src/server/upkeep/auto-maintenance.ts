@@ -7,6 +7,7 @@ import type { PeerRequests } from "../peer-transport.ts";
 import { HashMonitor } from "./hash-monitor.ts";
 import { type Job, periodicJob, timerJob } from "./job.ts";
 import { AutoDefragmentation } from "./space/auto-defragmentation.ts";
+import { GuardKeeper } from "./space/guard-keeper.ts";
 import type { QuotaAlarm } from "./space/quota-alarm.ts";
 import { QuotaRescue } from "./space/quota-rescue.ts";
 import { SpaceAdvice } from "./space/space-advice.ts";
@@ -23,6 +24,7 @@ export function maintenanceJobs(
   const freeDiskBytes = async (): Promise<number> =>
     (await fileSystem.availableBytes?.(dirs.snap)) ?? Number.POSITIVE_INFINITY;
   const defragmentation = new AutoDefragmentation(member, freeDiskBytes);
+  const guard = new GuardKeeper(member, parts.requests, freeDiskBytes);
   const advice = new SpaceAdvice(member);
   const hashes = new HashMonitor(member, parts.requests);
   const keepSpace = async (): Promise<void> => {
@@ -42,8 +44,11 @@ export function maintenanceJobs(
   return [
     { start: () => void member.onApplied.add(() => alarm.observe()), stop: () => alarm.idle },
     timerJob(member.clock, { periodMs: SPACE_CHECK_MS, runsAtStart: true }, () => rescue.sample()),
+    { start: () => void member.onApplied.add(() => guard.inform()), stop: () => undefined },
+    timerJob(member.clock, { periodMs: SPACE_CHECK_MS, runsAtStart: true }, () => guard.review()),
+    every(SPACE_CHECK_MS, "failed to measure the free disk space", () => guard.measureDisk()),
     every(SPACE_CHECK_MS, "automatic maintenance failed", keepSpace),
-    every(ADVICE_CHECK_MS, "failed to measure the database", () => advice.check()),
+    timerJob(member.clock, { periodMs: ADVICE_CHECK_MS }, () => advice.check()),
     every(member.config.compactHashCheckTimeMs, "failed to compare compaction hashes", () => hashes.check()),
   ];
 }

@@ -136,8 +136,10 @@ export class CompactionRunner {
       let puts = job.storePuts;
       const from: Uint8Array = next;
       next = undefined;
+      job.beginSpan();
       const visit = (key: Uint8Array, value: Uint8Array): boolean => {
         if (this.#isOver(backend)) return false;
+        isOld ||= job.isSpanFull;
         if (isOld) next = key.slice();
         else job.add(key, value);
         return !isOld;
@@ -160,6 +162,7 @@ export class CompactionRunner {
       } finally {
         reader.release();
       }
+      if (next !== undefined && job.isSpanFull && !this.#isOver(backend)) this.#deleteBatch(job, false);
       // The scan asks for pauses between pages, so a batch that is full in the last one has not had its own.
       if (next !== undefined || job.batchEntries >= this.#batchLimit) await this.#pause(backend, this.#sleepMs);
     }

@@ -53,6 +53,14 @@ const CONNECTION_RULES: Rules = [
 
 const ERROR_RULES: Rules = [
   [
+    /database space exceeded: .* --prefix-quota of /,
+    "delete keys under that prefix, which frees its quota at once, or raise --prefix-quota on every member.",
+  ],
+  [
+    /database space exceeded: /,
+    "the member refuses the resources that filled --quota-backend-bytes. `etcdctl doctor` names them and prints the fix.",
+  ],
+  [
     /database space exceeded/,
     "the database file has reached --quota-backend-bytes or filled its disk, and deleting keys does not shrink it. Run " +
       "`etcdctl compaction REVISION` (`etcdctl endpoint status -w json` shows the revision), `etcdctl defrag --cluster`, " +

@@ -1,16 +1,18 @@
-/** Ends the NOSPACE alarm that this member's quota raised: compacts where that is allowed, and disarms once there is room. */
+/**
+ * Ends the NOSPACE alarm that this member's quota raised, or its guard's restriction: compacts where that is allowed,
+ * and disarms once there is room.
+ */
 import { EtcdError } from "../../../base/errors/etcd-error.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
 import { RequestField } from "../../../core/apply/raft-request.ts";
+import type { ResourceUsage } from "../../../core/space/resource-usage.ts";
 import { RevisionAges } from "../../../core/space/revision-ages.ts";
-import { hasRoom, needsCompaction } from "../../../core/space/space-policy.ts";
+import { ALARM_MS_MIN, isWorthRescue, mayEndAlarm, needsCompaction } from "../../../core/space/space-policy.ts";
 import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest } from "../../../proto/generated/rpc.ts";
 import type { Member } from "../../member.ts";
 import type { QuotaAlarm } from "./quota-alarm.ts";
 import { isCompactedByKubernetes, spaceUsage } from "./space-usage.ts";
 
-/** Limits the flapping that a request larger than the remaining room causes, and lets monitoring see the alarm. */
-const ALARM_MS_MIN = 15_000;
 const COMPACTION_PAUSE_MS = 15_000;
 
 type Parts = Pick<
@@ -22,23 +24,42 @@ export class QuotaRescue {
   readonly #member: Parts;
   readonly #alarm: QuotaAlarm;
   readonly #ages: RevisionAges;
+  /** Samples of all the bytes that have become history, in place of revisions. They belong to one store. */
+  #history: { readonly usage: ResourceUsage; readonly ages: RevisionAges } | undefined;
   #compactedMs: number;
 
   constructor(member: Parts, alarm: QuotaAlarm) {
     this.#member = member;
     this.#alarm = alarm;
     this.#ages = new RevisionAges(member.config.rescueCompactionRetentionMs);
+    this.#history = undefined;
     this.#compactedMs = Number.NEGATIVE_INFINITY;
   }
 
   sample(): void {
-    this.#ages.sample(this.#member.clock.now(), this.#member.state.store.revision);
+    const { clock, config, state } = this.#member;
+    const { revision, usage } = state.store;
+    this.#ages.sample(clock.now(), revision);
+    if (this.#history?.usage !== usage)
+      this.#history = { usage, ages: new RevisionAges(config.rescueCompactionRetentionMs) };
+    this.#history.ages.sample(clock.now(), usage.historyBytes + usage.droppedBytes);
+  }
+
+  #relievesRestriction(): boolean {
+    const { state } = this.#member;
+    if (state.admission?.guard?.isRestricting !== true || this.#history?.usage !== state.store.usage) return false;
+    const usage = spaceUsage(state);
+    return (
+      needsCompaction(usage) &&
+      isWorthRescue(usage, this.#history.ages.expiredRevision - state.store.usage.droppedBytes)
+    );
   }
 
   async compactIfDue(): Promise<void> {
     const { clock, config, logger, metrics, state } = this.#member;
     const revision = this.#ages.expiredRevision;
-    if (this.#alarm.raisedMs === undefined || !needsCompaction(spaceUsage(state))) return;
+    const isDue = this.#alarm.raisedMs === undefined ? this.#relievesRestriction() : needsCompaction(spaceUsage(state));
+    if (!isDue) return;
     if (revision <= Math.max(1, state.store.compactRevision) || state.store.compaction !== undefined) return;
     const permission = this.#compactionPermission();
     if (permission === undefined || clock.now() - this.#compactedMs < COMPACTION_PAUSE_MS) return;
@@ -62,7 +83,9 @@ export class QuotaRescue {
     const { config, state } = this.#member;
     if (config.rescueCompaction === "always") return "--rescue-compaction is always";
     const isKubernetes = config.rescueCompaction === "kubernetes" && isCompactedByKubernetes(state);
-    return isKubernetes ? "the alarm blocks kube-apiserver's compactor" : undefined;
+    if (!isKubernetes) return undefined;
+    const isAlarmed = this.#alarm.raisedMs !== undefined;
+    return isAlarmed ? "the alarm blocks kube-apiserver's compactor" : "kube-apiserver treats history as disposable";
   }
 
   async disarmIfDue(): Promise<void> {
@@ -84,7 +107,8 @@ export class QuotaRescue {
   #mayDisarm(): boolean {
     const { clock, state } = this.#member;
     const { raisedMs } = this.#alarm;
-    return raisedMs !== undefined && clock.now() - raisedMs >= ALARM_MS_MIN && hasRoom(spaceUsage(state));
+    if (raisedMs === undefined || clock.now() - raisedMs < ALARM_MS_MIN) return false;
+    return mayEndAlarm(spaceUsage(state), state.admission?.guard?.reserveBytes ?? 0);
   }
 
   #propose(field: RequestField, request: Uint8Array): Promise<unknown> {

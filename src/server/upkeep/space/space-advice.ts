@@ -1,10 +1,11 @@
 /** Warns of what automatic maintenance cannot fix: live keys, history that nobody compacts, and others' alarms. */
 import { idHex } from "../../../base/bytes.ts";
 import { humanBytes } from "../../../base/text/human-bytes.ts";
+import type { Resource } from "../../../core/space/resource-usage.ts";
 import { needsAdvice } from "../../../core/space/space-policy.ts";
 import { AlarmType } from "../../../proto/generated/rpc.ts";
 import type { Member } from "../../member.ts";
-import { isCompactedByKubernetes, measureKeys, spaceUsage } from "./space-usage.ts";
+import { isCompactedByKubernetes, spaceUsage } from "./space-usage.ts";
 
 const REPEAT_MS = 3_600_000;
 /** A new alarm brings the next measurement forward, but not closer than this to the last one. */
@@ -26,7 +27,7 @@ export class SpaceAdvice {
     this.#alarmWarningMs = undefined;
   }
 
-  async check(): Promise<void> {
+  check(): void {
     const { clock, state } = this.#member;
     this.#warnOfAlarms();
     const isAlarmed = state.alarms.isRaised(AlarmType.NOSPACE);
@@ -34,17 +35,21 @@ export class SpaceAdvice {
     if (clock.now() - this.#measured.atMs < repeatMs) return;
     if (!needsAdvice(spaceUsage(state)) || state.store.compaction !== undefined) return;
     this.#measured = { atMs: clock.now(), wasAlarmed: isAlarmed };
-    await this.#warnOfUsage();
+    this.#warnOfUsage();
   }
 
-  async #warnOfUsage(): Promise<void> {
+  #warnOfUsage(): void {
     const { config, logger, state } = this.#member;
-    const { liveBytes, historyBytes, prefixes } = await measureKeys(state);
+    const { usage } = state.store;
+    const { liveBytes, historyBytes } = usage;
+    const sizeOf = (resource: Resource): number =>
+      liveBytes >= historyBytes ? resource.liveBytes : resource.storedBytes;
+    const largest = usage.resources().sort((a, b) => sizeOf(b) - sizeOf(a));
     const fields = {
       "live-size": humanBytes(liveBytes),
       "history-size": humanBytes(historyBytes),
       "quota-size": humanBytes(state.quota.bytesMax),
-      "largest-prefixes": prefixes.slice(0, PREFIXES_SHOWN).map(([prefix, bytes]) => `${prefix} ${humanBytes(bytes)}`),
+      "largest-prefixes": largest.slice(0, PREFIXES_SHOWN).map((each) => `${each.name} ${humanBytes(sizeOf(each))}`),
     };
     if (liveBytes >= historyBytes)
       logger.warn("live keys are filling the quota; delete keys or raise --quota-backend-bytes", fields);

@@ -1,0 +1,85 @@
+/** What a put would do to its key, as far as quotas care: its growth, and whether it is part of deleting an object. */
+import { latin1, latin1Between } from "../../base/bytes.ts";
+import { fieldEnd, tagAt, varintLengthAt } from "../../proto/field.ts";
+import type { PutRequest } from "../../proto/generated/rpc.ts";
+import { ProtoError } from "../../proto/proto-error.ts";
+import { keyValueSize } from "../mvcc/key-value.ts";
+import type { Store } from "../mvcc/store.ts";
+
+export interface KeyUpdate {
+  readonly key: string;
+  readonly value: Uint8Array;
+  readonly isNew: boolean;
+  /** Of the live bytes. */
+  readonly growthBytes: number;
+}
+
+/** A deletion timestamp, a condition and their entries in managedFields fit. */
+const DELETION_GROWTH_BYTES_MAX = 1024;
+const SMALL_GROWTH_BYTES_MAX = 256;
+/** In JSON and CBOR. Kubernetes omits the field unless it is set. */
+const DELETION_FIELD = /deletionTimestamp(?!":(?:null|\{))/;
+/** In protobuf: Unknown.raw, the object's metadata, ObjectMeta.deletionTimestamp. */
+const DELETION_PATH = [2, 1, 9];
+const PROTOBUF_MAGIC = "k8s\0";
+const ENCRYPTED_MAGIC = "k8s:enc:";
+
+export function keyUpdate(store: Pick<Store, "index" | "revision">, put: PutRequest): KeyUpdate {
+  const { value, lease } = put;
+  const key = latin1(put.key);
+  const entry = store.index.get(key);
+  if (entry?.isLive !== true) {
+    const next = store.revision + 1;
+    return { key, value, isNew: true, growthBytes: keyValueSize(key.length, next, next, 1, value.length, lease) };
+  }
+  // With the old revisions, so that a value of the same length never counts as growth.
+  const bytes = keyValueSize(key.length, entry.created, entry.modMain, entry.version, value.length, lease);
+  return { key, value, isNew: false, growthBytes: put.ignoreValue ? 0 : bytes - entry.newestBytes };
+}
+
+/** Whether it marks a Kubernetes object for deletion, or updates one that is marked, without adding much. */
+export function isTerminating({ value, isNew, growthBytes }: KeyUpdate): boolean {
+  if (isNew || growthBytes > DELETION_GROWTH_BYTES_MAX) return false;
+  if (!startsWith(value, PROTOBUF_MAGIC)) return DELETION_FIELD.test(latin1(value));
+  try {
+    return hasField(value, { start: PROTOBUF_MAGIC.length, end: value.length }, DELETION_PATH);
+  } catch (error) {
+    if (error instanceof ProtoError) return false;
+    throw error;
+  }
+}
+
+/** Whether it may be part of a deletion that cannot be seen, because the API server encrypts the object. */
+export function isSmallEncryptedUpdate(update: KeyUpdate): boolean {
+  return isSmall(update) && startsWith(update.value, ENCRYPTED_MAGIC);
+}
+
+/** Whether it adds little to a built-in Kubernetes object. The size of a Lease varies with its renewal time. */
+export function isSmallObjectUpdate(update: KeyUpdate): boolean {
+  return isSmall(update) && (startsWith(update.value, PROTOBUF_MAGIC) || startsWith(update.value, ENCRYPTED_MAGIC));
+}
+
+function isSmall({ isNew, growthBytes }: KeyUpdate): boolean {
+  return !isNew && growthBytes <= SMALL_GROWTH_BYTES_MAX;
+}
+
+function startsWith(value: Uint8Array, magic: string): boolean {
+  return value.length >= magic.length && latin1Between(value, 0, magic.length) === magic;
+}
+
+function hasField(
+  bytes: Uint8Array,
+  { start, end }: Record<"start" | "end", number>,
+  path: readonly number[],
+): boolean {
+  if (path.length === 0) return true;
+  for (let at = start; at < end; ) {
+    const next = fieldEnd(bytes, at, end);
+    if (tagAt(bytes, at) === ((path[0]! << 3) | 2)) {
+      const length = at + varintLengthAt(bytes, at, next);
+      return hasField(bytes, { start: length + varintLengthAt(bytes, length, next), end: next }, path.slice(1));
+    }
+    at = next;
+  }
+  return false;
+}

@@ -1,0 +1,83 @@
+/** `--prefix-quota`: limits on the live bytes under key prefixes that the operator names. */
+import { latin1, utf8 } from "../../base/bytes.ts";
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import { parseSize } from "../../base/text/quantities.ts";
+import { terminalText } from "../../base/text/terminal-text.ts";
+import { isSmallObjectUpdate, isTerminating, type KeyUpdate } from "./key-update.ts";
+import { prefixText } from "./resource-prefix.ts";
+import type { WatchedPrefix } from "./resource-usage.ts";
+
+/** Small updates of Kubernetes objects may pass a limit by this factor, so that a full tenant keeps its leases. */
+const SMALL_UPDATE_FACTOR = 1.05;
+
+export interface PrefixLimit {
+  /** One character per byte. */
+  readonly prefix: string;
+  readonly limitBytes: number;
+}
+
+export type ParsedLimits =
+  | { readonly ok: true; readonly limits: readonly PrefixLimit[] }
+  | { readonly ok: false; readonly reason: string };
+
+/** Parses items of the form `PREFIX=SIZE`. A reason continues a sentence that begins with the flag's name. */
+export function parsePrefixLimits(
+  items: readonly string[],
+  quotaBytes: number = Number.POSITIVE_INFINITY,
+): ParsedLimits {
+  const limits: (PrefixLimit & { readonly shown: string })[] = [];
+  const refused = (reason: string): ParsedLimits => ({ ok: false, reason });
+  for (const item of items.filter((each) => each !== "")) {
+    const shown = `"${terminalText(item)}"`;
+    const equals = item.lastIndexOf("=");
+    if (equals <= 0) return refused(`must be PREFIX=SIZE, such as /team-a/=500MB, not ${shown}`);
+    if (/^\s|\s$/.test(item.slice(0, equals))) return refused(`${shown} has a space around its prefix`);
+    const size = parseSize(item.slice(equals + 1));
+    if (!size.ok) return refused(`${shown} has an invalid size: ${size.reason}`);
+    if (size.bytes === 0) return refused(`${shown} must have a size above 0`);
+    if (size.bytes > quotaBytes) return refused(`${shown} exceeds --quota-backend-bytes (${quotaBytes})`);
+    limits.push({ prefix: latin1(utf8(item.slice(0, equals))), limitBytes: size.bytes, shown });
+  }
+  for (const inner of limits)
+    for (const outer of limits.filter((each) => each !== inner && inner.prefix.startsWith(each.prefix))) {
+      if (inner.prefix === outer.prefix) return refused(`names a prefix twice: ${inner.shown} and ${outer.shown}`);
+      if (inner.limitBytes > outer.limitBytes)
+        return refused(`${inner.shown} exceeds ${outer.shown}, which contains it`);
+    }
+  return { ok: true, limits };
+}
+
+export class PrefixQuota {
+  readonly limitBytes: number;
+  /** Writes that were refused, or would have been. */
+  exceededWrites = 0;
+  readonly #watched: WatchedPrefix;
+
+  constructor(watched: WatchedPrefix, limitBytes: number) {
+    this.#watched = watched;
+    this.limitBytes = limitBytes;
+  }
+
+  get name(): string {
+    return prefixText(this.#watched.prefix);
+  }
+
+  get liveBytes(): number {
+    return this.#watched.liveBytes;
+  }
+
+  /** Whether the puts of one branch would take the prefix past its limit. Deletions beside them are not credited. */
+  isExceededBy(updates: readonly KeyUpdate[]): boolean {
+    const own = updates.filter(({ key }) => key.startsWith(this.#watched.prefix));
+    const growthBytes = own.reduce((sum, update) => sum + update.growthBytes, 0);
+    const bytes = this.liveBytes + growthBytes;
+    if (growthBytes <= 0 || bytes <= this.limitBytes) return false;
+    const hasSlack = bytes <= SMALL_UPDATE_FACTOR * this.limitBytes;
+    return !own.every((update) => (hasSlack && isSmallObjectUpdate(update)) || isTerminating(update));
+  }
+
+  describe(): string {
+    const limit = humanBytes(this.limitBytes);
+    return `${this.name} holds ${humanBytes(this.liveBytes)}, and this write would exceed its --prefix-quota of ${limit}`;
+  }
+}

@@ -1,0 +1,204 @@
+/**
+ * At the quota, refuses the resources that filled it and lets all others write in a reserve above it.
+ * DIVERGES: etcd raises NOSPACE, which refuses every write (ADR 0058).
+ *
+ * A restriction begins when the alarm would be raised and ends when it would be cleared, so no write is refused that
+ * would succeed without the guard. It is this member's own state: nothing of it is in the log or the database.
+ */
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import type { Store } from "../mvcc/store.ts";
+import { culpritsAtQuota, drainsReserve } from "./culprits.ts";
+import { CureAllowance } from "./cure-allowance.ts";
+import type { KeyUpdate } from "./key-update.ts";
+import { COMPACT_REV_KEY, isEvents, resourcePrefixLength } from "./resource-prefix.ts";
+import type { Resource } from "./resource-usage.ts";
+import { ALARM_MS_MIN, hasRoom, type SpaceUsage } from "./space-policy.ts";
+import type { UsageTrend } from "./usage-trend.ts";
+
+/** Between two periodic reviews, the culprits are reviewed whenever the store gains this share of the reserve. */
+const REVIEW_RESERVE_SHARE = 1 / 16;
+/** Once the file has half the quota, one commit of a compaction copies at most this share of the reserve. */
+const COMPACTION_RESERVE_SHARE = 1 / 16;
+/** While less than this share of the reserve holds data, free pages do not use it up. */
+const IN_USE_RESERVE_SHARE = 3 / 4;
+
+export interface GuardSettings {
+  readonly mode: "kubernetes" | "always";
+  readonly quotaBytes: number;
+  readonly reserveBytes: number;
+}
+
+/** What the shell has found out about the machine and the other members. */
+export interface GuardConditions {
+  /** How far the disk lets the file grow beyond the quota. */
+  readonly diskBytes: number;
+  /** A member may be etcd, which would raise an alarm of its own that nobody clears. */
+  readonly hasForeignMember: boolean;
+}
+
+interface Restriction {
+  readonly sinceMs: number;
+  /** By prefix, since a resource is forgotten with its last entry. */
+  readonly culprits: Set<string | undefined>;
+  readonly startBytes: ReadonlyMap<Resource, number>;
+  readonly allowance: CureAllowance;
+  reviewedBytes: number;
+  /** The largest sizes since the file last shrank. */
+  peak: { readonly sizeBytes: number; readonly storedBytes: number };
+}
+
+export class QuotaGuard {
+  conditions: GuardConditions = { diskBytes: Number.POSITIVE_INFINITY, hasForeignMember: false };
+  refusedWrites = 0;
+  readonly #store: Store;
+  readonly #trend: UsageTrend;
+  readonly #settings: GuardSettings;
+  #restriction: Restriction | undefined = undefined;
+
+  constructor(store: Store, trend: UsageTrend, settings: GuardSettings) {
+    this.#store = store;
+    this.#trend = trend;
+    this.#settings = settings;
+  }
+
+  /** Whether the mode covers this cluster. */
+  get applies(): boolean {
+    return this.#settings.mode === "always" || this.#store.index.get(COMPACT_REV_KEY)?.isLive === true;
+  }
+
+  /** 0 while the guard is off. */
+  get reserveBytes(): number {
+    const { diskBytes, hasForeignMember } = this.conditions;
+    return this.applies && !hasForeignMember ? Math.max(0, Math.min(this.#settings.reserveBytes, diskBytes)) : 0;
+  }
+
+  get isRestricting(): boolean {
+    return this.#restriction !== undefined;
+  }
+
+  /** Largest first. Events are refused too, but listed only if they are a culprit. */
+  get culprits(): Resource[] {
+    const culprits = this.#restriction?.culprits;
+    if (culprits === undefined) return [];
+    const all = this.#store.usage.resources();
+    return all.filter(({ prefix }) => culprits.has(prefix)).sort((a, b) => b.storedBytes - a.storedBytes);
+  }
+
+  /** Undefined outside a restriction. */
+  get restrictedSpace(): SpaceUsage["restriction"] {
+    if (this.#restriction === undefined) return undefined;
+    const { backend, usage } = this.#store;
+    const { sizeBytes, storedBytes } = this.#restriction.peak;
+    // A compaction may leave pages half empty and none free.
+    const packedBytes = Math.min(backend.sizeInUseBytes, (sizeBytes * usage.storedBytes) / Math.max(1, storedBytes));
+    return { packedBytes, reserveBytes: this.reserveBytes };
+  }
+
+  /** A compaction or a pinned reader can extend the file by pages that are free a moment later, and take new writes. */
+  hasRoom(costBytes: number): boolean {
+    const { backend } = this.#store;
+    const { reserveBytes } = this;
+    const excessBytes = costBytes - this.#settings.quotaBytes;
+    if (reserveBytes === 0) return false;
+    if (backend.sizeBytes + excessBytes < reserveBytes) return true;
+    return backend.sizeInUseBytes + excessBytes < IN_USE_RESERVE_SHARE * reserveBytes;
+  }
+
+  /** Call it every few seconds. Begins, widens or ends the restriction. */
+  review(nowMs: number): void {
+    this.prepare(0, nowMs);
+    const { sizeBytes, sizeInUseBytes: inUseBytes } = this.#store.backend;
+    const { quotaBytes } = this.#settings;
+    const spanBytes = sizeBytes < quotaBytes / 2 ? 0 : COMPACTION_RESERVE_SHARE * this.reserveBytes;
+    this.#store.compactionSpanBytes = spanBytes || Number.POSITIVE_INFINITY;
+    const restriction = this.#restriction;
+    if (restriction === undefined) return;
+    if (nowMs - restriction.sinceMs >= ALARM_MS_MIN && hasRoom({ sizeBytes, inUseBytes, quotaBytes }))
+      this.#restriction = undefined;
+    else this.#widen(restriction);
+  }
+
+  /** Call it before {@link refuses} or {@link refusal}, with the cost of the write. */
+  prepare(costBytes: number, nowMs: number): void {
+    const { backend, usage } = this.#store;
+    const { reserveBytes } = this;
+    const restriction = this.#restriction;
+    if (reserveBytes === 0) this.#restriction = undefined;
+    else if (restriction === undefined) {
+      if (backend.sizeBytes + costBytes >= this.#settings.quotaBytes) this.#restrict(nowMs);
+    } else if (usage.storedBytes - restriction.reviewedBytes >= REVIEW_RESERVE_SHARE * reserveBytes)
+      this.#widen(restriction);
+  }
+
+  /** Whether growth of the key's resource is refused. */
+  refuses(key: string): boolean {
+    if (this.#restriction === undefined || key === COMPACT_REV_KEY) return false;
+    const prefix = key.slice(0, resourcePrefixLength(key));
+    if (isEvents(prefix)) return true;
+    const resource = this.#store.usage.resourceOf(key);
+    return this.#restriction.culprits.has(resource === undefined ? prefix : resource.prefix);
+  }
+
+  /** Why a write with these puts is refused; undefined if it is admitted. */
+  refusal(updates: readonly KeyUpdate[], costBytes: number): string | undefined {
+    const { backend, revision, compactRevision } = this.#store;
+    const { quotaBytes } = this.#settings;
+    const { reserveBytes } = this;
+    const reserve = { reserveBytes, usedBytes: backend.sizeInUseBytes - quotaBytes, revision, compactRevision };
+    // A cure never raises the alarm, and never extends a file that has passed the reserve.
+    const fits = backend.sizeBytes + costBytes < quotaBytes + reserveBytes;
+    const refused = updates.find(
+      (update) => this.refuses(update.key) && !(fits && this.#restriction!.allowance.take(update, reserve)),
+    );
+    if (refused === undefined) return undefined;
+    this.refusedWrites++;
+    const resource = this.#store.usage.resourceOf(refused.key);
+    if (resource !== undefined && this.#restriction!.culprits.has(resource.prefix))
+      return `${this.describe(resource)}; it is refused until the database has room, other resources are not`;
+    const [largest] = this.culprits;
+    const cause = largest === undefined ? "" : `; ${this.describe(largest)}`;
+    return `this resource is refused until the database has room${cause}`;
+  }
+
+  /** As in `/registry/pods/ holds 81% of the data (1.2 GB live, 300 MB history; quota 2.1 GB)`. */
+  describe({ name, storedBytes, liveBytes, historyBytes }: Resource): string {
+    const percent = Math.round((100 * storedBytes) / Math.max(1, this.#store.usage.storedBytes));
+    const sizes = `${humanBytes(liveBytes)} live, ${humanBytes(historyBytes)} history`;
+    return `${name} holds ${percent}% of the data (${sizes}; quota ${humanBytes(this.#settings.quotaBytes)})`;
+  }
+
+  #restrict(nowMs: number): void {
+    const { backend, usage } = this.#store;
+    const resources = usage.resources();
+    const culprits = culpritsAtQuota(resources, {
+      quotaBytes: this.#settings.quotaBytes,
+      recentBytes: (resource) => this.#trend.recentBytes(resource),
+    });
+    this.#restriction = {
+      sinceMs: nowMs,
+      culprits: new Set(culprits.map(({ prefix }) => prefix)),
+      startBytes: new Map(resources.map((resource) => [resource, resource.storedBytes])),
+      allowance: new CureAllowance(),
+      reviewedBytes: usage.storedBytes,
+      peak: { sizeBytes: backend.sizeBytes, storedBytes: usage.storedBytes },
+    };
+  }
+
+  #widen(restriction: Restriction): void {
+    const { backend, usage } = this.#store;
+    const { sizeBytes } = backend;
+    const { storedBytes } = usage;
+    const { reserveBytes } = this;
+    const { peak } = restriction;
+    restriction.reviewedBytes = storedBytes;
+    restriction.peak = {
+      sizeBytes,
+      storedBytes: sizeBytes < peak.sizeBytes ? storedBytes : Math.max(storedBytes, peak.storedBytes),
+    };
+    if (sizeBytes < this.#settings.quotaBytes) return;
+    for (const resource of usage.resources()) {
+      const gainedBytes = resource.storedBytes - (restriction.startBytes.get(resource) ?? 0);
+      if (drainsReserve(resource, { gainedBytes, reserveBytes })) restriction.culprits.add(resource.prefix);
+    }
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * The resource that a key belongs to: its first two path segments, which for Kubernetes are the storage prefix and the
+ * resource. A segment more counts after an API group (it has a dot), after `services`, and after a second segment
+ * `registry`.
+ *
+ *   /registry/pods/default/web             /registry/pods/
+ *   /registry/example.com/widgets/ns/a     /registry/example.com/widgets/
+ *   /tenant/registry/pods/default/web      /tenant/registry/pods/
+ *   app/config                             app/
+ *   compact_rev_key                        (empty)
+ *
+ * Keys and prefixes have one character per byte.
+ */
+import { latin1Bytes } from "../../base/bytes.ts";
+import { terminalText } from "../../base/text/terminal-text.ts";
+
+/** Enough for the longest API group and plural. */
+const PREFIX_BYTES_MAX = 384;
+const SLASH = 0x2f;
+const DOT = 0x2e;
+
+const KUBERNETES_ROOT = /^(?:(?:\/[^/]{1,253})?\/registry|\/kubernetes\.io|\/openshift\.io)\//;
+const EVENTS = /^\/[^/]+\/(?:registry\/)?events\/$/;
+const HEARTBEATS = /^\/[^/]+\/(?:registry\/)?(?:master)?leases\/$/;
+
+/** kube-apiserver records its compactions in this key, which shows that history is disposable. Never write it. */
+export const COMPACT_REV_KEY = "compact_rev_key";
+
+/** The length of the key's resource prefix. Allocates nothing. */
+export function resourcePrefixLength(key: string): number {
+  const limit = Math.min(key.length, PREFIX_BYTES_MAX);
+  let start = key.charCodeAt(0) === SLASH ? 1 : 0;
+  let segments = 0;
+  let lastSegment = 2;
+  let hasDot = false;
+  for (let at = start; at < limit; at++) {
+    const code = key.charCodeAt(at);
+    if (code === DOT) hasDot = true;
+    if (code !== SLASH) continue;
+    if (++segments > lastSegment) return at + 1;
+    if (segments === 2 && at - start === 8 && key.startsWith("registry", start)) lastSegment = 3;
+    else if (segments === lastSegment && !hasDot && !(at - start === 8 && key.startsWith("services", start)))
+      return at + 1;
+    start = at + 1;
+    hasDot = false;
+  }
+  return start;
+}
+
+/** Whether a key or prefix lies under one of the usual values of kube-apiserver's `--etcd-prefix`. */
+export function isKubernetesPrefix(prefix: string): boolean {
+  return KUBERNETES_ROOT.test(prefix);
+}
+
+export function isEvents(prefix: string): boolean {
+  return EVENTS.test(prefix);
+}
+
+/** Node heartbeats, leader elections and the API servers' own leases. */
+export function isHeartbeats(prefix: string): boolean {
+  return HEARTBEATS.test(prefix);
+}
+
+/** A prefix as text that is safe in errors, logs and metric labels. Different prefixes give different texts. */
+export function prefixText(prefix: string): string {
+  return prefix === "" ? "(no prefix)" : terminalText(latin1Bytes(prefix.replaceAll("\\", "\\\\")));
+}

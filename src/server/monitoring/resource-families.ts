@@ -1,0 +1,141 @@
+/** Metrics of the space that each resource uses, of the quota guard and of prefix quotas. etcd has none of them. */
+import type { MetricFamilies, Sample } from "../../api/http/metric-families.ts";
+import type { PrefixQuota } from "../../core/space/prefix-quota.ts";
+import { isKubernetesPrefix } from "../../core/space/resource-prefix.ts";
+import { OTHER_RESOURCES, type Resource } from "../../core/space/resource-usage.ts";
+import type { Member } from "../member.ts";
+import { spaceUsage } from "../upkeep/space/space-usage.ts";
+
+/** The label `resource` names at most so many resources of each kind, and `(other)`. */
+const LARGEST_NAMED = 20;
+const GROWING_NAMED = 5;
+const REFUSED_NAMED = 5;
+
+type Parts = Pick<Member, "clock" | "state">;
+
+export function resourceFamilies(f: MetricFamilies, member: Parts): void {
+  usageFamilies(f, member);
+  guardFamilies(f, member);
+  prefixQuotaFamilies(f, member);
+}
+
+function usageFamilies(f: MetricFamilies, member: Parts): void {
+  const sums = (read: (resource: Resource) => number) => (): Sample[] => {
+    const named = namedResources(member);
+    const rest = member.state.store.usage.resources().filter((resource) => !named.has(resource));
+    const other = { labels: { resource: OTHER_RESOURCES }, value: rest.reduce((sum, each) => sum + read(each), 0) };
+    return [...samplesOf(named, read), other];
+  };
+  f.gauge(
+    "etcd_ts_resource_keys",
+    "Live keys of a resource. At most 30 resources are named; the rest is (other).",
+    sums(({ liveKeys }) => liveKeys),
+  );
+  f.gauge(
+    "etcd_ts_resource_live_bytes",
+    "Stored bytes of the live keys of a resource.",
+    sums(({ liveBytes }) => liveBytes),
+  );
+  f.gauge(
+    "etcd_ts_resource_history_bytes",
+    "Stored bytes of the older revisions and deletions of a resource, until a compaction drops them.",
+    sums(({ historyBytes }) => historyBytes),
+  );
+  f.gauge(
+    "etcd_ts_resource_growth_bytes_per_second",
+    "Growth of a resource's live and history bytes over the last ten minutes. Needs --auto-maintenance.",
+    sums((resource) => member.state.trend.bytesPerSecond(resource, member.clock.now())),
+  );
+  // Without (other), whose sum would fall whenever a resource leaves it.
+  f.counter("etcd_ts_resource_written_bytes_total", "Bytes that puts have written to a resource.", () =>
+    samplesOf(namedResources(member), ({ writtenBytes }) => writtenBytes),
+  );
+}
+
+function guardFamilies(f: MetricFamilies, member: Parts): void {
+  f.gauge(
+    "etcd_ts_quota_forecast_seconds",
+    "Time until the data in use reaches the quota, by the resource that grows fastest. Absent without growth.",
+    () => {
+      const forecast = member.state.trend.forecast(spaceUsage(member.state), member.clock.now());
+      if (forecast === undefined) return [];
+      const resource = mayName(member, forecast.resource) ? forecast.resource.name : OTHER_RESOURCES;
+      return [{ labels: { resource }, value: Math.round(forecast.seconds) }];
+    },
+  );
+  f.gauge(
+    "etcd_ts_quota_reserve_bytes",
+    "How far the database may grow beyond its quota; 0 while the quota guard is off.",
+    () => member.state.admission?.guard?.reserveBytes ?? 0,
+  );
+  f.gauge(
+    "etcd_ts_quota_restricted",
+    "1 while the quota guard refuses events and the resources that filled the quota.",
+    () => Number(member.state.admission?.guard?.isRestricting === true),
+  );
+  f.gauge(
+    "etcd_ts_quota_refused_resource",
+    "1 for each resource that the quota guard refuses for filling the quota.",
+    () => samplesOf(refusedResources(member), () => 1),
+  );
+  f.counter(
+    "etcd_ts_quota_refused_writes_total",
+    "Writes that the quota guard has refused.",
+    () => member.state.admission?.guard?.refusedWrites ?? 0,
+  );
+}
+
+function prefixQuotaFamilies(f: MetricFamilies, member: Parts): void {
+  const each = (read: (quota: PrefixQuota) => number) => (): Sample[] =>
+    (member.state.admission?.prefixQuotas ?? []).map((quota) => ({
+      labels: { prefix: quota.name },
+      value: read(quota),
+    }));
+  f.gauge(
+    "etcd_ts_prefix_quota_bytes",
+    "The limit of a --prefix-quota.",
+    each(({ limitBytes }) => limitBytes),
+  );
+  f.gauge(
+    "etcd_ts_prefix_quota_used_bytes",
+    "Stored bytes of the live keys under the prefix of a --prefix-quota.",
+    each(({ liveBytes }) => liveBytes),
+  );
+  f.counter(
+    "etcd_ts_prefix_quota_exceeded_writes_total",
+    "Writes beyond a --prefix-quota: refused, or only counted with --prefix-quota-mode=report.",
+    each(({ exceededWrites }) => exceededWrites),
+  );
+}
+
+function samplesOf(resources: Iterable<Resource>, read: (resource: Resource) => number): Sample[] {
+  return Array.from(resources, (resource) => ({ labels: { resource: resource.name }, value: read(resource) }));
+}
+
+function namedResources(member: Parts): Set<Resource> {
+  const { store, trend } = member.state;
+  const all = store.usage.resources().filter((resource) => mayName(member, resource));
+  const top = (count: number, read: (resource: Resource) => number): Resource[] =>
+    all
+      .map((resource) => ({ resource, value: read(resource) }))
+      .filter(({ value }) => value > 0)
+      .sort((a, b) => b.value - a.value)
+      .slice(0, count)
+      .map(({ resource }) => resource);
+  const nowMs = member.clock.now();
+  return new Set([
+    ...top(LARGEST_NAMED, ({ storedBytes }) => storedBytes),
+    ...top(GROWING_NAMED, (resource) => trend.bytesPerSecond(resource, nowMs)),
+    ...refusedResources(member),
+  ]);
+}
+
+function refusedResources(member: Parts): Resource[] {
+  const culprits = member.state.admission?.guard?.culprits ?? [];
+  return culprits.filter((resource) => mayName(member, resource)).slice(0, REFUSED_NAMED);
+}
+
+/** /metrics needs no login, so under authentication it shows no part of a key except the resources of Kubernetes. */
+function mayName({ state }: Parts, { prefix }: Resource): boolean {
+  return prefix !== undefined && (!state.auth.enabled || isKubernetesPrefix(prefix));
+}

@@ -1,0 +1,59 @@
+/** Asks the member's admission step (`core/space/admission.ts`) about a write, and logs writes beyond a prefix quota. */
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import type { RequestField } from "../../core/apply/raft-request.ts";
+import { type AuthInfo, NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
+import { refuseTxn } from "../../core/auth/request-permission.ts";
+import type { PrefixQuota } from "../../core/space/prefix-quota.ts";
+import type { TxnRequest } from "../../proto/generated/rpc.ts";
+import type { Member } from "../member.ts";
+
+const WARNING_REPEAT_MS = 60_000;
+
+type Parts = Pick<Member, "clock" | "config" | "logger" | "outOfSpace" | "state">;
+
+export class WriteAdmission {
+  readonly #member: Parts;
+  readonly #warnings = new WeakMap<PrefixQuota, { readonly atMs: number; readonly writes: number }>();
+
+  constructor(member: Parts) {
+    this.#member = member;
+  }
+
+  /** Throws the refusal. */
+  admit(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined): void {
+    if (this.#member.state.admission?.concerns(field, request.length) === true) this.#decide(field, request, identity);
+  }
+
+  /** Whether {@link admit} will refuse a write that does not fit, so that it need not raise the alarm. */
+  willRefuse(txn: TxnRequest): boolean {
+    const { clock, outOfSpace, state } = this.#member;
+    return !outOfSpace && state.admission?.willRefuse(txn, clock.now()) === true;
+  }
+
+  #decide(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined): void {
+    const { clock, state } = this.#member;
+    const { auth, lessor } = state;
+    const admission = state.admission!;
+    const isPermitted = (txn: TxnRequest): boolean =>
+      !auth.enabled ||
+      refuseTxn(auth.access, identity ?? NO_AUTH_INFO, (lease) => lessor.lookup(lease)?.keys, txn) === undefined;
+    const refusal = admission.refusal({ field, request, isPermitted }, clock.now());
+    for (const quota of admission.prefixQuotas) if (quota.exceededWrites > 0) this.#warn(quota);
+    if (refusal !== undefined) throw refusal;
+  }
+
+  #warn(quota: PrefixQuota): void {
+    const { clock, config, logger } = this.#member;
+    const last = this.#warnings.get(quota);
+    const writes = quota.exceededWrites;
+    if (last !== undefined && (last.writes === writes || clock.now() - last.atMs < WARNING_REPEAT_MS)) return;
+    this.#warnings.set(quota, { atMs: clock.now(), writes });
+    logger.warn("writes exceed a prefix quota", {
+      prefix: quota.name,
+      "live-size": humanBytes(quota.liveBytes),
+      "quota-size": humanBytes(quota.limitBytes),
+      mode: config.prefixQuotaMode,
+      writes: writes - (last?.writes ?? 0),
+    });
+  }
+}

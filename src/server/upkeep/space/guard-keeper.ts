@@ -1,0 +1,95 @@
+/** Tells the quota guard what it cannot see itself (time, the disk, the other members), and logs what it decides. */
+import { humanBytes } from "../../../base/text/human-bytes.ts";
+import type { GuardConditions, QuotaGuard } from "../../../core/space/quota-guard.ts";
+import type { Member } from "../../member.ts";
+import type { PeerRequests } from "../../peer-transport.ts";
+import { MemberKinds } from "./member-kinds.ts";
+
+const WAL_SEGMENT_BYTES = 64_000_000;
+/** The reserve leaves the disk space for so many more WAL segments. */
+const SPARE_WAL_SEGMENTS = 2;
+
+type Parts = Pick<Member, "clock" | "logger" | "config" | "memberId" | "state">;
+
+export class GuardKeeper {
+  readonly #member: Parts;
+  readonly #kinds: MemberKinds;
+  readonly #freeDiskBytes: () => Promise<number>;
+  #conditions: GuardConditions = { diskBytes: Number.POSITIVE_INFINITY, hasForeignMember: false };
+  /** The culprits that were logged last; undefined outside a restriction. */
+  #logged: readonly string[] | undefined = undefined;
+
+  constructor(member: Parts, requests: PeerRequests, freeDiskBytes: () => Promise<number>) {
+    this.#member = member;
+    this.#kinds = new MemberKinds(member, requests);
+    this.#freeDiskBytes = freeDiskBytes;
+  }
+
+  /** Call whenever entries were applied: a snapshot of the leader brings a new guard. */
+  inform(): void {
+    const guard = this.#member.state.admission?.guard;
+    if (guard !== undefined) guard.conditions = this.#conditions;
+  }
+
+  review(): void {
+    const { clock, state } = this.#member;
+    state.trend.sample(clock.now());
+    const guard = state.admission?.guard;
+    if (guard === undefined) return;
+    if (guard.applies) this.#checkMembers(guard);
+    this.inform();
+    guard.review(clock.now());
+    this.#logRestriction(guard);
+  }
+
+  async measureDisk(): Promise<void> {
+    const { config, logger, state } = this.#member;
+    const { backend, quota, admission } = state;
+    // The copy of a defragmentation takes space only for a while.
+    if (admission?.guard?.applies !== true || backend.defragmentsInFlight > 0) return;
+    const freeBytes = await this.#freeDiskBytes();
+    if (backend.defragmentsInFlight > 0) return;
+    const spareBytes = SPARE_WAL_SEGMENTS * (config.walSegmentBytes ?? WAL_SEGMENT_BYTES);
+    const diskBytes = freeBytes - spareBytes + backend.sizeBytes - quota.bytesMax;
+    if (diskBytes <= 0 && this.#conditions.diskBytes > 0)
+      logger.warn("the quota guard is off: the disk has no space for a reserve above the quota", {
+        "free-disk-size": humanBytes(freeBytes),
+        "quota-size": humanBytes(quota.bytesMax),
+      });
+    this.#conditions = { ...this.#conditions, diskBytes };
+    this.inform();
+  }
+
+  #checkMembers(guard: QuotaGuard): void {
+    this.#kinds.probe();
+    // Only evidence ends a restriction: the file is in the reserve already.
+    const members = this.#kinds.foreignNames(!guard.isRestricting);
+    const hasForeignMember = members.length > 0;
+    if (hasForeignMember === this.#conditions.hasForeignMember) return;
+    this.#conditions = { ...this.#conditions, hasForeignMember };
+    const { logger } = this.#member;
+    if (hasForeignMember)
+      logger.info("the quota guard is off: these members are etcd or have not answered", { members });
+    else logger.info("the quota guard is on: all members are etcd-ts");
+  }
+
+  #logRestriction(guard: QuotaGuard): void {
+    const { logger, state } = this.#member;
+    const logged = this.#logged;
+    const sizes = { "db-size": humanBytes(state.backend.sizeBytes), "quota-size": humanBytes(state.quota.bytesMax) };
+    if (!guard.isRestricting) {
+      if (logged !== undefined && guard.reserveBytes > 0)
+        logger.info("the database has room again; all resources are admitted", sizes);
+      this.#logged = undefined;
+      return;
+    }
+    const { culprits } = guard;
+    if (logged !== undefined && culprits.every(({ name }) => logged.includes(name))) return;
+    this.#logged = culprits.map(({ name }) => name);
+    logger.warn("the quota is reached; refusing events and the resources that filled it", {
+      resources: culprits.map((resource) => guard.describe(resource)),
+      ...sizes,
+      "reserve-size": humanBytes(guard.reserveBytes),
+    });
+  }
+}
