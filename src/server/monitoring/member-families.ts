@@ -14,6 +14,7 @@ import type { RunningMember } from "../running-member.ts";
 import { maintenanceFamilies } from "./maintenance-metrics.ts";
 import { grpcFamilies, peerFamilies, tlsFamilies } from "./network-families.ts";
 import { processFamilies } from "./process-metrics.ts";
+import { resourceFamilies } from "./resource-families.ts";
 import { raftFamilies, requestFamilies, stateFamilies, versionFamilies } from "./server-families.ts";
 import { diskFamilies, storeFamilies } from "./store-families.ts";
 
@@ -36,6 +37,7 @@ export function memberMetricFamilies(running: RunningMember, sources: MetricSour
   watchFamilies(families, running);
   maintenanceFamilies(families, running.member.metrics.maintenance);
   damageFamilies(families, running.member);
+  resourceFamilies(families, running.member);
   auditFamilies(families, running.audit);
   backupFamilies(families, running.backup);
   v2Families(families);

@@ -5,6 +5,7 @@ import { BACKUP_OPTIONS } from "./backup.ts";
 import { CERTIFICATE_OPTIONS } from "./certificates.ts";
 import { DISK_OPTIONS } from "./disk.ts";
 import type { Options, SettingsOf } from "./option.ts";
+import { QUOTA_OPTIONS } from "./quota.ts";
 import { REPAIR_OPTIONS } from "./repair.ts";
 
 /** By the title of their group in `--help`. */
@@ -14,6 +15,7 @@ export const OWN_GROUPS: Readonly<Record<string, Options>> = {
   "Certificate verification": CERTIFICATE_OPTIONS,
   "Damage detection": DISK_OPTIONS,
   "Self-repair": REPAIR_OPTIONS,
+  Quotas: QUOTA_OPTIONS,
 };
 
 /** The settings that etcd-ts adds to etcd's. */
@@ -22,5 +24,6 @@ export type OwnSettings = SettingsOf<
     typeof BACKUP_OPTIONS &
     typeof CERTIFICATE_OPTIONS &
     typeof DISK_OPTIONS &
-    typeof REPAIR_OPTIONS
+    typeof REPAIR_OPTIONS &
+    typeof QUOTA_OPTIONS
 >;
