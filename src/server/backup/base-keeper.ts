@@ -85,8 +85,9 @@ export class BaseKeeper {
     const { backend, quota } = this.#parts.member.state;
     if (this.#pinned === undefined || quota.bytesMax < 0) return;
     const { sizeBytes } = this.#pinned.snapshot;
-    const limit = Math.max(QUOTA_SHARE_MAX * quota.bytesMax, (sizeBytes + quota.bytesMax) / 2);
-    if (sizeBytes < quota.bytesMax && backend.sizeBytes > limit) this.cancel("the database grew close to its quota");
+    const limit = Math.max(QUOTA_SHARE_MAX * quota.ceilingBytes, (sizeBytes + quota.ceilingBytes) / 2);
+    if (sizeBytes < quota.ceilingBytes && backend.sizeBytes > limit)
+      this.cancel("the database grew close to its quota");
   }
 
   /** Releases the pinned snapshot at once. The upload fails at its next step. */
