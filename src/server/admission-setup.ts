@@ -23,5 +23,5 @@ export function createAdmission(config: MemberConfig, store: Store, trend: Usage
   const prefixQuotas = prefixLimits(config).map(({ limitBytes }, i) => new PrefixQuota(watched[i]!, limitBytes));
   if (guard === undefined && prefixQuotas.length === 0) return undefined;
   const enforcesPrefixQuotas = config.prefixQuotaMode === "enforce";
-  return new Admission({ store, quotaBytes, guard, prefixQuotas, enforcesPrefixQuotas });
+  return new Admission({ store, guard, prefixQuotas, enforcesPrefixQuotas });
 }

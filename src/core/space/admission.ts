@@ -17,8 +17,6 @@ const PUT_BYTES_MIN = 7;
 
 export interface AdmissionParts {
   readonly store: Store;
-  /** Counts only with a guard. */
-  readonly quotaBytes: number;
   readonly guard: QuotaGuard | undefined;
   readonly prefixQuotas: readonly PrefixQuota[];
   /** If false, writes beyond a prefix quota are only counted. */
@@ -46,11 +44,10 @@ export class Admission {
   /** False for nearly all writes: they are far from every limit, and need no {@link refusal}. Allocates nothing. */
   concerns(field: RequestField, requestBytes: number): boolean {
     if (field !== RequestField.Put && field !== RequestField.Txn) return false;
-    const { store, quotaBytes, guard, prefixQuotas } = this.#parts;
+    const { guard, prefixQuotas } = this;
     const putsMax = field === RequestField.Put ? 1 : requestBytes / PUT_BYTES_MIN;
     const costBytesMax = requestBytes + putsMax * KEY_VALUE_OVERHEAD_BYTES;
-    if (guard !== undefined && (guard.isRestricting || store.backend.sizeBytes + costBytesMax >= quotaBytes))
-      return true;
+    if (guard !== undefined && (guard.isRestricting || guard.exceedsQuota(costBytesMax))) return true;
     for (let i = 0; i < prefixQuotas.length; i++)
       if (prefixQuotas[i]!.liveBytes + costBytesMax > prefixQuotas[i]!.limitBytes) return true;
     return false;

@@ -13,7 +13,7 @@ const COUNTED_KEYS_MAX = 10_000;
 
 export interface ReserveState {
   readonly reserveBytes: number;
-  /** The data in use beyond the quota; negative below it. */
+  /** The data beyond the quota; negative below it. */
   readonly usedBytes: number;
   readonly revision: number;
   readonly compactRevision: number;

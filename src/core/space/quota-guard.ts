@@ -9,6 +9,7 @@ import { humanBytes } from "../../base/text/human-bytes.ts";
 import type { Store } from "../mvcc/store.ts";
 import { culpritsAtQuota, drainsReserve } from "./culprits.ts";
 import { CureAllowance } from "./cure-allowance.ts";
+import { DataSize } from "./data-size.ts";
 import type { KeyUpdate } from "./key-update.ts";
 import { COMPACT_REV_KEY, isEvents, resourcePrefixLength } from "./resource-prefix.ts";
 import type { Resource } from "./resource-usage.ts";
@@ -20,7 +21,8 @@ const REVIEW_RESERVE_SHARE = 1 / 16;
 /** Once the file has half the quota, one commit of a compaction copies at most this share of the reserve. */
 const COMPACTION_RESERVE_SHARE = 1 / 16;
 /** While less than this share of the reserve holds data, free pages do not use it up. */
-const IN_USE_RESERVE_SHARE = 3 / 4;
+const DATA_RESERVE_SHARE = 3 / 4;
+const UNCOMMITTED_RESERVE_SHARE = 1 / 8;
 
 export interface GuardSettings {
   readonly mode: "kubernetes" | "always";
@@ -51,12 +53,14 @@ export class QuotaGuard {
   conditions: GuardConditions = { diskBytes: Number.POSITIVE_INFINITY, hasForeignMember: false };
   refusedWrites = 0;
   readonly #store: Store;
+  readonly #data: DataSize;
   readonly #trend: UsageTrend;
   readonly #settings: GuardSettings;
   #restriction: Restriction | undefined = undefined;
 
   constructor(store: Store, trend: UsageTrend, settings: GuardSettings) {
     this.#store = store;
+    this.#data = new DataSize(store);
     this.#trend = trend;
     this.#settings = settings;
   }
@@ -94,18 +98,31 @@ export class QuotaGuard {
     return { packedBytes, reserveBytes: this.reserveBytes };
   }
 
-  /** A compaction or a pinned reader can extend the file by pages that are free a moment later, and take new writes. */
+  /**
+   * Whether a write fits into the reserve. A compaction or a pinned reader can extend the file by copies that are free
+   * a moment later and take new writes. Those do not use the reserve up, unless they take as much again.
+   */
   hasRoom(costBytes: number): boolean {
-    const { backend } = this.#store;
     const { reserveBytes } = this;
-    const excessBytes = costBytes - this.#settings.quotaBytes;
-    if (reserveBytes === 0) return false;
-    if (backend.sizeBytes + excessBytes < reserveBytes) return true;
-    return backend.sizeInUseBytes + excessBytes < IN_USE_RESERVE_SHARE * reserveBytes;
+    const { quotaBytes } = this.#settings;
+    const excessBytes = this.#store.backend.sizeBytes + costBytes - quotaBytes;
+    if (reserveBytes === 0 || excessBytes >= 2 * reserveBytes) return false;
+    return excessBytes < reserveBytes || this.#data.bytes + costBytes - quotaBytes < DATA_RESERVE_SHARE * reserveBytes;
+  }
+
+  /**
+   * Whether a write would raise the alarm without the guard. The file grows only with its next commit, so data that is
+   * far beyond the quota already counts too.
+   */
+  exceedsQuota(costBytes: number): boolean {
+    const { quotaBytes, reserveBytes } = this.#settings;
+    if (this.#store.backend.sizeBytes + costBytes >= quotaBytes) return true;
+    return this.#store.usage.storedBytes >= quotaBytes + UNCOMMITTED_RESERVE_SHARE * reserveBytes;
   }
 
   /** Call it every few seconds. Begins, widens or ends the restriction. */
   review(nowMs: number): void {
+    this.#data.sample();
     this.prepare(0, nowMs);
     const { sizeBytes, sizeInUseBytes: inUseBytes } = this.#store.backend;
     const { quotaBytes } = this.#settings;
@@ -120,12 +137,12 @@ export class QuotaGuard {
 
   /** Call it before {@link refuses} or {@link refusal}, with the cost of the write. */
   prepare(costBytes: number, nowMs: number): void {
-    const { backend, usage } = this.#store;
+    const { usage } = this.#store;
     const { reserveBytes } = this;
     const restriction = this.#restriction;
     if (reserveBytes === 0) this.#restriction = undefined;
     else if (restriction === undefined) {
-      if (backend.sizeBytes + costBytes >= this.#settings.quotaBytes) this.#restrict(nowMs);
+      if (this.exceedsQuota(costBytes)) this.#restrict(nowMs);
     } else if (usage.storedBytes - restriction.reviewedBytes >= REVIEW_RESERVE_SHARE * reserveBytes)
       this.#widen(restriction);
   }
@@ -144,7 +161,7 @@ export class QuotaGuard {
     const { backend, revision, compactRevision } = this.#store;
     const { quotaBytes } = this.#settings;
     const { reserveBytes } = this;
-    const reserve = { reserveBytes, usedBytes: backend.sizeInUseBytes - quotaBytes, revision, compactRevision };
+    const reserve = { reserveBytes, usedBytes: this.#data.bytes - quotaBytes, revision, compactRevision };
     // A cure never raises the alarm, and never extends a file that has passed the reserve.
     const fits = backend.sizeBytes + costBytes < quotaBytes + reserveBytes;
     const refused = updates.find(

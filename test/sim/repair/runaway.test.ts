@@ -185,8 +185,9 @@ test("only the culprit and events are refused, with no loop of maintenance; with
     const before = logged(cluster, "defragmented").length;
     await cluster.run(5 * MINUTE_MS);
     assert.deepEqual(clients.refusals("/registry/leases/"), [], "a lease renewal failed");
-    assert.ok(logged(cluster, "defragmented").length - before <= 1);
-    assert.ok(logged(cluster, "as a rescue").length <= 5);
+    assert.ok(logged(cluster, "defragmented").length - before <= 1, "defragmentations repeat");
+    // The renewals write a fortieth of the quota every 75 s.
+    assert.ok(logged(cluster, "as a rescue").length <= 5, "compactions repeat");
     assert.match(clients.refusals(WIDGETS).at(-1)!, /exceeded: \/registry\/example.com\/widgets\/ holds 9\d% /);
     assert.match(await clients.outcome(clients.put("/registry/events/", "ns/a", "x")), /refused .*widgets/);
     assert.equal(await clients.outcome(clients.put("/registry/deployments/", "ns/a", "x")), "ok");

@@ -1,0 +1,235 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { NoLeases } from "../../../test/support/map-leases.ts";
+import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { compactAll, putKey } from "../../../test/support/store-steps.ts";
+import { latin1Bytes } from "../../base/bytes.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { crc32c } from "../../codec/crc32c.ts";
+import { PutRequest, TxnRequest } from "../../proto/generated/rpc.ts";
+import { RequestField } from "../apply/raft-request.ts";
+import { Store } from "../mvcc/store.ts";
+import { Admission, txnOf } from "./admission.ts";
+import { PrefixQuota, parsePrefixLimits } from "./prefix-quota.ts";
+import { QuotaGuard } from "./quota-guard.ts";
+import { UsageTrend } from "./usage-trend.ts";
+
+const QUOTA = 1_000_000;
+const WIDGETS = "/registry/example.com/widgets/";
+const NO_SPACE = "etcdserver: mvcc: database space exceeded";
+const MARKED = '{"deletionTimestamp":"2027"}';
+const x = (length: number, start = ""): string => start.padEnd(length, "x");
+const putOf = (key: string, value: string) => PutRequest.create({ key: latin1Bytes(key), value: latin1Bytes(value) });
+
+/** A member whose file has the size that the test sets. */
+function member({ enforcesPrefixQuotas = true } = {}) {
+  const file = { sizeBytes: 0 };
+  const size = { get: () => file.sizeBytes };
+  const backend = Object.defineProperties(new MemoryBackend(), { sizeBytes: size, sizeInUseBytes: size });
+  const store = new Store({ backend, leases: new NoLeases(), crc32c, watchedPrefixes: ["/a/"] });
+  putKey(store, "compact_rev_key", "0");
+  const trend = new UsageTrend(store.usage);
+  const guard = new QuotaGuard(store, trend, { mode: "kubernetes", quotaBytes: QUOTA, reserveBytes: QUOTA / 4 });
+  const prefixQuota = new PrefixQuota(store.usage.watched[0]!, 10_000);
+  const admission = new Admission({ store, guard, prefixQuotas: [prefixQuota], enforcesPrefixQuotas });
+  const ask = (field: RequestField, request: Uint8Array, isPermitted = true) =>
+    admission.concerns(field, request.length)
+      ? admission.refusal({ field, request, isPermitted: () => isPermitted }, 0)
+      : undefined;
+  /** Applies what is admitted. */
+  const put = (key: string, value: string): string => {
+    const refusal = ask(RequestField.Put, PutRequest.encode(putOf(key, value)));
+    if (refusal === undefined) putKey(store, key, value);
+    return refusal?.message ?? "ok";
+  };
+  const fill = (prefix: string, percent: number): void => {
+    for (let i = 0; i < percent; i++) putKey(store, `${prefix}${i}`, x(QUOTA / 100 - 50));
+  };
+  const culprits = (): string[] => {
+    file.sizeBytes = QUOTA;
+    guard.review(0);
+    return guard.culprits.map(({ name }) => name);
+  };
+  return { file, store, trend, guard, prefixQuota, admission, ask, put, fill, culprits };
+}
+
+test("a restriction begins where the alarm would be raised, and ends where it would be cleared", () => {
+  const { file, guard, put, fill } = member();
+  fill(WIDGETS, 95);
+  const costBytes = 256 + `${WIDGETS}a`.length + 100;
+  file.sizeBytes = QUOTA - costBytes - 1;
+  assert.equal(put(`${WIDGETS}a`, x(100)), "ok");
+  file.sizeBytes++;
+  assert.match(put(`${WIDGETS}b`, x(100)), /^etcdserver: mvcc: database space exceeded: \S+widgets\/ holds 100% /);
+  for (const [sizeBytes, nowMs, isRestricting] of [
+    [0.5 * QUOTA, 14_999, true],
+    [0.9 * QUOTA, 20_000, true],
+    [0.9 * QUOTA - 1, 22_000, false],
+  ] as const) {
+    file.sizeBytes = sizeBytes;
+    guard.review(nowMs);
+    assert.equal(guard.isRestricting, isRestricting);
+  }
+});
+
+test("what grew lately is blamed, not what is large; after a slow leak or a restart, size decides", () => {
+  const recent = member();
+  recent.fill("/registry/pods/", 70);
+  for (let hour = 0; hour < 6; hour++) recent.trend.sample(hour * 3_600_000);
+  recent.fill(WIDGETS, 25);
+  assert.deepEqual(recent.culprits(), [WIDGETS]);
+
+  const slow = member();
+  slow.fill(WIDGETS, 80);
+  slow.fill("/registry/pods/", 15);
+  for (let hour = 0; hour < 6; hour++) slow.trend.sample(hour * 3_600_000);
+  slow.fill("/registry/secrets/", 2);
+  assert.deepEqual(slow.culprits(), [WIDGETS]);
+});
+
+test("leases weigh half but are not exempt, and nobody is blamed for free pages", () => {
+  for (const [leases, widgets, expected] of [
+    [35, 60, [WIDGETS]],
+    [95, 0, ["/registry/leases/"]],
+    [2, 3, []],
+  ] as const) {
+    const { fill, culprits } = member();
+    fill("/registry/leases/", leases);
+    fill(WIDGETS, widgets);
+    assert.deepEqual(culprits(), expected);
+  }
+});
+
+test("a refused resource may mark its objects and shrink them, but a writer of one key cannot go on with that", () => {
+  const { store, put, fill, culprits } = member();
+  fill(WIDGETS, 98);
+  culprits();
+  const key = `${WIDGETS}0`;
+  assert.notEqual(put(key, x(9950)), "ok");
+  assert.notEqual(put(key, x(9950, '{"deletionTimestamp":null}')), "ok");
+  assert.notEqual(put(key, x(12_000, MARKED)), "ok");
+  assert.notEqual(put(`${WIDGETS}new`, MARKED), "ok");
+  const shrinking = Array.from({ length: 6 }, (_, i) => put(key, x(9940 - i)) === "ok");
+  assert.deepEqual(shrinking, [true, true, true, true, false, false]);
+  assert.equal(put(key, x(10_000, MARKED)), "ok");
+  compactAll(store, store.revision);
+  assert.equal(put(key, x(9000)), "ok");
+});
+
+test("a deletion timestamp is found in protobuf, and an encrypted object may grow a little", () => {
+  const { store, put, fill, culprits } = member();
+  fill("/registry/pods/", 98);
+  const object = (metadataTag: string): string => `k8s\0\x0a\x00\x12\x04\x0a\x02${metadataTag}\x00`;
+  putKey(store, "/registry/pods/a", object("\x42"));
+  putKey(store, "/registry/pods/b", x(100, "k8s:enc:"));
+  culprits();
+  assert.notEqual(put("/registry/pods/a", object("\x42")), "ok");
+  assert.notEqual(put("/registry/pods/a", x(20, "k8s\0\x12\xff")), "ok");
+  assert.equal(put("/registry/pods/a", object("\x4a")), "ok");
+  assert.notEqual(put("/registry/pods/b", x(1000, "k8s:enc:")), "ok");
+  assert.equal(put("/registry/pods/b", x(116, "k8s:enc:")), "ok");
+});
+
+test("marking all objects stops at half the reserve, and goes on after a compaction", () => {
+  const { store, put, fill, culprits } = member();
+  fill(WIDGETS, 100);
+  culprits();
+  let marked = 0;
+  while (put(`${WIDGETS}${marked}`, x(9990, MARKED)) === "ok") marked++;
+  assert.equal(marked, 12);
+  compactAll(store, store.revision);
+  assert.equal(put(`${WIDGETS}${marked}`, x(9990, MARKED)), "ok");
+});
+
+test("puts count in any branch and at any depth, deletions pass, and a caller without permission learns nothing", () => {
+  const { ask, fill, culprits } = member();
+  fill(WIDGETS, 98);
+  culprits();
+  const requestPut = putOf(`${WIDGETS}new`, "v");
+  const nested = TxnRequest.encode({ failure: [{ requestTxn: { success: [{ requestPut }] } }] });
+  assert.equal(ask(RequestField.Txn, nested)!.code, GrpcCode.ResourceExhausted);
+  assert.equal(ask(RequestField.Txn, nested, false)!.message, NO_SPACE);
+  const deletion = TxnRequest.encode({ success: [{ requestDeleteRange: { key: requestPut.key } }] });
+  assert.equal(ask(RequestField.Txn, deletion), undefined);
+});
+
+test("a culprit's write that exceeds the whole reserve is refused without the alarm", () => {
+  const { file, admission, fill } = member();
+  fill(WIDGETS, 95);
+  file.sizeBytes = 0.96 * QUOTA;
+  assert.equal(admission.willRefuse(txnOf(putOf(`${WIDGETS}big`, x(400_000))), 0), true);
+  assert.equal(admission.willRefuse(txnOf(putOf("/registry/pods/big", x(400_000))), 0), false);
+});
+
+test("free pages do not use up the reserve, unless they take as much again", () => {
+  const { file, guard, fill } = member();
+  fill(WIDGETS, 100);
+  const hasRoomAt = (share: number): boolean => {
+    file.sizeBytes = share * QUOTA;
+    return guard.hasRoom(1000);
+  };
+  assert.deepEqual([1.24, 1.4, 1.5].map(hasRoomAt), [true, true, false]);
+  fill("/registry/pods/", 20);
+  assert.deepEqual([1.24, 1.25].map(hasRoomAt), [true, false]);
+});
+
+test("a prefix quota refuses growth, sums a transaction, and lets Kubernetes renew and delete", () => {
+  const { put, ask } = member();
+  assert.equal(put("/a/lease", x(100, "k8s\0")), "ok");
+  const success = ["/a/1", "/a/2"].map((key) => ({ requestPut: putOf(key, x(6000)) }));
+  assert.match(ask(RequestField.Txn, TxnRequest.encode({ success }))!.message, /--prefix-quota of 10 kB/);
+  assert.equal(ask(RequestField.Txn, TxnRequest.encode({ success: [success[0]!], failure: [success[1]!] })), undefined);
+  assert.equal(put("/a/1", x(9860)), "ok");
+  assert.notEqual(put("/a/1", x(9900)), "ok");
+  assert.equal(put("/a/1", x(9860)), "ok");
+  assert.equal(put("/a/lease", x(150, "k8s\0")), "ok");
+  assert.equal(put("/a/1", x(9960, MARKED)), "ok");
+  assert.equal(put("/ab", x(20_000)), "ok");
+});
+
+test("in report mode a write beyond a prefix quota is counted and admitted", () => {
+  const { put, prefixQuota } = member({ enforcesPrefixQuotas: false });
+  assert.equal(put("/a/1", x(20_000)), "ok");
+  assert.equal(prefixQuota.exceededWrites, 1);
+});
+
+test("malformed and contradictory prefix quotas are refused with their cause", () => {
+  for (const [items, cause] of [
+    ["/a/", /must be PREFIX=SIZE/],
+    ["=1MB", /must be PREFIX=SIZE/],
+    ["/a/=1MB, /b/=1MB", /space around/],
+    ["/a/=much", /invalid size/],
+    ["/a/=-1", /invalid size/],
+    ["/a/=0", /above 0/],
+    ["/a/=2GB", /exceeds --quota-backend-bytes/],
+    ["/a/=1MB,/a/=2MB", /twice/],
+    ["/a/=1MB,/a/b/=2MB", /"\/a\/b\/=2MB" exceeds "\/a\/=1MB"/],
+  ] as const) {
+    const parsed = parsePrefixLimits(items.split(","), 1e9);
+    assert.match(parsed.ok ? "accepted" : parsed.reason, cause);
+  }
+  const parsed = parsePrefixLimits(["/é=/=1KiB"]);
+  assert.deepEqual(parsed.ok && parsed.limits.map(({ prefix, limitBytes }) => [prefix, limitBytes]), [
+    ["/\xc3\xa9=/", 1024],
+  ]);
+});
+
+test("the forecast names the fastest resource, and is silent on steady churn and on a short burst", () => {
+  const { store, trend } = member();
+  const forecast = (nowMs: number) =>
+    trend.forecast({ sizeBytes: 0, inUseBytes: store.usage.storedBytes, quotaBytes: QUOTA }, nowMs);
+  const run = (fromSeconds: number, write: (seconds: number) => void): number => {
+    for (let seconds = fromSeconds; seconds < fromSeconds + 1200; seconds += 20) {
+      putKey(store, "/registry/leases/a", x(1000));
+      write(seconds);
+      if (seconds % 300 === 0) compactAll(store, store.revision);
+      trend.sample(1000 * seconds);
+      if (seconds < 600) assert.equal(forecast(1000 * seconds), undefined);
+    }
+    return 1000 * (fromSeconds + 1180);
+  };
+  assert.equal(forecast(run(0, () => undefined)), undefined);
+  const { resource, seconds } = forecast(run(1200, (at) => putKey(store, `${WIDGETS}${at}`, x(2000))))!;
+  assert.equal(resource.name, WIDGETS);
+  assert.equal(Math.round(seconds / 3600), 2);
+});

@@ -1,0 +1,111 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { NoLeases } from "../../../test/support/map-leases.ts";
+import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { compactAll, putKey } from "../../../test/support/store-steps.ts";
+import { assertUsageEqualsScan } from "../../../test/support/usage-scan.ts";
+import { EMPTY_BYTES, latin1Bytes } from "../../base/bytes.ts";
+import { crc32c } from "../../codec/crc32c.ts";
+import { Bucket } from "../mvcc/backend.ts";
+import { StagedWrite } from "../mvcc/staged-write.ts";
+import { Store } from "../mvcc/store.ts";
+import { StoreRestore } from "../mvcc/store-restore.ts";
+import { StoredEntry } from "../mvcc/stored-entry.ts";
+import { prefixText, resourcePrefixLength } from "./resource-prefix.ts";
+import { NOT_LIVE, RESOURCES_MAX, ResourceUsage } from "./resource-usage.ts";
+
+const WATCHED = ["/a/", "/registry/p", "x"];
+
+function newStore(): Store {
+  return new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c, watchedPrefixes: WATCHED });
+}
+
+function finished<T>(steps: Generator<void, T, void>): T {
+  for (;;) {
+    const step = steps.next();
+    if (step.done) return step.value;
+  }
+}
+
+function reopened({ backend, leases }: Store): Store {
+  const restore = new StoreRestore({ backend, leases, crc32c, watchedPrefixes: WATCHED });
+  backend.scan(Bucket.Key, EMPTY_BYTES, undefined, (key, value) => restore.add(StoredEntry.of(key, value)));
+  return finished(restore.finish(100)).store;
+}
+
+test("a key belongs to its Kubernetes resource, or to its leading path segments", () => {
+  for (const marked of [
+    "/registry/pods/|default/web.1",
+    "/registry/example.com/widgets/|ns/a",
+    "/registry/services/specs/|ns/a",
+    "/registry/|health",
+    "/tenant.1/registry/pods/|ns/a",
+    "/tenant/registry/example.com/widgets/|ns/a",
+    "/a/b.c/d.e/|f/g",
+    "app/config/|a/b",
+    "app/|config",
+    "/|a",
+    "|compact_rev_key",
+    `/a/|${"b".repeat(1000)}/c`,
+  ])
+    assert.equal(resourcePrefixLength(marked.replace("|", "")), marked.indexOf("|"), marked);
+});
+
+test("names escape controls and bytes that are not UTF-8, and stay distinct", () => {
+  assert.deepEqual(["/\x1b\xff/", "/\\xff/", "/\xc3\xa9/"].map(prefixText), ["/\\x1b\\xff/", "/\\\\xff/", "/é/"]);
+});
+
+test("the counts equal a scan after any puts, deletions, staged writes, compactions and restarts", () => {
+  const key = fc
+    .tuple(fc.constantFrom("/a/", "/a/b/", "/registry/pods/", "/registry/x.io/y/", "x", "\xff/"), fc.nat(3))
+    .map((parts) => parts.join(""));
+  const kind = fc.constantFrom("put", "put", "delete", "staged", "compact", "restart");
+  const steps = fc.array(fc.record({ kind, key, size: fc.nat(300) }), { maxLength: 60, size: "max" });
+  const property = fc.property(steps, (all) => {
+    let store = newStore();
+    for (const step of all) {
+      if (step.kind === "put") putKey(store, step.key, "v".repeat(step.size));
+      else if (step.kind === "delete") store.deleteKeys([step.key]);
+      else if (step.kind === "restart") store = reopened(store);
+      else if (step.kind === "compact") compactAll(store, store.revision - (step.size % 3));
+      else {
+        const write = new StagedWrite(store);
+        write.put(step.key, latin1Bytes(step.key), new Uint8Array(step.size), 0n);
+        finished(write.delete([[store.index.get(step.key)!]]));
+        write.finish();
+      }
+      store.backend.endBatch();
+      assertUsageEqualsScan(store);
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 100 });
+});
+
+test("beyond the bound resources count as (other), and are never counted in two places", () => {
+  const store = newStore();
+  const keys = Array.from({ length: RESOURCES_MAX + 50 }, (_, i) => `/junk/${i}/key`);
+  for (const key of keys) putKey(store, key, "v");
+  assert.equal(store.usage.other.liveKeys, 50);
+  store.deleteKeys(keys.slice(0, 100));
+  putKey(store, "last", "v");
+  compactAll(store, store.revision);
+  for (const key of keys) putKey(store, key, "longer");
+  assertUsageEqualsScan(store);
+  store.deleteKeys(keys);
+  putKey(store, "last", "v");
+  compactAll(store, store.revision);
+  assert.deepEqual(
+    store.usage.resources().map(({ name }) => name),
+    ["(no prefix)"],
+  );
+});
+
+test("a million prefixes leave the table at its bound, and Kubernetes its own resources", () => {
+  const usage = new ResourceUsage();
+  for (let i = 0; i < 1_000_000; i++) usage.put(`/junk/${i}/key`, 10, NOT_LIVE);
+  usage.put("/registry/leases/ns/a", 10, NOT_LIVE);
+  assert.equal(usage.resources().length, RESOURCES_MAX + 2);
+  assert.equal(usage.other.liveKeys, 1_000_000 - RESOURCES_MAX);
+  assert.equal(usage.resourceOf("/registry/leases/ns/b")!.name, "/registry/leases/");
+});
