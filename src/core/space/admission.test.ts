@@ -164,6 +164,7 @@ test("a culprit's write that exceeds the whole reserve is refused without the al
 test("free pages do not use up the reserve, unless they take as much again", () => {
   const { file, guard, fill } = member();
   fill(WIDGETS, 100);
+  guard.review(0);
   const hasRoomAt = (share: number): boolean => {
     file.sizeBytes = share * QUOTA;
     return guard.hasRoom(1000);

@@ -60,7 +60,7 @@ export class QuotaGuard {
 
   constructor(store: Store, trend: UsageTrend, settings: GuardSettings) {
     this.#store = store;
-    this.#data = new DataSize(store);
+    this.#data = new DataSize(store, settings.quotaBytes);
     this.#trend = trend;
     this.#settings = settings;
   }

@@ -84,7 +84,8 @@ test("the counts equal a scan after any puts, deletions, staged writes, compacti
 
 test("beyond the bound resources count as (other), and are never counted in two places", () => {
   const store = newStore();
-  const keys = Array.from({ length: RESOURCES_MAX + 50 }, (_, i) => `/junk/${i}/key`);
+  putKey(store, "last", "v");
+  const keys = Array.from({ length: RESOURCES_MAX + 49 }, (_, i) => `/junk/${i}/key`);
   for (const key of keys) putKey(store, key, "v");
   assert.equal(store.usage.other.liveKeys, 50);
   store.deleteKeys(keys.slice(0, 100));

@@ -163,6 +163,7 @@ for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
         await cluster.requireRepaired();
         assert.notDeepEqual(logged(cluster, "applied snapshot"), [], "a member installed a snapshot");
         writers[1]!.cancel();
+        assert.ok(clients.largestFileBytes < LIMIT_BYTES + OVERSHOOT_BYTES, `${clients.largestFileBytes}`);
         await settled(cluster);
         await deleteWidgets(cluster, clients);
         await requireAdmitted(cluster, clients);
@@ -170,7 +171,8 @@ for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
         await requireConsistent(cluster);
         assert.deepEqual(clients.refusals("/registry/leases/"), []);
         assert.deepEqual(logged(cluster, "raising alarm"), []);
-        assert.ok(clients.largestFileBytes < LIMIT_BYTES, `${clients.largestFileBytes}`);
+        // The cure's compactions copy pages, which may extend the file until the next defragmentation.
+        assert.ok(clients.largestFileBytes < 1.5 * QUOTA_BYTES, `${clients.largestFileBytes}`);
       },
       { members: 3, seed },
     ));
@@ -257,6 +259,24 @@ test("beside a member that answers as etcd does, NOSPACE comes at the quota", as
   t.mock.method(SimulatedRequests.prototype, "renewLeases", async () => undefined);
   await simulate(alarmAtQuota, { members: 3 });
 });
+
+test("a member that is down from the start counts as etcd after a minute, until it answers", () =>
+  simulate(
+    async (cluster) => {
+      const [restarted, absent] = cluster.nodes as [SimulatedNode, SimulatedNode];
+      const reserveBytes = (): number => stateOf(restarted).admission!.guard!.reserveBytes;
+      await settled(cluster);
+      for (const node of [restarted, absent]) cluster.crash(node, false);
+      cluster.start(restarted);
+      await cluster.run(MINUTE_MS / 2);
+      assert.equal(reserveBytes(), QUOTA_BYTES / 4);
+      await cluster.run(MINUTE_MS);
+      assert.equal(reserveBytes(), 0);
+      cluster.start(absent);
+      await cluster.require("the reserve is back", () => reserveBytes() > 0, MINUTE_MS);
+    },
+    { members: 3 },
+  ));
 
 test("without disk space for a reserve, NOSPACE comes at the quota", async (t) => {
   t.mock.method(SimulatedDisk.prototype, "availableBytes", async () => 1000);

@@ -16,6 +16,7 @@ export class GuardKeeper {
   readonly #kinds: MemberKinds;
   readonly #freeDiskBytes: () => Promise<number>;
   #conditions: GuardConditions = { diskBytes: Number.POSITIVE_INFINITY, hasForeignMember: false };
+  #hasProbed = false;
   /** The culprits that were logged last; undefined outside a restriction. */
   #logged: readonly string[] | undefined = undefined;
 
@@ -28,7 +29,9 @@ export class GuardKeeper {
   /** Call whenever entries were applied: a snapshot of the leader brings a new guard. */
   inform(): void {
     const guard = this.#member.state.admission?.guard;
-    if (guard !== undefined) guard.conditions = this.#conditions;
+    if (guard === undefined) return;
+    guard.conditions = this.#conditions;
+    if (!this.#hasProbed && guard.applies) this.#probeMembers();
   }
 
   review(): void {
@@ -36,7 +39,7 @@ export class GuardKeeper {
     state.trend.sample(clock.now());
     const guard = state.admission?.guard;
     if (guard === undefined) return;
-    if (guard.applies) this.#checkMembers(guard);
+    if (guard.applies) this.#probeMembers();
     this.inform();
     guard.review(clock.now());
     this.#logRestriction(guard);
@@ -60,13 +63,20 @@ export class GuardKeeper {
     this.inform();
   }
 
-  #checkMembers(guard: QuotaGuard): void {
-    this.#kinds.probe();
+  #probeMembers(): void {
+    this.#hasProbed = true;
+    this.#kinds.probe(() => this.#judgeMembers());
+    this.#judgeMembers();
+  }
+
+  #judgeMembers(): void {
+    const guard = this.#member.state.admission!.guard!;
     // Only evidence ends a restriction: the file is in the reserve already.
     const members = this.#kinds.foreignNames(!guard.isRestricting);
     const hasForeignMember = members.length > 0;
     if (hasForeignMember === this.#conditions.hasForeignMember) return;
     this.#conditions = { ...this.#conditions, hasForeignMember };
+    guard.conditions = this.#conditions;
     const { logger } = this.#member;
     if (hasForeignMember)
       logger.info("the quota guard is off: these members are etcd or have not answered", { members });

@@ -29,8 +29,8 @@ export class MemberKinds {
     this.#requests = requests;
   }
 
-  /** Asks the members that are due, without waiting. */
-  probe(): void {
+  /** Asks the members that are due, without waiting. Calls `onAnswer` for each that answers. */
+  probe(onAnswer: () => void): void {
     const { clock, state } = this.#member;
     const nowMs = clock.now();
     for (const id of this.#probes.keys()) if (state.cluster.member(id) === undefined) this.#probes.delete(id);
@@ -42,6 +42,7 @@ export class MemberKinds {
       this.#requests.renewLeases(peerURLs, []).then(
         (response) => {
           probe.isOurs = response !== undefined;
+          onAnswer();
         },
         // A member that is down keeps its kind.
         () => undefined,
