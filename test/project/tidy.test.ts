@@ -25,7 +25,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   backup: [...FOUNDATION, "storage", "net"],
   server: [...FOUNDATION, "storage", "net", "api", "tls", "backup"],
   proxy: [...FOUNDATION, "net", "api", "tls", "server", "client"],
-  doctor: ["base", "proto", "net", "client"],
+  doctor: ["base", "proto", "net", "client", "kubernetes"],
   kubernetes: ["base", "proto"],
   inspect: [...FOUNDATION, "storage", "backup", "client", "kubernetes"],
   console: ["base", "io/node", "backup", "client", "doctor", "kubernetes", "inspect"],
