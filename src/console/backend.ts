@@ -5,6 +5,7 @@ import { openArchive } from "../backup/open-archive.ts";
 import { originTexts } from "../backup/restore/history-choice.ts";
 import type { ToolEnvironment } from "../backup/tool-environment.ts";
 import { EtcdClient } from "../client/etcd-client.ts";
+import { type FileSpace, fileSpace } from "../doctor/file-space.ts";
 import type { SurveyorOptions } from "../doctor/surveyor.ts";
 import { ClusterSource } from "../inspect/source/cluster-source.ts";
 import { openSource } from "../inspect/source/open-source.ts";
@@ -89,6 +90,12 @@ export class Backend {
 
   async overview(): Promise<Overview> {
     return { ...(await this.#live().monitor.status()), processes: this.#options.members?.processes() };
+  }
+
+  /** Undefined for an offline source. */
+  async fileSpace(scannedBytes: number): Promise<FileSpace | undefined> {
+    const connection = this.#connection;
+    return connection && (await fileSpace(connection.client, { ...connection.options, scannedBytes }));
   }
 
   fullCheck(): Promise<Health> {

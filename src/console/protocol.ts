@@ -232,6 +232,26 @@ export interface Space {
   groups: readonly Usage[];
   others: Usage;
   largestKeys: readonly Usage[];
+  /** Only for all keys of a live cluster. */
+  file?: DatabaseFile | undefined;
+}
+
+/** As `FileSpace` of doctor. */
+export interface DatabaseFile {
+  endpoint: string;
+  sizeBytes: number;
+  liveBytes: number;
+  historyBytes: number | undefined;
+  overheadBytes: number;
+  freeBytes: number;
+  quotaBytes: number | undefined;
+  resources: readonly {
+    name: string;
+    liveBytes: number;
+    historyBytes: number;
+    growthBytesPerSecond: number;
+    isRefused: boolean;
+  }[];
 }
 
 export interface Change {

@@ -65,7 +65,14 @@ export function routesOf(backend: Backend): Routes {
         return valueDiff({ before, after: await readKey(backend.newest(), key, { signal: options.signal }) }, params);
       }),
     },
-    space: { needs: ["prefix", "by"], run: reading(readSpace) },
+    space: {
+      needs: ["prefix", "by"],
+      run: reading(async (source, params, options) => {
+        const space = await readSpace(source, params, options);
+        const isWhole = source.kind === "cluster" && params.prefix === "" && !space.isPartial;
+        return { ...space, file: isWhole ? await backend.fileSpace(space.total.bytes) : undefined };
+      }),
+    },
     activity: { needs: ["query"], run: ({ query }, context) => streamActivity(backend.cluster(), query, context) },
     backups: { run: () => backend.backups() },
     leases: { needs: ["query"], run: reading(listLeases) },

@@ -4,6 +4,7 @@ import { humanBytes } from "../../base/text/human-bytes.ts";
 import { nameOf, replaceStep, responding, workingEndpoint } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import type { MemberState, RespondingMember, Survey } from "../survey.ts";
+import { forecast, fullPrefixes, largestResources, restriction } from "./resources.ts";
 
 /** As the alert rules. Automatic maintenance acts before these are reached. */
 const QUOTA_SHARE_MAX = 0.85;
@@ -45,7 +46,7 @@ function noSpace(survey: Survey, ids: readonly string[], etcdctl: Etcdctl): Find
     code: "alarm-nospace",
     severity: "critical",
     summary: "the NOSPACE alarm blocks writes",
-    evidence: [`raised for ${names.join(", ")}`, ...members.map(sizeText)],
+    evidence: [`raised for ${names.join(", ")}`, ...members.map(sizeText), ...largestResources(full)],
     remedy: [...steps, disarmStep(survey, etcdctl)],
   };
 }
@@ -79,12 +80,17 @@ export function* checkSpace(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of members)
     if (member.state.quotaBytes === undefined) yield { skipped: `${nameOf(member)} does not report its quota` };
   const full = members.filter(({ state }) => exceedsShare(state, state.sizeBytes));
-  if (full.length > 0)
+  // A restriction has a cure of its own, which needs no compaction by hand.
+  const restricted = restriction(survey, etcdctl);
+  const growth = restricted ?? forecast(survey, etcdctl);
+  if (growth !== undefined) yield growth;
+  yield* fullPrefixes(survey, etcdctl);
+  if (full.length > 0 && restricted === undefined)
     yield {
       code: "quota-near",
       severity: "warning",
       summary: `the database takes more than ${QUOTA_SHARE_MAX * 100}% of its quota`,
-      evidence: full.map(sizeText),
+      evidence: [...full.map(sizeText), ...largestResources(full)],
       remedy: shrinkSteps(survey, full, etcdctl),
     };
   const fragmented = members.filter((member) => !full.includes(member) && isFragmented(member.state));

@@ -72,6 +72,8 @@ async function browse(ui: ConsolePage): Promise<void> {
   await ui.button("Resource and namespace").click();
   await ui.sees("pods/shop", "Usage");
   await ui.sees("/registry/configmaps/monitoring/panels", "Largest keys");
+  await ui.sees("Free pages", "Database file");
+  await ui.sees("/registry/pods/", "History and growth");
   await ui.audit("space");
 
   await ui.view("Access");

@@ -11,6 +11,7 @@ import { bytesText, counted, numberText } from "../format.ts";
 import { useRead } from "../state/calls.ts";
 import { href, navigate, route } from "../state/route.ts";
 import { useStore } from "../state/store.ts";
+import { FileCards } from "./file-card.tsx";
 import { type Group, Treemap, weightOf } from "./treemap.tsx";
 
 const GROUPINGS: Readonly<Record<string, string>> = {
@@ -40,9 +41,12 @@ export function SpaceView(): VNode {
       <Loaded load={load}>
         {(space) =>
           space.groups.length === 0 ? (
-            <div class="card fill">
-              <Empty icon={Inbox} title="No keys to measure" />
-            </div>
+            <>
+              <div class="card fill">
+                <Empty icon={Inbox} title="No keys to measure" />
+              </div>
+              {space.file !== undefined && <FileCards file={space.file} />}
+            </>
           ) : (
             <Report space={space} groups={groupsOf(space, { prefix, by })} />
           )
@@ -79,6 +83,7 @@ function Report({ space, groups }: { space: Space; groups: readonly Group[] }): 
         <Treemap groups={groups} />
         <PartialNote of={space} />
       </Card>
+      {space.file !== undefined && <FileCards file={space.file} />}
       <div class="columns">
         <Card title="Largest groups">
           <Table

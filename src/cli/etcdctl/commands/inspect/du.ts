@@ -1,10 +1,13 @@
 /** `etcdctl du`. */
 import { humanBytes } from "../../../../base/text/human-bytes.ts";
+import type { FileSpace } from "../../../../doctor/file-space.ts";
 import { type SpaceUsage, spaceUsage, type Usage } from "../../../../inspect/space-usage.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { groupOptions, outputFormat, revisionFlag } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
 import { columns, jsonLine } from "./report-text.ts";
+
+const RESOURCES_SHOWN = 10;
 
 export async function runDu(invocation: Invocation): Promise<void> {
   const { flags } = invocation;
@@ -20,8 +23,33 @@ export async function runDu(invocation: Invocation): Promise<void> {
       onProgress: inspection.onProgress,
     });
     inspection.warnIfPartial(usage);
-    inspection.print(format === "json" ? jsonLine(usage) : usageText(usage, { format, by: groups.by }));
+    const isWhole = !groups.prefix?.length && revision === undefined && !usage.isPartial;
+    const file = isWhole ? await inspection.fileSpace(usage.total.bytes) : undefined;
+    if (format === "json") inspection.print(jsonLine({ ...usage, file }));
+    else inspection.print(usageText(usage, { format, by: groups.by }) + (file ? fileText(file, format) : ""));
   });
+}
+
+function fileText(file: FileSpace, format: string): string {
+  const { historyBytes, quotaBytes } = file;
+  const parts = columns(format, [
+    ["SIZE", "DATABASE FILE"],
+    [humanBytes(file.liveBytes), "live data"],
+    ...(historyBytes === undefined ? [] : [[humanBytes(historyBytes), "history"]]),
+    [humanBytes(file.overheadBytes), historyBytes === undefined ? "history and overhead" : "overhead"],
+    [humanBytes(file.freeBytes), "free pages"],
+    [humanBytes(file.sizeBytes), `at ${file.endpoint}${quotaBytes ? `, quota ${humanBytes(quotaBytes)}` : ""}`],
+  ]);
+  const rows = file.resources
+    .filter(({ isRefused }, rank) => isRefused || rank < RESOURCES_SHOWN)
+    .map(({ liveBytes, historyBytes: history, growthBytesPerSecond: rate, name, isRefused }) => [
+      humanBytes(liveBytes),
+      humanBytes(history),
+      `${rate < 0 ? "-" : "+"}${humanBytes(Math.round(60 * Math.abs(rate)))}`,
+      isRefused ? `${name} (refused)` : name,
+    ]);
+  if (rows.length === 0) return `\n${parts}`;
+  return `\n${parts}\n${columns(format, [["LIVE", "HISTORY", "PER MINUTE", "LARGEST RESOURCES"], ...rows])}`;
 }
 
 function usageText(usage: SpaceUsage, { format, by }: Record<"format" | "by", string>): string {

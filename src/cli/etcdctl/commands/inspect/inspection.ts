@@ -2,7 +2,8 @@
 import { momentText, parseMoment } from "../../../../backup/moment.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { EtcdError } from "../../../../client/errors.ts";
-import { EtcdClient } from "../../../../client/etcd-client.ts";
+import { EtcdClient, type EtcdClientOptions } from "../../../../client/etcd-client.ts";
+import { type FileSpace, fileSpace } from "../../../../doctor/file-space.ts";
 import { ClusterSource } from "../../../../inspect/source/cluster-source.ts";
 import type { OpenOptions } from "../../../../inspect/source/open-source.ts";
 import type { Source } from "../../../../inspect/source/source.ts";
@@ -36,6 +37,7 @@ export class Inspection {
   readonly #progress = new Progress(clock);
   readonly #opened: { close(): Promise<void> }[] = [];
   #cluster: ClusterSource | undefined;
+  #clientOptions: EtcdClientOptions | undefined;
 
   private constructor(invocation: Invocation) {
     this.#invocation = invocation;
@@ -77,10 +79,16 @@ export class Inspection {
   async cluster({ serializable }: SourceChoice = {}): Promise<ClusterSource> {
     if (this.#cluster === undefined) {
       const options = await clientOptions(this.#invocation);
+      this.#clientOptions = options;
       this.#cluster = new ClusterSource(new EtcdClient(options), { ...options, serializable });
       this.#opened.push(this.#cluster.client);
     }
     return this.#cluster;
+  }
+
+  /** Undefined unless the cluster was read. */
+  async fileSpace(scannedBytes: number): Promise<FileSpace | undefined> {
+    return this.#cluster && (await fileSpace(this.#cluster.client, { ...this.#clientOptions, scannedBytes }));
   }
 
   /** The source that the flags name, or else the cluster. */

@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { StatusResponse } from "../../proto/generated/rpc.ts";
+import type { Finding } from "../finding.ts";
+import { stateFromStatus } from "../member-state.ts";
+import { parseMetrics } from "../metrics.ts";
+import type { Survey } from "../survey.ts";
+import { checkSpace } from "./storage.ts";
+
+function findings(dbSize: number, ...metrics: string[]): Finding[] {
+  const state = stateFromStatus(StatusResponse.create({ leader: 1n, dbSize, dbSizeInUse: dbSize, dbSizeQuota: 1e8 }));
+  const endpoint = { url: "m1", metrics: { ok: true, value: parseMetrics(metrics.join("\n")) } };
+  const survey = { members: [{ name: "m1", state, endpoint }] } as unknown as Survey;
+  return [...checkSpace(survey, () => ["etcdctl"])].filter((result) => "code" in result);
+}
+
+function resource(name: string, liveBytes: number, historyBytes: number, isRefused = false): string {
+  return Object.entries({
+    resource_keys: 7,
+    resource_live_bytes: liveBytes,
+    resource_history_bytes: historyBytes,
+    resource_growth_bytes_per_second: 1000,
+    quota_refused_resource: Number(isRefused),
+  })
+    .map(([family, value]) => `etcd_ts_${family}{resource="${name}"} ${value}`)
+    .join("\n");
+}
+
+const commands = ({ remedy }: Finding): string[] =>
+  remedy.flatMap(({ command }) => command?.slice(0, 3).join(" ") ?? []);
+
+test("a restriction names the culprit as kubectl does, and asks for no compaction", () => {
+  const restricted = (...args: Parameters<typeof resource>): Finding[] =>
+    findings(1e8, "etcd_ts_quota_restricted 1", resource(...args), resource("/registry/pods/", 1e7, 0));
+  const [live, ...others] = restricted("/registry/minions/", 9e7, 0, true);
+  assert.deepEqual([live!.code, live!.severity, others], ["quota-restricted", "critical", []]);
+  assert.match(live!.evidence[0]!, /^\/registry\/minions\/ holds 90% of the data: 90 MB live in 7 keys/);
+  assert.deepEqual(commands(live!), ["etcdctl du /registry/minions/", "kubectl delete nodes", "kubectl patch nodes"]);
+  assert.deepEqual(commands(restricted("/registry/minions/", 1e6, 9e7, true)[0]!), []);
+  assert.deepEqual(commands(restricted("/registry/--all/", 9e7, 0, true)[0]!), ["etcdctl du /registry/--all/"]);
+});
+
+test("growth is a warning when the quota is less than six hours away", () => {
+  const growing = (seconds: number): string[] =>
+    findings(1e7, resource("/a/b/", 1e7, 0), `etcd_ts_quota_forecast_seconds{resource="/a/b/"} ${seconds}`).map(
+      ({ summary }) => summary,
+    );
+  assert.deepEqual(growing(600), ["/a/b/ grows fastest; at the present rate the quota is reached in about 10 min"]);
+  assert.deepEqual(growing(6 * 3600), []);
+});
+
+test("a nearly full database names its largest resources, and a nearly full prefix is a warning", () => {
+  assert.match(findings(9e7, resource("/a/b/", 8e7, 0))[0]!.evidence[1]!, /^\/a\/b\/ holds .* 60 kB a minute$/);
+  const codes = (used: number): string[] =>
+    findings(
+      0,
+      'etcd_ts_prefix_quota_bytes{prefix="/a/"} 100',
+      `etcd_ts_prefix_quota_used_bytes{prefix="/a/"} ${used}`,
+    ).map(({ code }) => code);
+  assert.deepEqual([codes(90), codes(91)], [[], ["prefix-quota-near"]]);
+});

@@ -1,0 +1,142 @@
+/** Which resources fill the database: refusals by the quota guard, growth towards the quota, and prefix quotas. */
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import { parseObjectKey } from "../../kubernetes/object-key.ts";
+import { metricsOf, namesOf, responding, workingEndpoint } from "../cluster-facts.ts";
+import type { Etcdctl, Finding, Step } from "../finding.ts";
+import { metricValue } from "../metrics.ts";
+import { type ResourceSpace, resourceSpaces, storedBytes } from "../resource-metrics.ts";
+import type { RespondingMember, Survey } from "../survey.ts";
+
+/** As the alert rules. */
+const FORECAST_SECONDS_MIN = 6 * 3600;
+const PREFIX_QUOTA_SHARE_MAX = 0.9;
+const RESOURCES_SHOWN = 3;
+const NO_FINALIZERS = '{"metadata":{"finalizers":null}}';
+
+const metric = (member: RespondingMember, name: string): number =>
+  metricValue(metricsOf(member) ?? new Map(), name) ?? 0;
+const resourcesOf = (member: RespondingMember): ResourceSpace[] => resourceSpaces(metricsOf(member) ?? new Map()) ?? [];
+
+/** Evidence for a full database; empty if only etcd members respond. */
+export function largestResources(members: readonly RespondingMember[]): string[] {
+  const all = members.map(resourcesOf).find((resources) => resources.length > 0) ?? [];
+  return all.slice(0, RESOURCES_SHOWN).map((resource) => resourceText(resource, all));
+}
+
+export function restriction(survey: Survey, etcdctl: Etcdctl): Finding | undefined {
+  const members = responding(survey).filter((member) => metric(member, "etcd_ts_quota_restricted") > 0);
+  if (members.length === 0) return undefined;
+  const refused = members.flatMap(resourcesOf).filter(({ isRefused }) => isRefused);
+  const culprits = refused.filter(({ name }, i) => refused.findIndex((each) => each.name === name) === i);
+  const all = resourcesOf(members[0]!);
+  const reserveText = (member: RespondingMember): string => {
+    const { sizeBytes, quotaBytes = 0 } = member.state;
+    const reserve = humanBytes(metric(member, "etcd_ts_quota_reserve_bytes"));
+    return `${namesOf([member])}: file ${humanBytes(sizeBytes)}, quota ${humanBytes(quotaBytes)}, reserve ${reserve}`;
+  };
+  return {
+    code: "quota-restricted",
+    severity: "critical",
+    summary: `the quota is reached: writes to ${[...culprits.map(({ name }) => name), "events"].join(" and ")} are refused`,
+    evidence: [
+      ...(culprits.length > 0 ? culprits.map((resource) => resourceText(resource, all)) : largestResources(members)),
+      ...members.map(reserveText),
+    ],
+    remedy: [
+      ...culprits.flatMap((resource) => cureSteps(resource, etcdctl(workingEndpoint(survey)))),
+      {
+        text:
+          "Then wait. Once the history is older than --rescue-compaction-retention (5 minutes by default), the members " +
+          "compact, defragment, and admit all writes when their files are below 90% of the quota. If the data must " +
+          "stay, restart them with a higher --quota-backend-bytes.",
+      },
+    ],
+  };
+}
+
+export function forecast(survey: Survey, etcdctl: Etcdctl): Finding | undefined {
+  const [first] = responding(survey)
+    .flatMap((member) =>
+      (metricsOf(member)?.get("etcd_ts_quota_forecast_seconds") ?? []).map((s) => ({ member, ...s })),
+    )
+    .sort((a, b) => a.value - b.value);
+  if (first === undefined || first.value >= FORECAST_SECONDS_MIN) return undefined;
+  const all = resourcesOf(first.member);
+  const resource = all.find(({ name }) => name === first.labels.resource);
+  if (resource === undefined) return undefined;
+  const minutes = Math.ceil(first.value / 60);
+  const time = minutes < 120 ? `${minutes} min` : `${Math.round(minutes / 60)} h`;
+  return {
+    code: "quota-forecast",
+    severity: "warning",
+    summary: `${resource.name} grows fastest; at the present rate the quota is reached in about ${time}`,
+    evidence: [resourceText(resource, all)],
+    remedy: [
+      {
+        text: "See which keys are written, and stop their writer if that is not intended:",
+        command: [...etcdctl(workingEndpoint(survey)), "top", ...prefixArgument(resource.name)],
+      },
+      { text: "Otherwise raise --quota-backend-bytes, or compact more often if it is history that grows." },
+    ],
+  };
+}
+
+export function fullPrefixes(survey: Survey, etcdctl: Etcdctl): Finding[] {
+  const findings = new Map<string, Finding>();
+  for (const metrics of responding(survey).flatMap((member) => metricsOf(member) ?? []))
+    for (const { labels, value: limitBytes } of metrics.get("etcd_ts_prefix_quota_bytes") ?? []) {
+      const { prefix = "" } = labels;
+      const usedBytes = metricValue(metrics, "etcd_ts_prefix_quota_used_bytes", labels) ?? 0;
+      if (usedBytes <= PREFIX_QUOTA_SHARE_MAX * limitBytes) continue;
+      findings.set(prefix, {
+        code: "prefix-quota-near",
+        severity: "warning",
+        summary: `${prefix} takes more than ${PREFIX_QUOTA_SHARE_MAX * 100}% of its --prefix-quota`,
+        evidence: [`${humanBytes(usedBytes)} of ${humanBytes(limitBytes)}`],
+        remedy: [
+          {
+            text: "Delete keys under it, or raise its limit on every member. See what it holds:",
+            command: [...etcdctl(workingEndpoint(survey)), "du", ...prefixArgument(prefix)],
+          },
+        ],
+      });
+    }
+  return [...findings.values()];
+}
+
+function resourceText(resource: ResourceSpace, all: readonly ResourceSpace[]): string {
+  const { name, keys, liveBytes, historyBytes, growthBytesPerSecond } = resource;
+  const percent = Math.round((100 * storedBytes(resource)) / all.reduce((sum, each) => sum + storedBytes(each), 0));
+  const perMinute = Math.round(60 * growthBytesPerSecond);
+  const growth = perMinute > 0 ? `, growing by ${humanBytes(perMinute)} a minute` : "";
+  const live = `${humanBytes(liveBytes)} live in ${keys} ${keys === 1 ? "key" : "keys"}`;
+  return `${name} holds ${percent}% of the data: ${live}, ${humanBytes(historyBytes)} history${growth}`;
+}
+
+/** None for `(other)`, and for a name in which bytes are escaped. */
+function prefixArgument(name: string): string[] {
+  return /^[(-]|\\/.test(name) ? [] : [name];
+}
+
+function cureSteps({ name, liveBytes, historyBytes }: ResourceSpace, etcdctl: readonly string[]): Step[] {
+  if (historyBytes > liveBytes)
+    return [{ text: `If a client keeps rewriting ${name}, stop it. Its history is dropped without further steps.` }];
+  const survey = {
+    text: `Stop the client that fills ${name}. See where its keys are:`,
+    command: [...etcdctl, "du", ...prefixArgument(name)],
+  };
+  const kind = parseObjectKey(`${name}NAME`)?.resource;
+  if (kind === undefined || !/^[a-z0-9][a-z0-9.-]*$/.test(kind))
+    return [survey, { text: "Delete the keys that can go." }];
+  return [
+    survey,
+    {
+      text: "Delete the objects that can go, or their namespace or CRD. Repeat the command if it is refused partway:",
+      command: ["kubectl", "delete", kind, "--namespace=NAMESPACE", "--all", "--wait=false"],
+    },
+    {
+      text: "If no controller is left to remove their finalizers, remove them from each object:",
+      command: ["kubectl", "patch", kind, "NAME", "--namespace=NAMESPACE", "--type=merge", `--patch=${NO_FINALIZERS}`],
+    },
+  ];
+}

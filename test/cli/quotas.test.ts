@@ -1,0 +1,81 @@
+/** Quotas as an operator meets them: flags, errors over gRPC and the gateway, metrics and `du`. */
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { test } from "node:test";
+import { FlagSet } from "../../src/cli/flags/flag-set.ts";
+import { EtcdClient, op } from "../../src/client/index.ts";
+import { parseMetrics } from "../../src/doctor/metrics.ts";
+import { startEtcd } from "../../src/server/index.ts";
+import { OPTIONS } from "../../src/server/options/option-table.ts";
+import { repository } from "../support/repository.ts";
+
+function program(name: string, ...args: string[]): Promise<string> {
+  return new Promise((resolve) => {
+    const path = join(repository, `dist/cli/${name}.js`);
+    execFile(process.execPath, [path, ...args], (_error, stdout, stderr) => resolve(stdout + stderr));
+  });
+}
+
+async function resourceLabels(url: string): Promise<string[]> {
+  const metrics = parseMetrics(await (await fetch(`${url}/metrics`)).text());
+  return metrics.get("etcd_ts_resource_live_bytes")!.map(({ labels }) => labels.resource!);
+}
+
+test("--prefix-quota adds up when it is repeated, and a contradiction stops the start", async () => {
+  const flags = new FlagSet(OPTIONS);
+  flags.parse(["--prefix-quota=/a/=1MB,/b/=1MB", "--prefix-quota", "/c/=1MB"]);
+  assert.deepEqual([flags.list("prefix-quota"), [...flags.overridden]], [["/a/=1MB", "/b/=1MB", "/c/=1MB"], []]);
+  assert.match(
+    await program("etcd", "--prefix-quota=/a/=1MB", "--prefix-quota=/a/=2MB"),
+    /--prefix-quota names a prefix twice/,
+  );
+  await assert.rejects(startEtcd({ config: { prefixQuota: ["/a/"] } }), /config.prefixQuota must be PREFIX=SIZE/);
+});
+
+test("a prefix quota refuses gRPC, the gateway and locks alike", async () => {
+  await using etcd = await startEtcd({ config: { prefixQuota: ["/é/=1kB"] } });
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const post = async (path: string, body: object): Promise<string> =>
+    await (await fetch(`${etcd.clientUrl}/v3/${path}`, { method: "POST", body: JSON.stringify(body) })).text();
+  const refusal =
+    /database space exceeded: \/é\/ holds \d+ B, and this write would exceed its --prefix-quota of 1.0 kB/;
+  await client.put("/é/1", "x".repeat(980));
+  await assert.rejects(client.put("/é/2", "x"), { kind: "NoSpace", message: refusal });
+  const key = Buffer.from("/é/2").toString("base64");
+  assert.match(await post("kv/put", { key }), refusal);
+  assert.match(await post("lock/lock", { name: key }), refusal);
+  assert.match(await program("etcdctl", `--endpoints=${etcd.clientUrl}`, "put", "/é/2", "x"), refusal);
+  assert.deepEqual((await client.maintenance.status()).errors, []);
+});
+
+test("metrics name a bounded number of resources, and under authentication only those of Kubernetes", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const puts = Array.from({ length: 100 }, (_, i) => op.put(`/tokens/${i}/key`, "v"));
+  await client
+    .txn()
+    .then(...puts, op.put("/registry/pods/ns/a", "x".repeat(100)))
+    .commit();
+  assert.equal((await resourceLabels(etcd.clientUrl)).length, 21);
+  for (const line of ["user add root:secret", "user grant-role root root", "auth enable"])
+    await program("etcdctl", `--endpoints=${etcd.clientUrl}`, "--command-timeout=60s", ...line.split(" "));
+  assert.deepEqual(await resourceLabels(etcd.clientUrl), ["/registry/pods/", "(other)"]);
+});
+
+test("du splits the file of a live member into live data, history, overhead and free pages", async () => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  for (let i = 0; i < 10; i++) await client.put("/app/config/a", "x".repeat(100_000));
+  // It commits what is buffered.
+  await client.maintenance.hashKv();
+  const du = (...args: string[]) =>
+    program("etcdctl", `--endpoints=${etcd.clientUrl}`, "--dial-timeout=60s", "du", ...args);
+  assert.match(
+    await du(),
+    /100 kB +live data\n *900 kB +history\n.*overhead\n.*free pages\n(.*\n)*.*900 kB .* \/app\/config\/\n$/,
+  );
+  const { file } = JSON.parse(await du("-w=json"));
+  assert.equal(file.liveBytes + file.historyBytes + file.overheadBytes + file.freeBytes, file.sizeBytes);
+  assert.doesNotMatch(await du("/app/"), /DATABASE FILE/);
+});
