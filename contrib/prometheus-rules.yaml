@@ -43,6 +43,25 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The database of {{ $labels.instance }} has reached {{ $value | humanizePercentage }} of its quota: compact and defragment, or raise the quota."
+      - alert: EtcdQuotaForecast
+        expr: etcd_ts_quota_forecast_seconds{job="etcd"} < 21600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.resource }} grows fastest, and {{ $labels.instance }} will reach its quota in {{ $value | humanizeDuration }}: run etcdctl doctor."
+      - alert: EtcdQuotaRestricted
+        expr: >-
+          etcd_ts_quota_refused_resource{job="etcd"} > 0
+          or ignoring (resource) etcd_ts_quota_restricted{job="etcd"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has reached its quota and refuses events{{ with $labels.resource }} and {{ . }}{{ end }}: etcdctl doctor prints the fix."
+      - alert: EtcdPrefixQuotaLow
+        expr: etcd_ts_prefix_quota_used_bytes{job="etcd"} / etcd_ts_prefix_quota_bytes{job="etcd"} > 0.9
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.prefix }} has reached {{ $value | humanizePercentage }} of its --prefix-quota on {{ $labels.instance }}."
       - alert: EtcdSpaceFragmented
         expr: >-
           etcd_mvcc_db_total_size_in_use_in_bytes{job="etcd"} / etcd_mvcc_db_total_size_in_bytes{job="etcd"} < 0.5

@@ -12,8 +12,14 @@ import { repository } from "../support/repository.ts";
 
 const read = (name: string): string => readFileSync(join(repository, "contrib", name), "utf8");
 
-/** Shown once there are peers, alarms or a backup. */
+/** Shown once there are peers, alarms, a backup, keys or quotas. */
 const LATER: readonly string[] = [
+  "etcd_ts_prefix_quota_bytes",
+  "etcd_ts_prefix_quota_exceeded_writes_total",
+  "etcd_ts_prefix_quota_used_bytes",
+  "etcd_ts_quota_forecast_seconds",
+  "etcd_ts_quota_refused_resource",
+  "etcd_ts_resource_written_bytes_total",
   "etcd_ts_backup_failures_total",
   "etcd_ts_backup_restorable_timestamp_seconds",
   "etcd_debugging_server_alarms",

@@ -45,6 +45,17 @@ const CASES: Readonly<Record<string, Case>> = {
   EtcdSpaceLow: oneMember("etcd_mvcc_db_total_size_in_bytes", level(50), level(90), {
     etcd_server_quota_backend_bytes: level(100),
   }),
+  EtcdQuotaForecast: oneMember('etcd_ts_quota_forecast_seconds{resource="/registry/pods/"}', level(9e5), level(600)),
+  EtcdQuotaRestricted: {
+    firing: {
+      etcd_ts_quota_restricted: [0, 0, 1].map(level),
+      'etcd_ts_quota_refused_resource{resource="/registry/pods/"}': [0, 0, 1].map(level),
+    },
+    quiet: { etcd_ts_quota_restricted: level(0) },
+  },
+  EtcdPrefixQuotaLow: oneMember('etcd_ts_prefix_quota_used_bytes{prefix="/a/"}', level(50), level(95), {
+    'etcd_ts_prefix_quota_bytes{prefix="/a/"}': level(100),
+  }),
   EtcdSpaceFragmented: oneMember("etcd_mvcc_db_total_size_in_use_in_bytes", level(9e8), level(1e8), {
     etcd_mvcc_db_total_size_in_bytes: level(1e9),
   }),
