@@ -47,6 +47,11 @@ export function resourcePrefixLength(key: string): number {
   return start;
 }
 
+/** Whether every key that starts with this resource prefix has it as its own. `/registry/` is not: it has deeper ones. */
+export function isInnermost(prefix: string): boolean {
+  return prefix.length + 2 <= PREFIX_BYTES_MAX && resourcePrefixLength(`${prefix}x/`) === prefix.length;
+}
+
 /** Whether a key or prefix lies under one of the usual values of kube-apiserver's `--etcd-prefix`. */
 export function isKubernetesPrefix(prefix: string): boolean {
   return KUBERNETES_ROOT.test(prefix);

@@ -6,7 +6,7 @@
  * Kubernetes and as many others are tracked; further ones count as {@link ResourceUsage.other}. A resource is forgotten
  * with its last entry.
  */
-import { isKubernetesPrefix, prefixText, resourcePrefixLength } from "./resource-prefix.ts";
+import { isInnermost, isKubernetesPrefix, prefixText, resourcePrefixLength } from "./resource-prefix.ts";
 
 export const RESOURCES_MAX = 2048;
 export const OTHER_RESOURCES = "(other)";
@@ -15,6 +15,7 @@ const UNTRACKED_BUCKETS = 1024;
 export class Resource {
   /** Undefined for the sum of the untracked resources. */
   readonly prefix: string | undefined;
+  readonly isInnermost: boolean;
   liveKeys = 0;
   liveBytes = 0;
   /** Revisions and tombstones, live ones included. */
@@ -27,6 +28,7 @@ export class Resource {
 
   constructor(prefix: string | undefined) {
     this.prefix = prefix;
+    this.isInnermost = prefix !== undefined && isInnermost(prefix);
   }
 
   get historyBytes(): number {
@@ -65,6 +67,8 @@ export class ResourceUsage {
   readonly #untracked = new Float64Array(2 * UNTRACKED_BUCKETS);
   /** Of the last key that was found to be untracked. */
   #bucket = 0;
+  /** The innermost resource that was found last. Neighbouring revisions often share it, which saves the hash. */
+  #last: Resource | undefined = undefined;
 
   constructor(watchedPrefixes: readonly string[] = []) {
     this.watched = watchedPrefixes.map((prefix) => ({ prefix, liveBytes: 0 }));
@@ -136,11 +140,15 @@ export class ResourceUsage {
   }
 
   #find(key: string, creates: boolean): Resource | undefined {
+    if (this.#last !== undefined && key.startsWith(this.#last.prefix!)) return this.#last;
     const length = resourcePrefixLength(key);
     const hash = hashOfPrefix(key, length);
     const first = this.#byHash.get(hash);
-    for (let each = first; each !== undefined; each = each.next)
-      if (each.prefix!.length === length && key.startsWith(each.prefix!)) return each;
+    for (let each = first; each !== undefined; each = each.next) {
+      if (each.prefix!.length !== length || !key.startsWith(each.prefix!)) continue;
+      if (each.isInnermost) this.#last = each;
+      return each;
+    }
     const pool = Number(isKubernetesPrefix(key));
     this.#bucket = pool * UNTRACKED_BUCKETS + (hash % UNTRACKED_BUCKETS);
     if (this.#tracked[pool] === RESOURCES_MAX || this.#untracked[this.#bucket]! > 0) return this.other;
@@ -154,6 +162,7 @@ export class ResourceUsage {
   }
 
   #forget(resource: Resource, prefix: string): void {
+    this.#last = undefined;
     const hash = hashOfPrefix(prefix, prefix.length);
     let before = this.#byHash.get(hash)!;
     if (before !== resource) {

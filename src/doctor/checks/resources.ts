@@ -29,6 +29,8 @@ export function restriction(survey: Survey, etcdctl: Etcdctl): Finding | undefin
   const refused = members.flatMap(resourcesOf).filter(({ isRefused }) => isRefused);
   const culprits = refused.filter(({ name }, i) => refused.findIndex((each) => each.name === name) === i);
   const all = resourcesOf(members[0]!);
+  const names = culprits.map(({ name }) => name);
+  if (names.length === 0 || all.some(({ name }) => parseObjectKey(`${name}NAME`) !== undefined)) names.push("events");
   const reserveText = (member: RespondingMember): string => {
     const { sizeBytes, quotaBytes = 0 } = member.state;
     const reserve = humanBytes(metric(member, "etcd_ts_quota_reserve_bytes"));
@@ -37,7 +39,7 @@ export function restriction(survey: Survey, etcdctl: Etcdctl): Finding | undefin
   return {
     code: "quota-restricted",
     severity: "critical",
-    summary: `the quota is reached: writes to ${[...culprits.map(({ name }) => name), "events"].join(" and ")} are refused`,
+    summary: `the quota is reached: writes to ${names.join(" and ")} are refused`,
     evidence: [
       ...(culprits.length > 0 ? culprits.map((resource) => resourceText(resource, all)) : largestResources(members)),
       ...members.map(reserveText),
