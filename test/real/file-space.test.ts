@@ -12,7 +12,7 @@ test("on etcd, history counts as overhead", { skip: missing("etcd") }, async (t)
   await using client = new EtcdClient({ endpoints: cluster.endpoints });
   for (let i = 0; i < 10; i++) await client.put("key", "x".repeat(100_000));
   // It commits what is buffered.
-  await client.maintenance.hashKv();
+  await client.maintenance.defragment();
   const file = (await fileSpace(client, { scannedBytes: 100_003, dialTimeoutMs: 60_000 }))!;
   assert.deepEqual([file.liveBytes, file.historyBytes, file.resources], [100_003, undefined, []]);
   assert.ok(file.overheadBytes >= 900_000);
