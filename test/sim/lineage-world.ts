@@ -52,11 +52,11 @@ export interface Defeats {
 }
 
 export class LineageWorld {
-  readonly world = new SimulatedClock();
+  readonly world: SimulatedClock = new SimulatedClock();
   readonly random: SeededRandom;
-  readonly log = new LogRing();
-  readonly objects = new Map<string, Uint8Array>();
-  readonly archive = new Archive(new MemoryStore(this.objects));
+  readonly log: LogRing = new LogRing();
+  readonly objects: Map<string, Uint8Array> = new Map();
+  readonly archive: Archive = new Archive(new MemoryStore(this.objects));
   readonly writes: Write[] = [];
   isStoreAway = false;
   #clockOffsetMs = 0;
