@@ -156,7 +156,7 @@ describe("a member knows its own cluster", { concurrency: 2, skip: SKIP_WITHOUT_
       .replace("NAME", b.name)
       .replace("NEW_PEER_URL", b.address.peerUrl);
     assert.match(await operator.paste(filled), /repeat the command with: --yes/);
-    await operator.paste(`${command} --yes`);
+    assert.match(await operator.paste(`${command} --yes`), /--name=m1 --initial-advertise-peer-urls=PEER_URL/);
     operator.start(a, [AUTO, `--data-dir=${a.dataDir}.recovered`]);
     for (const member of [b, c]) operator.start(member, [AUTO, `--data-dir=${member.dataDir}.empty`]);
     for (const member of members) await requireData(operator, member);

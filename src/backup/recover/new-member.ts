@@ -8,7 +8,7 @@ import type { Origin } from "../lineage/origin.ts";
 import { requireVacant, requireVacantLog } from "../snapshot/restore-staging.ts";
 import { type RestoreOptions, restoreDatabase } from "../snapshot/snapshot-restore.ts";
 import { type ToolEnvironment, ToolError } from "../tool-environment.ts";
-import { writeMemberDatabase } from "./member-state.ts";
+import { type ReachedState, writeMemberDatabase } from "./member-state.ts";
 import type { RecoveryPlan } from "./recovery-plan.ts";
 
 export type NewMember = Pick<
@@ -38,17 +38,17 @@ function resolved(path: string): Promise<string> {
   return realpath(path).catch(async () => (parent === path ? path : join(await resolved(parent), basename(path))));
 }
 
-/** Resolves to the revision of the recovered data, before the bump. */
+/** Resolves to the state of the recovered data, before the bump. */
 export async function writeNewMember(
   environment: ToolEnvironment,
   plan: RecoveryPlan,
   member: NewMember,
-): Promise<number> {
+): Promise<ReachedState> {
   const source = plan.chosen;
-  let revision = 0;
+  let reached: ReachedState = { revision: 0, isAuthEnabled: false };
   const options: RestoreOptions = {
     ...member,
-    origin: () => recoveryOrigin(plan, revision),
+    origin: () => recoveryOrigin(plan, reached.revision),
     snapshotPath: source.databasePath,
     initialCluster: member.peerURLs.map((url) => `${member.name}=${url}`).join(","),
     // The token determines the IDs. With new ones, an old member that comes back is rejected.
@@ -57,9 +57,9 @@ export async function writeNewMember(
     initialMemoryMapBytes: 0n,
   };
   await restoreDatabase(environment, options, async (path) => {
-    revision = await writeMemberDatabase(environment, source, path);
+    reached = await writeMemberDatabase(environment, source, path);
   });
-  return revision;
+  return reached;
 }
 
 /** The history that the archive or the directories name. The operator has accepted what the plan says may be lost. */

@@ -4,6 +4,7 @@ import { wrappedCommand, wrappedText } from "../../base/text/wrapped-text.ts";
 import type { Member } from "../../core/membership/member.ts";
 import { lossSentences } from "../salvage/loss-report.ts";
 import { knownLoss } from "./chosen-sources.ts";
+import type { ReachedState } from "./member-state.ts";
 import type { NewMember } from "./new-member.ts";
 import type { ArchiveSource, RecoveryPlan } from "./recovery-plan.ts";
 import type { MemberFiles } from "./stopped-member.ts";
@@ -77,13 +78,17 @@ function risks({ archive, chosen, directories, absentVoters, isComplete }: Recov
   return [...items, "Whatever clients write to the old cluster from now on. Keep its members down."];
 }
 
-export function nextStepsText({ chosen }: RecoveryPlan, member: NewMember, revision: number): string {
+export function nextStepsText({ chosen }: RecoveryPlan, member: NewMember, reached: ReachedState): string {
   const hasSameUrl = ({ peerURLs }: Member): boolean => peerURLs.some((url) => member.peerURLs.includes(url));
-  const join = chosen.members.find(hasSameUrl)?.clientURLs.join(",") || "CLIENT_URL";
+  const predecessor = chosen.members.find(hasSameUrl);
+  const login = reached.isAuthEnabled ? ["--join-user=root", "--join-password-file=PASSWORD_FILE"] : [];
+  const joining = ["--data-dir=EMPTY_DIR", `--join=${predecessor?.clientURLs.join(",") || "CLIENT_URL"}`, ...login];
+  // If this member has moved, the stored addresses of the others may be out of date too.
+  const present = (old: Member) => (predecessor === undefined ? { name: old.name, peerURLs: ["PEER_URL"] } : old);
   const others = chosen.members.filter((old) => old.name !== "" && old.name !== member.name && !hasSameUrl(old));
   const walDir = member.walDir === "" ? [] : [`--wal-dir=${member.walDir}`];
   const lines = [
-    wrappedText(`Recovered the data of revision ${revision} into ${member.dataDir}.`),
+    wrappedText(`Recovered the data of revision ${reached.revision} into ${member.dataDir}.`),
     "",
     "Start the member with its usual listen and TLS flags, without its old --wal-dir, and with:",
     startCommand(member, [`--data-dir=${member.dataDir}`, ...walDir]),
@@ -91,8 +96,7 @@ export function nextStepsText({ chosen }: RecoveryPlan, member: NewMember, revis
   if (others.length > 0)
     lines.push(
       "Then start the others in the same way, each on an empty data directory:",
-      ...others.map((old) => startCommand(old, ["--data-dir=EMPTY_DIR", `--join=${join}`])),
-      "Leave out --join for a member that has --initial-cluster-state=auto.",
+      ...others.map((old) => startCommand(present(old), joining)),
       "Stock etcd has no --join: add such a member with `etcdctl member add --learner`.",
     );
   return `${lines.join("\n")}\nKeep the old directories until \`etcdctl doctor\` finds no problem.\n`;

@@ -144,10 +144,11 @@ async function followPlan(
     return;
   }
   const checkEntry = entryCheck(plan.chosen.databasePath);
-  const revision = await writeNewMember(environment, plan, { ...member, checkEntry });
+  const reached = await writeNewMember(environment, plan, { ...member, checkEntry });
+  const { revision } = reached;
   await saveLossReport(flags.text("salvage-report"), knownLoss(plan, revision));
   if (loss !== plan.chosen.loss) stdout(`Revisions after ${revision} are lost.\n`);
-  stdout(nextStepsText(plan, member, revision));
+  stdout(nextStepsText(plan, member, reached));
 }
 
 function newMember(flags: FlagSet): NewMember {
