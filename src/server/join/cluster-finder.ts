@@ -68,7 +68,7 @@ export class ClusterFinder {
     }
     if (candidates.length > 0) {
       const lead = own.length > 1 ? "several clusters match --initial-cluster" : "no cluster that responds is its own";
-      const texts = (own.length > 1 ? own : candidates).map((candidate) => this.#candidateText(candidate));
+      const texts = (own.length > 1 ? own : candidates).map((candidate) => this.#candidateText(candidate, states));
       return { kind: "wait", reason: `${lead}. ${texts.join(" ; ")}` };
     }
     const stateOf = (listed: readonly string[]): PeerState =>
@@ -104,9 +104,15 @@ export class ClusterFinder {
     );
   }
 
-  #candidateText({ clusterId, members, doubt }: Candidate): string {
+  #candidateText({ clusterId, members, doubt }: Candidate, states: ReadonlyMap<string, PeerState>): string {
     const list = members.map(({ name, peerURLs }) => `${name}=${peerURLs.join("+")}`).join(", ");
-    const endpoints = voterEndpoints(members, this.#environment.config.name);
+    // A cluster still lists a member whose address has gone to another cluster.
+    const isOwnAddress = (url: string): boolean => {
+      const state = states.get(url);
+      return state?.kind !== "member" || state.clusterId === clusterId;
+    };
+    const present = members.filter(({ peerURLs }) => peerURLs.every(isOwnAddress));
+    const endpoints = voterEndpoints(present, this.#environment.config.name);
     const text = `Cluster ${idHex(clusterId)} (${list})${doubt === undefined ? "" : `: ${doubt}`}`;
     if (endpoints.length === 0) return text;
     return `${text}. If it is the right one, restart this member with: ${shellCommand([`--join=${endpoints.join()}`])}`;
