@@ -38,9 +38,9 @@ export interface Agreement {
 /** The sources conflict, and no majority decides. */
 export class ConflictError extends ToolError {
   /** Sets of sources without a conflict. */
-  readonly groups: readonly (readonly Witness[])[];
+  readonly groups: readonly (readonly Pick<Witness, "name">[])[];
 
-  constructor(conflicts: readonly string[], groups: readonly (readonly Witness[])[]) {
+  constructor(conflicts: readonly string[], groups: readonly (readonly Pick<Witness, "name">[])[]) {
     super(`the sources conflict, and no majority of them agrees: ${conflicts.join("; ")}`);
     this.groups = groups;
   }

@@ -2,14 +2,17 @@
 import { idHex } from "../../base/bytes.ts";
 import type { Archive } from "../archive/archive.ts";
 import { type Catalog, type History, listArchive } from "../archive/catalog.ts";
+import { parseHistoryId } from "../archive/object-names.ts";
 import { lineOf } from "../lineage/lineage.ts";
 import { pointText } from "../moment.ts";
 import { HistoryChoiceError, SEVERAL_LINES } from "../restore/history-choice.ts";
 import { headsOf, planRestore, type RestorePlan, selectHistories } from "../restore/restore-plan.ts";
 import { buildDatabase } from "../restore/snapshot-at.ts";
 import { type ToolEnvironment, ToolError } from "../tool-environment.ts";
+import { ConflictError } from "./agreement.ts";
+import { ARCHIVE_NAME, witnessName } from "./chosen-sources.ts";
 import type { ArchiveSource, RecoveryPlan } from "./recovery-plan.ts";
-import { readDatabase } from "./stopped-member.ts";
+import { type MemberFiles, readDatabase } from "./stopped-member.ts";
 
 /**
  * `plan` is the plan without the archive. If the archive may be newer, or with `fetchesOlder`, its state is built at
@@ -32,10 +35,12 @@ export async function readArchiveSource(
   const restore = await (options.history === undefined
     ? planOnLine(archive, catalog, histories, plan)
     : planRestore(archive, { history: options.history }, catalog));
+  requireOnLine(catalog, restore.history.id, plan.directories);
   const { index, timeMs, revision } = restore.point;
   const revisionsAhead = Math.max(...catalog.histories.map(({ end }) => end.revision)) - revision;
   const source = { history: restore.history.id, index, timeMs, revisionsAhead, origin: restore.origin };
-  if (index <= chosen.commitIndex && !options.fetchesOlder)
+  // Where the operator has to choose a history, the directories may be from another one, and must be compared with it.
+  if (index <= chosen.commitIndex && !options.fetchesOlder && options.history === undefined)
     return { ...source, warnings: restore.warnings, state: undefined };
   const { warnings } = await buildDatabase(environment, archive, restore, options.scratchPath, {});
   const database = await readDatabase(environment, options.scratchPath);
@@ -46,6 +51,22 @@ export async function readArchiveSource(
     warnings,
     state: { ...database, members, commitIndex: index, last: database.applied, entries: [] },
   };
+}
+
+/** Throws ConflictError if a directory has shipped to a history on another line. Terms and indexes say nothing then. */
+function requireOnLine({ histories, lineage }: Catalog, id: string, directories: readonly MemberFiles[]): void {
+  const isOffLine = ({ history = id }: MemberFiles): boolean =>
+    histories.some((each) => each.id === history && each.clusterId === parseHistoryId(id)?.clusterId) &&
+    !lineOf(lineage, id).includes(history) &&
+    !lineOf(lineage, history).includes(id);
+  const strangers = directories.filter(isOffLine);
+  if (strangers.length === 0) return;
+  const names = (some: readonly MemberFiles[]) => some.map((each) => ({ name: witnessName(each) }));
+  const fitting = names(directories.filter((each) => !isOffLine(each)));
+  throw new ConflictError(
+    strangers.map((each) => `${witnessName(each)} belongs to history ${each.history}, not to ${id}`),
+    [[...fitting, { name: ARCHIVE_NAME }], names(strangers)],
+  );
 }
 
 /**

@@ -9,12 +9,14 @@ export interface ChoiceContext {
   readonly url: string;
   /** Flag values in place of the given ones, such as the moment that `10m ago` meant. */
   readonly fixed?: Readonly<Record<string, string>>;
+  /** For a command that needs more than --history. */
+  readonly commandFor?: (history: string, candidates: readonly string[]) => readonly string[];
 }
 
 /** Runs `work`. If it needs --history, its error repeats the command line for each candidate. */
 export async function withHistoryCommands<T>(
   invocation: Invocation,
-  { url, fixed = {} }: ChoiceContext,
+  { url, fixed = {}, commandFor }: ChoiceContext,
   work: () => Promise<T>,
 ): Promise<T> {
   try {
@@ -22,8 +24,11 @@ export async function withHistoryCommands<T>(
   } catch (error) {
     if (!(error instanceof HistoryChoiceError)) throw error;
     const choose = shellCommand(["etcdutl", "backup", "choose", url, "--history=ID"]);
+    const candidates = error.candidates.map(({ id }) => id);
     throw error
-      .withCommands((history) => repeatedCommand(invocation, { ...fixed, history }))
+      .withCommands(
+        (history) => commandFor?.(history, candidates) ?? repeatedCommand(invocation, { ...fixed, history }),
+      )
       .withHint(`the archive remembers your choice when a restored member ships to it, or at once with: ${choose}`);
   }
 }

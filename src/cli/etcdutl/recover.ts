@@ -53,7 +53,12 @@ export async function runRecover(surroundings: CommandSurroundings, invocation: 
         const options = { walDir: walDirs[at], scratch, entryCheck, keepsLog: args.length > 1 };
         directories.push(await openStoppedMember(environment, path, options));
       }
-      const plan = await withHistoryCommands(invocation, { url: flags.text("backup-url") }, () =>
+      const commandFor = (history: string, candidates: readonly string[]): string[] => {
+        const fits = (each: StoppedMember): boolean =>
+          each.history === history || !candidates.includes(each.history ?? "");
+        return narrowedCommand(invocation, directories.map(fits), { history });
+      };
+      const plan = await withHistoryCommands(invocation, { url: flags.text("backup-url"), commandFor }, () =>
         makePlan(environment, directories, flags, scratch),
       );
       const revisionBump = member.revisionBump + (plan.archive?.revisionsAhead ?? 0);
@@ -90,32 +95,36 @@ async function makePlan(
 
 /** Adds the command line for each set of sources that agree. */
 function withCommands(error: ConflictError, invocation: Invocation, directories: readonly StoppedMember[]): ToolError {
-  const { flags } = invocation;
-  const walDirs = flags.list("source-wal-dir");
   const choices = error.groups.map((group) => {
     const has = (name: string): boolean => group.some((each) => each.name === name);
-    const isKept = (_: string, at: number): boolean => has(witnessName(directories[at]!));
-    const args = invocation.args.filter(isKept);
-    if (args.length === 0) return shellCommand(archiveRestore(flags));
-    const fixed = { "source-wal-dir": walDirs.filter(isKept).map(csvField).join(",") };
-    const dropped = ["--plan=", "--yes", ...(has(ARCHIVE_NAME) ? [] : ["--backup-url=", "--history=", "--identity="])];
-    const words = repeatedCommand({ ...invocation, args }, fixed).filter(
-      (word) => word !== "--source-wal-dir=" && !dropped.some((start) => word.startsWith(start)),
-    );
-    return shellCommand(words);
+    const kept = directories.map((each) => has(witnessName(each)));
+    const dropped = ["--yes", ...(has(ARCHIVE_NAME) ? [] : ["--backup-url=", "--history=", "--identity="])];
+    const words = narrowedCommand(invocation, kept, {});
+    return shellCommand(words.filter((word) => !dropped.some((start) => word.startsWith(start))));
   });
   const message = `${error.message}. Each of these commands uses sources that agree:\n  ${choices.join("\n  ")}`;
   return new ToolError(message).withHint("`etcdctl diff PREFIX --from DIR --to DIR` shows the keys that differ.");
 }
 
-function archiveRestore(flags: FlagSet): string[] {
-  const { name, peerURLs } = newMember(flags);
-  const given = ["data-dir", "wal-dir", "name", "initial-advertise-peer-urls", "history"].filter((each) =>
-    flags.changed(each),
+/** The command line with only the `kept` directories. Without any, it restores the archive. */
+function narrowedCommand(invocation: Invocation, kept: readonly boolean[], fixed: Record<string, string>): string[] {
+  const { flags } = invocation;
+  const isKept = (_: string, at: number): boolean => kept[at]!;
+  const args = invocation.args.filter(isKept);
+  if (args.length === 0) return archiveRestore(flags, fixed.history ?? historyOf(flags));
+  const walDirs = flags.list("source-wal-dir").filter(isKept).map(csvField).join(",");
+  return repeatedCommand({ ...invocation, args }, { ...fixed, "source-wal-dir": walDirs }).filter(
+    (word) => word !== "--source-wal-dir=" && !word.startsWith("--plan="),
   );
+}
+
+function archiveRestore(flags: FlagSet, history: string | undefined): string[] {
+  const { name, peerURLs } = newMember(flags);
+  const given = ["data-dir", "wal-dir", "name", "initial-advertise-peer-urls"].filter((each) => flags.changed(each));
   return [
     ...["etcdutl", "backup", "restore", flags.text("backup-url")],
     ...given.map((each) => `--${each}=${flags.text(each)}`),
+    ...(history === undefined ? [] : [`--history=${history}`]),
     ...flags.list("identity").map((path) => `--identity=${csvField(path)}`),
     `--initial-cluster=${peerURLs.map((url) => `${name}=${url}`).join(",")}`,
   ];
