@@ -167,3 +167,46 @@ test("--backup-refuse-empty-start lets a founder start late, after the others ha
   await client.put("key", "value");
   assert.equal((await client.get("key"))?.modRevision, 2);
 });
+
+test("recover takes the history that was chosen, and not the longer log of another line", async (t) => {
+  const { folder, url, peerUrl, dataDir, start, live } = await machine(t);
+  await live("first");
+  cpSync(dataDir, `${folder}/stale`, { recursive: true });
+  {
+    await using etcd = await start();
+    await using client = new EtcdClient({ endpoints: [etcd.clientUrl] });
+    await client.put("key", "real");
+    await untilArchived(url, 3);
+  }
+  await live("stale", {}, `${folder}/stale`);
+  await (await start({}, `${folder}/stale`)).close();
+  const flags = [`--data-dir=${folder}/new`, "--name=m", `--initial-advertise-peer-urls=${peerUrl}`, "--yes"];
+  const recover = ["etcdutl", "recover", `${folder}/stale`, `--backup-url=${url}`, ...flags];
+  const [real] = commandsIn((await pasted([...recover, dataDir])).stderr);
+  const forced = await pasted([...recover, /--history=\S+/.exec(real!)![0]]);
+  assert.deepEqual([forced.code, /belongs to history/.test(forced.stderr)], [1, true]);
+  assert.equal((await pasted(real!)).code, 0);
+  assert.equal(
+    (await pasted(["etcdctl", "get", "key", `--from=${folder}/new`, "--print-value-only"])).stdout,
+    "real\n",
+  );
+});
+
+test("scheduled snapshots of an empty restart that has outgrown the old data neither join nor expire it", async (t) => {
+  const { url, start, wipe } = await machine(t);
+  const save = async (values: string[]) => {
+    await using etcd = await start({ backupUrl: "" });
+    await using client = new EtcdClient({ endpoints: [etcd.clientUrl] });
+    for (const value of values) await client.put("key", value);
+    return await pasted(["etcdctl", `--endpoints=${etcd.clientUrl}`, "backup", "run", url, "--retention=1ms"]);
+  };
+  const histories = async () => (await listArchive(await openArchive(url))).histories;
+  await save(["real1"]);
+  assert.deepEqual([(await save(["real2"])).stderr, (await histories()).length], ["", 1]);
+  wipe();
+  assert.match((await save(Array(12).fill("empty"))).stderr, /does not continue the other data/);
+  await save(["empty"]);
+  const read = await pasted(["etcdctl", "get", "key", "--from", url, "--print-value-only"]);
+  assert.equal((await pasted(commandsIn(read.stderr)[0]!)).stdout, "real2\n");
+  assert.equal((await histories()).length, 2);
+});

@@ -223,3 +223,18 @@ test("a member whose clock is a year ahead leaves no lasting trace when another 
   await shipping.verified();
   await shipping.assertExact(2);
 });
+
+test("an empty cluster that began under a missing mount succeeds nothing when the archive returns", async () => {
+  const { world, last } = await firstLife();
+  const unmounted = new Map(world.objects);
+  world.objects.clear();
+  await world.start();
+  for (let i = 0; i < 5; i++) await world.write();
+  await world.world.run(30_000);
+  world.objects.clear();
+  for (const [key, bytes] of unmounted) world.objects.set(key, bytes);
+  await world.write();
+  await world.world.run(3000);
+  assert.deepEqual(world.backup.lineage.rivals, [last.history]);
+  assert.deepEqual(await candidates(world), [last.history, world.backup.lineage.history]);
+});

@@ -30,7 +30,7 @@ export interface Mark extends Point {
 }
 
 export interface RunningTime {
-  /** How long the history had been shipped, by monotonic clocks. Absent in objects of release 0.1 and in snapshots. */
+  /** How long the history had been shipped, by monotonic clocks. Absent in objects of earlier releases, and in snapshots. */
   readonly runMs?: number | undefined;
 }
 
@@ -42,7 +42,24 @@ export interface SegmentHeader extends Header, RunningTime {
   readonly marks: readonly Mark[];
 }
 
+/** Digests of one stored revision (`lineage/samples.ts`). */
+export interface Sample {
+  /** Its key in the database, in hexadecimal. */
+  readonly id: string;
+  /** Of its lengths, version, creation revision and lease. */
+  readonly shape: string;
+  readonly content?: string;
+}
+
+export interface Samples {
+  readonly compactRevision: number;
+  readonly oldest: readonly Sample[];
+  readonly newest: readonly Sample[];
+}
+
 export interface BaseManifest extends Header, Point, RunningTime {
+  /** Only of scheduled snapshots. */
+  readonly samples?: Samples | undefined;
   readonly anchor: string;
   /** Size and SHA-256 of the snapshot object as stored. */
   readonly bytes: number;

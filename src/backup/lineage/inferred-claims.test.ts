@@ -6,11 +6,11 @@ import type { Outline } from "./outline.ts";
 
 type State = [minute: number, index: number, revision: number];
 
-/** A history without notes. Its ID sorts by its first minute, as those of release 0.1 do. */
+/** A history without notes. Its ID sorts by its first minute, as those of earlier releases do. */
 function history(name: string, clusterId: string, first: State, end: State, kind: HistoryKind = "log"): Outline {
   const point = ([minute, index, revision]: State) => ({ timeMs: minute * 60_000, index, revision });
   const id = `${1000 + first[0]}-${name}`;
-  const rest = { tip: undefined, isCandidate: true, notes: [], problems: [] };
+  const rest = { tip: undefined, isCandidate: true, isLegacy: true, notes: [], problems: [] };
   return { id, clusterId, kind, first: point(first), startIndex: first[1], end: point(end), ...rest };
 }
 

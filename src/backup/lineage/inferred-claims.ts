@@ -1,5 +1,5 @@
 /**
- * Relates histories for which no note does: those of release 0.1, and the two kinds of backup of one cluster. Pure.
+ * Relates histories for which no note does: those of earlier releases, and the two kinds of backup of one cluster. Pure.
  * Here a time can rule a claim out, but never makes one certain.
  */
 import { CLOCK_TOLERANCE_MS, comparePositions, type Point } from "../archive/object-names.ts";
@@ -32,10 +32,13 @@ export function beganEmpty({ notes, kind, first, startIndex }: Outline): boolean
   return !looksRestored(first) && (first.revision <= 1 || kind === "snapshots" || startIndex <= FIRST_ENTRIES);
 }
 
-/** A history without a recorded origin is taken for the successor of those that had ended when it began. */
+/**
+ * A history of an earlier release is taken for the successor of those that had ended when it began. A later one without
+ * a note began in an empty archive, as under a missing mount, and succeeds nothing.
+ */
 export function inferredSuccession({ claimant, target }: Pair): Claim | undefined {
-  if (claimant.id < target.id || claimant.notes.some(({ kind }) => kind === "origin" || kind === "damaged"))
-    return undefined;
+  if (!claimant.isLegacy || claimant.id < target.id) return undefined;
+  if (claimant.notes.some(({ kind }) => kind === "origin" || kind === "damaged")) return undefined;
   const isSameCluster = claimant.clusterId === target.clusterId;
   if (isSameCluster && claimant.kind !== target.kind) return undefined;
   const overlapMs = target.end.timeMs - claimant.first.timeMs;

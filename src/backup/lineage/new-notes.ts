@@ -130,3 +130,13 @@ export function duplicateNote(lineage: Lineage, duplicates: readonly Outline[]):
   const direct = duplicates.map((each) => ancestor(each, true));
   return { kind: "duplicate", sequence: nextSequence(lineage), claims: withInherited(lineage, direct) };
 }
+
+/** Stores what is inferred for a history of an earlier release, before retention removes the evidence. */
+export function inferredNote(lineage: Lineage, id: string): Note | undefined {
+  const own = lineage.outlines.find((each) => each.id === id);
+  if (own?.isLegacy !== true || own.notes.some(({ kind }) => kind === "origin")) return undefined;
+  const claims = lineage.links
+    .filter(({ claimant, relation }) => claimant === id && relation === "ancestor")
+    .map(({ claimant: _claimant, isInForce: _isInForce, ...claim }) => claim);
+  return claims.length === 0 ? undefined : { kind: "origin", sequence: 0, claims };
+}

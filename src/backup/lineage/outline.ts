@@ -27,6 +27,8 @@ export interface Outline {
   readonly tip: SegmentName | undefined;
   /** It has a base, or has lost one. Other histories never held anything restorable. */
   readonly isCandidate: boolean;
+  /** Its oldest base is from a release that recorded no origins. */
+  readonly isLegacy: boolean;
   readonly notes: readonly Note[];
   /** Notes that cannot be read. */
   readonly problems: readonly string[];
@@ -55,7 +57,8 @@ async function readOutline(archive: Archive, id: string, foreign?: string[]): Pr
   const end = ends.at(-1);
   if (end === undefined) return undefined;
   const segment = tip && (await firstOf(archive.segments(id, floor)));
-  const first = segment ?? (await archive.firstGoodBase(manifests, files)) ?? end;
+  const firstBase = await archive.firstGoodBase(manifests, files);
+  const first = segment ?? firstBase ?? end;
   return {
     id,
     ...parseHistoryId(id)!,
@@ -64,6 +67,7 @@ async function readOutline(archive: Archive, id: string, foreign?: string[]): Pr
     end: pointOf(end),
     tip,
     isCandidate: manifests.length > 0 || tip?.isRestorable === true,
+    isLegacy: firstBase !== undefined && firstBase.runMs === undefined && firstBase.samples === undefined,
     ...(await readNotes(archive, id, foreign)),
   };
 }

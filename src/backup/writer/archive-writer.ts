@@ -26,6 +26,7 @@ import {
 } from "../archive/object-names.ts";
 import { type Note, noteFolder } from "../lineage/note.ts";
 import { type Outline, readOutlines } from "../lineage/outline.ts";
+import { withoutContents } from "../lineage/samples.ts";
 import type { ObjectStore } from "../store/object-store.ts";
 import { BaseUpload, compress } from "./base-upload.ts";
 import { type Expiry, expire, type RetentionWindow } from "./retention.ts";
@@ -39,6 +40,8 @@ export interface NewBase extends Position {
   readonly writer: string;
   readonly databaseBytes: number;
 }
+
+export type BaseFacts = Pick<BaseManifest, "revision" | "anchor" | "etcdVersion" | "runMs" | "samples">;
 
 /** The writer takes over the memory of every byte array that it is given. */
 export interface ArchiveWriter {
@@ -58,7 +61,7 @@ export interface ArchiveWriter {
   beginBase(history: string, base: NewBase): Promise<void>;
   /** Takes the next chunk of the database file. The snapshot's checksum is added by the writer. */
   appendBase(chunk: Uint8Array): Promise<void>;
-  finishBase(facts: Pick<BaseManifest, "revision" | "anchor" | "etcdVersion" | "runMs">): Promise<BaseManifest>;
+  finishBase(facts: BaseFacts): Promise<BaseManifest>;
   /** Does nothing unless a base is unfinished. */
   abortBase(): Promise<void>;
   expire(history: string, cutoffMs: number, window?: RetentionWindow): Promise<Expiry>;
@@ -134,9 +137,15 @@ export class StoreWriter implements ArchiveWriter {
     await this.#base.upload.append(chunk);
   }
 
-  async finishBase(facts: Pick<BaseManifest, "revision" | "anchor" | "etcdVersion" | "runMs">): Promise<BaseManifest> {
+  async finishBase(facts: BaseFacts): Promise<BaseManifest> {
     assert(this.#base !== undefined, "a base was begun");
-    const manifest = { ...this.#base.known, ...facts, ...(await this.#base.upload.finish()) };
+    const samples = facts.samples && this.#encrypter !== undefined ? withoutContents(facts.samples) : facts.samples;
+    const manifest = {
+      ...this.#base.known,
+      ...facts,
+      ...(samples && { samples }),
+      ...(await this.#base.upload.finish()),
+    };
     this.#base = undefined;
     await this.#store.put(manifest.key, seal(manifest));
     return manifest;

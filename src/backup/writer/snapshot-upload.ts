@@ -1,14 +1,17 @@
 /** Adds a snapshot that a client has fetched to an archive, as a base without a log. */
 import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
+import type { BackendReader } from "../../core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
 import { withClosing } from "../../io/closing.ts";
 import { NodeRandom } from "../../io/node/random.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { UNKNOWN_ANCHOR } from "../archive/entries.ts";
-import type { BaseManifest } from "../archive/envelope.ts";
+import type { BaseManifest, Samples } from "../archive/envelope.ts";
 import { newHistoryId, newWriterId, type Point } from "../archive/object-names.ts";
+import { isAhead } from "../lineage/inferred-claims.ts";
 import { originNote } from "../lineage/new-notes.ts";
 import { newNoteName } from "../lineage/note.ts";
+import { contradicts, takeSamples } from "../lineage/samples.ts";
 import { fileChunks } from "../replay/snapshot-checksum.ts";
 import { snapshotStatus } from "../snapshot/snapshot-status.ts";
 import type { ToolEnvironment } from "../tool-environment.ts";
@@ -30,8 +33,7 @@ export async function uploadSnapshot(
   snapshot: FetchedSnapshot,
   onBytes: (sent: number) => void,
 ): Promise<{ readonly history: string; readonly base: BaseManifest }> {
-  const point = await checkedPoint(environment, snapshot);
-  const history = await historyFor(writer, snapshot.clusterId, point);
+  const { point, samples, history } = await inspect(environment, writer, snapshot);
   const file = await environment.fileSystem.open(snapshot.path, "read");
   try {
     const writerId = newWriterId(snapshot.memberId, new NodeRandom());
@@ -42,7 +44,7 @@ export async function uploadSnapshot(
       await writer.appendBase(chunk);
       onBytes(sent);
     }
-    const facts = { revision: point.revision, anchor: UNKNOWN_ANCHOR, etcdVersion: snapshot.etcdVersion };
+    const facts = { revision: point.revision, anchor: UNKNOWN_ANCHOR, etcdVersion: snapshot.etcdVersion, samples };
     return { history, base: await writer.finishBase(facts) };
   } finally {
     // A failure to abort must not hide the failure of the upload.
@@ -51,28 +53,41 @@ export async function uploadSnapshot(
   }
 }
 
-async function checkedPoint(
+async function inspect(
   { fileSystem, clock, logger, resolve }: ToolEnvironment,
-  { path, timeMs }: FetchedSnapshot,
-): Promise<Point> {
+  writer: ArchiveWriter,
+  { path, timeMs, clusterId }: FetchedSnapshot,
+): Promise<{ point: Point; samples: Samples; history: string }> {
   // Without makeRoomForKeys, which would restart the program.
   const { revision } = await snapshotStatus({ fileSystem, clock, logger, resolve }, path);
   const bolt = await OfflineBolt.open({ fileSystem, clock, path, lock: false });
   return await withClosing(bolt, async () => {
     const { scheduled = 0, finished = 0 } = readCompactionMarks(bolt.reader);
-    return {
+    const point = {
       timeMs,
       index: loadConsistentIndex(bolt.reader).index,
       revision: Math.max(1, revision, scheduled, finished),
     };
+    const history =
+      (await continuedHistory(writer, clusterId, point, bolt.reader)) ?? (await newHistory(writer, clusterId, point));
+    return { point, samples: takeSamples(bolt.reader, point.revision), history };
   });
 }
 
-/** A cluster that went back was restored or rebuilt. Its snapshots must not expire those of the old one. */
-async function historyFor(writer: ArchiveWriter, clusterId: bigint, point: Point): Promise<string> {
+/** A cluster that went back, or has other data, was restored or rebuilt. Its snapshots must not expire the old ones. */
+async function continuedHistory(
+  writer: ArchiveWriter,
+  clusterId: bigint,
+  point: Point,
+  database: BackendReader,
+): Promise<string | undefined> {
   const newest = (await writer.histories(clusterId, "snapshots")).at(-1);
   const last = newest === undefined ? undefined : await writer.newestBase(newest);
-  if (last !== undefined && last.index <= point.index && last.revision <= point.revision) return newest!;
+  if (last === undefined || !isAhead(point, last)) return undefined;
+  return last.samples !== undefined && contradicts(database, last.samples) ? undefined : newest;
+}
+
+async function newHistory(writer: ArchiveWriter, clusterId: bigint, point: Point): Promise<string> {
   const random = new NodeRandom();
   const outlines = await writer.outlines();
   const history = newHistoryId(clusterId, "snapshots", point.timeMs, random, outlines.at(-1)?.id);

@@ -1,6 +1,7 @@
 /** `etcdctl backup run`: scheduled snapshots through the client API, so it also works with stock etcd. */
 import { Archive } from "../../backup/archive/archive.ts";
 import { loadEncrypter } from "../../backup/archive/encryption.ts";
+import { lineageOf, withTwins } from "../../backup/lineage/lineage.ts";
 import { pointText } from "../../backup/moment.ts";
 import { openStore } from "../../backup/open-archive.ts";
 import { withoutChecksum, writeChunks } from "../../backup/replay/snapshot-checksum.ts";
@@ -9,6 +10,7 @@ import { type ArchiveWriter, StoreWriter } from "../../backup/writer/archive-wri
 import { type FetchedSnapshot, uploadSnapshot } from "../../backup/writer/snapshot-upload.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import type { StatusResponse } from "../../client/admin/maintenance-client.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
@@ -27,6 +29,7 @@ const RETRY_MS = 60_000;
 const STALL_MS = 120_000;
 
 interface Schedule extends CommandSurroundings {
+  readonly url: string;
   readonly client: EtcdClient;
   readonly endpoints: readonly string[];
   readonly archive: Archive;
@@ -52,6 +55,7 @@ export async function run(invocation: Invocation): Promise<void> {
       withClient(invocation, (client, { endpoints }) => {
         const schedule = {
           ...surroundings,
+          url: args[0]!,
           client,
           endpoints,
           archive: new Archive(store),
@@ -92,7 +96,14 @@ async function saveOnce(schedule: Schedule): Promise<void> {
       return saved;
     }),
   );
-  stdout(format({ history, ...base }, [`Saved and verified ${pointText(base)}, ${humanBytes(base.bytes)}`]));
+  const { samples: _samples, ...shown } = base;
+  stdout(format({ history, ...shown }, [`Saved and verified ${pointText(base)}, ${humanBytes(base.bytes)}`]));
+  const lineage = lineageOf(await writer.outlines(history).catch(() => []));
+  if (lineage.heads.some((id) => !withTwins(lineage, history).includes(id)))
+    stderr(
+      "Warning: this cluster does not continue the other data in the backup, and may have lost its own. " +
+        `Compare them with: ${shellCommand(["etcdutl", "backup", "list", schedule.url])}\n`,
+    );
   if (retentionMs === 0) return;
   // The snapshot is safe, so a failure here must not cause another one a minute later.
   const { problems } = await writer

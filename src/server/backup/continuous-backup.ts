@@ -65,7 +65,10 @@ export class ContinuousBackup implements Job {
     this.#tracker = new HistoryTracker(this.#parts);
     this.#lineage = new LineageKeeper(this.#parts, this.#tracker, fileSystem);
     this.#runningTime = new RunningTime(this.#parts);
-    this.#bases = new BaseKeeper(this.#parts, this.#runningTime, () => this.#tick());
+    this.#bases = new BaseKeeper(this.#parts, this.#runningTime, () => {
+      this.#lineage.checkSoon();
+      this.#tick();
+    });
     this.#segments = new SegmentShipper(this.#parts, {
       tracker: this.#tracker,
       bases: this.#bases,

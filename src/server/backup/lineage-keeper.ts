@@ -4,7 +4,7 @@
  */
 import { newHistoryId, type Point } from "../../backup/archive/object-names.ts";
 import { lineageOf, withTwins } from "../../backup/lineage/lineage.ts";
-import { type Comparison, duplicateNote, originNote } from "../../backup/lineage/new-notes.ts";
+import { type Comparison, duplicateNote, inferredNote, originNote } from "../../backup/lineage/new-notes.ts";
 import { type Note, newNoteName } from "../../backup/lineage/note.ts";
 import { loadOrigin, type Origin, saveOrigin } from "../../backup/lineage/origin.ts";
 import type { Outline } from "../../backup/lineage/outline.ts";
@@ -98,6 +98,11 @@ export class LineageKeeper {
     return this.#parts.writer.putNote(history, newNoteName(note, this.#parts.member.random), note);
   }
 
+  /** Call it when the archive may be another one than before, as after a late mount. */
+  checkSoon(): void {
+    this.#checked = undefined;
+  }
+
   /** Starts a check if one is due, without waiting for it. A change of history is checked at once. */
   async maintain(): Promise<void> {
     const { member, failures } = this.#parts;
@@ -120,6 +125,8 @@ export class LineageKeeper {
     this.#checked = { history, surveys: 1, dueMs: member.clock.now() + tuning.surveyMs };
     const outlines = await writer.outlines(history);
     const lineage = lineageOf(outlines, [history]);
+    const inferred = inferredNote(lineage, history);
+    if (inferred !== undefined) await this.#put(history, inferred);
     const own = withTwins(lineage, history);
     const others = outlines.filter(({ id }) => lineage.heads.includes(id) && !own.includes(id));
     const comparisons = await this.#compare(others);

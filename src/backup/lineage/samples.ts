@@ -1,0 +1,64 @@
+/**
+ * Tells whether a snapshot continues an earlier one, of which only the manifest is at hand. Cluster ID, index and
+ * revision cannot: an empty restart or an old volume reaches the same numbers with other data.
+ *
+ * A stored revision never changes, and only a compaction removes it. So a manifest keeps digests of the oldest and the
+ * newest stored revisions, and a later snapshot must agree with them.
+ */
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { type BackendReader, Bucket } from "../../core/mvcc/backend.ts";
+import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
+import { isTombstoneKey, mainOf, revisionKey } from "../../core/mvcc/revision-key.ts";
+import { KeyValue } from "../../proto/generated/kv.ts";
+import { type Sample, type Samples, sha256 } from "../archive/envelope.ts";
+
+const SAMPLES_MAX = 32;
+
+export function takeSamples(reader: BackendReader, revision: number): Samples {
+  const compactRevision = readCompactionMarks(reader).scheduled ?? 0;
+  const newest = samplesFrom(reader, revisionKey(Math.max(0, revision - SAMPLES_MAX + 1), 0));
+  return { compactRevision, oldest: samplesFrom(reader, EMPTY_BYTES), newest };
+}
+
+/** Tombstones are left out, because releases of etcd differ in which of them a compaction keeps. */
+function samplesFrom(reader: BackendReader, from: Uint8Array): Sample[] {
+  const samples: Sample[] = [];
+  reader.scan(Bucket.Key, from, undefined, (key, value) => {
+    if (!isTombstoneKey(key) && value.length > 0) samples.push(sampleOf(key, value));
+    return samples.length < SAMPLES_MAX;
+  });
+  return samples;
+}
+
+function sampleOf(id: Uint8Array, stored: Uint8Array): Sample {
+  const { key, value, createRevision, version, lease } = KeyValue.decode(stored);
+  return {
+    id: Buffer.from(id).toString("hex"),
+    shape: sha256(`${key.length} ${value.length} ${createRevision} ${version} ${lease}`).slice(0, 8),
+    content: sha256(stored).slice(0, 8),
+  };
+}
+
+/** Manifests are never encrypted, so those of an encrypted archive say nothing about keys and values. */
+export function withoutContents({ compactRevision, oldest, newest }: Samples): Samples {
+  const strip = ({ id, shape }: Sample): Sample => ({ id, shape });
+  return { compactRevision, oldest: oldest.map(strip), newest: newest.map(strip) };
+}
+
+/** Whether the database cannot be a later state of the one that the samples were taken from. */
+export function contradicts(reader: BackendReader, { compactRevision, oldest, newest }: Samples): boolean {
+  const { scheduled = 0, finished = 0 } = readCompactionMarks(reader);
+  if (scheduled < compactRevision) return true;
+  const differs = (earlier: Sample): boolean => {
+    const key = Buffer.from(earlier.id, "hex");
+    const stored = reader.get(Bucket.Key, key);
+    if (stored === undefined) return mainOf(key) > scheduled;
+    const { shape, content } = sampleOf(key, stored);
+    return shape !== earlier.shape || content !== (earlier.content ?? content);
+  };
+  if ([...oldest, ...newest].some(differs)) return true;
+  // A revision that had been compacted cannot return. This member may still have to remove it, though.
+  const lastId = oldest.at(-1)?.id ?? "";
+  const isNew = ({ id }: Sample): boolean => id < lastId && !oldest.some((earlier) => earlier.id === id);
+  return finished >= compactRevision && samplesFrom(reader, EMPTY_BYTES).some(isNew);
+}
