@@ -226,6 +226,16 @@ export class Member implements MemberHost {
     return this.raft.driver.node;
   }
 
+  /** The WAL, and Raft's view of its durable entries. */
+  get stored(): Pick<BootstrappedRaft, "wal" | "storage"> {
+    return this.#parts.raft;
+  }
+
+  /** Saves a snapshot after the next applied entry. */
+  forceSnapshot(): void {
+    this.#snapshots.force();
+  }
+
   get isStopping(): boolean {
     return this.#stopping;
   }
