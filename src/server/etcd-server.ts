@@ -21,6 +21,7 @@ import { RecordedRemovalError } from "./bootstrap/own-membership.ts";
 import type { ServerConfig } from "./config.ts";
 import { planInitialCluster } from "./discovery/initial-cluster.ts";
 import { MACHINE_RESOLVER } from "./discovery/name-resolver.ts";
+import type { JoinEnvironment } from "./join/join-environment.ts";
 import type { JoinPlan } from "./join/join-plan.ts";
 import { JoinPorts } from "./join/join-ports.ts";
 import { mayJoin, planStart, prepareRestart } from "./join/joining-start.ts";
@@ -45,9 +46,14 @@ import { startTracing, type Tracing } from "./monitoring/tracing.ts";
 import { warnOfStalePeerUrls } from "./peer-url-warning.ts";
 import { createPeers, peerDialer } from "./peers.ts";
 import { handOverLeadership } from "./raft/leadership-transfer.ts";
+import { nodeRepairEnvironment } from "./repair/node-repair.ts";
+import { type EtcdServer, type RepairingParts, RepairingServer } from "./repair/repairing-server.ts";
+import { SelfRepair } from "./repair/self-repair.ts";
 import { type RunningMember, runMember } from "./running-member.ts";
 import { logQuota, warnOfSizes } from "./size-warnings.ts";
 import { createTransports, type Transports } from "./transports.ts";
+
+export type { EtcdServer };
 
 const CLOSE_GRACE_MS = 5000;
 const PEER_URL_CHECK_MS = 3000;
@@ -69,42 +75,71 @@ export async function startEtcdServer(settings: ServerConfig, machine: Outside):
   await joinPorts.reserved();
   try {
     const config = await configAtStart(settings, hasData, outside);
-    const environment = mayJoin(config) ? nodeJoinEnvironment(config, outside, tls) : undefined;
-    for (;;) {
-      const join = environment && (await planStart(environment, joinPorts));
-      const ports = await joinPorts.reserved();
-      let former: FormerIdentity | undefined;
-      const onRemoved = (identity: FormerIdentity): void => {
-        former = identity;
-      };
-      try {
-        return await startOnPorts(join?.config ?? config, outside, { ports, tls, connectionsMax, join, onRemoved });
-      } catch (error) {
-        if (error instanceof RecordedRemovalError) former = error.identity;
-        joinPorts.release();
-        if (environment === undefined || former === undefined || !(await prepareRestart(environment, former)))
-          throw error;
-      }
+    const parts = { joinPorts, tls, connectionsMax };
+    if (!config.autoMaintenance) {
+      const environment = mayJoin(config) ? nodeJoinEnvironment(config, outside, tls) : undefined;
+      return await startMember(config, outside, { ...parts, environment, repairing: undefined });
     }
+    const closing = new AbortController();
+    const environment = nodeRepairEnvironment(config, outside, tls, closing.signal);
+    const mayRestart = [...config.listenClientUrls, ...config.listenClientHttpUrls].every(({ port }) => port !== "0");
+    const repairing = { repair: new SelfRepair(environment), mayRestart, closing };
+    const start = (): Promise<EtcdServer> =>
+      startMember(config, outside, { ...parts, environment: mayJoin(config) ? environment : undefined, repairing });
+    return await RepairingServer.start({ ...repairing, start });
   } catch (error) {
     joinPorts.release();
     throw error;
   }
 }
 
+interface StartParts {
+  readonly tls: ServerTls;
+  readonly connectionsMax: number;
+  /** Undefined without --auto-maintenance. */
+  readonly repairing: Omit<RepairingParts, "start"> | undefined;
+}
+
+/** `environment`: undefined if the member does not join by itself. */
+async function startMember(
+  config: MemberConfig,
+  outside: Outside,
+  parts: StartParts & { joinPorts: JoinPorts; environment: JoinEnvironment | undefined },
+): Promise<EtcdServer> {
+  const { joinPorts, environment, repairing } = parts;
+  for (;;) {
+    let former: FormerIdentity | undefined;
+    const onRemoved = (identity: FormerIdentity): void => {
+      former = identity;
+    };
+    try {
+      await repairing?.repair.beforeStart();
+      await joinPorts.reserved();
+      const join = environment && (await planStart(environment, joinPorts));
+      const ports = await joinPorts.reserved();
+      const server = await startOnPorts(join?.config ?? config, outside, { ...parts, ports, join, onRemoved });
+      joinPorts.handOver();
+      return server;
+    } catch (error) {
+      if (error instanceof RecordedRemovalError) former = error.identity;
+      joinPorts.release();
+      if (environment === undefined || former === undefined || !(await prepareRestart(environment, former)))
+        throw error;
+    }
+  }
+}
+
 async function startOnPorts(
   config: MemberConfig,
   outside: Outside,
-  parts: {
+  parts: StartParts & {
     ports: ReservedPorts;
-    tls: ServerTls;
-    connectionsMax: number;
     join: JoinPlan | undefined;
     /** Called if the start fails because the cluster has removed the member. */
     onRemoved: (identity: FormerIdentity) => void;
   },
 ): Promise<EtcdServer> {
-  const { ports, tls, connectionsMax, join } = parts;
+  const { ports, tls, connectionsMax, join, repairing } = parts;
   const { promise: ended, resolve: onEnd } = settlement<Error>();
   const peers = createPeers({ ...outside, config, dialer: peerDialer(config, outside, tls.dialPeers) });
   const tracing = startTracing(config.tracing, outside, process.env);
@@ -118,15 +153,22 @@ async function startOnPorts(
     connectionsMax,
     onAccepted: () => turns.accepted(),
   });
-  const server = new EtcdServer({ running, ended, transports, tls, tracing });
+  const server = new ListeningMember({ running, ended, transports, tls, tracing });
+  // A restart may wait for a quorum without a time limit.
+  const abort = (): void => onEnd(new Error("the server is closed"));
+  repairing?.closing.signal.addEventListener("abort", abort);
   try {
+    repairing?.closing.signal.throwIfAborted();
+    repairing?.repair.attach(running.member, repairing);
     if (join === undefined) running.member.upkeep.add(rejoinCheck(running.member, config, undefined));
-    const joined = await join?.attach(running.member);
+    const joined = await join?.attach(running);
     await server.open(ports, joined?.voting);
   } catch (error) {
     if (error instanceof MemberRemovedError) parts.onRemoved(identityOf(running.member));
     await closeAfterFailure(server);
     throw error;
+  } finally {
+    repairing?.closing.signal.removeEventListener("abort", abort);
   }
   return server;
 }
@@ -144,7 +186,7 @@ async function configAtStart(settings: ServerConfig, hasData: boolean, { logger 
 }
 
 /** A member behind its listeners: in which order they begin and end. */
-export class EtcdServer {
+class ListeningMember implements EtcdServer {
   readonly running: RunningMember;
   /** Resolves when the member has ended by itself: to what failed, or to a {@link MemberRemovedError}. */
   readonly ended: Promise<Error>;

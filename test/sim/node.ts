@@ -230,7 +230,7 @@ export class SimulatedNode {
         this.onEnd?.(reason);
       },
     });
-    if (join !== undefined) await join.attach(running.member);
+    if (join !== undefined) await join.attach(running);
     // In the order of the real server: nobody reaches the member before it has compared itself with the others.
     if (running.isRestarted && running.member.config.features.InitialCorruptCheck)
       await running.corruption.initialCheck();

@@ -4,6 +4,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { loadEncrypter } from "../archive/encryption.ts";
 import { openStore } from "../open-archive.ts";
+import { type RepairRequest, serveRepair } from "../repair/archived-database.ts";
 import { type FirstStartRequest, serveFirstStart } from "../restore/first-start.ts";
 import { type ArchiveWriter, StoreWriter } from "./archive-writer.ts";
 
@@ -15,7 +16,7 @@ export interface WriterSettings {
 export interface WorkerCall {
   readonly id: number;
   /** `open` only checks the settings. */
-  readonly method: keyof ArchiveWriter | "open" | "firstStart";
+  readonly method: keyof ArchiveWriter | "open" | "firstStart" | "repair";
   readonly args: readonly unknown[];
 }
 
@@ -35,6 +36,8 @@ async function handle({ id, method, args }: WorkerCall): Promise<WorkerReply> {
   try {
     if (method === "firstStart")
       return { id, result: await serveFirstStart((workerData as WriterSettings).url, args[0] as FirstStartRequest) };
+    if (method === "repair")
+      return { id, result: await serveRepair((workerData as WriterSettings).url, args[0] as RepairRequest) };
     opening ??= open(workerData as WriterSettings);
     const writer = await opening;
     return { id, result: method === "open" ? undefined : await Reflect.apply(writer[method], writer, args) };

@@ -30,6 +30,7 @@ import type { WalContents } from "../../storage/wal/wal-reader.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
+import { requireMarkedEntries } from "../repair/log-mark.ts";
 import { confStateOfSnapshot, correctMembers } from "./correct-members.ts";
 import { forceRefusal, holdsOnlyFirstMember, RecordedRemovalError, restartRefusal } from "./own-membership.ts";
 
@@ -153,6 +154,7 @@ async function restartFromLog(
 ): Promise<BootstrappedRaft> {
   const { config, logger } = environment;
   const { nodeID: memberId, clusterID: clusterId } = Metadata.decode(contents.metadata);
+  await requireMarkedEntries(environment, memberId, start.index + contents.entries.length);
   let hardState: HardState = knownCommitted(contents.hardState, contents.entries);
   const refusal = config.forceNewCluster
     ? forceRefusal(database, { memberId, entries: committedEntries(contents.entries, hardState, database) })

@@ -6,6 +6,7 @@ import { withLogDamage } from "../damage/start-damage.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { MemberNetwork } from "../member-parts.ts";
 import { type OpenDatabase, openDatabase } from "../member-state.ts";
+import { replayStart } from "../repair/own-log.ts";
 import { type BootstrappedRaft, bootstrapNew, bootstrapRestart, newestSnapshot, syncLog } from "./bootstrap.ts";
 import {
   adoptReceivedDatabase,
@@ -36,9 +37,10 @@ export async function openDataDir(
     await removeUnfinished(fileSystem, dirs);
     await defragmentAtStart(database, config.bootstrapDefragThresholdMegabytes, logger);
     if (!haveWal) await requireNoHiddenLog(fileSystem, dirs, database);
-    checkDatabase(database, haveWal, snapshot, dirs);
+    const start = snapshot && (await replayStart(environment, snapshot, database));
+    checkDatabase(database, haveWal, start, dirs);
     const raft = haveWal
-      ? await bootstrapRestart(environment, snapshot, database)
+      ? await bootstrapRestart(environment, start, database)
       : await bootstrapNew({ ...environment, config: { ...config, initialCluster } }, network);
     return { database, raft, isRestarted: haveWal };
   } catch (error) {

@@ -1,5 +1,6 @@
 /** The metrics of checksums, scrubbing and damage. etcd has none of these families. */
 import type { MetricFamilies } from "../../api/http/metric-families.ts";
+import { recentRepairs } from "../../core/repair/repair-plan.ts";
 import type { MemberHost } from "../member-host.ts";
 
 export function damageFamilies(families: MetricFamilies, member: MemberHost): void {
@@ -7,6 +8,11 @@ export function damageFamilies(families: MetricFamilies, member: MemberHost): vo
   families.gauge("etcd_ts_disk_damaged", "1 if this member has found damage in its database or its WAL.", () =>
     (["database", "wal"] as const).map((part) => ({ labels: { part }, value: Number(damage[part] !== undefined) })),
   );
+  families.gauge("etcd_ts_disk_recent_repairs", "Repairs of this member's files within the last 24 hours.", () => {
+    const methods = recentRepairs(damage.repairs, member.clock.wallNow()).map(({ method }) => method);
+    const count = (method: string): number => methods.filter((each) => each === method).length;
+    return [...new Set(["peer", ...methods])].map((method) => ({ labels: { method }, value: count(method) }));
+  });
   families.gauge("etcd_ts_disk_database_checksummed", "1 if every page of the database has a checksum.", () =>
     Number(member.state.backend.hasChecksums),
   );

@@ -4,7 +4,8 @@
  *
  * Damage lasts as long as its file is in use: it ends when the database is replaced, or the segment is released.
  */
-import type { DamageError } from "../../base/errors/damage-error.ts";
+import { DamageError } from "../../base/errors/damage-error.ts";
+import type { Repair } from "../../core/repair/repair-plan.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 
@@ -12,25 +13,42 @@ interface DamagedMember {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Replaced when a snapshot of the leader is installed. */
-  readonly state: { readonly backend: { readonly damage: DamageError | undefined } };
+  readonly state: { readonly backend: { readonly path: string; readonly damage: DamageError | undefined } };
 }
 
 export class MemberDamage {
   /** Called a turn after damage was found, and when it has ended. */
   readonly onChange: Set<(damage: DamageError | undefined) => void>;
+  /** Of this data directory, also by earlier processes. */
+  repairs: readonly Repair[];
   readonly #member: DamagedMember;
+  /** By database. */
+  readonly #outvoted: WeakMap<object, DamageError>;
   #wal: DamageError | undefined;
   #announced: readonly DamageError[];
 
   constructor(member: DamagedMember) {
     this.onChange = new Set();
+    this.repairs = [];
     this.#member = member;
+    this.#outvoted = new WeakMap();
     this.#wal = undefined;
     this.#announced = [];
   }
 
   get database(): DamageError | undefined {
-    return this.#member.state.backend.damage;
+    const { backend } = this.#member.state;
+    return backend.damage ?? this.#outvoted.get(backend);
+  }
+
+  /** The database holds wrong data under valid checksums. */
+  outvote(revision: number): void {
+    const { backend } = this.#member.state;
+    if (this.#outvoted.has(backend)) return;
+    const { path } = backend;
+    const reason = `its hash at revision ${revision} differs from that of a majority of the voters`;
+    this.#outvoted.set(backend, new DamageError(`${path}: ${reason}`, { part: "database", path, offset: -1, reason }));
+    this.refresh();
   }
 
   get wal(): DamageError | undefined {

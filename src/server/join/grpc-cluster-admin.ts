@@ -29,22 +29,10 @@ export function grpcClusterAdmin(
   secondOpinions?: SecondOpinionPolicy,
 ): ClusterAdmin {
   const { memberList, memberAdd, memberRemove, memberPromote } = rpc.ClusterService;
-  const call = async (endpoint: string, path: string, request: Uint8Array): Promise<Uint8Array> => {
-    const channel = await dial(endpoint, config, clock, secondOpinions);
-    try {
-      await logIn(channel, config);
-      return await channel.unary(path, request, {
-        timeoutMs: requestTimeoutMs(config),
-        metadata: { hasleader: "true" },
-      });
-    } catch (error) {
-      if (!(error instanceof GrpcError && CREDENTIAL_ERRORS.includes(error.details))) throw error;
-      const advice = "give a user with the root role, by --join-user and --join-password-file or by --join-cert";
-      throw new BootstrapError(`cannot join through ${endpoint}: ${error.details}: ${advice}`, { cause: error });
-    } finally {
-      channel.close();
-    }
-  };
+  const call = (endpoint: string, path: string, request: Uint8Array): Promise<Uint8Array> =>
+    withJoinChannel(endpoint, { config, clock, secondOpinions }, (channel) =>
+      channel.unary(path, request, { timeoutMs: requestTimeoutMs(config), metadata: { hasleader: "true" } }),
+    );
   return {
     async list(endpoint) {
       const response = await call(endpoint, memberList.path, rpc.MemberListRequest.encode({ linearizable: true }));
@@ -58,6 +46,26 @@ export function grpcClusterAdmin(
     promote: (endpoint, id) => call(endpoint, memberPromote.path, rpc.MemberPromoteRequest.encode({ id })),
     requireRoot: (endpoint) => call(endpoint, rpc.AuthService.roleList.path, rpc.AuthRoleListRequest.encode({})),
   };
+}
+
+/** A connection with the --join-* credentials. Rejects with BootstrapError if they are refused. */
+export async function withJoinChannel<T>(
+  endpoint: string,
+  options: { config: MemberConfig; clock: Clock; secondOpinions?: SecondOpinionPolicy | undefined },
+  use: (channel: GrpcChannel) => Promise<T>,
+): Promise<T> {
+  const { config, clock, secondOpinions } = options;
+  const channel = await dial(endpoint, config, clock, secondOpinions);
+  try {
+    await logIn(channel, config);
+    return await use(channel);
+  } catch (error) {
+    if (!(error instanceof GrpcError && CREDENTIAL_ERRORS.includes(error.details))) throw error;
+    const advice = "give a user with the root role, by --join-user and --join-password-file or by --join-cert";
+    throw new BootstrapError(`cannot join through ${endpoint}: ${error.details}: ${advice}`, { cause: error });
+  } finally {
+    channel.close();
+  }
 }
 
 function dial(

@@ -15,6 +15,7 @@ import type { MemberNetwork } from "../member-parts.ts";
 import { openDatabase } from "../member-state.ts";
 import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
 import { MemberMetrics } from "../monitoring/member-metrics.ts";
+import type { RunningMember } from "../running-member.ts";
 import type { Job } from "../upkeep/job.ts";
 import { loadRecord, removeRecord, saveRecord } from "./bootstrap-record.ts";
 import { ClusterSearch } from "./cluster-search.ts";
@@ -32,7 +33,7 @@ export interface JoinPlan {
   /** Replaces the checks of a first start, which the search has made. */
   readonly network: Pick<MemberNetwork, "verifyFirstStart"> & Partial<Pick<MemberNetwork, "joinExisting">>;
   /** Must resolve before the member starts. `voting` resolves once the member is published and a voter. */
-  attach(member: Member): Promise<{ readonly voting: Promise<void> }>;
+  attach(running: Pick<RunningMember, "member" | "corruption">): Promise<{ readonly voting: Promise<void> }>;
 }
 
 interface Outcome {
@@ -133,9 +134,9 @@ function planOf(environment: JoinEnvironment, { proposal, cluster, actions }: Ou
       verifyFirstStart: async () => config.initialCluster,
       ...(cluster === undefined ? {} : { joinExisting: async () => cluster }),
     },
-    async attach(member) {
+    async attach({ member, corruption }) {
       for (const action of actions) member.metrics.maintenance.count(action);
-      const promotion = new SelfPromotion(environment, member);
+      const promotion = new SelfPromotion(environment, member, () => corruption.compareWithVoters());
       member.upkeep.add(promotion, ...(await rejoinJobs(environment, member)));
       if (proposal === undefined) return promotion;
       await saveRecord(environment, { proposal, hasRun: true });

@@ -44,6 +44,11 @@ export class JoinPorts implements StartPorts {
     return isDialed || (await Promise.all(counts)).some((count) => count > 0);
   }
 
+  /** The member's listeners own the ports now. A later start reserves them again. */
+  handOver(): void {
+    this.#ports = undefined;
+  }
+
   release(): void {
     if (this.#ports !== undefined) closePorts(this.#ports);
     this.#ports = undefined;

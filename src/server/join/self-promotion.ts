@@ -5,6 +5,7 @@
 import { idHex } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { type Settlement, settlement } from "../../base/settlement.ts";
+import type { HashStanding } from "../../core/corruption/voter-hashes.ts";
 import type { RaftCluster } from "../../core/membership/cluster.ts";
 import { Pauses } from "../../io/pauses.ts";
 import type { MaintenanceMetrics } from "../monitoring/maintenance-metrics.ts";
@@ -15,6 +16,10 @@ import { waitLog } from "./wait-log.ts";
 const CHECK_MS = 500;
 const STABLE_MS = 10_000;
 const LAG_ENTRIES_MAX = 1000;
+/** A voter may lag, be down, or need longer for a hash than a request lasts. Silence is no evidence of damage. */
+const INCOMPLETE_COMPARISONS_MAX = 3;
+/** Each comparison reads every voter's database. */
+const DISPUTE_RETRY_MS = 30_000;
 
 export interface Learner {
   readonly memberId: bigint;
@@ -22,6 +27,7 @@ export interface Learner {
   readonly appliedIndex: number;
   readonly state: { readonly cluster: RaftCluster };
   readonly metrics: { readonly maintenance: MaintenanceMetrics };
+  readonly damage: { readonly current: Error | undefined };
   linearizableRead(): Promise<void>;
 }
 
@@ -30,14 +36,22 @@ export class SelfPromotion implements Job {
   readonly #member: Learner;
   readonly #pauses: Pauses;
   readonly #voting: Settlement<void>;
+  readonly #compareHashes: () => Promise<HashStanding>;
+  #isCleared: boolean;
+  #disputedMs: number | undefined;
+  #incompleteComparisons: number;
   #requests: number;
   #isStopped: boolean;
 
-  constructor(environment: JoinEnvironment, member: Learner) {
+  constructor(environment: JoinEnvironment, member: Learner, compareHashes: () => Promise<HashStanding>) {
     this.#environment = environment;
     this.#member = member;
     this.#pauses = new Pauses(environment.clock);
     this.#voting = settlement();
+    this.#compareHashes = compareHashes;
+    this.#isCleared = false;
+    this.#disputedMs = undefined;
+    this.#incompleteComparisons = 0;
     this.#requests = 0;
     this.#isStopped = false;
   }
@@ -65,7 +79,8 @@ export class SelfPromotion implements Job {
     while (member.state.cluster.isLocalMemberLearner) {
       const lag = await this.#lag();
       if (lag !== undefined) stableSinceMs = clock.now();
-      const obstacle = clock.now() - stableSinceMs >= STABLE_MS ? await this.#request() : lag;
+      const obstacle =
+        clock.now() - stableSinceMs >= STABLE_MS ? ((await this.#doubt()) ?? (await this.#request())) : lag;
       if (this.#isStopped) return;
       if (obstacle !== undefined) logWait(obstacle);
       await this.#pauses.wait(CHECK_MS);
@@ -95,7 +110,26 @@ export class SelfPromotion implements Job {
     return entries <= LAG_ENTRIES_MAX || isPrompt ? undefined : `it lags by ${entries} entries`;
   }
 
+  /** Its data is a copy of the leader's. With a vote, it could make a majority for that member's damage. */
+  async #doubt(): Promise<string | undefined> {
+    const { clock } = this.#environment;
+    if (this.#member.damage.current !== undefined) return "its disk is damaged";
+    if (this.#isCleared) return undefined;
+    if (this.#disputedMs === undefined || clock.now() - this.#disputedMs >= DISPUTE_RETRY_MS) {
+      const standing = await this.#compareHashes().catch((): HashStanding => "unknown");
+      // A voter that has disagreed is not overruled by falling silent.
+      if (standing === "confirmed") this.#isCleared = true;
+      else if (standing === "disputed" || standing === "outvoted" || this.#disputedMs !== undefined)
+        this.#disputedMs = clock.now();
+      else this.#isCleared = ++this.#incompleteComparisons >= INCOMPLETE_COMPARISONS_MAX;
+    }
+    if (this.#isCleared) return undefined;
+    if (this.#disputedMs === undefined) return "too few voters have given their hash";
+    return "its hash differs from a voter's: compare them with `etcdctl endpoint hashkv --cluster`, and replace the wrong one";
+  }
+
   async #request(): Promise<string | undefined> {
+    if (this.#isStopped) return undefined;
     const { admin, config } = this.#environment;
     const { memberId, state } = this.#member;
     const endpoints = [...config.join, ...voterEndpoints(state.cluster.members(), config.name)].filter(

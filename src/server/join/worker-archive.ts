@@ -6,11 +6,13 @@ import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
 import { urlsMapText } from "../../core/membership/member-urls.ts";
 import { removeFilesNamed } from "../../io/discard.ts";
+import type { FileSystem } from "../../io/file-system.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
-import { RESTORE_MARK } from "../../storage/data-dir.ts";
+import { makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { Outside } from "../member-environment.ts";
 import type { JoinArchive } from "./join-environment.ts";
+import { SET_ASIDE_FOLDER } from "./set-aside.ts";
 
 export function workerArchive(config: MemberConfig, { fileSystem, logger }: Outside): JoinArchive {
   const { name, dataDir, walDir, backupIdentityFile } = config;
@@ -54,7 +56,36 @@ export function workerArchive(config: MemberConfig, { fileSystem, logger }: Outs
       const cluster = { initialCluster: urlsMapText(config.initialCluster), initialClusterToken };
       const member = { name, dataDir, walDir, peerURLs: urlTexts(config.advertisePeerUrls), ...cluster };
       const identityFiles = backupIdentityFile === "" ? [] : [backupIdentityFile];
-      await requestPoint({ kind: "restore", point, identityFiles, member });
+      const restore = (dirs: RestoreDirs): Promise<string> =>
+        requestPoint({ kind: "restore", point, identityFiles, member: { ...member, ...dirs } });
+      const hasSetAside = (await fileSystem.stat(`${dataDir}/${SET_ASIDE_FOLDER}`)) !== undefined;
+      await (hasSetAside ? restoreBesideOldData(fileSystem, config, restore) : restore({ dataDir, walDir }));
     },
   };
+}
+
+type RestoreDirs = Pick<MemberConfig, "dataDir" | "walDir">;
+
+/** A restore needs vacant directories, and these hold data that was set aside. The WAL comes last: it makes a member. */
+async function restoreBesideOldData(
+  fileSystem: FileSystem,
+  { dataDir, walDir }: RestoreDirs,
+  restore: (dirs: RestoreDirs) => Promise<unknown>,
+): Promise<void> {
+  const stagedData = `${dataDir}/${SET_ASIDE_FOLDER}/restoring`;
+  const stagedWal = walDir === "" ? "" : `${walDir}/${SET_ASIDE_FOLDER}/restoring-wal`;
+  const discard = async (): Promise<void> => {
+    for (const path of [stagedData, stagedWal]) if (path !== "") await rm(path, { recursive: true, force: true });
+  };
+  await discard();
+  await restore({ dataDir: stagedData, walDir: stagedWal });
+  await fileSystem.rename(`${stagedData}/member`, `${dataDir}/member`);
+  await fileSystem.syncDirectory(dataDir);
+  if (walDir !== "") {
+    await makeDurableDirectory(fileSystem, walDir);
+    for (const name of await fileSystem.list(stagedWal))
+      if (name.endsWith(".wal")) await fileSystem.rename(`${stagedWal}/${name}`, `${walDir}/${name}`);
+    await fileSystem.syncDirectory(walDir);
+  }
+  await discard();
 }

@@ -18,7 +18,7 @@ export const REPAIR_OPTIONS = {
     kind: "bool",
     default: "true",
     embeddedDefault: "false",
-    help: "Defragment online, clear this member's quota alarm once there is room, and compare compaction hashes.",
+    help: "Defragment online, clear this member's quota alarm once there is room, compare compaction hashes,\nand repair damaged files.",
   },
   rescueCompaction: {
     name: "rescue-compaction",
@@ -90,7 +90,7 @@ export const REPAIR_OPTIONS = {
     name: "initial-cluster-from-backup",
     kind: "bool",
     default: "false",
-    help: "With --initial-cluster-state=auto: if all initial members are empty, restore the newest state of --backup-url.",
+    help: "With --initial-cluster-state=auto: if all initial members are empty, or the only member's WAL is damaged,\nrestore the newest state of --backup-url.",
     check: (isOn: boolean, settings: ClusterSettings): string | undefined =>
       isOn && (!isAuto(settings) || !settings.backupUrl)
         ? "requires --initial-cluster-state=auto and --backup-url"

@@ -19,6 +19,7 @@ import {
 import { judgeInitially } from "../../core/corruption/initial-check.ts";
 import type { PeerHashAnswer } from "../../core/corruption/peer-hash.ts";
 import { judgePeriodically, type LeaderHashes } from "../../core/corruption/periodic-check.ts";
+import { type HashStanding, hashStanding } from "../../core/corruption/voter-hashes.ts";
 import type { KeyValueHash } from "../../core/mvcc/hash.ts";
 import { sleep, type Timer } from "../../io/clock.ts";
 import type { HashKv } from "../../net/peer/peer-server.ts";
@@ -100,6 +101,19 @@ export class CorruptionChecker {
       throw new BootstrapError(reason);
     }
     logger.info("initial corruption checking passed; no corruption", { "local-member-id": localId });
+  }
+
+  /** For a learner, before it asks for promotion. An outvoted one counts as damaged. Rejects if its own hash fails. */
+  async compareWithVoters(): Promise<HashStanding> {
+    const { clusterId, config, damage, memberId, state } = this.#member;
+    const own = hashOf(await this.#localHash(0));
+    const voters = state.cluster.votingMembers().filter(({ id }) => id !== memberId);
+    const hashes = await Promise.all(
+      voters.map(({ peerURLs }) => this.#requests.hashKv(peerURLs, clusterId, own.revision).catch(() => undefined)),
+    );
+    const standing = hashStanding(own, false, hashes);
+    if (standing === "outvoted" && config.autoMaintenance && this.#member.state === state) damage.outvote(own.revision);
+    return standing;
   }
 
   /** On the leader. Rejects when a hash or the linearizable read between the two hashes fails. */

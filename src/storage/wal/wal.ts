@@ -57,6 +57,7 @@ export class Wal {
   /** Those whose records are in the encoder; undefined when nobody waits for what is there. */
   #gathering: Settlement<void> | undefined;
   #writing: boolean;
+  #isCutDue: boolean;
   #failure: WalWriteError | undefined;
   #closed: boolean;
 
@@ -74,6 +75,7 @@ export class Wal {
     this.#lastIndex = lastIndex;
     this.#gathering = undefined;
     this.#writing = false;
+    this.#isCutDue = false;
     this.#failure = undefined;
     this.#closed = false;
     this.#pipeline = new SegmentPipeline({ ...options, segmentBytes: options.segmentBytes ?? SEGMENT_BYTES });
@@ -122,6 +124,12 @@ export class Wal {
   /** While held, no write begins, as on a disk that stands still. {@link endWaits} and {@link close} end that. */
   hold(isHeld: boolean): void {
     this.#writer.hold(isHeld);
+  }
+
+  /** The next batch begins a new segment, if one is prepared by then. */
+  cutSoon(): void {
+    this.#isCutDue = true;
+    this.#pipeline.hurry();
   }
 
   /** Index of the entry (or of the snapshot ahead of it) that was saved last. */
@@ -225,7 +233,7 @@ export class Wal {
     const bytes = entryRecordBytesMax(entries) + RECORD_OVERHEAD_BYTES_MAX;
     const length = this.#offset + this.#encoder.length;
     if (length + bytes > this.#target.reservedBytes / 2) this.#pipeline.hurry();
-    if (length + bytes <= this.#target.reservedBytes) return;
+    if (length + bytes <= this.#target.reservedBytes && !this.#isCutDue) return;
     // Not while another one still has its temporary name, and not right after a head: the batch is larger than any segment.
     if (this.#target !== this.#writer.tail || length <= this.#headBytes) return;
     const prepared = this.#pipeline.take();
@@ -233,6 +241,7 @@ export class Wal {
   }
 
   #cut(prepared: PreparedSegment): void {
+    this.#isCutDue = false;
     this.#enqueue();
     const sequence = this.#target.sequence + 1;
     const index = this.#lastIndex + 1;

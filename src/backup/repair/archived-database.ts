@@ -1,0 +1,87 @@
+/** The archive's part in a member's repair. It runs in the backup worker, outside the server's bundle. */
+import { withClosing } from "../../io/closing.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import { NodeFileSystem } from "../../io/node/file-system.ts";
+import { type Archive, orObjectError } from "../archive/archive.ts";
+import { listArchive } from "../archive/catalog.ts";
+import { UNKNOWN_ANCHOR } from "../archive/entries.ts";
+import { type BaseManifest, ObjectError } from "../archive/envelope.ts";
+import { openArchive } from "../open-archive.ts";
+import { openBase, replayLog } from "../restore/log-replay.ts";
+import { headsOf, planRestore } from "../restore/restore-plan.ts";
+import { type ToolEnvironment, ToolError } from "../tool-environment.ts";
+
+export interface ArchiveQuery {
+  /** Hexadecimal. */
+  readonly clusterId: string;
+  /** Undefined: the newest history of that cluster. */
+  readonly history: string | undefined;
+}
+
+export interface ArchivedDatabase {
+  readonly history: string;
+  readonly index: number;
+  /** Of the log up to `index`. */
+  readonly anchor: string;
+}
+
+export type RepairRequest =
+  | { readonly kind: "end"; readonly history: string }
+  | {
+      readonly kind: "build";
+      readonly query: ArchiveQuery;
+      readonly path: string;
+      readonly identityFiles: readonly string[];
+    };
+
+export async function serveRepair(url: string, request: RepairRequest): Promise<ArchivedDatabase | number | undefined> {
+  const archive = await openArchive(url, request.kind === "build" ? request : {});
+  try {
+    if (request.kind === "end") {
+      const heads = headsOf(await listArchive(archive));
+      return heads.length === 1 && heads[0]!.id === request.history ? heads[0]!.periods.at(-1)?.to.index : undefined;
+    }
+    const environment = {
+      fileSystem: new NodeFileSystem(),
+      clock: new NodeClock(),
+      logger: SILENT_LOGGER,
+      resolve: async () => undefined,
+    };
+    return await buildArchivedDatabase(environment, archive, request.query, request.path);
+  } finally {
+    archive.close();
+  }
+}
+
+/** Unlike a restore, it keeps the alarms and the revision: the member goes on with the same log. */
+export async function buildArchivedDatabase(
+  environment: ToolEnvironment,
+  archive: Archive,
+  query: ArchiveQuery,
+  path: string,
+): Promise<ArchivedDatabase> {
+  const catalog = await listArchive(archive);
+  const own = catalog.histories.filter(({ clusterId }) => clusterId === query.clusterId);
+  const history = (own.find(({ id }) => id === query.history) ?? own.at(-1))?.id;
+  if (history === undefined) throw new ToolError(`the archive has no backup of cluster ${query.clusterId}`);
+  const { bases, point } = await planRestore(archive, { history }, catalog);
+  const problems: string[] = [];
+  for (const base of bases.toReversed()) {
+    const database = await orObjectError(openBase(environment, archive, base, path, {}));
+    if (database instanceof ObjectError) {
+      problems.push(database.message);
+      continue;
+    }
+    await withClosing(database, () => replayLog(archive, database, { history, base, untilIndex: point.index }));
+    return { history, index: database.index, anchor: await anchorAt(archive, history, base, database.index) };
+  }
+  throw new ToolError(problems.join("; "));
+}
+
+async function anchorAt(archive: Archive, history: string, base: BaseManifest, index: number): Promise<string> {
+  if (base.index === index) return base.anchor;
+  for await (const segment of archive.segments(history, { index, timeMs: 0 }))
+    if (segment.index >= index) return segment.index === index ? segment.anchor : UNKNOWN_ANCHOR;
+  return UNKNOWN_ANCHOR;
+}

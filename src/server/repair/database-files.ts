@@ -1,0 +1,137 @@
+/**
+ * The files of a database repair. The damaged database stays in place until its replacement is complete and verified.
+ *
+ *   <data>/member/repair.db     the replacement, while it is made
+ *   <data>/set-aside/db-N       damaged databases; the newest two are kept
+ */
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import { decodeMeta, SEALED_META_BYTES } from "../../codec/bolt/meta.ts";
+import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
+import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
+import type { DatabaseFacts } from "../../core/repair/database-fit.ts";
+import { withClosing } from "../../io/closing.ts";
+import { IncrementalSync } from "../../io/incremental-sync.ts";
+import { DEFAULT_PAGE_BYTES } from "../../storage/bolt/empty-database.ts";
+import { OfflineBolt } from "../../storage/bolt/offline.ts";
+import { type DataDir, makeDurableDirectory } from "../../storage/data-dir.ts";
+import { entryCheck } from "../entry-check.ts";
+import { SET_ASIDE_FOLDER } from "../join/set-aside.ts";
+import type { MemberEnvironment } from "../member-environment.ts";
+import { RepairRefusal } from "./repair-environment.ts";
+
+type Location = Pick<MemberEnvironment, "fileSystem" | "clock" | "logger" | "dirs">;
+
+const COPIES_MAX = 2;
+/** Left free for the WAL's next segment. */
+const RESERVE_BYTES = 64 << 20;
+const SYNC_BYTES = 32 << 20;
+/** Both etcd and we create a database with at most this many pages, and transactions 0 and 1. */
+const NEW_FILE_PAGES = 4;
+
+export function stagedPath(dirs: DataDir): string {
+  return `${dirs.member}/repair.db`;
+}
+
+/** Verifies every page and entry, as a start does. Rejects with the storage's errors. */
+export async function readDatabaseFacts({ fileSystem, clock }: Location, path: string): Promise<DatabaseFacts> {
+  const database = await OfflineBolt.open({ fileSystem, clock, path, lock: false, visit: entryCheck(path) });
+  return await withClosing(database, async () => ({
+    ...loadConsistentIndex(database.reader),
+    members: [...loadMembers(database.reader).values()],
+    removedIds: loadRemovedIds(database.reader),
+  }));
+}
+
+export async function writeStaged(
+  { fileSystem, dirs }: Location,
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): Promise<void> {
+  const file = await fileSystem.open(stagedPath(dirs), "truncate");
+  await withClosing(file, async () => {
+    const syncs = new IncrementalSync(() => file.datasync(), SYNC_BYTES);
+    await withClosing(syncs, async () => {
+      let at = 0;
+      for await (const chunk of chunks) {
+        await file.writev([chunk], at);
+        at += chunk.length;
+        await syncs.wrote(chunk.length);
+      }
+    });
+  });
+}
+
+/** Deletes earlier damaged databases if a replacement of this size needs their space. Rejects with RepairRefusal. */
+export async function makeRoom(location: Location, bytes: number): Promise<void> {
+  const { fileSystem, dirs } = location;
+  const fits = async (): Promise<boolean> =>
+    ((await fileSystem.availableBytes?.(dirs.member)) ?? Number.POSITIVE_INFINITY) >= bytes + RESERVE_BYTES;
+  for (const number of await asideNumbers(location)) if (!(await fits())) await removeCopy(location, number);
+  if (!(await fits())) throw new RepairRefusal(`it needs ${humanBytes(bytes + RESERVE_BYTES)} of free disk space`);
+}
+
+/** A crash in between leaves a member without a database, which the next start repairs. */
+export async function installStaged(location: Location): Promise<string | undefined> {
+  const { fileSystem, dirs } = location;
+  const file = await fileSystem.open(stagedPath(dirs), "write");
+  await withClosing(file, () => file.datasync());
+  const aside = await setDatabaseAside(location);
+  await makeDurableDirectory(fileSystem, dirs.snap);
+  await fileSystem.rename(stagedPath(dirs), dirs.db);
+  await fileSystem.syncDirectory(dirs.snap);
+  await fileSystem.syncDirectory(dirs.member);
+  return aside;
+}
+
+/** Resolves to its new path; undefined if there is no database. */
+export async function setDatabaseAside(location: Location): Promise<string | undefined> {
+  const { fileSystem, dirs } = location;
+  if ((await fileSystem.stat(dirs.db)) === undefined) return undefined;
+  const numbers = await asideNumbers(location);
+  const path = asidePath(dirs, (numbers.at(-1) ?? 0) + 1);
+  await makeDurableDirectory(fileSystem, asideFolder(dirs));
+  await fileSystem.rename(dirs.db, path);
+  await fileSystem.syncDirectory(asideFolder(dirs));
+  await fileSystem.syncDirectory(dirs.snap);
+  for (const number of numbers.slice(0, 1 - COPIES_MAX)) await removeCopy(location, number);
+  return path;
+}
+
+/** Whether the database is a part of a new, empty one. */
+export async function isUnfinishedNewFile({ fileSystem, dirs }: Location): Promise<boolean> {
+  if ((await fileSystem.stat(dirs.db)) === undefined) return false;
+  if ((await fileSystem.list(dirs.snap)).some((name) => name.endsWith(".snap"))) return false;
+  const file = await fileSystem.open(dirs.db, "read");
+  return await withClosing(file, async () => {
+    let pageSize = DEFAULT_PAGE_BYTES;
+    for (const slot of [0, 1]) {
+      const bytes = new Uint8Array(SEALED_META_BYTES);
+      await file.read(bytes, slot * pageSize);
+      const result = decodeMeta(bytes);
+      if (!result.ok) continue;
+      if (result.meta.txid > 1 || result.meta.pageCount > NEW_FILE_PAGES) return false;
+      pageSize = result.meta.pageSize;
+    }
+    return (await file.size()) <= NEW_FILE_PAGES * pageSize;
+  });
+}
+
+function asideFolder(dirs: DataDir): string {
+  return `${dirs.root}/${SET_ASIDE_FOLDER}`;
+}
+
+function asidePath(dirs: DataDir, number: number): string {
+  return `${asideFolder(dirs)}/db-${number}`;
+}
+
+/** Oldest first. */
+async function asideNumbers({ fileSystem, dirs }: Location): Promise<number[]> {
+  if ((await fileSystem.stat(asideFolder(dirs))) === undefined) return [];
+  const names = (await fileSystem.list(asideFolder(dirs))).filter((name) => /^db-[1-9]\d{0,8}$/.test(name));
+  return names.map((name) => Number(name.slice("db-".length))).sort((a, b) => a - b);
+}
+
+async function removeCopy({ fileSystem, dirs, logger }: Location, number: number): Promise<void> {
+  const path = asidePath(dirs, number);
+  await fileSystem.remove(path);
+  logger.warn("deleted a database that an earlier repair had set aside", { path });
+}

@@ -1,0 +1,38 @@
+/**
+ * `member/wal-mark` names a committed entry that the WAL has held. A zeroed or lost write in the last segment looks
+ * like the log's end, and the entries after it would vanish unnoticed. The mark shows that they did.
+ *
+ * Only a member that may replace itself keeps one. etcd ignores the file, and only makes the log longer.
+ */
+import { idHex } from "../../base/bytes.ts";
+import { readSmallFile, writeSmallFile } from "../../storage/small-file.ts";
+import { damagedAtStart } from "../damage/start-damage.ts";
+import { mayReplace } from "../join/join-environment.ts";
+import type { MemberConfig } from "../member-config.ts";
+import type { MemberEnvironment } from "../member-environment.ts";
+
+type Location = Pick<MemberEnvironment, "fileSystem" | "dirs" | "config">;
+
+/** The leader has shown that entries are missing. A later leader could not, so the verdict has to last. */
+export const LOST: number = Number.MAX_SAFE_INTEGER;
+
+export function keepsLogMark(config: MemberConfig): boolean {
+  return config.autoMaintenance && mayReplace(config) && !config.unsafeNoFsync;
+}
+
+export function saveLogMark({ fileSystem, dirs }: Location, memberId: bigint, index: number): Promise<void> {
+  return writeSmallFile(fileSystem, `${dirs.member}/wal-mark`, `${idHex(memberId)} ${index}`);
+}
+
+/** Rejects with a BootstrapError whose cause is the damage. */
+export async function requireMarkedEntries(location: Location, memberId: bigint, lastIndex: number): Promise<void> {
+  const { fileSystem, dirs, config } = location;
+  if (!keepsLogMark(config)) return;
+  const [, id, index] = /^(\w+) (\d+)$/.exec((await readSmallFile(fileSystem, `${dirs.member}/wal-mark`)) ?? "") ?? [];
+  if (id !== idHex(memberId) || Number(index) <= lastIndex) return;
+  // The operator has chosen this log, whatever it lacks.
+  if (config.forceNewCluster) return saveLogMark(location, memberId, 0);
+  const evidence = Number(index) === LOST ? "the leader has counted on later ones" : `entry ${index} was in it`;
+  const message = `wal: ${dirs.wal}: the log ends with entry ${lastIndex}, but ${evidence}`;
+  throw damagedAtStart(message, { part: "wal", path: dirs.wal });
+}

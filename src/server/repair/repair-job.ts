@@ -1,0 +1,193 @@
+/**
+ * A running member's part in its repair. It goes on voting until a replacement for its database is ready and the
+ * others can spare it. It then ends with a {@link RepairStop}, and `self-repair.ts` does the rest.
+ */
+import { DamageError } from "../../base/errors/damage-error.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { type RepairMethod, repeatRefusal, stopRefusal } from "../../core/repair/repair-plan.ts";
+import { passFileError } from "../../io/discard.ts";
+import { AlarmType } from "../../proto/generated/rpc.ts";
+import { mayReplace, otherPeerUrls } from "../join/join-environment.ts";
+import { waitLog } from "../join/wait-log.ts";
+import type { Member } from "../member.ts";
+import { handOverLeadership } from "../raft/leadership-transfer.ts";
+import { type Job, periodicJob } from "../upkeep/job.ts";
+import { stagedPath } from "./database-files.ts";
+import { prepareReplacement, type Replacement } from "./database-repair.ts";
+import { keepsLogMark, saveLogMark } from "./log-mark.ts";
+import { renewLog } from "./log-renewal.ts";
+import type { RepairEnvironment } from "./repair-environment.ts";
+
+const CHECK_MS = 500;
+const MARK_MS = 10_000;
+/** Whoever has moved the files by mistake gets this long to move them back. */
+const MISPLACED_MS = 15_000;
+const RETRY_MS_MIN = 5000;
+/** An attempt may download a whole database. */
+const RETRY_MS_MAX = 600_000;
+
+export class RepairStop extends Error {
+  override readonly name = "RepairStop";
+  readonly replacement: Replacement | undefined;
+
+  constructor(damage: DamageError, replacement: Replacement | undefined) {
+    super(damage.message, { cause: damage });
+    this.replacement = replacement;
+  }
+}
+
+export type RepairDone = (damage: DamageError, method: RepairMethod, asidePath: string | undefined) => Promise<void>;
+
+export class RepairJob implements Job {
+  readonly #environment: RepairEnvironment;
+  readonly #member: Member;
+  readonly #onRepaired: RepairDone;
+  readonly #job: Job;
+  /** The present attempt; never rejects. */
+  #attempt: Promise<void>;
+  #logWait: ((reason: string) => void) | undefined;
+  #sinceMs: number | undefined;
+  #dueMs: number;
+  #retryMs: number;
+  #prepared: Replacement | undefined;
+
+  constructor(environment: RepairEnvironment, member: Member, onRepaired: RepairDone) {
+    this.#environment = environment;
+    this.#member = member;
+    this.#onRepaired = onRepaired;
+    this.#job = periodicJob(member, { periodMs: CHECK_MS, failureMessage: "failed to repair this member" }, () => {
+      const attempt = this.#check();
+      this.#attempt = attempt.catch(passFileError);
+      return attempt;
+    });
+    this.#attempt = Promise.resolve();
+    this.#logWait = undefined;
+    this.#sinceMs = undefined;
+    this.#dueMs = 0;
+    this.#retryMs = RETRY_MS_MIN;
+    this.#prepared = undefined;
+  }
+
+  /** Resolves when this job writes no file any more. */
+  get idle(): Promise<void> {
+    return this.#attempt;
+  }
+
+  start(): void {
+    this.#job.start();
+  }
+
+  stop(): void | Promise<void> {
+    return this.#job.stop();
+  }
+
+  async #check(): Promise<void> {
+    const member = this.#member;
+    const { clock, logger, damage } = member;
+    if (damage.current === undefined && member.misplacement === undefined) {
+      if (this.#prepared !== undefined) await this.#environment.fileSystem.remove(stagedPath(this.#environment.dirs));
+      this.#sinceMs = this.#logWait = this.#prepared = undefined;
+      return;
+    }
+    this.#sinceMs ??= clock.now();
+    // Under CORRUPT the files are evidence, as in etcd.
+    if (clock.now() < this.#dueMs || member.state.alarms.isRaised(AlarmType.CORRUPT)) return;
+    try {
+      const found = await this.#damage(clock.now() - this.#sinceMs);
+      if (found === undefined) return;
+      const refusal = repeatRefusal(damage.repairs, clock.wallNow());
+      if (refusal !== undefined) throw new Error(refusal);
+      await this.#repair(found);
+    } catch (error) {
+      if (member.isStopping) return;
+      logger.error("this member cannot repair itself; `etcdctl doctor` prints the next step", {
+        reason: reasonOf(error),
+      });
+      this.#dueMs = clock.now() + this.#retryMs;
+      this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
+    }
+  }
+
+  async #damage(waitedMs: number): Promise<DamageError | undefined> {
+    const { damage, misplacement, stored, config } = this.#member;
+    // A renewal of the WAL needs no stop, and a database repair needs a whole WAL.
+    if (misplacement === undefined) return damage.wal ?? damage.database;
+    if (waitedMs < MISPLACED_MS) return undefined;
+    const { dirs } = this.#environment;
+    const part = (await stored.wal.tailFile.isAtPath()) ? "database" : "wal";
+    if (part === "wal" && !mayReplace(config)) return undefined;
+    const path = part === "wal" ? dirs.wal : dirs.db;
+    const reason = "it was removed, moved or replaced";
+    return new DamageError(`${path}: ${reason}`, { part, path, offset: -1, reason });
+  }
+
+  async #repair(damage: DamageError): Promise<void> {
+    const [environment, member] = [this.#environment, this.#member];
+    if (damage === member.damage.wal)
+      return this.#onRepaired(damage, "memory", await renewLog(environment, member, damage.path));
+    if (await this.#rewriteFromCache(damage)) return this.#onRepaired(damage, "memory", undefined);
+    if (!this.#mayStop(damage)) return;
+    if (damage.part === "database") {
+      const peerUrls = otherPeerUrls(member.state.cluster.members(), member.config);
+      this.#prepared ??= await prepareReplacement(environment, member, peerUrls);
+    }
+    await handOverLeadership(member);
+    if (member.isStopping || !this.#mayStop(damage)) return;
+    // The files may be back, or a snapshot of the leader may have replaced the database.
+    if (member.damage.current === undefined && member.misplacement === undefined) return;
+    member.logger.warn("stopping this member to repair it", { damage: damage.message });
+    member.end(new RepairStop(damage, this.#prepared));
+    this.#dueMs = Number.POSITIVE_INFINITY;
+  }
+
+  /** The only voter's clients have nowhere else to go, and a lost write is often still in its cache. */
+  async #rewriteFromCache(damage: DamageError): Promise<boolean> {
+    const member = this.#member;
+    const isAlone = member.state.cluster.votingMembers().every(({ id }) => id === member.memberId);
+    if (!isAlone || member.misplacement !== undefined || damage !== member.state.backend.damage) return false;
+    // It fails if a damaged page is not cached.
+    await member.defragmentation.run().catch(() => undefined);
+    return member.damage.database === undefined;
+  }
+
+  #mayStop({ part }: DamageError): boolean {
+    const { clock, memberId, peers, state } = this.#member;
+    const others = state.cluster.members().filter(({ id }) => id !== memberId);
+    const refusal = stopRefusal({
+      memberId,
+      isLearner: state.cluster.isLocalMemberLearner,
+      others: others.map(({ id, isLearner }) => {
+        const sinceMs = peers.activeSinceMs(id);
+        return { id, isLearner, connectedMs: sinceMs === undefined ? undefined : clock.now() - sinceMs };
+      }),
+      waitedMs: clock.now() - (this.#sinceMs ?? 0),
+      keepsId: part === "database",
+    });
+    if (refusal === undefined) return true;
+    this.#logWait ??= waitLog(this.#member, "waiting to stop this member for its repair");
+    this.#logWait(refusal);
+    return false;
+  }
+}
+
+/** Keeps `log-mark.ts`'s file current. Undefined if this member has none. */
+export function logMarkJob(environment: RepairEnvironment, member: Member): Job | undefined {
+  if (!keepsLogMark(member.config)) return undefined;
+  let marked = 0;
+  let saving = Promise.resolve();
+  const save = async (): Promise<void> => {
+    const { storage } = member.stored;
+    const index = Math.min(member.appliedIndex, storage.lastIndex());
+    // A durable entry of an earlier term may be about to be replaced by the one that was applied.
+    if (index <= marked || storage.term(index) !== member.header.raftTerm || member.misplacement !== undefined) return;
+    await saveLogMark(environment, member.memberId, index);
+    marked = index;
+  };
+  // A full disk leaves the earlier mark, which is still true.
+  const saveNext = (): Promise<void> => {
+    saving = saving.then(save).catch(passFileError);
+    return saving;
+  };
+  const job = periodicJob(member, { periodMs: MARK_MS, failureMessage: "failed to mark the WAL's end" }, saveNext);
+  return { start: () => job.start(), stop: () => Promise.all([job.stop(), saveNext()]).then(() => undefined) };
+}
