@@ -1,11 +1,21 @@
 /** Members that have found damage on their own disk. */
-import { damageOf, identityFlags, nameOf, replaceStep, responding } from "../cluster-facts.ts";
+import { damageOf, identityFlags, metricsOf, nameOf, replaceStep, responding } from "../cluster-facts.ts";
 import type { Etcdctl, Results, Step } from "../finding.ts";
 import type { RespondingMember, Survey } from "../survey.ts";
 
 export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of responding(survey)) {
     const evidence = damageOf(member);
+    const repairs = repairsOf(member);
+    if (evidence.length === 0 && repairs.length > 0)
+      yield {
+        code: "disk-repaired",
+        severity: "warning",
+        memberId: member.id,
+        summary: `member ${nameOf(member)} has repaired damaged files within the last 24 hours`,
+        evidence: repairs,
+        remedy: [{ text: "Check its disk. Its log says what was damaged, and where the files were set aside." }],
+      };
     if (evidence.length === 0) continue;
     const isAlone = survey.hasMemberList && survey.members.every((other) => other === member || other.isLearner);
     yield {
@@ -13,12 +23,17 @@ export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
       severity: "critical",
       memberId: member.id,
       summary: `the disk of member ${nameOf(member)} is damaged`,
-      evidence,
+      evidence: [...evidence, ...repairs],
       remedy: isAlone
         ? rescueSteps(member, etcdctl)
         : [replaceStep(survey, member, "Check its disk. While the others have a quorum, stop it, and")],
     };
   }
+}
+
+function repairsOf(member: RespondingMember): string[] {
+  const samples = metricsOf(member)?.get("etcd_ts_disk_recent_repairs") ?? [];
+  return samples.filter(({ value }) => value > 0).map(({ labels, value }) => `repairs by ${labels.method}: ${value}`);
 }
 
 function rescueSteps(member: RespondingMember, etcdctl: Etcdctl): Step[] {
