@@ -85,6 +85,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The {{ $labels.part }} of {{ $labels.instance }} is damaged: etcdctl doctor prints the next step."
+      - alert: EtcdDiskRepaired
+        expr: sum without (method) (etcd_ts_disk_recent_repairs{job="etcd"}) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has repaired damaged files within the last 24 hours: check its disk."
       - alert: EtcdMaintenanceFails
         expr: increase(etcd_ts_maintenance_failures_total{job="etcd"}[15m]) > 0
         for: 20m

@@ -62,6 +62,7 @@ const CASES: Readonly<Record<string, Case>> = {
   EtcdAlarmRaised: oneMember('etcd_debugging_server_alarms{alarm_type="NOSPACE"}', level(0), level(1)),
   EtcdHashMismatch: oneMember("etcd_ts_maintenance_hash_mismatch", level(0), level(1)),
   EtcdDiskDamaged: oneMember('etcd_ts_disk_damaged{part="database"}', level(0), level(1)),
+  EtcdDiskRepaired: oneMember('etcd_ts_disk_recent_repairs{method="peer"}', level(0), level(1)),
   EtcdMaintenanceFails: oneMember("etcd_ts_maintenance_failures_total", level(9), perMinute(1)),
   EtcdQuotaRescued: oneMember('etcd_ts_maintenance_actions_total{action="disarm"}', level(9), perMinute(1)),
   EtcdMemberReplaced: oneMember("process_start_time_seconds", level(-3600), perMinute(60), {
