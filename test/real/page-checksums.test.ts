@@ -77,7 +77,9 @@ test("etcd's Go client takes reads and writes past a damaged member", {
   skip: missing("etcdctl"),
   timeout,
 }, async () => {
-  const cluster = await ProcessCluster.start(["ours", "ours", "ours"], { flags: ["--scrub-interval=1s"] });
+  const cluster = await ProcessCluster.start(["ours", "ours", "ours"], {
+    flags: ["--scrub-interval=1s", "--auto-maintenance=false"],
+  });
   try {
     const victim = await cluster.ready();
     etcdctl(victim.url, "put", "key", "balance=1000");

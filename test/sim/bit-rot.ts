@@ -38,11 +38,11 @@ export function dropChecksums(disk: SimulatedDisk): void {
 export const LIES = ["flips", "zeroes", "loses", "misplaces"] as const;
 export type Lie = (typeof LIES)[number];
 
-/** From now on, some writes of the database's pages go wrong without an error. */
-export function lieAboutWrites(disk: SimulatedDisk, lie: Lie, random: SeededRandom): void {
+/** From now on, some writes of the database's pages, or of the files under `prefix`, go wrong without an error. */
+export function lieAboutWrites(disk: SimulatedDisk, lie: Lie, random: SeededRandom, prefix: string = DATABASE): void {
   disk.alterWrite = (path, write) => {
     const { position } = write;
-    if (!path.startsWith(DATABASE) || position < 2 * PAGE_BYTES || !random.chance(0.2)) return write;
+    if (!path.startsWith(prefix) || position < 2 * PAGE_BYTES || !random.chance(0.2)) return write;
     const bytes = Buffer.concat(write.parts);
     if (lie === "loses") return { parts: [], position };
     if (lie === "misplaces")

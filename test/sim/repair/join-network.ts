@@ -71,6 +71,17 @@ export class JoinNetwork {
     };
   }
 
+  /** etcd's Snapshot call, in one piece. */
+  snapshot(node: SimulatedNode, endpoint: string): Promise<{ clusterId: bigint; bytes: Uint8Array }> {
+    return this.#request(node, node.name, endpoint, async ({ running }) => {
+      if (!running?.member.isPublished) throw new Error("not serving");
+      const snapshot = await running.maintenance.snapshot();
+      const pieces: Uint8Array[] = [];
+      for await (const piece of snapshot.pieces) pieces.push(piece.slice());
+      return { clusterId: running.member.clusterId, bytes: Buffer.concat([...pieces, snapshot.digest()]) };
+    });
+  }
+
   /** The running members that list this node and reach it. */
   dialers(node: SimulatedNode): SimulatedNode[] {
     return this.#cluster.alive.filter(

@@ -1,0 +1,206 @@
+/** A cluster whose members repair their own files, in their process, as `repairing-server.ts` has them do. */
+import { utf8 } from "../../../src/base/bytes.ts";
+import { GrpcCode } from "../../../src/base/errors/grpc-code.ts";
+import { RequestField } from "../../../src/core/apply/raft-request.ts";
+import { KVService, PutRequest, RangeRequest, RangeResponse } from "../../../src/proto/generated/rpc.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../src/server/default-config.ts";
+import { mayJoin, planStart } from "../../../src/server/join/joining-start.ts";
+import type { MemberConfig } from "../../../src/server/member-config.ts";
+import type { Outside } from "../../../src/server/member-environment.ts";
+import type { RepairEnvironment } from "../../../src/server/repair/repair-environment.ts";
+import { SelfRepair } from "../../../src/server/repair/self-repair.ts";
+import { type DataDir, dataDir } from "../../../src/storage/data-dir.ts";
+import type { ClusterOptions } from "../cluster.ts";
+import type { SimulatedDisk } from "../disk.ts";
+import { memberNetwork } from "../member-network.ts";
+import type { SimulatedNode } from "../node.ts";
+import { supervise } from "../scenario.ts";
+import { beginCall } from "../served-calls.ts";
+import { RepairCluster } from "./repair-cluster.ts";
+
+export const DIRS: DataDir = dataDir("data", "");
+/** So little is cached that reads go to the disk, and segments are so short that the first is soon purged. */
+const CONFIG = {
+  backendCacheBytes: 1,
+  scrubIntervalMs: 3000,
+  walSegmentBytes: 32 * 1024,
+  features: DEFAULT_SERVER_CONFIG.features,
+};
+
+function expectedValue(key: string): Uint8Array {
+  return utf8(`value of ${key} `.repeat(25));
+}
+
+export function healing(
+  options: Partial<ClusterOptions>,
+  story: (cluster: HealingCluster) => Promise<void>,
+): Promise<void> {
+  const cluster = new HealingCluster({ seed: 1, members: 3, ...options, config: { ...CONFIG, ...options.config } });
+  return supervise(cluster, async () => {
+    cluster.startAll();
+    await cluster.requireRepaired();
+    await story(cluster);
+  });
+}
+
+export class HealingCluster extends RepairCluster {
+  /** Nodes whose process has exited, with the reason. */
+  readonly exited: Map<SimulatedNode, unknown> = new Map();
+  /** The method of each repair, by node. */
+  readonly methods: Map<string, string[]> = new Map();
+  readonly #repairs = new Map<SimulatedNode, SelfRepair>();
+  #keys = 0;
+
+  constructor(options: ClusterOptions) {
+    super(options);
+    for (const node of this.nodes) {
+      const { onStart } = node;
+      node.onStart = (running) => {
+        onStart?.(running);
+        this.#repairs.get(node)!.attach(running.member, { mayRestart: true });
+      };
+    }
+    const add = this.log.add.bind(this.log);
+    this.log.add = (line) => {
+      if (line.message === "repaired this member")
+        this.methods.set(line.node, [...(this.methods.get(line.node) ?? []), line.fields.method as string]);
+      add(line);
+    };
+  }
+
+  override start(node: SimulatedNode): void {
+    this.#repairs.delete(node);
+    this.exited.delete(node);
+    this.#startInProcess(node);
+  }
+
+  #startInProcess(node: SimulatedNode): void {
+    const config = { ...node.config, ...this.flags.get(node) };
+    const network = memberNetwork(this.network, node);
+    const planJoin = async (_: MemberConfig, outside: Outside): ReturnType<typeof planStart> => {
+      const environment = this.#environment(node, config, outside);
+      if (!this.#repairs.has(node)) this.#repairs.set(node, new SelfRepair(environment));
+      await this.#repairs.get(node)!.beforeStart();
+      return mayJoin(config) ? planStart(environment, { isDialed: async () => false, release() {} }) : undefined;
+    };
+    let hasEnded = false;
+    const onEnd = async (reason: unknown): Promise<void> => {
+      const [repair, { process }] = [this.#repairs.get(node)!, node];
+      if (hasEnded) return;
+      hasEnded = true;
+      if (!repair.concerns(reason)) this.findings.report(`${node.name} ended: ${(reason as Error).stack}`);
+      await new Promise<void>((resolve) => process.setTimer(1, resolve));
+      // A damaged database may fail its last commit.
+      await node.stopInProcess().catch(() => undefined);
+      if (!process.alive) return;
+      if (await repair.repair(reason)) this.#startInProcess(node);
+      else this.exited.set(node, reason);
+    };
+    node.onEnd = (reason) => void onEnd(reason);
+    node.start({ network, config, planJoin }).catch(onEnd);
+  }
+
+  #environment(node: SimulatedNode, config: MemberConfig, outside: Outside): RepairEnvironment {
+    const { requests } = memberNetwork(this.network, node);
+    return {
+      ...outside,
+      config,
+      dirs: DIRS,
+      closed: new AbortController().signal,
+      admin: this.joins.admin(node),
+      peers: this.joins.peers(node),
+      archive: undefined,
+      backup: undefined,
+      hashKv: (...args) => requests.hashKv(...args),
+      withPeerDatabase: async (endpoint, use) => {
+        const { clusterId, bytes } = await this.joins.snapshot(node, endpoint);
+        async function* chunks(): AsyncGenerator<Uint8Array> {
+          yield bytes;
+        }
+        return use({ clusterId, sizeBytes: bytes.length, chunks });
+      },
+    };
+  }
+
+  /** Writes a new key through one member, and reads all keys from another. */
+  override write(through?: SimulatedNode): void {
+    const serving = this.alive.filter(({ running }) => running!.member.isPublished);
+    if (serving.length === 0) return;
+    const any = (): SimulatedNode => serving[this.random.integer(serving.length)]!;
+    const key = `key${this.#keys++}`;
+    const request = PutRequest.encode(PutRequest.create({ key: utf8(key), value: expectedValue(key) }));
+    (through ?? any()).running!.member.proposer.request(RequestField.Put, request).then(
+      () => this.acknowledged.push(key),
+      () => undefined,
+    );
+    if (this.#keys % 8 === 0) this.checkRead(any());
+  }
+
+  checkRead(node: SimulatedNode): void {
+    const request = RangeRequest.create({ key: utf8("key"), rangeEnd: utf8("kez"), serializable: true });
+    const call = beginCall(node, KVService.range.path, RangeRequest.encode(request));
+    this.world.setTimer(500, () => {
+      const { error, finished, sent } = call;
+      // A learner refuses reads too.
+      const isRefusal = error?.code === GrpcCode.Unavailable || error?.code === GrpcCode.FailedPrecondition;
+      this.findings.check(error === undefined || isRefusal, () => `a wrong answer: ${error!.message}`);
+      if (error !== undefined || !finished) return;
+      for (const { key, value } of RangeResponse.decode(sent[0]!).kvs) {
+        const name = Buffer.from(key).toString();
+        this.findings.check(
+          Buffer.from(value).equals(expectedValue(name)),
+          () => `a wrong byte in ${name} of ${node.name}`,
+        );
+      }
+    });
+  }
+
+  /** With 200 keys the WAL no longer begins with the first entry. */
+  async fill(keys: number, through?: SimulatedNode): Promise<void> {
+    const count = this.acknowledged.length + keys;
+    const writer = this.world.setRepeating(20, () => this.write(through));
+    await this.require("the keys are written", () => this.acknowledged.length >= count, 30_000);
+    writer.cancel();
+    await this.run(1500);
+  }
+
+  /** Stops a member gracefully, lets `change` alter its files, and starts it. */
+  async whileStopped(node: SimulatedNode, change: (disk: SimulatedDisk) => Promise<unknown>): Promise<void> {
+    await this.await(node.stopInProcess(), 30_000, "a stop");
+    await this.await(change(node.disk), 30_000, "a change of the files");
+    this.crash(node, false);
+    this.start(node);
+  }
+
+  /** No member knows of damage, and all have the same data. */
+  async requireHealed(): Promise<void> {
+    const isIntact = ({ alive, running }: SimulatedNode): boolean =>
+      alive && running!.member.damage.current === undefined && running!.member.misplacement === undefined;
+    await this.require("no member is damaged", () => this.nodes.every(isIntact) && this.isWhole);
+    await this.requireRepaired();
+    await this.run(1000);
+    const revision = Math.min(...this.nodes.map(({ running }) => running!.member.state.store.revision));
+    const hashing = Promise.all(this.nodes.map(({ running }) => running!.maintenance.hashKv(revision)));
+    const hashes = new Set((await this.await(hashing, 10_000, "the hashes")).map(({ hash }) => hash));
+    this.findings.check(hashes.size === 1, () => "the members' hashes differ");
+    for (const node of this.nodes) this.checkRead(node);
+    await this.run(600);
+  }
+}
+
+/** Overwrites a part of a file, or cuts it off at `position`. */
+export async function overwrite(
+  disk: SimulatedDisk,
+  path: string,
+  position: number,
+  bytes: Uint8Array | "cut",
+): Promise<void> {
+  const file = await disk.open(path, "write");
+  await (bytes === "cut" ? file.truncate(position) : file.writev([bytes], position));
+  await file.datasync();
+  await file.close();
+}
+
+export async function segmentsOf(disk: SimulatedDisk): Promise<string[]> {
+  return (await disk.list(DIRS.wal)).filter((name) => name.endsWith(".wal")).map((name) => `${DIRS.wal}/${name}`);
+}
