@@ -227,6 +227,9 @@ for (const [part, prefix] of [
           const victim = seed % 2 === 0 ? cluster.leader! : follower(cluster);
           const { disk } = victim;
           lieAboutWrites(disk, lie, cluster.random.fork(), prefix);
+          // A disk that goes on lying uses up the day's repairs.
+          const lying = disk.alterWrite!;
+          disk.alterWrite = (path, write) => (cluster.methods.size > 0 ? write : lying(path, write));
           await cluster.fill(
             40,
             cluster.nodes.find((node) => node !== victim),
