@@ -49,8 +49,8 @@ export async function runVerify(
   if (!Object.values(verdicts).some(({ isDamaged }) => isDamaged)) return;
   throw new ToolError(`${goQuote(path)} is damaged`).withHint(
     isDirectory
-      ? "replace the member with `etcd --join URL --join-replace` on an empty directory, or restore a backup."
-      : "copy the backup again from its source, or use an earlier one.",
+      ? "replace the member with `etcd --join URL --join-replace` on an empty directory. For the only member, use `etcdutl recover` or a backup."
+      : "copy the backup again from its source, or use an earlier one. `snapshot restore --salvage` takes what is intact.",
   );
 }
 

@@ -37,14 +37,15 @@ export async function nextStep(damage: DamageError, config: Settings, fileSystem
   const moves = [await aside(dirs.member), ...(config.walDir === "" ? [] : [await aside(dirs.wal)])].join(" and ");
   const joinFlags = config.join?.length ? "--join-replace" : "--join=CLIENT_URL_OF_ANOTHER_MEMBER --join-replace";
   const rejoin = config.autoBootstrap === true ? "start it again" : `start it with \`${joinFlags}\``;
-  const alone = damage.part === "wal" ? "recover what is intact" : "restore a backup";
+  const restore =
+    damage.part === "wal" ? "" : `, or restore a backup with ${quoted(rebuildCommand("restore", config))}`;
   return (
     `if the other members have a quorum, run ${moves}, and ${rejoin}. ` +
-    `If this is the only member, ${alone} with ${quoted(rebuildCommand(damage, config))}`
+    `If this is the only member, recover what is intact with ${quoted(rebuildCommand("recover", config))}${restore}`
   );
 }
 
-function rebuildCommand({ part }: DamageError, config: Settings): string[] {
+function rebuildCommand(way: "recover" | "restore", config: Settings): string[] {
   const { root } = dataDir(config.dataDir, config.walDir);
   const peerUrls = config.advertisePeerUrls.map(({ text }) => text);
   const target = [
@@ -53,7 +54,7 @@ function rebuildCommand({ part }: DamageError, config: Settings): string[] {
     `--initial-advertise-peer-urls=${peerUrls.join(",")}`,
   ];
   const archive = config.backupUrl ? redactUrls(config.backupUrl) : undefined;
-  if (part === "wal") {
+  if (way === "recover") {
     const walDir = config.walDir === "" ? [] : [`--source-wal-dir=${config.walDir}`];
     const backup = archive === undefined ? [] : [`--backup-url=${archive}`];
     return ["etcdutl", "recover", root, ...walDir, ...backup, ...target];

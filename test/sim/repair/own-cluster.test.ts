@@ -60,12 +60,14 @@ async function startEarly(cluster: RepairCluster, node: SimulatedNode): Promise<
   return volume;
 }
 
-async function fill(cluster: RepairCluster, node: SimulatedNode): Promise<void> {
-  for (let i = 0; !alarms(cluster).includes(idOf(node)); i++) {
+/** Returns the member whose quota raised the alarm. Its file happened to be the first to fill. */
+async function fill(cluster: RepairCluster): Promise<SimulatedNode> {
+  for (let i = 0; alarms(cluster).length === 0; i++) {
     assert.ok(i < 1000, "no alarm");
-    requestPut(node, "key", 7000).catch(() => undefined);
+    requestPut(cluster.nodes[2]!, "key", 7000).catch(() => undefined);
     await cluster.run(50);
   }
+  return cluster.nodes.find((node) => alarms(cluster).includes(idOf(node)))!;
 }
 
 async function raise(cluster: RepairCluster, memberID: bigint, alarm: AlarmType): Promise<void> {
@@ -236,8 +238,7 @@ testRules([
     members: 3,
     config: QUOTA,
     async situation(cluster) {
-      const node = cluster.nodes[2]!;
-      await fill(cluster, node);
+      const node = await fill(cluster);
       const id = idOf(node);
       cluster.wipe(node);
       await cluster.require("the successor votes", () => cluster.isWhole);
@@ -296,8 +297,7 @@ test("a Kubernetes cluster becomes writable again if the only alarmed member is 
       cluster.start(node);
       await cluster.requireRepaired();
       await put(cluster, node, "compact_rev_key", "0");
-      await fill(cluster, node);
-      cluster.wipe(node);
+      cluster.wipe(await fill(cluster));
       await cluster.requireWritable(120_000);
     },
     { ...QUOTA, quotaBackendBytes: 1e9 },
