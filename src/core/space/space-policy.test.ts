@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type DefragmentationContext, defragmentationNeed } from "./space-policy.ts";
+import { type DefragmentationContext, defragmentationNeed, threatensReserve } from "./space-policy.ts";
 
 const MIB = 2 ** 20;
 
@@ -29,4 +29,12 @@ test("defragmentation is due at the documented thresholds", () => {
     });
     assert.equal(need?.staggerMs, staggerMs, JSON.stringify([size, inUse, context]));
   }
+});
+
+test("a file threatens the reserve in its last quarter, once it has grown by a quarter of it", () => {
+  const threatens = (sizeBytes: number, smallestBytes: number, reserveBytes = 200): boolean =>
+    threatensReserve({ sizeBytes, smallestBytes }, { quotaBytes: 1000, reserveBytes });
+  assert.deepEqual([threatens(1149, 0), threatens(1150, 0)], [false, true]);
+  assert.deepEqual([threatens(1300, 1251), threatens(1300, 1250)], [false, true]);
+  assert.equal(threatens(1300, 1300, 0), false);
 });

@@ -9,6 +9,8 @@ const ROUTINE_BYTES_MIN = 100 * 1024 * 1024;
 const ADVICE_RATIO = 0.7;
 /** During a restriction, less expired history than this share of the quota is left to the next regular compaction. */
 const RESCUE_RATIO = 0.025;
+/** Of the reserve: the room that is kept for a compaction's next commit, and the least growth between two urgent runs. */
+const RESERVE_MARGIN_SHARE = 1 / 4;
 
 /**
  * The least duration of an alarm or a restriction. It limits the flapping that a request larger than the remaining room
@@ -96,6 +98,22 @@ function relievesRestriction(usage: SpaceUsage): boolean {
   if (hasRoom({ ...usage, sizeBytes: packedBytes }) || hasFreePages({ sizeBytes, inUseBytes: packedBytes }))
     return true;
   return sizeBytes >= quotaBytes + reserveBytes / 2 && sizeBytes - packedBytes >= reserveBytes / 4;
+}
+
+/**
+ * During a restriction: whether the file is about to pass the reserve, so that a defragmentation cannot wait. A compaction
+ * joins leaves of large values into longer ones, which fit none of the runs that it frees.
+ *
+ * `smallestBytes` is the file's least size since the last defragmentation. Growth since then counts, not free pages,
+ * since pages that a reader pins are in use. That also rules out a series of runs that gain nothing.
+ */
+export function threatensReserve(
+  { sizeBytes, smallestBytes }: { sizeBytes: number; smallestBytes: number },
+  { quotaBytes, reserveBytes }: { quotaBytes: number; reserveBytes: number },
+): boolean {
+  const marginBytes = RESERVE_MARGIN_SHARE * reserveBytes;
+  if (reserveBytes === 0 || sizeBytes - smallestBytes < marginBytes) return false;
+  return sizeBytes >= quotaBytes + reserveBytes - marginBytes;
 }
 
 /** How many members go before this one: by ID, and the leader last. All see the same compaction at the same time. */

@@ -39,6 +39,20 @@ export function maintenanceJobs(
       throw error;
     }
   };
+  const keepReserve = (): void => {
+    if (defragmentation.isUrgent() && mayMaintain(member)) defragmentation.startIfUrgent();
+  };
+  // The wait ends with the run, even a failed one. It includes the wait for a leader.
+  const holdsCompaction = (): boolean => {
+    guard.prepareSpan();
+    keepReserve();
+    return defragmentation.isUrgent() && !holdsEvidence(member);
+  };
+  const startKeepingReserve = (): void => {
+    member.compactions.mustWait = holdsCompaction;
+    // Other members admit writes by the size of their own files.
+    member.onApplied.add(keepReserve);
+  };
   const every = (periodMs: number, failureMessage: string, run: () => Promise<void>): Job =>
     periodicJob(member, { periodMs, failureMessage }, run);
   return [
@@ -46,6 +60,7 @@ export function maintenanceJobs(
     timerJob(member.clock, { periodMs: SPACE_CHECK_MS, runsAtStart: true }, () => rescue.sample()),
     { start: () => void member.onApplied.add(() => guard.inform()), stop: () => undefined },
     timerJob(member.clock, { periodMs: SPACE_CHECK_MS, runsAtStart: true }, () => guard.review()),
+    { start: startKeepingReserve, stop: () => undefined },
     every(SPACE_CHECK_MS, "failed to measure the free disk space", () => guard.measureDisk()),
     every(SPACE_CHECK_MS, "automatic maintenance failed", keepSpace),
     timerJob(member.clock, { periodMs: ADVICE_CHECK_MS }, () => advice.check()),
@@ -54,7 +69,10 @@ export function maintenanceJobs(
 }
 
 /** Under CORRUPT, or on a damaged disk, the files are evidence, and stay as they are. */
-function mayMaintain({ isPublished, leader, misplacement, state, damage }: Member): boolean {
-  if (damage.current !== undefined) return false;
-  return isPublished && leader !== NONE && misplacement === undefined && !state.alarms.isRaised(AlarmType.CORRUPT);
+function holdsEvidence({ misplacement, state, damage }: Member): boolean {
+  return damage.current !== undefined || misplacement !== undefined || state.alarms.isRaised(AlarmType.CORRUPT);
+}
+
+function mayMaintain(member: Member): boolean {
+  return member.isPublished && member.leader !== NONE && !holdsEvidence(member);
 }

@@ -42,6 +42,8 @@ export class CompactionRunner {
   readonly indexPauseMs: Histogram;
   keysTotal: number;
   lastUnixSeconds: number;
+  /** Asked before each span, when all deletions so far are committed and no reader is pinned. */
+  mustWait: () => boolean = () => false;
   #stopped: boolean;
   /** The database in use: jobs on another one end. */
   #backend: CompactedBackend | undefined;
@@ -128,6 +130,7 @@ export class CompactionRunner {
     let next: Uint8Array | undefined = EMPTY_BYTES;
     while (next !== undefined) {
       await this.#commit(backend);
+      while (!this.#isOver(backend) && this.mustWait()) await this.#pause(backend, WAIT_MS);
       if (this.#isOver(backend)) return;
       const reader = backend.pinCommitted();
       const endMs = this.#clock.now() + READER_MS_MAX;

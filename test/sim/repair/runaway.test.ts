@@ -1,155 +1,37 @@
 /** The quota guard, through the gRPC handlers and with its real timings. SIM_SEED and SIM_SEEDS choose the runs under faults. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { utf8 } from "../../../src/base/bytes.ts";
 import { QuotaGuard } from "../../../src/core/space/quota-guard.ts";
-import type { UnaryMethod } from "../../../src/net/transport/grpc/server-call.ts";
-import { AlarmType, DeleteRangeRequest, TxnRequest } from "../../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../../src/server/default-config.ts";
-import type { MemberConfig } from "../../../src/server/member-config.ts";
-import { FakeCall } from "../../support/fake-call.ts";
-import { assertUsageEqualsScan } from "../../support/usage-scan.ts";
+import { AlarmType } from "../../../src/proto/generated/rpc.ts";
+import { AutoDefragmentation } from "../../../src/server/upkeep/space/auto-defragmentation.ts";
 import { SimulatedDisk } from "../disk.ts";
 import type { SimulatedNode } from "../node.ts";
 import { SimulatedRequests } from "../peer-requests.ts";
-import { supervise } from "../scenario.ts";
-import { put, settled } from "../serving-cluster.ts";
-import { RepairCluster } from "./repair-cluster.ts";
+import { settled } from "../serving-cluster.ts";
+import {
+  assertWithinReserve,
+  compactOnce,
+  deleteWidgets,
+  fillWithLargeObjects,
+  LARGE_OBJECT_BYTES,
+  logged,
+  MINUTE_MS,
+  NO_RESCUE,
+  NO_SPACE,
+  OBJECT_BYTES,
+  OVERSHOOT_BYTES,
+  QUOTA_BYTES,
+  requireAdmitted,
+  requireConsistent,
+  type Story,
+  simulate,
+  stateOf,
+  TWO_RUNAWAYS,
+  WIDGETS,
+} from "./runaway-cluster.ts";
 
 const FIRST = Number(process.env.SIM_SEED ?? 1);
 const SEEDS = Number(process.env.SIM_SEEDS ?? 1);
-const QUOTA_BYTES = 2_000_000;
-const LIMIT_BYTES = 1.25 * QUOTA_BYTES;
-const OBJECT_BYTES = 5000;
-/** The writes of one commit, and the pages that it copies. */
-const OVERSHOOT_BYTES = 80_000;
-const MINUTE_MS = 60_000;
-const WIDGETS = "/registry/example.com/widgets/";
-const NO_SPACE = "etcdserver: mvcc: database space exceeded";
-
-const stateOf = (node: SimulatedNode) => node.running!.member.state;
-const isRestricting = (node: SimulatedNode): boolean => stateOf(node).admission!.guard!.isRestricting;
-const logged = (cluster: RepairCluster, text: string) =>
-  cluster.log.lines.filter(({ message }) => message.includes(text));
-
-/** The clients of a control plane. */
-class Clients {
-  /** The calls by resource. A call whose member crashed never finishes. */
-  readonly calls = new Map<string, FakeCall[]>();
-  largestFileBytes = 0;
-  readonly #cluster: RepairCluster;
-
-  constructor(cluster: RepairCluster) {
-    this.#cluster = cluster;
-  }
-
-  put(resource: string, name: string, value: string): FakeCall {
-    const success = [{ requestPut: { key: utf8(resource + name), value: utf8(value) } }];
-    return this.#call(resource, "Txn", TxnRequest.encode({ success }));
-  }
-
-  delete(resource: string, name: string): FakeCall {
-    return this.#call(resource, "DeleteRange", DeleteRangeRequest.encode({ key: utf8(resource + name) }));
-  }
-
-  async outcome(call: FakeCall): Promise<string> {
-    await this.#cluster.require("a response", () => call.finished, 10_000);
-    return call.error?.message ?? "ok";
-  }
-
-  /** Repeats a write until the result's `cancel()`. */
-  every(periodMs: number, write: (round: number) => void): { cancel(): void } {
-    let round = 0;
-    return this.#cluster.world.setRepeating(periodMs, () => write(round++));
-  }
-
-  renewLeases(): { cancel(): void } {
-    return this.every(500, (round) => this.put("/registry/leases/", `nodes/${round % 5}`, "x".repeat(300)));
-  }
-
-  grow(resource = WIDGETS): { cancel(): void } {
-    return this.every(70, (round) => this.put(resource, `ns/${round}`, "x".repeat(OBJECT_BYTES)));
-  }
-
-  refusals(resource: string): string[] {
-    const messages = (this.calls.get(resource) ?? []).map(({ error }) => error?.message ?? "");
-    return messages.filter((message) => message.startsWith(NO_SPACE));
-  }
-
-  #call(resource: string, method: string, request: Uint8Array): FakeCall {
-    const { alive, random } = this.#cluster;
-    const call = new FakeCall();
-    if (!this.calls.has(resource)) this.calls.set(resource, []);
-    this.calls.get(resource)!.push(call);
-    const serving = alive.filter(({ running }) => running!.member.isPublished);
-    if (serving.length === 0) return call;
-    for (const node of serving)
-      this.largestFileBytes = Math.max(this.largestFileBytes, stateOf(node).backend.sizeBytes);
-    const { methods } = serving[random.integer(serving.length)]!.running!;
-    (methods.get(`/etcdserverpb.KV/${method}`) as UnaryMethod).handle(call, request);
-    return call;
-  }
-}
-
-type Story = (cluster: RepairCluster, clients: Clients) => Promise<void>;
-type Options = { members?: number; seed?: number; isKubernetes?: boolean } & Partial<MemberConfig>;
-
-function simulate(story: Story, { members = 1, seed = 1, isKubernetes = true, ...flags }: Options = {}): Promise<void> {
-  const config = {
-    quotaBackendBytes: QUOTA_BYTES,
-    features: DEFAULT_SERVER_CONFIG.features,
-    purgeMs: 30_000,
-    rescueCompactionRetentionMs: 20_000,
-    ...flags,
-  };
-  const cluster = new RepairCluster({ seed, members, config });
-  return supervise(cluster, async () => {
-    cluster.startAll();
-    await cluster.requireRepaired();
-    if (isKubernetes) await put(cluster, cluster.leader!, "compact_rev_key", "0");
-    await story(cluster, new Clients(cluster));
-  });
-}
-
-/** Deletes each widget as the API server does one with two finalizers, and retries what is refused. */
-async function deleteWidgets(cluster: RepairCluster, clients: Clients): Promise<void> {
-  const marked = (finalizers: string): string =>
-    `{"metadata":{"deletionTimestamp":"2027-01-01T00:00:00Z","finalizers":${finalizers}}}`.padEnd(OBJECT_BYTES + 70);
-  const names: string[] = [];
-  stateOf(cluster.leader!).store.index.scan(WIDGETS, `${WIDGETS}~`, Number.POSITIVE_INFINITY, ({ key, isLive }) => {
-    if (isLive) names.push(key.slice(WIDGETS.length));
-  });
-  const endMs = cluster.world.now() + 20 * MINUTE_MS;
-  for (const name of names) {
-    for (const value of [marked('["a","b"]'), marked('["a"]')])
-      while ((await clients.outcome(clients.put(WIDGETS, name, value))) !== "ok") {
-        assert.ok(cluster.world.now() < endMs, "the cure is stuck");
-        await cluster.run(1000);
-      }
-    assert.equal(await clients.outcome(clients.delete(WIDGETS, name)), "ok");
-    await cluster.run(20);
-  }
-}
-
-async function requireAdmitted(cluster: RepairCluster, clients: Clients): Promise<void> {
-  await cluster.require("the restriction ends", () => !cluster.nodes.some(isRestricting));
-  assert.equal(await clients.outcome(clients.put(WIDGETS, "ns/new", "x")), "ok");
-  assert.equal(await clients.outcome(clients.put("/registry/events/", "ns/new", "x")), "ok");
-}
-
-async function requireConsistent(cluster: RepairCluster): Promise<void> {
-  const isQuiet = (): boolean => {
-    const stores = cluster.nodes.map((node) => stateOf(node).store);
-    const positions = new Set(stores.map(({ revision, compactRevision }) => `${revision} ${compactRevision}`));
-    return positions.size === 1 && stores.every(({ compaction }) => compaction === undefined);
-  };
-  await cluster.require("the members are at one revision", isQuiet);
-  for (const node of cluster.nodes) assertUsageEqualsScan(stateOf(node).store);
-  const hashing = Promise.all(cluster.nodes.map(({ running }) => running!.maintenance.hashKv(0)));
-  const hashes = await cluster.await(hashing, MINUTE_MS, "the hashes");
-  assert.equal(new Set(hashes.map(({ hash }) => hash)).size, 1);
-  assert.deepEqual(logged(cluster, "hashes differ"), []);
-}
 
 for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
   test(`a resource grows without end under crashes, partitions and snapshots, and is cured (seed ${seed})`, () =>
@@ -163,7 +45,6 @@ for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
         await cluster.requireRepaired();
         assert.notDeepEqual(logged(cluster, "applied snapshot"), [], "a member installed a snapshot");
         writers[1]!.cancel();
-        assert.ok(clients.largestFileBytes < LIMIT_BYTES + OVERSHOOT_BYTES, `${clients.largestFileBytes}`);
         await settled(cluster);
         await deleteWidgets(cluster, clients);
         await requireAdmitted(cluster, clients);
@@ -171,12 +52,67 @@ for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
         await requireConsistent(cluster);
         assert.deepEqual(clients.refusals("/registry/leases/"), []);
         assert.deepEqual(logged(cluster, "raising alarm"), []);
-        // The cure's compactions copy pages, which may extend the file until the next defragmentation.
-        assert.ok(clients.largestFileBytes < 1.5 * QUOTA_BYTES, `${clients.largestFileBytes}`);
+        assertWithinReserve(clients);
+      },
+      { members: 3, seed },
+    ));
+
+  test(`large objects are cured within the reserve, beside the API server's compactor (seed ${seed})`, () =>
+    simulate(
+      async (cluster, clients) => {
+        const writers = [clients.renewLeases(), clients.compact()];
+        await fillWithLargeObjects(cluster, clients);
+        const earlier = clients.calls.get("compactions")?.length ?? 0;
+        await deleteWidgets(cluster, clients, LARGE_OBJECT_BYTES);
+        const compactions = clients.calls.get("compactions")!.slice(earlier);
+        assert.ok(
+          compactions.some(({ ended, error }) => ended && error === undefined),
+          "the compactor succeeded",
+        );
+        await requireAdmitted(cluster, clients);
+        for (const writer of writers) writer.cancel();
+        await requireConsistent(cluster);
+        for (const resource of ["/registry/leases/", "compact_rev_key", "compactions"])
+          assert.deepEqual(clients.refusals(resource), []);
+        assert.deepEqual(logged(cluster, "raising alarm"), []);
+        assertWithinReserve(clients);
       },
       { members: 3, seed },
     ));
 }
+
+test("a compaction of large objects stays within the reserve, also under a pinned reader; without urgent runs it does not", async (t) => {
+  const story =
+    (isPinned: boolean): Story =>
+    async (cluster, clients) => {
+      clients.renewLeases();
+      await fillWithLargeObjects(cluster, clients, TWO_RUNAWAYS);
+      const reader = isPinned ? stateOf(cluster.leader!).backend.pinCommitted() : undefined;
+      await compactOnce(cluster, clients);
+      reader?.release();
+      assertWithinReserve(clients);
+      assert.deepEqual(clients.refusals("/registry/leases/"), []);
+    };
+  await simulate(story(false), NO_RESCUE);
+  await simulate(story(true), NO_RESCUE);
+  t.mock.method(AutoDefragmentation.prototype, "isUrgent", () => false);
+  await assert.rejects(simulate(story(true), NO_RESCUE), /the file passed the reserve/);
+});
+
+test("a compaction finishes although its urgent defragmentations fail", (t) =>
+  simulate(async (cluster, clients) => {
+    clients.renewLeases();
+    await fillWithLargeObjects(cluster, clients, TWO_RUNAWAYS);
+    const { backend, store } = stateOf(cluster.leader!);
+    let attempts = 0;
+    t.mock.method(backend, "defragment", () => {
+      if (store.compaction !== undefined) attempts++;
+      return Promise.reject(new Error("no space"));
+    });
+    await compactOnce(cluster, clients);
+    assert.ok(attempts >= 1 && attempts <= 4, `${attempts} attempts`);
+    assert.notDeepEqual(logged(cluster, "automatic maintenance failed"), []);
+  }, NO_RESCUE));
 
 test("only the culprit and events are refused, with no loop of maintenance; without the guard the simulation fails", async (t) => {
   const story: Story = async (cluster, clients) => {
@@ -202,6 +138,7 @@ test("only the culprit and events are refused, with no loop of maintenance; with
     await cluster.run(2 * MINUTE_MS);
     assert.equal(logged(cluster, "the quota is reached").length, restrictions);
     assert.deepEqual(logged(cluster, "raising alarm"), []);
+    assertWithinReserve(clients);
   };
   await simulate(story);
   t.mock.method(QuotaGuard.prototype, "refuses", () => false);
@@ -220,6 +157,7 @@ test("one object that is rewritten without end is refused until its history has 
       await requireAdmitted(cluster, clients);
       assert.deepEqual(clients.refusals("/registry/leases/"), []);
       assert.deepEqual(logged(cluster, "raising alarm"), []);
+      assertWithinReserve(clients);
     },
     { members: 3 },
   ));
@@ -236,7 +174,7 @@ test("a second runaway is refused too; many small ones use up the reserve, and N
     clients.every(70, (round) => clients.put(`/registry/kind${round}/`, "a", "x".repeat(OBJECT_BYTES)));
     await cluster.require("the alarm", () => stateOf(cluster.leader!).alarms.isRaised(AlarmType.NOSPACE));
     await cluster.run(10_000);
-    assert.ok(clients.largestFileBytes < LIMIT_BYTES + OVERSHOOT_BYTES, `${clients.largestFileBytes}`);
+    assertWithinReserve(clients);
     assert.equal(await clients.outcome(clients.put("/registry/leases/", "a", "x")), NO_SPACE);
   }));
 

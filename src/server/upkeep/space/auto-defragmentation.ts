@@ -1,8 +1,9 @@
 /** Defragments this member when `core/space` says so, it is its turn, and the disk has room. */
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { NONE } from "../../../core/raft/types.ts";
 import { checksumNeed } from "../../../core/space/checksum-policy.ts";
-import { defragmentationNeed, staggerRank } from "../../../core/space/space-policy.ts";
+import { defragmentationNeed, staggerRank, threatensReserve } from "../../../core/space/space-policy.ts";
 import { AlarmType } from "../../../proto/generated/rpc.ts";
 import type { Member } from "../../member.ts";
 import { spaceUsage } from "./space-usage.ts";
@@ -13,7 +14,16 @@ const COPY_GROWTH = 1.2;
 
 type Parts = Pick<
   Member,
-  "clock" | "logger" | "config" | "metrics" | "memberId" | "leader" | "state" | "peers" | "defragmentation"
+  | "clock"
+  | "logger"
+  | "config"
+  | "metrics"
+  | "memberId"
+  | "leader"
+  | "state"
+  | "peers"
+  | "defragmentation"
+  | "isStopping"
 >;
 
 export class AutoDefragmentation {
@@ -24,6 +34,9 @@ export class AutoDefragmentation {
   /** After the last run. Another one on an unchanged database would gain nothing. */
   #last: { readonly compactRevision: number; readonly sizeBytes: number };
   #hasFailed: boolean;
+  #isRunning = false;
+  /** The file's least size since the last run, even a failed one. */
+  #smallestBytes = 0;
 
   constructor(member: Parts, freeDiskBytes: () => Promise<number>) {
     this.#member = member;
@@ -34,10 +47,31 @@ export class AutoDefragmentation {
     this.#hasFailed = false;
   }
 
+  /** Whether the file is about to pass the quota guard's reserve. */
+  isUrgent(): boolean {
+    const { backend, quota, admission } = this.#member.state;
+    const { sizeBytes } = backend;
+    this.#smallestBytes = Math.min(this.#smallestBytes, sizeBytes);
+    if (admission?.guard?.isRestricting !== true) return false;
+    const limits = { quotaBytes: quota.bytesMax, reserveBytes: admission.guard.reserveBytes };
+    return threatensReserve({ sizeBytes, smallestBytes: this.#smallestBytes }, limits);
+  }
+
+  /** Starts a run without a pause or a turn, even during a compaction. It does not replace the one that follows that. */
+  startIfUrgent(): void {
+    const member = this.#member;
+    if (this.#isRunning || !this.isUrgent() || member.state.backend.defragmentsInFlight > 0) return;
+    this.#run("the file is about to pass the quota guard's reserve").catch((error: unknown) => {
+      if (member.isStopping) return;
+      member.metrics.maintenance.failures++;
+      member.logger.warn("automatic maintenance failed", { error: reasonOf(error) });
+    });
+  }
+
   async runIfDue(): Promise<void> {
     const member = this.#member;
     const { store, alarms, cluster, backend } = member.state;
-    if (store.compaction !== undefined || backend.defragmentsInFlight > 0) return;
+    if (this.#isRunning || store.compaction !== undefined || backend.defragmentsInFlight > 0) return;
     const isCompactedSinceLastRun = store.compactRevision > this.#last.compactRevision;
     const isUnchanged = !isCompactedSinceLastRun && backend.sizeBytes === this.#last.sizeBytes;
     const { hasChecksums } = backend;
@@ -58,7 +92,9 @@ export class AutoDefragmentation {
     if (nowMs - this.#dueSinceMs < need.staggerMs * staggerRank(cluster.memberIds(), member)) return;
     try {
       this.#hasFailed = true;
+      const { compactRevision } = store;
       await this.#run(need.reason);
+      this.#last = { compactRevision, sizeBytes: member.state.backend.sizeBytes };
       this.#hasFailed = false;
     } finally {
       this.#lastRunMs = member.clock.now();
@@ -73,9 +109,18 @@ export class AutoDefragmentation {
   }
 
   async #run(reason: string): Promise<void> {
+    this.#isRunning = true;
+    try {
+      await this.#defragment(reason);
+    } finally {
+      this.#isRunning = false;
+      this.#smallestBytes = this.#member.state.backend.sizeBytes;
+    }
+  }
+
+  async #defragment(reason: string): Promise<void> {
     const { clock, config, logger, metrics, defragmentation, state } = this.#member;
     const before = spaceUsage(state);
-    const { compactRevision } = state.store;
     const neededBytes = Math.ceil(COPY_GROWTH * before.inUseBytes) + (config.walSegmentBytes ?? WAL_SEGMENT_BYTES);
     const freeBytes = await this.#freeDiskBytes();
     if (freeBytes < neededBytes)
@@ -84,12 +129,11 @@ export class AutoDefragmentation {
       );
     const startMs = clock.now();
     await defragmentation.run();
-    this.#last = { compactRevision, sizeBytes: this.#member.state.backend.sizeBytes };
     metrics.maintenance.count("defragment");
     logger.info("defragmented automatically", {
       reason,
       "previous-db-size-bytes": before.sizeBytes,
-      "current-db-size-bytes": this.#last.sizeBytes,
+      "current-db-size-bytes": this.#member.state.backend.sizeBytes,
       took: `${(clock.now() - startMs).toFixed(3)}ms`,
     });
   }

@@ -17,6 +17,7 @@ export class GuardKeeper {
   readonly #freeDiskBytes: () => Promise<number>;
   #conditions: GuardConditions = { diskBytes: Number.POSITIVE_INFINITY, hasForeignMember: false };
   #hasProbed = false;
+  readonly #reviewed = new WeakSet<QuotaGuard>();
   /** The culprits that were logged last; undefined outside a restriction. */
   #logged: readonly string[] | undefined = undefined;
 
@@ -34,6 +35,18 @@ export class GuardKeeper {
     if (!this.#hasProbed && guard.applies) this.#probeMembers();
   }
 
+  /**
+   * Call before each span of a compaction, which may take the file past the quota between two reviews. One that came
+   * with a snapshot meets a new guard, which has not limited the spans yet.
+   */
+  prepareSpan(): void {
+    const { clock, state } = this.#member;
+    const guard = state.admission?.guard;
+    if (guard === undefined) return;
+    if (this.#reviewed.has(guard)) guard.prepare(0, clock.now());
+    else this.review();
+  }
+
   review(): void {
     const { clock, state } = this.#member;
     state.trend.sample(clock.now());
@@ -42,6 +55,7 @@ export class GuardKeeper {
     if (guard.applies) this.#probeMembers();
     this.inform();
     guard.review(clock.now());
+    this.#reviewed.add(guard);
     this.#logRestriction(guard);
   }
 
