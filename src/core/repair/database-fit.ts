@@ -32,6 +32,14 @@ export interface DatabaseFacts extends LogPosition {
 /** A restore writes its members as entries of this term, and a snapshot record after them. No leader has this term. */
 const RESTORE_TERM = 1;
 
+/**
+ * For an only voter, whose term grows with each start. A disk loses recent commits, not those of earlier starts, so such
+ * a database may be an attempt at a restore. Replaying the log onto it would undo that unnoticed.
+ */
+export function isFromEarlierStart(database: LogPosition, newestSnapshot: LogPosition): boolean {
+  return database.term < newestSnapshot.term;
+}
+
 /** Undefined if the database fits. `log.start` must not be after the database's index. */
 export function databaseRefusal(log: OwnLog, database: DatabaseFacts, source: DatabaseSource): string | undefined {
   const { start, entries, memberId } = log;

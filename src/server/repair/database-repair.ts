@@ -1,7 +1,14 @@
 /** Replaces a damaged database beside a whole WAL. The member keeps its ID, and its next start replays the log. */
 import { unreachable } from "../../base/assert.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
-import { type DatabaseFacts, databaseRefusal, type OwnLog, rolesAt } from "../../core/repair/database-fit.ts";
+import {
+  type DatabaseFacts,
+  databaseRefusal,
+  isFromEarlierStart,
+  type LogPosition,
+  type OwnLog,
+  rolesAt,
+} from "../../core/repair/database-fit.ts";
 import { type DatabaseSource, databaseSources } from "../../core/repair/repair-plan.ts";
 import { sleep } from "../../io/clock.ts";
 import { waitLog } from "../join/wait-log.ts";
@@ -44,7 +51,7 @@ export async function repairDatabase(
   environment: RepairEnvironment,
   prepared: Replacement | undefined,
 ): Promise<DatabaseRepair> {
-  const { owner, newestIndex, hasPeers } = summaryOf(await readOwnLog(environment, Number.MAX_SAFE_INTEGER));
+  const { owner, newest, hasPeers } = summaryOf(await readOwnLog(environment, Number.MAX_SAFE_INTEGER));
   const stillFitting = prepared && (await requireFit(environment, prepared).catch(passRefusal));
   const { source, facts } =
     stillFitting ??
@@ -62,15 +69,19 @@ export async function repairDatabase(
         await sleep(environment.clock, PEER_RETRY_MS);
       }
     }));
+  if (source === "outdated" && !hasPeers && environment.config.backupUrl === "" && isFromEarlierStart(facts, newest))
+    throw new RepairRefusal(
+      "its database is intact, but from before an earlier start: somebody may have copied it there",
+    );
   const asidePath = source === "outdated" ? undefined : await installStaged(environment);
-  return { source, asidePath, replayTo: facts.index < newestIndex ? newestIndex : 0 };
+  return { source, asidePath, replayTo: facts.index < newest.index ? newest.index : 0 };
 }
 
-function summaryOf(log: OwnLog): { owner: Owner; newestIndex: number; hasPeers: boolean } {
+function summaryOf(log: OwnLog): { owner: Owner; newest: LogPosition; hasPeers: boolean } {
   const { memberId, clusterId, start } = log;
   const hasPeers = [...rolesAt(log, Number.POSITIVE_INFINITY)].some(([id, isLearner]) => id !== memberId && !isLearner);
   // A member that has just joined has no entries yet.
-  return { owner: { memberId, clusterId }, newestIndex: start.index, hasPeers: hasPeers || log.commit === 0 };
+  return { owner: { memberId, clusterId }, newest: start, hasPeers: hasPeers || log.commit === 0 };
 }
 
 interface Search {

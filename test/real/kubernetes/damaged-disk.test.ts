@@ -160,6 +160,14 @@ class Victim {
     });
   }
 
+  async rollBackDatabase(): Promise<void> {
+    const copy = `${this.member.dataDir}.db`;
+    await this.whileStopped((member) => cpSync(databaseOf(member), copy));
+    await this.cluster.ready(LIMIT_MS);
+    await this.write();
+    await this.whileStopped((member) => renameSync(copy, databaseOf(member)));
+  }
+
   async requireListed(): Promise<void> {
     const hasAll = (listed: string): boolean => this.#names.every((name) => listed.includes(`/${name}\n`));
     await this.plane.until("every acknowledged write is listed", ["get", this.resource, "-o", "name"], hasAll);
@@ -195,6 +203,7 @@ test("damaged disks under Kubernetes", { skip, concurrency: true }, async (t) =>
     await victim.heals(source, "same ID", () => victim.whileStopped(cutDatabase));
     await victim.heals(replacement, "new ID", () => victim.whileStopped(flipLog));
     await victim.heals(replacement, "new ID", () => victim.rollBack());
+    await victim.heals("outdated", "same ID", () => victim.rollBackDatabase());
     await victim.requireListed();
   };
   await Promise.all([

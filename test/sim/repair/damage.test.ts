@@ -93,6 +93,19 @@ test("the only member replays its WAL onto an outdated database, and survives a 
     assert.deepEqual(cluster.methods.get(node.name), ["outdated", "previous-transaction"]);
   }));
 
+test("the only member without a backup stops on a database from before an earlier start, as etcd does", () =>
+  healing({ members: 1, config: { maxWals: 8, scrubIntervalMs: 0 } }, async (cluster) => {
+    const [node] = cluster.nodes as [SimulatedNode];
+    let early = new Uint8Array(0);
+    await cluster.fill(600);
+    await cluster.whileStopped(node, async (disk) => (early = disk.contents(DIRS.db).slice()));
+    await cluster.requireHealed();
+    await cluster.fill(150);
+    await cluster.whileStopped(node, (disk) => overwrite(disk, DIRS.db, 0, early));
+    await cluster.require("it exits", () => cluster.exited.has(node));
+    assert.match(cluster.log.text(50), /from before an earlier start/);
+  }));
+
 test("the only member repairs from its cache; without a source it keeps running, and its files stay", (t) =>
   healing({ members: 1 }, async (cluster) => {
     const [node] = cluster.nodes as [SimulatedNode];
