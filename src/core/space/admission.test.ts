@@ -10,6 +10,7 @@ import { PutRequest, TxnRequest } from "../../proto/generated/rpc.ts";
 import { RequestField } from "../apply/raft-request.ts";
 import { Store } from "../mvcc/store.ts";
 import { Admission, txnOf } from "./admission.ts";
+import { parseBlame } from "./blame.ts";
 import { PrefixQuota, parsePrefixLimits } from "./prefix-quota.ts";
 import { QuotaGuard } from "./quota-guard.ts";
 import { UsageTrend } from "./usage-trend.ts";
@@ -85,6 +86,47 @@ test("what grew lately is blamed, not what is large; after a slow leak or a rest
   for (let hour = 0; hour < 6; hour++) slow.trend.sample(hour * 3_600_000);
   slow.fill("/registry/secrets/", 2);
   assert.deepEqual(slow.culprits(), [WIDGETS]);
+});
+
+test("blame by size says so, and ends with the deletion of another resource but not of events", () => {
+  const { file, store, trend, guard, put, fill, culprits } = member();
+  fill("/registry/secrets/", 93);
+  fill("/registry/events/", 2);
+  fill(WIDGETS, 4);
+  for (let hour = 0; hour < 6; hour++) trend.sample(hour * 3_600_000);
+  assert.deepEqual(culprits(), ["/registry/secrets/"]);
+  assert.match(put("/registry/secrets/new", "v"), /blamed for its size alone/);
+  const isRestrictingWithout = (prefix: string, share: number): boolean => {
+    for (let i = 0; i < 4; i++) if (store.index.get(prefix + i) !== undefined) putKey(store, prefix + i, "");
+    compactAll(store, store.revision);
+    file.sizeBytes = share * QUOTA;
+    guard.review(20_000);
+    return guard.isRestricting;
+  };
+  assert.equal(isRestrictingWithout("/registry/events/", 0.98), true);
+  assert.equal(isRestrictingWithout(WIDGETS, 1), true);
+  assert.equal(isRestrictingWithout(WIDGETS, 0.94), false);
+});
+
+test("a saved blame is resumed, unless it is damaged, the file has room, or the quota was raised", () => {
+  const before = member();
+  before.fill(WIDGETS, 95);
+  before.culprits();
+  const text = JSON.stringify(before.guard.blame);
+  const blame = parseBlame(text)!;
+  for (const [share, quotaBytes, isRefused] of [
+    [0.95, QUOTA, true],
+    [0.85, QUOTA, false],
+    [0.95, 0.9 * QUOTA, false],
+    [1.05, 0.9 * QUOTA, true],
+  ] as const) {
+    const { file, guard } = member();
+    file.sizeBytes = share * QUOTA;
+    guard.resume({ ...blame, quotaBytes }, 0);
+    assert.equal(guard.refuses(`${WIDGETS}a`), isRefused);
+  }
+  for (const damaged of ["", "null", "{}", text.slice(0, -1), JSON.stringify({ ...blame, grown: [null] })])
+    assert.equal(parseBlame(damaged), undefined);
 });
 
 test("leases weigh half but are not exempt, and nobody is blamed for free pages", () => {
@@ -199,6 +241,14 @@ test("malformed and contradictory prefix quotas are refused with their cause", (
     ["/a/", /must be PREFIX=SIZE/],
     ["=1MB", /must be PREFIX=SIZE/],
     ["/a/=1MB, /b/=1MB", /space around/],
+    ["/a/=50KB /b/=30KB", /several limits; separate them with commas/],
+    ["/a/=5MB;/b/=3MB", /several limits/],
+    ["/a/=5MB/b/=3MB", /several limits/],
+    ["a=5000\nb=3000", /several limits/],
+    ["/a/ /b/=3MB", /several limits/],
+    ["/a/==5MB", /doubled "="/],
+    ["/a/*=5MB", /no wildcard here; remove it/],
+    ["/shard=1/=5MB,/my app/=5MB", /accepted/],
     ["/a/=much", /invalid size/],
     ["/a/=-1", /invalid size/],
     ["/a/=0", /above 0/],

@@ -10,6 +10,12 @@ import type { WatchedPrefix } from "./resource-usage.ts";
 /** Small updates of Kubernetes objects may pass a limit by this factor, so that a full tenant keeps its leases. */
 const SMALL_UPDATE_FACTOR = 1.05;
 
+/**
+ * Within a prefix: a size with a unit, a number before a separator, or a separator before another path. A prefix such as
+ * `/shard=1/` is none of these.
+ */
+const SEVERAL_LIMITS = /=\s*[\d.]+\s*[kmgt]i?b(?![a-z])|=\s*[\d.]+\s*[a-z]*[\s;|&:+]|[\s;|]\//i;
+
 export interface PrefixLimit {
   /** One character per byte. */
   readonly prefix: string;
@@ -31,7 +37,8 @@ export function parsePrefixLimits(
     const shown = `"${terminalText(item)}"`;
     const equals = item.lastIndexOf("=");
     if (equals <= 0) return refused(`must be PREFIX=SIZE, such as /team-a/=500MB, not ${shown}`);
-    if (/^\s|\s$/.test(item.slice(0, equals))) return refused(`${shown} has a space around its prefix`);
+    const mistake = prefixMistake(item.slice(0, equals));
+    if (mistake !== undefined) return refused(`${shown} ${mistake}`);
     const size = parseSize(item.slice(equals + 1));
     if (!size.ok) return refused(`${shown} has an invalid size: ${size.reason}`);
     if (size.bytes === 0) return refused(`${shown} must have a size above 0`);
@@ -45,6 +52,16 @@ export function parsePrefixLimits(
         return refused(`${inner.shown} exceeds ${outer.shown}, which contains it`);
     }
   return { ok: true, limits };
+}
+
+/** Any bytes make a prefix, so a mistyped one would silently limit nothing. */
+function prefixMistake(prefix: string): string | undefined {
+  if (/^\s|\s$/.test(prefix)) return "has a space around its prefix";
+  if (SEVERAL_LIMITS.test(prefix)) return "looks like several limits; separate them with commas: /a/=5MB,/b/=3MB";
+  if (prefix.endsWith("=")) return 'has a doubled "="; write PREFIX=SIZE with one';
+  if (/\*\/?$/.test(prefix))
+    return 'has a "*", which is no wildcard here; remove it, as a prefix covers all keys under it';
+  return undefined;
 }
 
 export class PrefixQuota {

@@ -2,12 +2,13 @@
  * At the quota, refuses the resources that filled it and lets all others write in a reserve above it.
  * DIVERGES: etcd raises NOSPACE, which refuses every write (ADR 0058).
  *
- * A restriction begins when the alarm would be raised and ends when it would be cleared, so no write is refused that
- * would succeed without the guard. It is this member's own state: nothing of it is in the log or the database.
+ * A restriction begins when the alarm would be raised. It ends when the alarm would be cleared, or when the cause is
+ * gone and the file is below the quota. It is this member's own state: nothing of it is in the log or the database.
  */
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import type { Store } from "../mvcc/store.ts";
-import { culpritsAtQuota, drainsReserve } from "./culprits.ts";
+import { type Blame, blameAtQuota, blames, isCured, lists, widenBlame } from "./blame.ts";
+import type { Growth } from "./culprits.ts";
 import { CureAllowance } from "./cure-allowance.ts";
 import { DataSize } from "./data-size.ts";
 import type { KeyUpdate } from "./key-update.ts";
@@ -40,9 +41,7 @@ export interface GuardConditions {
 
 interface Restriction {
   readonly sinceMs: number;
-  /** By prefix, since a resource is forgotten with its last entry. */
-  readonly culprits: Set<string | undefined>;
-  readonly startBytes: ReadonlyMap<Resource, number>;
+  blame: Blame;
   readonly allowance: CureAllowance;
   reviewedBytes: number;
   /** The largest sizes since the file last shrank. */
@@ -80,12 +79,29 @@ export class QuotaGuard {
     return this.#restriction !== undefined;
   }
 
+  /** Undefined outside a restriction. A new object whenever it changes. */
+  get blame(): Blame | undefined {
+    return this.#restriction?.blame;
+  }
+
   /** Largest first. Events are refused too, but listed only if they are a culprit. */
   get culprits(): Resource[] {
-    const culprits = this.#restriction?.culprits;
-    if (culprits === undefined) return [];
+    const { blame } = this;
+    if (blame === undefined) return [];
     const all = this.#store.usage.resources();
-    return all.filter(({ prefix }) => culprits.has(prefix)).sort((a, b) => b.storedBytes - a.storedBytes);
+    return all.filter(({ prefix }) => blames(blame, prefix)).sort((a, b) => b.storedBytes - a.storedBytes);
+  }
+
+  /** Whether the resource is a culprit although this member has not seen it grow. */
+  blamesBySize({ prefix }: Resource): boolean {
+    return lists(this.blame?.large ?? [], prefix);
+  }
+
+  /** Continues the restriction from before a restart or a snapshot, unless the file has room or the quota was raised. */
+  resume(blame: Blame, nowMs: number): void {
+    const { quotaBytes } = this.#settings;
+    if (this.#fileHasRoom() || (quotaBytes > blame.quotaBytes && !this.exceedsQuota(0))) return;
+    this.#restrict(blame, nowMs);
   }
 
   /** Undefined outside a restriction. */
@@ -95,7 +111,8 @@ export class QuotaGuard {
     const { sizeBytes, storedBytes } = this.#restriction.peak;
     // A compaction may leave pages half empty and none free.
     const packedBytes = Math.min(backend.sizeInUseBytes, (sizeBytes * usage.storedBytes) / Math.max(1, storedBytes));
-    return { packedBytes, reserveBytes: this.reserveBytes };
+    const { blame } = this.#restriction;
+    return { packedBytes, reserveBytes: this.reserveBytes, isCured: isCured(blame, usage.resources()) };
   }
 
   /**
@@ -124,14 +141,15 @@ export class QuotaGuard {
   review(nowMs: number): void {
     this.#data.sample();
     this.prepare(0, nowMs);
-    const { sizeBytes, sizeInUseBytes: inUseBytes } = this.#store.backend;
+    const { sizeBytes } = this.#store.backend;
     const { quotaBytes } = this.#settings;
     const spanBytes = sizeBytes < quotaBytes / 2 ? 0 : COMPACTION_RESERVE_SHARE * this.reserveBytes;
     this.#store.compactionSpanBytes = spanBytes || Number.POSITIVE_INFINITY;
     const restriction = this.#restriction;
     if (restriction === undefined) return;
-    if (nowMs - restriction.sinceMs >= ALARM_MS_MIN && hasRoom({ sizeBytes, inUseBytes, quotaBytes }))
-      this.#restriction = undefined;
+    const mayEnd =
+      this.#fileHasRoom() || (!this.exceedsQuota(0) && isCured(restriction.blame, this.#store.usage.resources()));
+    if (mayEnd && nowMs - restriction.sinceMs >= ALARM_MS_MIN) this.#restriction = undefined;
     else this.#widen(restriction);
   }
 
@@ -142,7 +160,7 @@ export class QuotaGuard {
     const restriction = this.#restriction;
     if (reserveBytes === 0) this.#restriction = undefined;
     else if (restriction === undefined) {
-      if (this.exceedsQuota(costBytes)) this.#restrict(nowMs);
+      if (this.exceedsQuota(costBytes)) this.#restrict(blameAtQuota(usage.resources(), this.#growth()), nowMs);
     } else if (usage.storedBytes - restriction.reviewedBytes >= REVIEW_RESERVE_SHARE * reserveBytes)
       this.#widen(restriction);
   }
@@ -153,7 +171,7 @@ export class QuotaGuard {
     const prefix = key.slice(0, resourcePrefixLength(key));
     if (isEvents(prefix)) return true;
     const resource = this.#store.usage.resourceOf(key);
-    return this.#restriction.culprits.has(resource === undefined ? prefix : resource.prefix);
+    return blames(this.#restriction.blame, resource === undefined ? prefix : resource.prefix);
   }
 
   /** Why a write with these puts is refused; undefined if it is admitted. */
@@ -170,7 +188,7 @@ export class QuotaGuard {
     if (refused === undefined) return undefined;
     this.refusedWrites++;
     const resource = this.#store.usage.resourceOf(refused.key);
-    if (resource !== undefined && this.#restriction!.culprits.has(resource.prefix))
+    if (resource !== undefined && blames(this.#restriction!.blame, resource.prefix))
       return `${this.describe(resource)}; it is refused until the database has room, other resources are not`;
     const [largest] = this.culprits;
     const cause = largest === undefined ? "" : `; ${this.describe(largest)}`;
@@ -178,23 +196,28 @@ export class QuotaGuard {
   }
 
   /** As in `/registry/pods/ holds 81% of the data (1.2 GB live, 300 MB history; quota 2.1 GB)`. */
-  describe({ name, storedBytes, liveBytes, historyBytes }: Resource): string {
+  describe(resource: Resource): string {
+    const { name, storedBytes, liveBytes, historyBytes } = resource;
+    const basis = this.blamesBySize(resource) ? " and is blamed for its size alone, so it may not be the cause" : "";
     const percent = Math.round((100 * storedBytes) / Math.max(1, this.#store.usage.storedBytes));
     const sizes = `${humanBytes(liveBytes)} live, ${humanBytes(historyBytes)} history`;
-    return `${name} holds ${percent}% of the data (${sizes}; quota ${humanBytes(this.#settings.quotaBytes)})`;
+    return `${name} holds ${percent}% of the data (${sizes}; quota ${humanBytes(this.#settings.quotaBytes)})${basis}`;
   }
 
-  #restrict(nowMs: number): void {
+  #fileHasRoom(): boolean {
+    const { sizeBytes, sizeInUseBytes: inUseBytes } = this.#store.backend;
+    return hasRoom({ sizeBytes, inUseBytes, quotaBytes: this.#settings.quotaBytes });
+  }
+
+  #growth(): Growth {
+    return { quotaBytes: this.#settings.quotaBytes, recentBytes: (resource) => this.#trend.recentBytes(resource) };
+  }
+
+  #restrict(blame: Blame, nowMs: number): void {
     const { backend, usage } = this.#store;
-    const resources = usage.resources();
-    const culprits = culpritsAtQuota(resources, {
-      quotaBytes: this.#settings.quotaBytes,
-      recentBytes: (resource) => this.#trend.recentBytes(resource),
-    });
     this.#restriction = {
       sinceMs: nowMs,
-      culprits: new Set(culprits.map(({ prefix }) => prefix)),
-      startBytes: new Map(resources.map((resource) => [resource, resource.storedBytes])),
+      blame,
       allowance: new CureAllowance(),
       reviewedBytes: usage.storedBytes,
       peak: { sizeBytes: backend.sizeBytes, storedBytes: usage.storedBytes },
@@ -213,9 +236,6 @@ export class QuotaGuard {
       storedBytes: sizeBytes < peak.sizeBytes ? storedBytes : Math.max(storedBytes, peak.storedBytes),
     };
     if (sizeBytes < this.#settings.quotaBytes) return;
-    for (const resource of usage.resources()) {
-      const gainedBytes = resource.storedBytes - (restriction.startBytes.get(resource) ?? 0);
-      if (drainsReserve(resource, { gainedBytes, reserveBytes })) restriction.culprits.add(resource.prefix);
-    }
+    restriction.blame = widenBlame(restriction.blame, usage.resources(), { ...this.#growth(), reserveBytes });
   }
 }

@@ -38,3 +38,18 @@ test("a file threatens the reserve in its last quarter, once it has grown by a q
   assert.deepEqual([threatens(1300, 1251), threatens(1300, 1250)], [false, true]);
   assert.equal(threatens(1300, 1300, 0), false);
 });
+
+test("after a cure, a small defragmentation is due if it takes the file below the quota", () => {
+  const isDue = (sizeBytes: number, packedBytes: number, isCured: boolean): boolean =>
+    defragmentationNeed(
+      {
+        sizeBytes,
+        inUseBytes: packedBytes,
+        quotaBytes: 1000,
+        restriction: { packedBytes, reserveBytes: 250, isCured },
+      },
+      { isAlarmed: false, isCompactedSinceLastRun: true, isHealthy: true },
+    ) !== undefined;
+  assert.equal(isDue(1020, 960, true), true);
+  assert.deepEqual([isDue(1020, 960, false), isDue(1060, 1010, true), isDue(1002, 998, true)], [false, false, false]);
+});

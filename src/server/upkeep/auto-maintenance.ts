@@ -7,6 +7,7 @@ import type { PeerRequests } from "../peer-transport.ts";
 import { HashMonitor } from "./hash-monitor.ts";
 import { type Job, periodicJob, timerJob } from "./job.ts";
 import { AutoDefragmentation } from "./space/auto-defragmentation.ts";
+import type { BlameFile } from "./space/blame-file.ts";
 import { GuardKeeper } from "./space/guard-keeper.ts";
 import type { QuotaAlarm } from "./space/quota-alarm.ts";
 import { QuotaRescue } from "./space/quota-rescue.ts";
@@ -17,14 +18,18 @@ const ADVICE_CHECK_MS = 10_000;
 
 export function maintenanceJobs(
   member: Member,
-  parts: Pick<MemberEnvironment, "fileSystem" | "dirs"> & { alarm: QuotaAlarm; requests: PeerRequests },
+  parts: Pick<MemberEnvironment, "fileSystem" | "dirs"> & {
+    alarm: QuotaAlarm;
+    blameFile: BlameFile;
+    requests: PeerRequests;
+  },
 ): Job[] {
-  const { alarm, fileSystem, dirs } = parts;
+  const { alarm, blameFile, fileSystem, dirs } = parts;
   const rescue = new QuotaRescue(member, alarm);
   const freeDiskBytes = async (): Promise<number> =>
     (await fileSystem.availableBytes?.(dirs.snap)) ?? Number.POSITIVE_INFINITY;
   const defragmentation = new AutoDefragmentation(member, freeDiskBytes);
-  const guard = new GuardKeeper(member, parts.requests, freeDiskBytes);
+  const guard = new GuardKeeper(member, parts.requests, freeDiskBytes, blameFile);
   const advice = new SpaceAdvice(member);
   const hashes = new HashMonitor(member, parts.requests);
   const keepSpace = async (): Promise<void> => {
@@ -58,7 +63,7 @@ export function maintenanceJobs(
   return [
     { start: () => void member.onApplied.add(() => alarm.observe()), stop: () => alarm.idle },
     timerJob(member.clock, { periodMs: SPACE_CHECK_MS, runsAtStart: true }, () => rescue.sample()),
-    { start: () => void member.onApplied.add(() => guard.inform()), stop: () => undefined },
+    { start: () => void member.onApplied.add(() => guard.inform()), stop: () => blameFile.idle },
     timerJob(member.clock, { periodMs: SPACE_CHECK_MS, runsAtStart: true }, () => guard.review()),
     { start: startKeepingReserve, stop: () => undefined },
     every(SPACE_CHECK_MS, "failed to measure the free disk space", () => guard.measureDisk()),

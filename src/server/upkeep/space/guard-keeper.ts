@@ -1,8 +1,9 @@
-/** Tells the quota guard what it cannot see itself (time, the disk, the other members), and logs what it decides. */
+/** Tells the quota guard what it cannot see itself (time, the disk, other members), and logs and saves its decisions. */
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import type { GuardConditions, QuotaGuard } from "../../../core/space/quota-guard.ts";
 import type { Member } from "../../member.ts";
 import type { PeerRequests } from "../../peer-transport.ts";
+import type { BlameFile } from "./blame-file.ts";
 import { MemberKinds } from "./member-kinds.ts";
 
 const WAL_SEGMENT_BYTES = 64_000_000;
@@ -16,12 +17,15 @@ export class GuardKeeper {
   readonly #kinds: MemberKinds;
   readonly #freeDiskBytes: () => Promise<number>;
   #conditions: GuardConditions = { diskBytes: Number.POSITIVE_INFINITY, hasForeignMember: false };
+  readonly #blameFile: BlameFile;
+  #informed: QuotaGuard | undefined = undefined;
   #hasProbed = false;
   readonly #reviewed = new WeakSet<QuotaGuard>();
   /** The culprits that were logged last; undefined outside a restriction. */
   #logged: readonly string[] | undefined = undefined;
 
-  constructor(member: Parts, requests: PeerRequests, freeDiskBytes: () => Promise<number>) {
+  constructor(member: Parts, requests: PeerRequests, freeDiskBytes: () => Promise<number>, blameFile: BlameFile) {
+    this.#blameFile = blameFile;
     this.#member = member;
     this.#kinds = new MemberKinds(member, requests);
     this.#freeDiskBytes = freeDiskBytes;
@@ -32,6 +36,10 @@ export class GuardKeeper {
     const guard = this.#member.state.admission?.guard;
     if (guard === undefined) return;
     guard.conditions = this.#conditions;
+    const { blame } = this.#blameFile;
+    if (guard !== this.#informed && blame !== undefined) guard.resume(blame, this.#member.clock.now());
+    this.#informed = guard;
+    this.#blameFile.save(guard.blame);
     if (!this.#hasProbed && guard.applies) this.#probeMembers();
   }
 
@@ -52,9 +60,10 @@ export class GuardKeeper {
     state.trend.sample(clock.now());
     const guard = state.admission?.guard;
     if (guard === undefined) return;
-    if (guard.applies) this.#probeMembers();
     this.inform();
+    if (guard.applies) this.#probeMembers();
     guard.review(clock.now());
+    this.#blameFile.save(guard.blame);
     this.#reviewed.add(guard);
     this.#logRestriction(guard);
   }
