@@ -68,6 +68,7 @@ export const LONG = [
   "test/sim/repair/maintenance.test.ts",
   "test/sim/repair/membership.test.ts",
   "test/sim/repair/own-cluster.test.ts",
+  "test/sim/repair/runaway-restart.test.ts",
   "test/sim/repair/runaway.test.ts",
   "test/sim/shipping-",
   "test/sim/single-member.test.ts",

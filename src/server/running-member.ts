@@ -28,6 +28,7 @@ import { readingTurns } from "./reading-turns.ts";
 import { type MemberServices, memberServices } from "./services/member-services.ts";
 import { maintenanceJobs } from "./upkeep/auto-maintenance.ts";
 import { DataDirWatch } from "./upkeep/data-dir-watch.ts";
+import { BlameFile } from "./upkeep/space/blame-file.ts";
 import { QuotaAlarm } from "./upkeep/space/quota-alarm.ts";
 
 export interface RunningMember extends MemberServices, WithSecondOpinionPolicy {
@@ -107,7 +108,9 @@ export async function runMember(
     const alarm = new QuotaAlarm(member, environment);
     await alarm.load();
     member.quotaAlarm = alarm;
-    member.upkeep.add(...maintenanceJobs(member, { ...environment, alarm, requests: network.requests }));
+    const blameFile = new BlameFile(environment);
+    await blameFile.load();
+    member.upkeep.add(...maintenanceJobs(member, { ...environment, alarm, blameFile, requests: network.requests }));
   }
   const running: RunningMember = {
     ...services,

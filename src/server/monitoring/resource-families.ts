@@ -78,6 +78,15 @@ function guardFamilies(f: MetricFamilies, member: Parts): void {
     "1 for each resource that the quota guard refuses for filling the quota.",
     () => samplesOf(refusedResources(member), () => 1),
   );
+  f.gauge(
+    "etcd_ts_quota_blamed_by_size",
+    "1 for each refused resource that is blamed for its size alone, not for growth that the member has seen.",
+    () =>
+      samplesOf(
+        refusedResources(member).filter((each) => member.state.admission!.guard!.blamesBySize(each)),
+        () => 1,
+      ),
+  );
   f.counter(
     "etcd_ts_quota_refused_writes_total",
     "Writes that the quota guard has refused.",
