@@ -5,7 +5,7 @@ import type { Finding } from "../finding.ts";
 import { stateFromStatus } from "../member-state.ts";
 import { parseMetrics } from "../metrics.ts";
 import type { Survey } from "../survey.ts";
-import { checkSpace } from "./storage.ts";
+import { checkAlarms, checkSpace } from "./storage.ts";
 
 function findings(dbSize: number, ...metrics: string[]): Finding[] {
   const state = stateFromStatus(StatusResponse.create({ leader: 1n, dbSize, dbSizeInUse: dbSize, dbSizeQuota: 1e8 }));
@@ -38,6 +38,35 @@ test("a restriction names the culprit as kubectl does, and asks for no compactio
   assert.deepEqual(commands(live!), ["etcdctl du /registry/minions/", "kubectl delete nodes", "kubectl patch nodes"]);
   assert.deepEqual(commands(restricted("/registry/minions/", 1e6, 9e7, true)[0]!), []);
   assert.deepEqual(commands(restricted("/registry/--all/", 9e7, 0, true)[0]!), ["etcdctl du /registry/--all/"]);
+});
+
+test("a resource that is blamed for its size alone gets no delete command", () => {
+  const [finding] = findings(
+    1e8,
+    "etcd_ts_quota_restricted 1",
+    resource("/registry/secrets/", 9e7, 0, true),
+    resource("/registry/a.io/widgets/", 1e7, 0, true),
+    'etcd_ts_quota_blamed_by_size{resource="/registry/secrets/"} 1',
+  );
+  assert.match(finding!.remedy[0]!.text, /^\/registry\/secrets\/ is blamed for its size alone/);
+  assert.deepEqual(commands(finding!), [
+    "etcdctl du",
+    "etcdctl du /registry/a.io/widgets/",
+    "kubectl delete widgets.a.io",
+    "kubectl patch widgets.a.io",
+  ]);
+});
+
+test("under NOSPACE and a restriction, both findings begin by clearing the alarm", () => {
+  const status = stateFromStatus(StatusResponse.create({ leader: 1n, dbSize: 1e8, dbSizeQuota: 1e8 }));
+  const state = { ...status, alarms: [{ type: "NOSPACE", memberId: "1" }] };
+  const metrics = { ok: true, value: parseMetrics(`etcd_ts_quota_restricted 1\n${resource("/a/b/", 9e7, 0, true)}`) };
+  const survey = { members: [{ name: "m1", state, endpoint: { url: "m1", metrics } }] } as unknown as Survey;
+  const all = [checkAlarms, checkSpace].flatMap((check) => [...check(survey, () => ["etcdctl"])]);
+  assert.deepEqual(all.filter((result) => "code" in result).map(commands), [
+    ["etcdctl alarm disarm"],
+    ["etcdctl alarm disarm", "etcdctl du /a/b/"],
+  ]);
 });
 
 test("growth is a warning when the quota is less than six hours away", () => {

@@ -23,14 +23,39 @@ export function largestResources(members: readonly RespondingMember[]): string[]
   return all.slice(0, RESOURCES_SHOWN).map((resource) => resourceText(resource, all));
 }
 
+const restricting = (survey: Survey): RespondingMember[] =>
+  responding(survey).filter((member) => metric(member, "etcd_ts_quota_restricted") > 0);
+
+/** The first step if NOSPACE is raised during a restriction; undefined otherwise. The alarm blocks the cure too. */
+export function disarmFirstStep(survey: Survey, etcdctl: Etcdctl): Step | undefined {
+  const isAlarmed = responding(survey).some(({ state }) => state.alarms.some(({ type }) => type === "NOSPACE"));
+  if (!isAlarmed || restricting(survey).length === 0) return undefined;
+  return {
+    text:
+      "Clear the NOSPACE alarm first: the members never clear one that etcd or an operator raised. If the reserve is " +
+      "used up, they raise their own, which ends once there is room:",
+    command: [...etcdctl(workingEndpoint(survey)), "alarm", "disarm"],
+  };
+}
+
+/** The names of the resources that a member refuses for growth that it has seen. */
+function grownNames(member: RespondingMember): string[] {
+  const bySize = metricsOf(member)?.get("etcd_ts_quota_blamed_by_size") ?? [];
+  return resourcesOf(member)
+    .filter(({ name, isRefused }) => isRefused && !bySize.some(({ labels }) => labels.resource === name))
+    .map(({ name }) => name);
+}
+
 export function restriction(survey: Survey, etcdctl: Etcdctl): Finding | undefined {
-  const members = responding(survey).filter((member) => metric(member, "etcd_ts_quota_restricted") > 0);
+  const members = restricting(survey);
   if (members.length === 0) return undefined;
   const refused = members.flatMap(resourcesOf).filter(({ isRefused }) => isRefused);
   const culprits = refused.filter(({ name }, i) => refused.findIndex((each) => each.name === name) === i);
   const all = resourcesOf(members[0]!);
   const names = culprits.map(({ name }) => name);
   if (names.length === 0 || all.some(({ name }) => parseObjectKey(`${name}NAME`) !== undefined)) names.push("events");
+  const grown = members.flatMap(grownNames);
+  const disarm = disarmFirstStep(survey, etcdctl);
   const reserveText = (member: RespondingMember): string => {
     const { sizeBytes, quotaBytes = 0 } = member.state;
     const reserve = humanBytes(metric(member, "etcd_ts_quota_reserve_bytes"));
@@ -45,12 +70,15 @@ export function restriction(survey: Survey, etcdctl: Etcdctl): Finding | undefin
       ...members.map(reserveText),
     ],
     remedy: [
-      ...culprits.flatMap((resource) => cureSteps(resource, etcdctl(workingEndpoint(survey)))),
+      ...(disarm === undefined ? [] : [disarm]),
+      ...culprits.flatMap((resource) =>
+        (grown.includes(resource.name) ? cureSteps : sizeOnlySteps)(resource, etcdctl(workingEndpoint(survey))),
+      ),
       {
         text:
           "Then wait. Once the history is older than --rescue-compaction-retention (5 minutes by default), the members " +
-          "compact, defragment, and admit all writes when their files are below 90% of the quota. If the data must " +
-          "stay, restart them with a higher --quota-backend-bytes.",
+          "compact and defragment. They admit all writes when the growth is gone and their files are below the quota, " +
+          "or else below 90% of it. If the data must stay, restart them with a higher --quota-backend-bytes.",
       },
     ],
   };
@@ -118,6 +146,18 @@ function resourceText(resource: ResourceSpace, all: readonly ResourceSpace[]): s
 /** None for `(other)`, and for a name in which bytes are escaped. */
 function prefixArgument(name: string): string[] {
   return /^[(-]|\\/.test(name) ? [] : [name];
+}
+
+/** Size is no evidence of a fault, so no command here deletes anything. */
+function sizeOnlySteps({ name }: ResourceSpace, etcdctl: readonly string[]): Step[] {
+  return [
+    {
+      text:
+        `${name} is blamed for its size alone: no member has seen it grow, so it may not be the cause. ` +
+        "Find the data that does not belong, stop its writer, and delete only that:",
+      command: [...etcdctl, "du"],
+    },
+  ];
 }
 
 function cureSteps({ name, liveBytes, historyBytes }: ResourceSpace, etcdctl: readonly string[]): Step[] {

@@ -4,7 +4,7 @@ import { humanBytes } from "../../base/text/human-bytes.ts";
 import { nameOf, replaceStep, responding, workingEndpoint } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import type { MemberState, RespondingMember, Survey } from "../survey.ts";
-import { forecast, fullPrefixes, largestResources, restriction } from "./resources.ts";
+import { disarmFirstStep, forecast, fullPrefixes, largestResources, restriction } from "./resources.ts";
 
 /** As the alert rules. Automatic maintenance acts before these are reached. */
 const QUOTA_SHARE_MAX = 0.85;
@@ -42,12 +42,16 @@ function noSpace(survey: Survey, ids: readonly string[], etcdctl: Etcdctl): Find
   const names = ids.map((id) => survey.members.find((member) => member.id === id)?.name || id);
   const steps =
     full.length > 0 ? shrinkSteps(survey, full, etcdctl) : [{ text: "If a disk is full, free space on it." }];
+  const disarmFirst = disarmFirstStep(survey, etcdctl);
   return {
     code: "alarm-nospace",
     severity: "critical",
     summary: "the NOSPACE alarm blocks writes",
     evidence: [`raised for ${names.join(", ")}`, ...members.map(sizeText), ...largestResources(full)],
-    remedy: [...steps, disarmStep(survey, etcdctl)],
+    remedy:
+      disarmFirst === undefined
+        ? [...steps, disarmStep(survey, etcdctl)]
+        : [disarmFirst, { text: "Then follow the other steps of quota-restricted." }],
   };
 }
 
