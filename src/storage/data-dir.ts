@@ -9,6 +9,7 @@
  *   <data>/restore.unfinished      ours: `etcdutl snapshot restore` has not come to its end
  *   <data>/bootstrap.json          ours: the new cluster that --initial-cluster-state=auto has agreed on
  *   <data>/member/backup-origin    ours: the backup history that the data continues
+ *   <data>/member/quota-blame      ours: the resources that the quota guard refuses
  *   <data>/member/quota-alarm      ours: the quota, not an operator, raised this member's NOSPACE alarm
  */
 import { goQuote } from "../base/go/go-quote.ts";

@@ -21,6 +21,7 @@ const LATER: readonly string[] = [
   "etcd_ts_quota_refused_resource",
   "etcd_ts_resource_written_bytes_total",
   "etcd_ts_backup_failures_total",
+  "etcd_ts_backup_rival_histories",
   "etcd_ts_backup_restorable_timestamp_seconds",
   "etcd_debugging_server_alarms",
   "etcd_network_peer_received_bytes_total",
