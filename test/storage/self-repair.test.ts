@@ -16,11 +16,15 @@ import { type TestContext, test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { listArchive } from "../../src/backup/archive/catalog.ts";
 import { openArchive } from "../../src/backup/open-archive.ts";
+import { restoreLoss } from "../../src/backup/repair/restore-loss.ts";
+import { newestRestorePoint } from "../../src/backup/restore/restore-point.ts";
 import { DamageError, damageOf } from "../../src/base/errors/damage-error.ts";
 import { EtcdClient } from "../../src/client/index.ts";
 import { type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
+import { NodeFileSystem } from "../../src/io/node/file-system.ts";
 import type { ServerConfig } from "../../src/server/config.ts";
 import { emptyDatabase } from "../../src/storage/bolt/empty-database.ts";
+import { dataDir } from "../../src/storage/data-dir.ts";
 import { temporaryFolder } from "../real/reference.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 
@@ -34,6 +38,13 @@ function flip(path: string): void {
   const fd = openSync(path, "r+");
   for (let at = bytes.indexOf(VALUE); at >= 0; at = bytes.indexOf(VALUE, at + 1)) writeSync(fd, "9", at + 8);
   closeSync(fd);
+}
+
+async function untilShipped(url: string, revision: number): Promise<void> {
+  const archive = await openArchive(url);
+  while (!(await listArchive(archive)).histories.some(({ periods }) => periods.at(-1)?.to.revision === revision))
+    await wait(100);
+  archive.close();
 }
 
 async function start(t: TestContext, size: number, config: Partial<ServerConfig>) {
@@ -63,11 +74,7 @@ async function start(t: TestContext, size: number, config: Partial<ServerConfig>
       rmSync(first);
       const { revision } = (await client.put("last", VALUE)).header;
       await member.server!.running.member.state.backend.commit();
-      if (config.backupUrl === undefined) return;
-      const archive = await openArchive(config.backupUrl);
-      while (!(await listArchive(archive)).histories.some(({ periods }) => periods.at(-1)?.to.revision === revision))
-        await wait(100);
-      archive.close();
+      if (config.backupUrl !== undefined) await untilShipped(config.backupUrl, revision);
     },
   };
 }
@@ -154,4 +161,51 @@ test("the only member with a damaged WAL restores its backup only if the operato
   await cluster.startMember(0, { initialClusterFromBackup: true });
   assert.equal(await value(), VALUE);
   assert.deepEqual(readdirSync(join(config.walDir, "set-aside/1")), segments);
+});
+
+test("the only member restores no backup that lacks writes which its files still hold", { timeout }, async (t) => {
+  const root = folder(t);
+  const config = { backupUrl: `file://${root}/backup`, autoBootstrap: true, initialClusterFromBackup: true };
+  const { cluster, member, database, fill, value, logged } = await start(t, 1, config);
+  await fill();
+  await cluster.stopMember(0);
+  cpSync(member.dataDir, `${root}/old`, { recursive: true });
+  const run = async (copy: string, last: string, backupUrl: string): Promise<void> => {
+    await cluster.startMember(0, { backupUrl, initialClusterFromBackup: false });
+    await using client = new EtcdClient({ endpoints: member.clientUrl, timeoutMs: timeout });
+    for (const text of [VALUE, "a", "b"]) await client.put("key", text);
+    const { revision } = (await client.put("key", last)).header;
+    if (backupUrl !== "") await untilShipped(backupUrl, revision);
+    await cluster.stopMember(0);
+    cpSync(member.dataDir, `${root}/${copy}`, { recursive: true });
+  };
+  await run("shipped", "shipped", config.backupUrl);
+  await run("new", "not shipped", "");
+  const putBack = (name: string): void => {
+    rmSync(member.dataDir, { recursive: true });
+    cpSync(`${root}/${name}`, member.dataDir, { recursive: true });
+  };
+  const wal = join(member.dataDir, "member/wal");
+  const flipLog = (): void => flip(join(wal, readdirSync(wal).findLast((name) => name.endsWith(".wal"))!));
+  const cutLog = (): void => writeFileSync(join(wal, readdirSync(wal).findLast((name) => name.endsWith(".wal"))!), "");
+  flipLog();
+  assert.equal(damageOf(await cluster.startMember(0).catch((error: unknown) => error))?.part, "wal");
+  assert.ok(logged("a restore would lose data: its files hold writes up to entry"), "it says why");
+  assert.deepEqual(readdirSync(member.dataDir), ["member"]);
+  const archive = await openArchive(config.backupUrl);
+  const point = await newestRestorePoint(archive).finally(() => archive.close());
+  const lossAfter = (copy: string, ...harms: (() => void)[]): Promise<string | undefined> => {
+    putBack(copy);
+    for (const harm of harms) harm();
+    return restoreLoss(new NodeFileSystem(), dataDir(member.dataDir, ""), point);
+  };
+  // The writes are only after the WAL's damage, or only in a damaged database.
+  assert.match(String(await lossAfter("new", flipLog, () => rmSync(database))), /the backup ends with entry/);
+  assert.match(String(await lossAfter("new", cutLog, () => flip(database))), /the backup ends with entry/);
+  assert.match(String(await lossAfter("shipped", () => rmSync(`${wal}/../backup-origin`))), /not known to come from/);
+  assert.equal(await lossAfter("shipped", flipLog), undefined);
+  putBack("old");
+  await cluster.startMember(0);
+  assert.ok(logged("repaired this member restore"), "a rolled-back volume is restored");
+  assert.equal(await value(), "shipped");
 });

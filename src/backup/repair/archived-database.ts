@@ -3,6 +3,7 @@ import { withClosing } from "../../io/closing.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
+import type { DataDir } from "../../storage/data-dir.ts";
 import { type Archive, orObjectError } from "../archive/archive.ts";
 import { listArchive } from "../archive/catalog.ts";
 import { UNKNOWN_ANCHOR } from "../archive/entries.ts";
@@ -11,6 +12,7 @@ import { openArchive } from "../open-archive.ts";
 import { openBase, replayLog } from "../restore/log-replay.ts";
 import { headsOf, planRestore } from "../restore/restore-plan.ts";
 import { type ToolEnvironment, ToolError } from "../tool-environment.ts";
+import { restoreLoss } from "./restore-loss.ts";
 
 export interface ArchiveQuery {
   /** Hexadecimal. */
@@ -28,6 +30,7 @@ export interface ArchivedDatabase {
 
 export type RepairRequest =
   | { readonly kind: "end"; readonly history: string }
+  | { readonly kind: "loss"; readonly dirs: DataDir; readonly point: string }
   | {
       readonly kind: "build";
       readonly query: ArchiveQuery;
@@ -35,7 +38,11 @@ export type RepairRequest =
       readonly identityFiles: readonly string[];
     };
 
-export async function serveRepair(url: string, request: RepairRequest): Promise<ArchivedDatabase | number | undefined> {
+export async function serveRepair(
+  url: string,
+  request: RepairRequest,
+): Promise<ArchivedDatabase | number | string | undefined> {
+  if (request.kind === "loss") return await restoreLoss(new NodeFileSystem(), request.dirs, request.point);
   const archive = await openArchive(url, request.kind === "build" ? request : {});
   try {
     if (request.kind === "end") {

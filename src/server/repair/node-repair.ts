@@ -131,5 +131,6 @@ function workerRepairArchive(config: MemberConfig, clock: Clock, closed: AbortSi
   return {
     build: (query, path) => request<ArchivedDatabase>({ kind: "build", query, path, identityFiles }),
     endOf: (history) => request<number | undefined>({ kind: "end", history }, ARCHIVE_END_TIMEOUT_MS),
+    restoreLoss: (dirs, point) => request<string | undefined>({ kind: "loss", dirs, point }),
   };
 }

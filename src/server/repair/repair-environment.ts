@@ -16,6 +16,8 @@ export interface RepairArchive {
   build(query: ArchiveQuery, path: string): Promise<ArchivedDatabase>;
   /** The last index of this history; undefined unless it is the archive's only line. */
   endOf(history: string): Promise<number | undefined>;
+  /** What the stopped member's files hold and this restore point lacks; undefined if nothing. */
+  restoreLoss(dirs: DataDir, point: string): Promise<string | undefined>;
 }
 
 export interface RepairEnvironment extends JoinEnvironment {

@@ -32,7 +32,7 @@ export async function giveUpData(
   known: FormerIdentity | undefined,
   reason: string,
 ): Promise<"rejoin" | "restore"> {
-  const { config, fileSystem, dirs, logger, archive } = environment;
+  const { config, fileSystem, dirs, logger, archive, backup } = environment;
   if (!mayReplace(config))
     throw new RepairRefusal("a member rejoins by itself only with --initial-cluster-state=auto or --join-replace");
   if ((await fileSystem.stat(dirs.member)) === undefined && !(await walExists(fileSystem, dirs.wal))) return "rejoin";
@@ -49,10 +49,12 @@ export async function giveUpData(
     throw new RepairRefusal("the cluster has no member with this name and these peer URLs");
   }
   if (!isAlone) throw new RepairRefusal("no other member of its cluster responds");
-  if (!mayRestoreAlone(config) || archive === undefined)
+  if (!mayRestoreAlone(config) || archive === undefined || backup === undefined)
     throw new RepairRefusal("it is the only member, and --initial-cluster-from-backup is not set");
   // Rejects unless there is one newest state.
-  await archive.newestPoint();
+  const point = await archive.newestPoint();
+  const loss = await backup.restoreLoss(dirs, point);
+  if (loss !== undefined) throw new RepairRefusal(`a restore would lose data: ${loss}`);
   const path = await setDataAside(environment, { clusterId: identity.clusterId ?? 0n, memberId, members }, []);
   // It would keep the next start waiting for a cluster that was only this member.
   await removeRejoinRecord(environment);
