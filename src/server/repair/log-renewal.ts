@@ -2,9 +2,11 @@
  * A running member whose WAL is damaged has lost nothing: it has its entries and its vote in memory. It begins a new
  * segment and saves a snapshot in it, after which no start reads the damaged one.
  */
+import { DamageError } from "../../base/errors/damage-error.ts";
 import { baseNameOf } from "../../base/text/parent-path.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { sleep } from "../../io/clock.ts";
+import { scrubDatabase } from "../../storage/bolt/scrub.ts";
 import type { Member } from "../member.ts";
 import { publish } from "../publication.ts";
 import { type RepairEnvironment, RepairRefusal } from "./repair-environment.ts";
@@ -37,4 +39,22 @@ export async function renewLog(environment: RepairEnvironment, member: Member, p
   await fileSystem.syncDirectory(dirs.wal);
   member.damage.wal = undefined;
   return `${dirs.wal}/${ASIDE_NAME}`;
+}
+
+/** Reads the whole database from the disk. What is wrong with it is in `member.damage` afterwards. */
+export async function scrubBeforeRenewal(member: Member): Promise<void> {
+  if (!member.state.backend.hasChecksums) await member.defragmentation.run();
+  const { backend } = member.state;
+  await backend.commit();
+  const reader = backend.pinCommitted();
+  const pause = async (): Promise<void> => {
+    if (member.isStopping) throw new RepairRefusal("the member stops");
+  };
+  try {
+    await scrubDatabase(reader, { from: 0, isOver: () => false, pause });
+  } catch (error) {
+    if (!(error instanceof DamageError) || member.damage.database === undefined) throw error;
+  } finally {
+    reader.release();
+  }
 }

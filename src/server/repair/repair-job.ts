@@ -15,8 +15,8 @@ import { type Job, periodicJob } from "../upkeep/job.ts";
 import { stagedPath } from "./database-files.ts";
 import { prepareReplacement, type Replacement } from "./database-repair.ts";
 import { keepsLogMark, saveLogMark } from "./log-mark.ts";
-import { renewLog } from "./log-renewal.ts";
-import type { RepairEnvironment } from "./repair-environment.ts";
+import { renewLog, scrubBeforeRenewal } from "./log-renewal.ts";
+import { type RepairEnvironment, RepairRefusal } from "./repair-environment.ts";
 
 const CHECK_MS = 500;
 const MARK_MS = 10_000;
@@ -123,8 +123,7 @@ export class RepairJob implements Job {
 
   async #repair(damage: DamageError): Promise<void> {
     const [environment, member] = [this.#environment, this.#member];
-    if (damage === member.damage.wal)
-      return this.#onRepaired(damage, "memory", await renewLog(environment, member, damage.path));
+    if (damage === member.damage.wal) return this.#repairLog(damage);
     if (await this.#rewriteFromCache(damage)) return this.#onRepaired(damage, "memory", undefined);
     if (!this.#mayStop(damage)) return;
     if (damage.part === "database") {
@@ -140,11 +139,30 @@ export class RepairJob implements Job {
     this.#dueMs = Number.POSITIVE_INFINITY;
   }
 
+  /** A renewal gives up the old entries. The only voter has no other copy of them than its database. */
+  async #repairLog(damage: DamageError): Promise<void> {
+    const member = this.#member;
+    if (this.#isAlone()) {
+      if (member.damage.database === undefined) await scrubBeforeRenewal(member);
+      const { database } = member.damage;
+      if (database !== undefined) {
+        // The next check verifies the new file, and renews the WAL.
+        if (await this.#rewriteFromCache(database)) return this.#onRepaired(database, "memory", undefined);
+        throw new RepairRefusal("its database is damaged too, so `etcdutl recover` needs the WAL as it is");
+      }
+    }
+    return this.#onRepaired(damage, "memory", await renewLog(this.#environment, member, damage.path));
+  }
+
+  #isAlone(): boolean {
+    const { state, memberId } = this.#member;
+    return state.cluster.votingMembers().every(({ id }) => id === memberId);
+  }
+
   /** The only voter's clients have nowhere else to go, and a lost write is often still in its cache. */
   async #rewriteFromCache(damage: DamageError): Promise<boolean> {
     const member = this.#member;
-    const isAlone = member.state.cluster.votingMembers().every(({ id }) => id === member.memberId);
-    if (!isAlone || member.misplacement !== undefined || damage !== member.state.backend.damage) return false;
+    if (!this.#isAlone() || member.misplacement !== undefined || damage !== member.state.backend.damage) return false;
     // It fails if a damaged page is not cached.
     await member.defragmentation.run().catch(() => undefined);
     return member.damage.database === undefined;

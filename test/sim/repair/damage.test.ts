@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { damageOf } from "../../../src/base/errors/damage-error.ts";
 import { CorruptionChecker } from "../../../src/server/upkeep/corruption-checker.ts";
+import { WalDamagedError } from "../../../src/storage/wal/wal-problem.ts";
 import { damageText, dropChecksums, LIES, lieAboutWrites } from "../bit-rot.ts";
 import type { SimulatedDisk } from "../disk.ts";
 import type { SimulatedNode } from "../node.ts";
@@ -121,6 +122,29 @@ test("the only member repairs from its cache; without a source it keeps running,
     await cluster.require("it exits", () => cluster.exited.has(node));
     assert.deepEqual(await cluster.await(node.disk.list("data/set-aside"), 1000, "a list"), ["repairs.json"]);
     assert.deepEqual(cluster.methods.get(node.name), ["memory"]);
+  }));
+
+test("the only member renews its WAL only beside a database that it has just verified", (t) =>
+  healing({ members: 1, config: { scrubIntervalMs: 0 } }, async (cluster) => {
+    const [node] = cluster.nodes as [SimulatedNode];
+    await cluster.fill(200);
+    const { member } = node.running!;
+    const { path, at } = await cluster.await(valueInLog(node.disk), 1000, "a list");
+    const segments = await cluster.await(segmentsOf(node.disk), 1000, "a list");
+    const rewrite = t.mock.method(member.defragmentation, "run", () => Promise.reject(new Error("not cached")));
+    // Nothing has read the damaged page yet.
+    await flipValue(node.disk);
+    node.disk.flipBit(path, at, 0);
+    member.damage.wal = new WalDamagedError({ kind: "damaged", path, offset: at, reason: "wrong CRC" });
+    await cluster.run(10_000);
+    assert.ok(member.damage.database && member.damage.wal, "it reports both");
+    assert.deepEqual(await cluster.await(segmentsOf(node.disk), 1000, "a list"), segments);
+    assert.equal(cluster.methods.size, 0);
+    rewrite.mock.restore();
+    await cluster.require("both are repaired", () => cluster.methods.get(node.name)?.length === 2);
+    await cluster.whileStopped(node, async () => undefined);
+    await cluster.requireHealed();
+    assert.deepEqual(cluster.methods.get(node.name), ["memory", "memory"]);
   }));
 
 test("running members that are damaged together repair themselves one at a time, and keep their IDs", () =>
