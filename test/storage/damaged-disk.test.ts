@@ -1,7 +1,7 @@
 /** Real members on real files: how damage shows, where clients go, `etcdutl verify`, and the commands of the last line. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { closeSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync, writeSync } from "node:fs";
+import { closeSync, cpSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
@@ -134,6 +134,28 @@ test("etcdutl verify tells intact, uncovered and damaged files apart", { timeout
   assert.match(await verify(databaseOf(dataDir)), /^0 database: not covered by checksums yet/);
   assert.match(await verify(backup), /^1 .*expected sha256/);
 });
+
+for (const [size, expected] of [
+  [1, /^1 database: ok.*\nwal: damaged: .*the only voter has applied entry/],
+  [2, /^0 database: ok.*\nwal: ok.*the database is ahead/],
+] as const)
+  test(`etcdutl verify judges the rolled-back WAL of one voter of ${size} as a start does`, { timeout }, async (t) => {
+    const cluster = await LocalCluster.start(size, { walSegmentBytes: 1 << 20 });
+    t.after(() => cluster.close());
+    const { dataDir, clientUrl } = cluster.members[0]!;
+    cpSync(segmentOf(dataDir), `${dataDir}-old.wal`);
+    {
+      await using client = new EtcdClient({ endpoints: clientUrl, timeoutMs: timeout });
+      await client.put("key", VALUE);
+    }
+    const id = cluster.members[0]!.server!.running.member.memberId.toString(16);
+    await cluster.stopMember(0);
+    cpSync(`${dataDir}-old.wal`, segmentOf(dataDir));
+    const { code, stdout } = await etcdutl("verify", dataDir);
+    assert.match(`${code} ${stdout}`, expected);
+    writeFileSync(join(dataDir, "member/wal-mark"), `${id} 1000`);
+    assert.equal((await etcdutl("verify", dataDir)).code, 1);
+  });
 
 test("a damaged database beside a WAL with the whole history: the named command brings it back", {
   timeout,

@@ -14,7 +14,10 @@ import { terminalText } from "../../base/text/terminal-text.ts";
 import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
 import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { withClosing } from "../../io/closing.ts";
+import { needsAppliedEntries } from "../../server/bootstrap/own-membership.ts";
 import { entryCheck } from "../../server/entry-check.ts";
+import { markedLoss } from "../../server/repair/log-mark.ts";
+import { logOwner } from "../../server/repair/own-log.ts";
 import { BoltDamagedError, BoltUnsupportedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { scrubDatabase } from "../../storage/bolt/scrub.ts";
@@ -68,15 +71,21 @@ async function verifyDirectory(environment: ToolEnvironment, dirs: DataDir): Pro
     throw new ToolError(`${goQuote(dirs.root)} is not a data directory: it has no member/snap/db`);
   return await whileLocked(environment, dirs.db, async () => {
     const log = await checkStoppedLog(fileSystem, dirs.wal);
-    let { verdict, appliedIndex } = await verifyDatabase(environment, dirs.db);
+    const memberId = log.ok ? (await logOwner({ fileSystem, dirs }))?.memberId : undefined;
+    let { verdict, appliedIndex, requiredIndex } = await verifyDatabase(environment, dirs.db, memberId);
     if (!log.ok) return { database: verdict, wal: damaged(problemText(log.problem)) };
     const { index } = log.start;
     // A start would put the database that came with that snapshot in its place.
     const received = `${dirs.snap}/${databaseFileName(index)}`;
     if (appliedIndex < index && (await fileSystem.stat(received)) !== undefined)
-      ({ verdict, appliedIndex } = await verifyDatabase(environment, received));
+      ({ verdict, appliedIndex, requiredIndex } = await verifyDatabase(environment, received, memberId));
     if (!verdict.isDamaged && appliedIndex < index)
       verdict = damaged(`${dirs.db} ends at entry ${appliedIndex}, but the WAL resumes after entry ${index}`);
+    const loss =
+      log.lastIndex < requiredIndex
+        ? `wal: ${dirs.wal}: the log ends with entry ${log.lastIndex}, but the only voter has applied entry ${requiredIndex}`
+        : await markedLoss({ fileSystem, dirs }, memberId ?? 0n, log.lastIndex);
+    if (loss !== undefined) return { database: verdict, wal: damaged(loss) };
     const end = `up to entry ${log.lastIndex}`;
     const lag = log.lastIndex < appliedIndex ? `; the database is ahead of it, at entry ${appliedIndex}` : "";
     return { database: verdict, wal: { isDamaged: false, text: `ok, checksums verified ${end}${lag}` } };
@@ -93,20 +102,24 @@ async function whileLocked<T>({ fileSystem }: ToolEnvironment, path: string, rea
   });
 }
 
+/** `requiredIndex`: the entry that a start of this member requires in its WAL. */
 async function verifyDatabase(
   { fileSystem, clock }: ToolEnvironment,
   path: string,
-): Promise<{ verdict: Verdict; appliedIndex: number }> {
+  memberId?: bigint,
+): Promise<{ verdict: Verdict; appliedIndex: number; requiredIndex: number }> {
   try {
     const bolt = await OfflineBolt.open({ fileSystem, clock, path, lock: false, visit: entryCheck(path) });
-    return await withClosing(bolt, async () => ({
-      verdict: await judge(bolt),
-      appliedIndex: loadConsistentIndex(bolt.reader).index,
-    }));
+    return await withClosing(bolt, async () => {
+      const verdict = await judge(bolt);
+      const consistent = loadConsistentIndex(bolt.reader);
+      const isRequired = memberId !== undefined && needsAppliedEntries({ backend: bolt.reader, consistent }, memberId);
+      return { verdict, appliedIndex: consistent.index, requiredIndex: isRequired ? consistent.index : 0 };
+    });
   } catch (error) {
     if (error instanceof BoltUnsupportedError) throw new ToolError(error.message);
     if (!(error instanceof BoltDamagedError)) throw error;
-    return { verdict: damaged(error.message), appliedIndex: 0 };
+    return { verdict: damaged(error.message), appliedIndex: 0, requiredIndex: 0 };
   }
 }
 

@@ -32,7 +32,7 @@ import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
 import { requireMarkedEntries } from "../repair/log-mark.ts";
 import { confStateOfSnapshot, correctMembers } from "./correct-members.ts";
-import { forceRefusal, holdsOnlyFirstMember, RecordedRemovalError, restartRefusal } from "./own-membership.ts";
+import { forceRefusal, holdsOnlyFirstMember, needsAppliedEntries, RecordedRemovalError, restartRefusal } from "./own-membership.ts";
 
 export interface BootstrappedRaft {
   readonly wal: Wal;
@@ -205,14 +205,9 @@ async function restartFromLog(
  * durable in a follower's own log); the only voter has nobody to ask, and would take new entries for those that it has applied.
  */
 function appliedEntry(config: MemberConfig, database: OpenDatabase): AppliedEntry {
-  const voters = [...loadMembers(database.backend).values()].filter((member) => !member.isLearner);
-  const isRequired = (metadata: Uint8Array): boolean => {
-    if (config.forceNewCluster) return true;
-    // A log that has lost its head does not say whose it is.
-    if (metadata.length === 0) return voters.length <= 1;
-    const { nodeID } = Metadata.decode(metadata);
-    return voters.every(({ id }) => id === nodeID) && !holdsOnlyFirstMember(database, nodeID);
-  };
+  const isRequired = (metadata: Uint8Array): boolean =>
+    config.forceNewCluster ||
+    needsAppliedEntries(database, metadata.length === 0 ? undefined : Metadata.decode(metadata).nodeID);
   return { index: database.consistent.index, isRequired };
 }
 

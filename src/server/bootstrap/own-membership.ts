@@ -88,3 +88,10 @@ function changeOf(entry: Entry, memberId: bigint): ConfChangeType | undefined {
   const { type, nodeId } = ConfChange.decode(entry.data);
   return nodeId === memberId ? type : undefined;
 }
+
+/** Whether the log must hold all that the database has applied. `memberId` is undefined if the log has lost its head. */
+export function needsAppliedEntries(database: KnownDatabase, memberId: bigint | undefined): boolean {
+  const voters = [...loadMembers(database.backend).values()].filter((member) => !member.isLearner);
+  if (memberId === undefined) return voters.length <= 1;
+  return voters.every(({ id }) => id === memberId) && !holdsOnlyFirstMember(database, memberId);
+}

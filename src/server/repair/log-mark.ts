@@ -24,15 +24,24 @@ export function saveLogMark({ fileSystem, dirs }: Location, memberId: bigint, in
   return writeSmallFile(fileSystem, `${dirs.member}/wal-mark`, `${idHex(memberId)} ${index}`);
 }
 
+/** Undefined unless the mark shows that this member's log was longer. */
+export async function markedLoss(
+  { fileSystem, dirs }: Omit<Location, "config">,
+  memberId: bigint,
+  lastIndex: number,
+): Promise<string | undefined> {
+  const [, id, index] = /^(\w+) (\d+)$/.exec((await readSmallFile(fileSystem, `${dirs.member}/wal-mark`)) ?? "") ?? [];
+  if (id !== idHex(memberId) || Number(index) <= lastIndex) return undefined;
+  const evidence = Number(index) === LOST ? "the leader has counted on later ones" : `entry ${index} was in it`;
+  return `wal: ${dirs.wal}: the log ends with entry ${lastIndex}, but ${evidence}`;
+}
+
 /** Rejects with a BootstrapError whose cause is the damage. */
 export async function requireMarkedEntries(location: Location, memberId: bigint, lastIndex: number): Promise<void> {
-  const { fileSystem, dirs, config } = location;
-  if (!keepsLogMark(config)) return;
-  const [, id, index] = /^(\w+) (\d+)$/.exec((await readSmallFile(fileSystem, `${dirs.member}/wal-mark`)) ?? "") ?? [];
-  if (id !== idHex(memberId) || Number(index) <= lastIndex) return;
+  const { dirs, config } = location;
+  const message = keepsLogMark(config) ? await markedLoss(location, memberId, lastIndex) : undefined;
+  if (message === undefined) return;
   // The operator has chosen this log, whatever it lacks.
   if (config.forceNewCluster) return saveLogMark(location, memberId, 0);
-  const evidence = Number(index) === LOST ? "the leader has counted on later ones" : `entry ${index} was in it`;
-  const message = `wal: ${dirs.wal}: the log ends with entry ${lastIndex}, but ${evidence}`;
   throw damagedAtStart(message, { part: "wal", path: dirs.wal });
 }
