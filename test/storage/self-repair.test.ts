@@ -209,3 +209,27 @@ test("the only member restores no backup that lacks writes which its files still
   assert.ok(logged("repaired this member restore"), "a rolled-back volume is restored");
   assert.equal(await value(), "shipped");
 });
+
+test("a member that has run begins no empty cluster when both its files are lost", { timeout }, async (t) => {
+  const { cluster, member, database, value } = await start(t, 1, { snapshotCount: 10_000 });
+  await cluster.stopMember(0);
+  const at = (name: string): string => join(member.dataDir, "member", name);
+  rmSync(at("wal"), { recursive: true });
+  const head = readFileSync(database).subarray(0, 100);
+  const refusal = async (): Promise<string> =>
+    damageOf(await cluster.startMember(0).catch((error: unknown) => error))?.message ?? "it has started";
+  writeFileSync(database, "");
+  assert.match(await refusal(), /the data is lost: .*wal-mark shows that this member has run/);
+  writeFileSync(database, head);
+  assert.match(await refusal(), /snap.db/);
+  for (const trace of ["backup-origin", "snap/0000000000000002-000000000000000b.snap"]) {
+    rmSync(database);
+    writeFileSync(at(trace), "");
+    assert.ok((await refusal()).includes(`${trace} shows`), trace);
+    rmSync(at(trace));
+  }
+  // With etcd this is a reset too.
+  rmSync(at("snap"), { recursive: true });
+  await cluster.startMember(0);
+  assert.equal(await value(), undefined);
+});

@@ -15,6 +15,7 @@ import {
   requireDatabase,
   requireNoHiddenLog,
 } from "./database-file.ts";
+import { dataLost, traceOfEarlierRun } from "./earlier-run.ts";
 
 /** Rejects with BootstrapError, or with the typed errors of the storage. `damageOf()` tells whether damage is the cause. */
 export async function openDataDir(
@@ -32,6 +33,9 @@ export async function openDataDir(
     await adoptReceivedDatabase(environment, snapshot.index, () => syncLog(environment, snapshot).catch(failOnLog));
     await requireDatabase(fileSystem, dirs, snapshot.index);
   }
+  // A member that joins gets the data from its cluster.
+  const beginsCluster = !haveWal && config.initialClusterState === "new";
+  const trace = beginsCluster ? await traceOfEarlierRun(fileSystem, dirs) : undefined;
   const database = await openDatabase(environment, true);
   try {
     await removeUnfinished(fileSystem, dirs);
@@ -39,6 +43,7 @@ export async function openDataDir(
     if (!haveWal) await requireNoHiddenLog(fileSystem, dirs, database);
     const start = snapshot && (await replayStart(environment, snapshot, database));
     checkDatabase(database, haveWal, start, dirs);
+    if (trace !== undefined) throw dataLost(dirs, trace);
     const raft = haveWal
       ? await bootstrapRestart(environment, start, database)
       : await bootstrapNew({ ...environment, config: { ...config, initialCluster } }, network);

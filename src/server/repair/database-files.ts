@@ -14,6 +14,7 @@ import { IncrementalSync } from "../../io/incremental-sync.ts";
 import { DEFAULT_PAGE_BYTES } from "../../storage/bolt/empty-database.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { type DataDir, makeDurableDirectory } from "../../storage/data-dir.ts";
+import { traceOfEarlierRun } from "../bootstrap/earlier-run.ts";
 import { entryCheck } from "../entry-check.ts";
 import { SET_ASIDE_FOLDER } from "../join/set-aside.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
@@ -99,7 +100,7 @@ export async function setDatabaseAside(location: Location): Promise<string | und
 /** Whether the database is a part of a new, empty one. */
 export async function isUnfinishedNewFile({ fileSystem, dirs }: Location): Promise<boolean> {
   if ((await fileSystem.stat(dirs.db)) === undefined) return false;
-  if ((await fileSystem.list(dirs.snap)).some((name) => name.endsWith(".snap"))) return false;
+  if ((await traceOfEarlierRun(fileSystem, dirs)) !== undefined) return false;
   const file = await fileSystem.open(dirs.db, "read");
   return await withClosing(file, async () => {
     let pageSize = DEFAULT_PAGE_BYTES;

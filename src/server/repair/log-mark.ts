@@ -2,7 +2,8 @@
  * `member/wal-mark` names a committed entry that the WAL has held. A zeroed or lost write in the last segment looks
  * like the log's end, and the entries after it would vanish unnoticed. The mark shows that they did.
  *
- * Only a member that may replace itself keeps one. etcd ignores the file, and only makes the log longer.
+ * Only a member that may replace itself keeps it current. Others write index 0, which shows that they have run.
+ * etcd ignores the file, and only makes the log longer.
  */
 import { idHex } from "../../base/bytes.ts";
 import { readSmallFile, writeSmallFile } from "../../storage/small-file.ts";
@@ -22,6 +23,11 @@ export function keepsLogMark(config: MemberConfig): boolean {
 
 export function saveLogMark({ fileSystem, dirs }: Location, memberId: bigint, index: number): Promise<void> {
   return writeSmallFile(fileSystem, `${dirs.member}/wal-mark`, `${idHex(memberId)} ${index}`);
+}
+
+export async function saveFirstLogMark(location: Location, memberId: bigint): Promise<void> {
+  const { fileSystem, dirs } = location;
+  if ((await fileSystem.stat(`${dirs.member}/wal-mark`)) === undefined) await saveLogMark(location, memberId, 0);
 }
 
 /** Undefined unless the mark shows that this member's log was longer. */

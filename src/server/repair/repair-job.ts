@@ -14,7 +14,7 @@ import { handOverLeadership } from "../raft/leadership-transfer.ts";
 import { type Job, periodicJob } from "../upkeep/job.ts";
 import { stagedPath } from "./database-files.ts";
 import { prepareReplacement, type Replacement } from "./database-repair.ts";
-import { keepsLogMark, saveLogMark } from "./log-mark.ts";
+import { keepsLogMark, saveFirstLogMark, saveLogMark } from "./log-mark.ts";
 import { renewLog, scrubBeforeRenewal } from "./log-renewal.ts";
 import { type RepairEnvironment, RepairRefusal } from "./repair-environment.ts";
 
@@ -190,9 +190,13 @@ export class RepairJob implements Job {
 
 /** Keeps `log-mark.ts`'s file current. Undefined if this member has none. */
 export function logMarkJob(environment: RepairEnvironment, member: Member): Job | undefined {
-  if (!keepsLogMark(member.config)) return undefined;
+  if (member.config.unsafeNoFsync) return undefined;
   let marked = 0;
   let saving = Promise.resolve();
+  const saveFirst = (): void => {
+    saving = saveFirstLogMark(environment, member.memberId).catch(passFileError);
+  };
+  if (!keepsLogMark(member.config)) return { start: saveFirst, stop: () => saving };
   const save = async (): Promise<void> => {
     const { storage } = member.stored;
     const index = Math.min(member.appliedIndex, storage.lastIndex());

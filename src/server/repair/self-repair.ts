@@ -95,9 +95,10 @@ export class SelfRepair {
     if (refusal !== undefined)
       throw new RepairRefusal(`${refusal}, or allow more with ${shellCommand(["rm", repairRecordPath(dirs)])}`);
     if (damage.part === "database") {
-      if (!(await walExists(fileSystem, dirs.wal)) && (await isUnfinishedNewFile(environment)))
+      const haveWal = await walExists(fileSystem, dirs.wal);
+      if (!haveWal && (await isUnfinishedNewFile(environment)))
         return { method: "first-start", asidePath: await setDatabaseAside(environment) };
-      if ((await checkStoppedLog(fileSystem, dirs.wal)).ok) {
+      if (haveWal && (await checkStoppedLog(fileSystem, dirs.wal)).ok) {
         const prepared = error instanceof RepairStop ? error.replacement : undefined;
         const { source, ...rest } = await repairDatabase(environment, prepared);
         return { method: source, ...rest };
