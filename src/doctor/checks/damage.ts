@@ -56,5 +56,9 @@ function rescueSteps(member: RespondingMember, etcdctl: Etcdctl): Step[] {
         `--initial-cluster=${cluster.join(",")}`,
       ],
     },
+    {
+      text: "If there is no such file, stop it, and print a plan for recovery from its own files. Add --salvage if it asks for that, which lists what is lost:",
+      command: ["etcdutl", "recover", "DATA_DIR", "--data-dir=NEW_DATA_DIR", ...identityFlags(member)],
+    },
   ];
 }
