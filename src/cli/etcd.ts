@@ -11,8 +11,9 @@ import { NodeClock } from "../io/node/clock.ts";
 import { NodeFileSystem } from "../io/node/file-system.ts";
 import { NodeRandom } from "../io/node/random.ts";
 import { MemberRemovedError } from "../net/peer/peer-error.ts";
+import { ForeignDatabaseError } from "../server/bootstrap/own-membership.ts";
 import type { ServerConfig } from "../server/config.ts";
-import { fatalDamage, nextStep } from "../server/damage/next-step.ts";
+import { fatalDamage, foreignDatabaseStep, nextStep } from "../server/damage/next-step.ts";
 import { DiscoveryError } from "../server/discovery/join-cluster.ts";
 import { startEtcdServer } from "../server/etcd-server.ts";
 import { dataDir } from "../storage/data-dir.ts";
@@ -126,7 +127,15 @@ function endAfterFailure(reason: unknown, logger: ServerLogger): never {
 }
 
 /** Says why the server did not start, in etcd's words, and ends the program. */
-function endAfterFailedStart(error: unknown, { discovery }: ServerConfig, logger: ServerLogger): never {
+function endAfterFailedStart(error: unknown, config: ServerConfig, logger: ServerLogger): never {
+  const { discovery } = config;
+  if (error instanceof ForeignDatabaseError) {
+    logger.fatal("the member's database is another cluster's, and it stops", {
+      error: error.message,
+      "next-step": foreignDatabaseStep(config),
+    });
+    process.exit(1);
+  }
   if (error instanceof DiscoveryError) {
     logger.warn("failed to bootstrap; discovery token was already used", {
       "discovery-token": discovery.token,

@@ -9,7 +9,8 @@ import { gzipSync } from "node:zlib";
 import { damageOf } from "../../src/base/errors/damage-error.ts";
 import { EtcdClient } from "../../src/client/index.ts";
 import { NodeFileSystem } from "../../src/io/node/file-system.ts";
-import { nextStep } from "../../src/server/damage/next-step.ts";
+import { ForeignDatabaseError } from "../../src/server/bootstrap/own-membership.ts";
+import { foreignDatabaseStep, nextStep } from "../../src/server/damage/next-step.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { withoutChecksums } from "../support/page-checksums.ts";
@@ -55,6 +56,7 @@ async function stoppedMember(t: { after(end: () => unknown): void }, snapshotCou
     dataDir,
     backup,
     cluster,
+    config,
     /** The commands that the refused start names. */
     async commands(): Promise<string[]> {
       const damage = damageOf(await cluster.startMember(0).catch((error: unknown) => error));
@@ -189,3 +191,15 @@ for (const [harm, inflict] of Object.entries(HARMS))
     assert.equal(code, 0, stderr);
     assert.equal(await member.valueAfterStart(`${member.dataDir}.new`), VALUE);
   });
+
+test("another cluster's snapshot was copied over the database: the named command restores it", {
+  timeout,
+}, async (t) => {
+  const [member, other] = [await stoppedMember(t), await stoppedMember(t)];
+  cpSync(other.backup, databaseOf(member.dataDir));
+  await assert.rejects(member.cluster.startMember(0), ForeignDatabaseError);
+  const [, command] = /`etcdutl (snapshot restore [^`]+)`/.exec(foreignDatabaseStep(member.config))!;
+  const { code, stderr } = await etcdutl(...command!.replace("SNAPSHOT_FILE", other.backup).split(" "));
+  assert.equal(code, 0, stderr);
+  assert.equal(await member.valueAfterStart(`${member.dataDir}.new`), VALUE);
+});

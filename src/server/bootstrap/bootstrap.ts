@@ -32,7 +32,14 @@ import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
 import { requireMarkedEntries } from "../repair/log-mark.ts";
 import { confStateOfSnapshot, correctMembers } from "./correct-members.ts";
-import { forceRefusal, holdsOnlyFirstMember, needsAppliedEntries, RecordedRemovalError, restartRefusal } from "./own-membership.ts";
+import {
+  ForeignDatabaseError,
+  forceRefusal,
+  holdsOnlyFirstMember,
+  needsAppliedEntries,
+  RecordedRemovalError,
+  restartRefusal,
+} from "./own-membership.ts";
 
 export interface BootstrappedRaft {
   readonly wal: Wal;
@@ -160,7 +167,8 @@ async function restartFromLog(
     ? forceRefusal(database, { memberId, entries: committedEntries(contents.entries, hardState, database) })
     : restartRefusal(database, { memberId, confState: start.confState, entries: contents.entries }, environment.dirs);
   if (refusal !== undefined) {
-    if (config.forceNewCluster || !loadRemovedIds(database.backend).has(memberId)) throw new BootstrapError(refusal);
+    if (config.forceNewCluster) throw new BootstrapError(refusal);
+    if (!loadRemovedIds(database.backend).has(memberId)) throw new ForeignDatabaseError(refusal);
     const members = [...loadMembers(database.backend).values()];
     throw new RecordedRemovalError(refusal, { clusterId, memberId, members });
   }

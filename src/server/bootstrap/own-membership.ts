@@ -33,6 +33,9 @@ export class RecordedRemovalError extends BootstrapError {
   }
 }
 
+/** The database is another cluster's, as when a snapshot file was copied over it. No repair may undo that unasked. */
+export class ForeignDatabaseError extends BootstrapError {}
+
 /** Why the member cannot go on in its cluster, or undefined. */
 export function restartRefusal(
   { backend, consistent }: KnownDatabase,

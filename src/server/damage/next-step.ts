@@ -45,6 +45,15 @@ export async function nextStep(damage: DamageError, config: Settings, fileSystem
   );
 }
 
+/** For a ForeignDatabaseError. */
+export function foreignDatabaseStep(config: Settings): string {
+  const restore = quoted(rebuildCommand("restore", { ...config, backupUrl: "" }));
+  return (
+    "copying a snapshot over the database does not restore it. Put this member's own database back, " +
+    `or run ${restore} and start the member on that directory`
+  );
+}
+
 function rebuildCommand(way: "recover" | "restore", config: Settings): string[] {
   const { root } = dataDir(config.dataDir, config.walDir);
   const peerUrls = config.advertisePeerUrls.map(({ text }) => text);
