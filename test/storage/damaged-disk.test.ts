@@ -197,6 +197,7 @@ test("another cluster's snapshot was copied over the database: the named command
 }, async (t) => {
   const [member, other] = [await stoppedMember(t), await stoppedMember(t)];
   cpSync(other.backup, databaseOf(member.dataDir));
+  assert.match((await etcdutl("verify", member.dataDir)).stdout, /^database: damaged: .*is of another cluster/);
   await assert.rejects(member.cluster.startMember(0), ForeignDatabaseError);
   const [, command] = /`etcdutl (snapshot restore [^`]+)`/.exec(foreignDatabaseStep(member.config))!;
   const { code, stderr } = await etcdutl(...command!.replace("SNAPSHOT_FILE", other.backup).split(" "));

@@ -13,11 +13,12 @@ import { goQuote } from "../../base/go/go-quote.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
 import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
+import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
 import { withClosing } from "../../io/closing.ts";
-import { needsAppliedEntries } from "../../server/bootstrap/own-membership.ts";
+import { type KnownDatabase, needsAppliedEntries, restartRefusal } from "../../server/bootstrap/own-membership.ts";
 import { entryCheck } from "../../server/entry-check.ts";
 import { markedLoss } from "../../server/repair/log-mark.ts";
-import { logOwner } from "../../server/repair/own-log.ts";
+import { logOwner, readOwnLog } from "../../server/repair/own-log.ts";
 import { BoltDamagedError, BoltUnsupportedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { scrubDatabase } from "../../storage/bolt/scrub.ts";
@@ -29,6 +30,12 @@ import type { Invocation } from "../cobra/command.ts";
 interface Verdict {
   readonly isDamaged: boolean;
   readonly text: string;
+}
+
+/** The member whose intact WAL lies beside a database. */
+interface Owner {
+  readonly memberId: bigint;
+  readonly dirs: DataDir;
 }
 
 const damaged = (text: string): Verdict => ({ isDamaged: true, text: `damaged: ${text}` });
@@ -72,13 +79,14 @@ async function verifyDirectory(environment: ToolEnvironment, dirs: DataDir): Pro
   return await whileLocked(environment, dirs.db, async () => {
     const log = await checkStoppedLog(fileSystem, dirs.wal);
     const memberId = log.ok ? (await logOwner({ fileSystem, dirs }))?.memberId : undefined;
-    let { verdict, appliedIndex, requiredIndex } = await verifyDatabase(environment, dirs.db, memberId);
+    const owner = memberId === undefined ? undefined : { memberId, dirs };
+    let { verdict, appliedIndex, requiredIndex } = await verifyDatabase(environment, dirs.db, owner);
     if (!log.ok) return { database: verdict, wal: damaged(problemText(log.problem)) };
     const { index } = log.start;
     // A start would put the database that came with that snapshot in its place.
     const received = `${dirs.snap}/${databaseFileName(index)}`;
     if (appliedIndex < index && (await fileSystem.stat(received)) !== undefined)
-      ({ verdict, appliedIndex, requiredIndex } = await verifyDatabase(environment, received, memberId));
+      ({ verdict, appliedIndex, requiredIndex } = await verifyDatabase(environment, received, owner));
     if (!verdict.isDamaged && appliedIndex < index)
       verdict = damaged(`${dirs.db} ends at entry ${appliedIndex}, but the WAL resumes after entry ${index}`);
     const loss =
@@ -106,14 +114,15 @@ async function whileLocked<T>({ fileSystem }: ToolEnvironment, path: string, rea
 async function verifyDatabase(
   { fileSystem, clock }: ToolEnvironment,
   path: string,
-  memberId?: bigint,
+  owner?: Owner,
 ): Promise<{ verdict: Verdict; appliedIndex: number; requiredIndex: number }> {
   try {
     const bolt = await OfflineBolt.open({ fileSystem, clock, path, lock: false, visit: entryCheck(path) });
     return await withClosing(bolt, async () => {
-      const verdict = await judge(bolt);
       const consistent = loadConsistentIndex(bolt.reader);
-      const isRequired = memberId !== undefined && needsAppliedEntries({ backend: bolt.reader, consistent }, memberId);
+      const database = { backend: bolt.reader, consistent };
+      const verdict = (owner && (await judgeOwner(fileSystem, database, owner))) ?? (await judge(bolt));
+      const isRequired = owner !== undefined && needsAppliedEntries(database, owner.memberId);
       return { verdict, appliedIndex: consistent.index, requiredIndex: isRequired ? consistent.index : 0 };
     });
   } catch (error) {
@@ -121,6 +130,21 @@ async function verifyDatabase(
     if (!(error instanceof BoltDamagedError)) throw error;
     return { verdict: damaged(error.message), appliedIndex: 0, requiredIndex: 0 };
   }
+}
+
+/** Undefined unless the database is another cluster's. */
+async function judgeOwner(
+  fileSystem: ToolEnvironment["fileSystem"],
+  database: KnownDatabase,
+  { memberId, dirs }: Owner,
+): Promise<Verdict | undefined> {
+  const members = loadMembers(database.backend);
+  if (members.size === 0 || members.has(memberId) || loadRemovedIds(database.backend).has(memberId)) return undefined;
+  const { start, entries } = await readOwnLog({ fileSystem, dirs }, Number.MAX_SAFE_INTEGER);
+  // A start replaces or refuses a database from before the snapshot, whoever its members are.
+  if (database.consistent.index < start.index) return undefined;
+  const refusal = restartRefusal(database, { memberId, confState: start.confState, entries }, dirs);
+  return refusal === undefined ? undefined : damaged(refusal);
 }
 
 async function judge(bolt: OfflineBolt): Promise<Verdict> {
