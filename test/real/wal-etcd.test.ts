@@ -44,8 +44,8 @@ function data(index: number): Uint8Array {
 const termOf = (index: number): number => 1 + Math.floor(index / 50);
 
 /** The same saves as `write` of the Go program. */
-async function writeOurs(directory: string, count: number, segmentBytes: number): Promise<void> {
-  const wal = await Wal.create(optionsOf(directory, segmentBytes), METADATA);
+async function writeOurs(directory: string, count: number, segmentBytes: number, noSync = false): Promise<void> {
+  const wal = await Wal.create({ ...optionsOf(directory, segmentBytes), noSync }, METADATA);
   for (let index = 1; index <= count; index++) {
     const term = termOf(index);
     await wal.save({ term, vote: VOTE, commit: index - 1 }, [{ type: 0, term, index, data: data(index) }]);
@@ -114,9 +114,11 @@ describe("etcd's WAL package", { skip: noGo }, () => {
       assert.equal(at.Entries[0]?.Index, 279);
       assert.deepEqual(await ours(its, { index: 278, term: 6 }), at);
       if (segmentBytes === 64_000) {
-        // While nothing rotates, the files are the same byte by byte.
+        // While nothing rotates, the files are the same byte by byte, but for sync marks: a log without syncs has none.
+        const unmarked = join(folder.path, "unmarked");
+        await writeOurs(unmarked, 300, segmentBytes, true);
         const first = readdirSync(its).sort()[0]!;
-        const [a, b] = [readFileSync(join(mine, first)), readFileSync(join(its, first))];
+        const [a, b] = [readFileSync(join(unmarked, first)), readFileSync(join(its, first))];
         const common = Math.min(a.length, b.length, 60_000);
         assert.ok(a.subarray(0, common).equals(b.subarray(0, common)));
       }

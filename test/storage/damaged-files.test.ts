@@ -117,7 +117,7 @@ const CASES: readonly Damage[] = [
     name: "a log with zeros in the middle",
     from: plain,
     harm: zeros(WAL, 50_000, 60_000),
-    expected: new RegExp(String.raw`${AT_WAL} 4\d{4}: the log ends here with entry \d+, entry 6\d was in it`),
+    expected: new RegExp(String.raw`${AT_WAL} 4\d{4}: zeros in place of records that were synced`),
   },
   {
     name: "a log with other bytes in the middle",

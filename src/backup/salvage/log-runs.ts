@@ -7,8 +7,9 @@
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
-import { FRAME_LENGTH_BYTES, paddingBytes, RecordType } from "../../codec/wal/record.ts";
+import { FRAME_LENGTH_BYTES, RecordType } from "../../codec/wal/record.ts";
 import { decodeEntry, decodeHardState, decodeSnapshot } from "../../codec/wal/record-data.ts";
+import { continuesCrc, type Frame, frameAt } from "../../codec/wal/stray-frame.ts";
 import type { ConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { withClosing } from "../../io/closing.ts";
 import type { FileSystem } from "../../io/file-system.ts";
@@ -43,13 +44,6 @@ export interface LogTail {
   readonly commitIndex: number;
   /** No damage and no other run follows. */
   readonly endsLog: boolean;
-}
-
-interface Frame {
-  readonly type: number;
-  readonly crc: number;
-  readonly data: Uint8Array;
-  readonly end: number;
 }
 
 export class LogRuns {
@@ -121,10 +115,9 @@ export class LogRuns {
         at += FRAME_LENGTH_BYTES;
         continue;
       }
-      const isHead = at === 0 && frame.type === RecordType.Crc;
-      const isVerified = crc !== undefined && (isHead ? crc : crc32c(frame.data, crc)) === frame.crc;
+      const isVerified = continuesCrc(frame, crc, crc32c);
       if (isAfterZeros || !isVerified) this.#open = undefined;
-      if (isVerified && !isHead && !this.#add(frame)) this.#open = undefined;
+      if (isVerified && frame.type !== RecordType.Crc && !this.#add(frame)) this.#open = undefined;
       isAfterZeros = false;
       crc = frame.crc;
       at = frame.end;
@@ -199,34 +192,4 @@ async function readSegment(fileSystem: FileSystem, path: string): Promise<Buffer
       for (let at = 0; at < bytes.length; at += BLOCK_BYTES) await read(at, at + BLOCK_BYTES);
     return bytes;
   });
-}
-
-/** Undefined unless the bytes have the form of a frame. Its CRC is not checked. */
-function frameAt(bytes: Buffer, start: number): Frame | undefined {
-  let at = start + FRAME_LENGTH_BYTES;
-  if (bytes[at] !== 0x08 || bytes[at + 2] !== 0x10) return undefined;
-  const length = bytes.readUInt32LE(start);
-  const padding = paddingBytes(length);
-  const recordEnd = at + length;
-  if (bytes.readUInt32BE(start + 4) !== (padding === 0 ? 0 : 0x80 | padding) || recordEnd > bytes.length)
-    return undefined;
-  const type = bytes[at + 1]!;
-  at += 3;
-  const varint = (): number => {
-    let value = 0;
-    for (let scale = 1; at < recordEnd; scale *= 128) {
-      value += (bytes[at]! & 0x7f) * scale;
-      if (bytes[at++]! < 0x80) break;
-    }
-    return value;
-  };
-  const crc = varint();
-  if (at !== recordEnd && (bytes[at++] !== 0x1a || varint() !== recordEnd - at)) return undefined;
-  if (crc > 0xffffffff) return undefined;
-  return {
-    type,
-    crc,
-    data: new Uint8Array(bytes.buffer, bytes.byteOffset + at, recordEnd - at),
-    end: recordEnd + padding,
-  };
 }

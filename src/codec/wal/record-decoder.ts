@@ -43,6 +43,8 @@ export class RecordDecoder {
   #isLastFile: boolean;
   /** Where the next frame starts in the file; after a failure: where the bad one starts. */
   offset: number;
+  /** The key of this file's sync marks (`sync-mark.ts`); 0 until it is known. */
+  markKey: number;
   /** The record, while the last step gave one. Its data is buffer[dataStart, dataEnd). */
   type: number;
   recordCrc: number;
@@ -61,6 +63,7 @@ export class RecordDecoder {
     this.#fileBytes = 0;
     this.#isLastFile = false;
     this.offset = 0;
+    this.markKey = 0;
     this.type = 0;
     this.recordCrc = 0;
     this.dataStart = 0;
@@ -75,11 +78,17 @@ export class RecordDecoder {
     return this.#crc;
   }
 
+  /** The size of the file when reading it began. */
+  get fileBytes(): number {
+    return this.#fileBytes;
+  }
+
   /** Goes to the start of a file; the CRC runs on. */
   beginFile(fileBytes: number, isLastFile: boolean): void {
     this.#fileBytes = fileBytes;
     this.#isLastFile = isLastFile;
     this.offset = 0;
+    this.markKey = 0;
   }
 
   /** Decodes the frame at b[at, end), which lies at `offset` of the file. */
@@ -115,6 +124,7 @@ export class RecordDecoder {
       // The first file that is read need not be the first one written, so its crc is taken as it is.
       if (this.#crc !== 0 && this.#crc !== this.recordCrc) return this.#damaged("CRC differs from the file before");
       this.#crc = this.recordCrc;
+      this.markKey ||= this.recordCrc;
     } else {
       const crc =
         this.dataStart === this.dataEnd ? this.#crc : this.#crc32c(b.subarray(this.dataStart, this.dataEnd), this.#crc);

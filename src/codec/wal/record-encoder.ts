@@ -102,6 +102,13 @@ export class RecordEncoder {
     this.#finish(RecordType.Crc, this.#place(0, 0), 0);
   }
 
+  /** A crc record with data, which the running CRC does not cover (`sync-mark.ts`). */
+  syncMark(data: Uint8Array): void {
+    const at = this.#place(data.length, data.length);
+    this.#buffer.set(data, at);
+    this.#pad(this.#frame(RecordType.Crc, at, data.length, data.length, this.#crc));
+  }
+
   /** What was built. The encoder goes on after it in `next`, a buffer that is not in use any more, or in fresh memory. */
   take(next: Uint8Array | undefined): EncodedBatch {
     this.#closePart();

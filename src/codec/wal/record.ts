@@ -10,7 +10,7 @@
  *   type  1 metadata   data = etcdserverpb.Metadata, opaque here; the same in every file
  *         2 entry      data = raftpb.Entry; an index that is there already drops that entry and all after it
  *         3 state      data = raftpb.HardState; the last one counts
- *         4 crc        no data; crc = that of the file before (0 in the first)
+ *         4 crc        no data; crc = that of the file before (0 in the first). Later in a file: a sync mark (`sync-mark.ts`)
  *         5 snapshot   data = walpb.Snapshot {index, term, conf_state}
  *
  * crc is CRC32C over the data of all records since the log began: each file continues where the one before ended, by its crc record.

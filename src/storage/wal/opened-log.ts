@@ -11,6 +11,7 @@ import { discard, passFileError } from "../../io/discard.ts";
 import { FileError, isOutOfSpace } from "../../io/file-system.ts";
 import type { HardState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
+import { warnOfDroppedRecords } from "./after-hole.ts";
 import { holdsAll, type ReadTail } from "./newest-snapshot.ts";
 import { type ReadEnd, readSegments, type SegmentFile } from "./segment-reader.ts";
 import type { Segment } from "./segment-writer.ts";
@@ -36,7 +37,7 @@ export interface OpenedLog {
   /** Locked, oldest first. */
   readonly segments: Segment[];
   /** Where the records end in the last one. `isNew`: nothing but zeros follows them. */
-  readonly tail: { readonly offset: number; readonly crc: number; readonly isNew: boolean };
+  readonly tail: { readonly offset: number; readonly crc: number; readonly markKey: number; readonly isNew: boolean };
   readonly metadata: Uint8Array;
   readonly hardState: HardState | undefined;
   readonly lastIndex: number;
@@ -81,7 +82,7 @@ export async function createLog(options: WalOptions, metadata: Uint8Array): Prom
   }
   return {
     segments: [{ file, path, sequence: 0, index: 0, reservedBytes }],
-    tail: { offset: head.length, crc: encoder.crc, isNew: true },
+    tail: { offset: head.length, crc: encoder.crc, markKey: 0, isNew: true },
     metadata: metadata.slice(),
     hardState: undefined,
     lastIndex: 0,
@@ -118,6 +119,7 @@ export async function openLog(
     const short = applied?.isRequired(contents.metadata) ? tooShort(end, lastIndex, applied.index) : undefined;
     const problem = short ?? end.problem ?? collector.missing(directory);
     if (problem !== undefined) return { ok: false, problem };
+    warnOfDroppedRecords(options.log, end);
     const segments = await allEnded(files.map(segmentOf));
     const unsure = { start: Math.max(0, end.offset - unsureBytes(collector, applied)), end: end.offset };
     const [last] = await allEnded([reserveTail(segments.pop()!, options), makeDurable(options, files, unsure)]);

@@ -8,6 +8,7 @@ import { withClosing } from "../../io/closing.ts";
 import { type File, type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import { crc32c } from "../crc32c.ts";
+import { warnOfDroppedRecords } from "./after-hole.ts";
 import { type RecordVisitor, readSegments } from "./segment-reader.ts";
 import type { WalProblem } from "./wal-problem.ts";
 import { isAllZero } from "./zeros.ts";
@@ -30,9 +31,11 @@ export async function repairWal(fileSystem: FileSystem, directory: string, log: 
     if (!(await file.lock()))
       return { ok: false, problem: { kind: "locked", path, offset: undefined, reason: "locked by another process" } };
     log.info("repairing", { path });
-    const { problem } = await readSegments([{ file, path }], crc32c, NO_VISITOR);
+    const end = await readSegments([{ file, path }], crc32c, NO_VISITOR);
+    const { problem } = end;
     if (problem === undefined) return { ok: true, path, truncatedAt: undefined };
     if (problem.kind !== "torn" || problem.offset === undefined) return { ok: false, problem };
+    warnOfDroppedRecords(log, end);
     const copy = `${path}.broken`;
     try {
       await keepCopy(fileSystem, file, copy);

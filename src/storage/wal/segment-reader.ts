@@ -6,6 +6,7 @@ import type { Crc32c } from "../../codec/crc32c.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { Decoded, RecordDecoder } from "../../codec/wal/record-decoder.ts";
 import type { File } from "../../io/file-system.ts";
+import { lookAfterHole } from "./after-hole.ts";
 import type { WalProblem, WalProblemKind } from "./wal-problem.ts";
 
 const PIECE_BYTES = 256 * 1024;
@@ -41,6 +42,10 @@ export interface ReadEnd {
   readonly offset: number;
   /** Running CRC after the last good record. */
   readonly crc: number;
+  /** See `RecordDecoder.markKey`. */
+  readonly markKey: number;
+  /** Intact records after a hole that may be a torn write. */
+  readonly droppedRecords: number;
   readonly problem: WalProblem | undefined;
 }
 
@@ -56,14 +61,39 @@ export async function readSegments(
 ): Promise<ReadEnd> {
   const decoder = new RecordDecoder(crc32c);
   let path = "";
-  for (let i = 0; i < segments.length; i++) {
+  let problem: WalProblem | undefined;
+  let droppedRecords = 0;
+  for (let i = 0; i < segments.length && problem === undefined; i++) {
     const segment = segments[i]!;
     path = segment.path;
-    decoder.beginFile(await segment.file.size(), endsLog && i === segments.length - 1);
-    const problem = await readSegment(segment, decoder, visitor);
-    if (problem !== undefined) return { path, offset: decoder.offset, crc: decoder.crc, problem };
+    const isLast = endsLog && i === segments.length - 1;
+    const fileBytes = await segment.file.size();
+    decoder.beginFile(fileBytes, isLast);
+    problem = await readSegment(segment, decoder, visitor);
+    if (!isLast || !mayBeTail(problem)) continue;
+    const hole = { offset: decoder.offset, fileBytes, key: decoder.markKey };
+    const { syncedTo, intactRecords } = await lookAfterHole(segment.file, hole, crc32c);
+    if (syncedTo === undefined) droppedRecords = intactRecords;
+    else problem = await readSynced(segment, decoder, visitor, syncedTo);
   }
-  return { path, offset: decoder.offset, crc: decoder.crc, problem: undefined };
+  return { path, offset: decoder.offset, crc: decoder.crc, markKey: decoder.markKey, droppedRecords, problem };
+}
+
+function mayBeTail(problem: WalProblem | undefined): boolean {
+  return problem === undefined || problem.kind === "torn";
+}
+
+/** Reads a hole before a sync mark again, because a running member may have filled it meanwhile. If not, it is damage. */
+async function readSynced(
+  segment: ReadableSegment,
+  decoder: RecordDecoder,
+  visitor: RecordVisitor,
+  syncedTo: number,
+): Promise<WalProblem | undefined> {
+  const problem = await readSegment(segment, decoder, visitor);
+  if (decoder.offset >= syncedTo || !mayBeTail(problem)) return problem;
+  const reason = `zeros in place of records that were synced: a later write begins at byte ${syncedTo}`;
+  return { kind: "damaged", path: segment.path, offset: decoder.offset, reason };
 }
 
 async function readSegment(
@@ -71,11 +101,12 @@ async function readSegment(
   decoder: RecordDecoder,
   visitor: RecordVisitor,
 ): Promise<WalProblem | undefined> {
-  const fileBytes = await segment.file.size();
-  let piece: Uint8Array = new Uint8Array(Math.min(PIECE_BYTES, fileBytes));
-  let end = await segment.file.read(piece, 0);
+  const { fileBytes } = decoder;
+  let piece: Uint8Array = new Uint8Array(Math.min(PIECE_BYTES, fileBytes - decoder.offset));
+  let end = await segment.file.read(piece, decoder.offset);
   let at = 0;
-  let records = 0;
+  // Reading resumes only after the two records of the head.
+  let records = decoder.offset === 0 ? 0 : 2;
   for (;;) {
     const offset = decoder.offset;
     const problem = (kind: WalProblemKind, reason: string): WalProblem => ({

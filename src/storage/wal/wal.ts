@@ -20,6 +20,7 @@ import { segmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { encodeSnapshot, type WalSnapshot } from "../../codec/wal/record-data.ts";
 import { entryRecordBytesMax, RECORD_OVERHEAD_BYTES_MAX, RecordEncoder } from "../../codec/wal/record-encoder.ts";
+import { SYNC_MARK_BYTES_MAX } from "../../codec/wal/sync-mark.ts";
 import { allTried } from "../../io/closing.ts";
 import type { File } from "../../io/file-system.ts";
 import type { Entry, HardState } from "../../proto/generated/raft.ts";
@@ -28,6 +29,7 @@ import type { ReadTail } from "./newest-snapshot.ts";
 import { type AppliedEntry, createLog, type OpenedLog, openLog } from "./opened-log.ts";
 import { type PreparedSegment, SegmentPipeline } from "./segment-pipeline.ts";
 import { type Chunk, type DurableSegment, type Segment, SegmentWriter } from "./segment-writer.ts";
+import { SyncMarker } from "./sync-marker.ts";
 import { SEGMENT_BYTES, type WalOptions } from "./wal-options.ts";
 import { type WalProblem, WalWriteError } from "./wal-problem.ts";
 import type { WalContents, WalStart } from "./wal-reader.ts";
@@ -42,6 +44,7 @@ export class Wal {
   readonly #options: WalOptions;
   readonly #metadata: Uint8Array;
   readonly #encoder: RecordEncoder;
+  readonly #marker: SyncMarker;
   readonly #pipeline: SegmentPipeline;
   readonly #writer: SegmentWriter;
   /** Where the encoder's bytes go: the tail, or the one that will be the tail when the queue is written. */
@@ -65,6 +68,7 @@ export class Wal {
     this.#options = options;
     this.#metadata = metadata;
     this.#encoder = new RecordEncoder(crc32c, tail.crc);
+    this.#marker = new SyncMarker(this.#encoder, tail.markKey, options);
     this.#writer = new SegmentWriter(options, segments, tail);
     this.#target = segments.at(-1)!;
     this.#offset = tail.offset;
@@ -166,6 +170,7 @@ export class Wal {
       entries.length !== 0 ||
       (state !== undefined && (previous === undefined || state.term !== previous.term || state.vote !== previous.vote));
     this.#makeRoom(entries);
+    this.#marker.markIfDue(this.#offset);
     const encoder = this.#encoder;
     for (let i = 0; i < entries.length; i++) encoder.entry(entries[i]!);
     if (entries.length !== 0) this.#lastIndex = entries[entries.length - 1]!.index;
@@ -184,6 +189,7 @@ export class Wal {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     assert(!this.#closed, "a closed log is not written to");
     assert(snapshot.index === 0 || snapshot.confState !== undefined, "a snapshot record has a conf state");
+    this.#marker.markIfDue(this.#offset);
     this.#encoder.data(RecordType.Snapshot, encodeSnapshot(snapshot));
     if (snapshot.index > this.#lastIndex) this.#lastIndex = snapshot.index;
     return this.#flush();
@@ -230,7 +236,8 @@ export class Wal {
 
   /** Begins the next segment when the batch may not fit into what is reserved of this one. */
   #makeRoom(entries: readonly Entry[]): void {
-    const bytes = entryRecordBytesMax(entries) + RECORD_OVERHEAD_BYTES_MAX;
+    const markBytes = this.#marker.isDue(this.#offset) ? SYNC_MARK_BYTES_MAX : 0;
+    const bytes = markBytes + entryRecordBytesMax(entries) + RECORD_OVERHEAD_BYTES_MAX;
     const length = this.#offset + this.#encoder.length;
     if (length + bytes > this.#target.reservedBytes / 2) this.#pipeline.hurry();
     if (length + bytes <= this.#target.reservedBytes && !this.#isCutDue) return;
@@ -253,6 +260,7 @@ export class Wal {
       reservedBytes: prepared.reservedBytes,
     };
     this.#offset = 0;
+    this.#marker.beginSegment();
     this.#encoder.crcRecord();
     this.#encoder.data(RecordType.Metadata, this.#metadata);
     if (this.#hardState !== undefined) this.#encoder.hardState(this.#hardState);
