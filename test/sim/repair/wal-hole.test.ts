@@ -6,7 +6,12 @@ import type { SimulatedNode } from "../node.ts";
 import { DIRS, type HealingCluster, healing, overwrite, segmentsOf } from "./healing-cluster.ts";
 
 const PAGE_BYTES = 4096;
-const config = { walSegmentBytes: 256 * 1024, snapshotCount: 10_000, backendBatchIntervalMs: 600_000 };
+const config = {
+  walSegmentBytes: 256 * 1024,
+  snapshotCount: 10_000,
+  backendBatchIntervalMs: 600_000,
+  scrubIntervalMs: 0,
+};
 
 async function killAndZero(cluster: HealingCluster, node: SimulatedNode) {
   cluster.crash(node, false);
@@ -22,12 +27,16 @@ async function killAndZero(cluster: HealingCluster, node: SimulatedNode) {
 test("the only member stops on the hole, and leaves its WAL as it is", () =>
   healing({ members: 1, config }, async (cluster) => {
     const node = cluster.nodes[0]!;
-    await cluster.fill(60);
+    await cluster.fill(20);
+    const early = node.disk.contents(DIRS.db).slice();
+    await cluster.fill(40);
     const path = await killAndZero(cluster, node);
+    await cluster.await(overwrite(node.disk, DIRS.db, 0, early), 1000, "the database before its last commits");
     const before = Buffer.from(node.disk.contents(path));
     cluster.start(node);
     await cluster.require("it exits", () => cluster.exited.has(node), 30_000);
     assert.equal(damageOf(cluster.exited.get(node))?.part, "wal");
+    assert.match(String(cluster.exited.get(node)), /zeros in place of records that were synced/);
     assert.ok(before.equals(node.disk.contents(path)));
   }));
 
