@@ -2,17 +2,18 @@
  * The traffic of Kubernetes API servers on three members with mutual TLS, beside etcd. main.go describes the load.
  *
  *     npm run bench -- kubeload [--pods 30000] [--rate 200] [--seconds 20] [--rounds 3] [--members 3]
- *                               [--node PATH]... [--skip-cold] [--chart FILE.svg]
+ *                               [--node PATH]... [--skip-cold] [--chart FILE.svg] [--baseline DIST]
  *
  * etcd-ts runs on Node 26 and on the Node that runs this script, unless --node names others. The "just started" rows
  * come from separate clusters with 600 pods, over 8 s. The chart shows the first Node. Takes about 15 minutes. Linux.
+ * --baseline adds the dist/ of another build, on the first Node.
  *
  * Programs: etcd kubeload node-26
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { otherNodes, REFERENCE_FOLDER } from "../../test/real/programs.ts";
 import { repository } from "../../test/support/repository.ts";
@@ -52,6 +53,7 @@ const { values: options } = parseArgs({
     node: { type: "string", multiple: true, default: [...otherNodes().slice(-1), process.execPath] },
     "skip-cold": { type: "boolean", default: false },
     chart: { type: "string" },
+    baseline: { type: "string" },
   },
 });
 
@@ -96,6 +98,8 @@ const ours: Server[] = options.node.map((node) => ({
   command: [node, join(repository, "dist/cli/etcd.js")],
   rounds: [],
 }));
+if (options.baseline !== undefined)
+  ours.push({ name: "baseline", command: [options.node[0]!, resolve(options.baseline, "cli/etcd.js")], rounds: [] });
 const ratioOf = (server: Server, figure: string): number => medianOf(server, figure) / medianOf(etcd, figure);
 
 for (const node of options.node) compileAhead(node);
