@@ -2,6 +2,7 @@
 import { idHex } from "../../base/bytes.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import { keyHistory } from "../../inspect/history.ts";
+import { isSecret, masked } from "../../inspect/masking.ts";
 import { readKey, type ScanOptions, unless } from "../../inspect/source/scan.ts";
 import type { Entry, Source } from "../../inspect/source/source.ts";
 import { valueText } from "../../inspect/value-text.ts";
@@ -10,7 +11,6 @@ import { printableText, valueAt } from "../../kubernetes/document.ts";
 import { toJson } from "../../kubernetes/render.ts";
 import { Refusal } from "../problem.ts";
 import type { Display, KeyDetail, ParamsOf, ShownValue, ValueDiff, Versions } from "../protocol.ts";
-import { isSecret, masked } from "./masking.ts";
 
 const VERSIONS_MAX = 200;
 

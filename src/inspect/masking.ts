@@ -1,8 +1,8 @@
 /** Masks secrets before they leave the process. */
 import { isDeepStrictEqual } from "node:util";
-import { isJsonObject } from "../../base/text/big-json.ts";
-import { type DecodedValue, isKubernetesObject } from "../../kubernetes/decode.ts";
-import { type Document, textAt, valueAt } from "../../kubernetes/document.ts";
+import { isJsonObject } from "../base/text/big-json.ts";
+import { type DecodedValue, isKubernetesObject } from "../kubernetes/decode.ts";
+import { type Document, textAt, valueAt } from "../kubernetes/document.ts";
 
 const MASK = "••••••••";
 const SECRET_KEY = /secret|passw(or)?d|token|credential|(private|api)[-_.]?key/i;
