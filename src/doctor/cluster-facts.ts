@@ -1,6 +1,6 @@
 /** Conclusions from a survey that several checks share. */
 import { DAMAGED_PREFIX } from "../base/errors/damage-refusal.ts";
-import type { Step } from "./finding.ts";
+import type { Etcdctl, Step } from "./finding.ts";
 import { activeLabels, type Metrics, metricValue } from "./metrics.ts";
 import { type EndpointSurvey, isResponding, type MemberSurvey, type RespondingMember, type Survey } from "./survey.ts";
 
@@ -58,16 +58,36 @@ export function isServing({ state, endpoint }: RespondingMember): boolean {
   return state.hasLeader && (endpoint.readFailure === undefined || isFenced);
 }
 
+/** The leader according to the members that serve. It may itself be unreachable from here. */
+export function leaderIdOf(survey: Survey): string | undefined {
+  const serving = responding(survey).filter(isServing);
+  return serving.find(({ state }) => state.isLeader)?.id ?? serving.find(({ state }) => state.leaderId)?.state.leaderId;
+}
+
 /** Whether the member takes part in Raft. One that this machine cannot reach does, if its peers say so. */
 export function isAvailable(survey: Survey, member: MemberSurvey): boolean {
   if (isResponding(member)) return isServing(member);
   if (member.endpoint === undefined || isHung(member.endpoint)) return false;
-  return responding(survey).some((peer) => isServing(peer) && isConnected(peer, member));
+  return responding(survey).some(
+    (peer) => isServing(peer) && (isConnected(peer, member) ?? peer.state.leaderId === member.id),
+  );
+}
+
+/** Through a port-forward a failed connection proves nothing, and only the peers' metrics show who is up. */
+export function isAvailabilityUnknown(survey: Survey, member: MemberSurvey): boolean {
+  if (!survey.isForwarded || isResponding(member) || isUnstarted(member) || isAvailable(survey, member)) return false;
+  return responding(survey).every((peer) => metricsOf(peer) === undefined);
+}
+
+/** Why a member that did not respond was not checked. */
+export function silenceOf(survey: Survey, member: MemberSurvey): string {
+  if (isAvailable(survey, member)) return `${nameOf(member)} is up, but not reachable from here`;
+  return `${nameOf(member)} ${isAvailabilityUnknown(survey, member) ? "is not reachable from here" : "did not respond"}`;
 }
 
 export function quorumOf(survey: Survey): Quorum | undefined {
-  if (!survey.hasMemberList) return undefined;
   const voters = survey.members.filter(({ isLearner }) => !isLearner);
+  if (!survey.hasMemberList || voters.some((member) => isAvailabilityUnknown(survey, member))) return undefined;
   const needed = Math.floor(voters.length / 2) + 1;
   const available = voters.filter((member) => isAvailable(survey, member)).length;
   return { voters: voters.length, needed, available, tolerance: Math.max(0, available - needed) };
@@ -91,7 +111,10 @@ export function identityFlags(member: MemberSurvey): string[] {
 export function replaceStep(survey: Survey, member: MemberSurvey, lead: string): Step {
   const url = workingEndpoint(survey, member);
   const isTls = survey.endpoints.some((endpoint) => endpoint.url === url && endpoint.port.isTls);
-  const join = /^(https?|unixs?):/.test(url) ? url : `${isTls ? "https" : "http"}://${url}`;
+  const given = /^(https?|unixs?):/.test(url) ? url : `${isTls ? "https" : "http"}://${url}`;
+  // The new member cannot use this machine's port-forward.
+  const advertised = responding(survey).find(({ endpoint }) => endpoint.url === url)?.clientUrls[0];
+  const join = survey.isForwarded ? (advertised ?? given) : given;
   return {
     text: `${lead} start etcd-ts in its place on an empty data directory, with its usual flags and:`,
     command: ["etcd", ...identityFlags(member), `--join=${join}`, "--join-replace", ...joinCredentials(survey, isTls)],
@@ -121,6 +144,14 @@ function joinCredentials(survey: Survey, isTls: boolean): string[] {
   // This survey got in without a login, so its certificate names a user.
   if (isTls && !hasLogin && !isDenied) return [...tls, "--join-cert=ROOT_CERT_FILE", "--join-key=ROOT_KEY_FILE"];
   return [...tls, "--join-user=root", "--join-password-file=PASSWORD_FILE"];
+}
+
+/** Without a member list the peer URLs are unknown. A peer port shows its certificate even without a quorum. */
+export function peerCertificateStep(etcdctl: Etcdctl): Step {
+  return {
+    text: "If the members use TLS, an expired peer certificate prevents a quorum. To check that of a member:",
+    command: [...etcdctl("PEER_URL"), "doctor"],
+  };
 }
 
 /** `member update` needs a quorum, which the stored peer URLs prevent once most members have moved. */

@@ -17,6 +17,7 @@ export function stateFromStatus(status: StatusResponse, metrics: Metrics = new M
     clusterId: idHex(clusterId),
     version: status.version,
     hasLeader: status.leader !== 0n,
+    leaderId: status.leader === 0n ? undefined : idHex(status.leader),
     isLeader: status.leader === memberId,
     isLearner: status.isLearner,
     committedIndex: status.raftIndex,

@@ -19,7 +19,7 @@ export function reportJson(report: Report): string {
 export function reportText(report: Report): string {
   const sections = [
     heading(report),
-    memberTable(report.members),
+    memberTable(report),
     ...report.findings.map(findingLines),
     checkLines(report.checks),
     [verdict(report)],
@@ -36,18 +36,26 @@ function heading({ clusterId, quorum }: Report): string[] {
   return [`Cluster ${clusterId}: ${available} of ${counted(voters, "voter")} available, ${margin}`];
 }
 
-function memberTable(members: readonly MemberReport[]): string[] {
+function memberTable({ members, leaderId }: Report): string[] {
   if (members.length === 0) return [];
-  const rows = [Object.keys(COLUMNS), ...members.map(memberRow)];
+  const rows = [Object.keys(COLUMNS), ...members.map((member) => memberRow(member, leaderId))];
   const widths = Object.values(COLUMNS).map((max, at) =>
     Math.min(max, Math.max(...rows.map((row) => row[at]!.length))),
   );
   const fit = (cell: string, at: number): string =>
     cell.length > widths[at]! ? `${cell.slice(0, widths[at]! - 1)}…` : cell.padEnd(widths[at]!);
-  return rows.map((row) => row.map(fit).join("  ").trimEnd());
+  const note = members.some(isUpElsewhere) ? ["* up according to its peers, but not reachable from here"] : [];
+  return [...rows.map((row) => row.map(fit).join("  ").trimEnd()), ...note];
 }
 
-function memberRow({ name, id, role, state, lagEntries }: MemberReport): string[] {
+function isUpElsewhere({ role, isAvailable }: MemberReport): boolean {
+  return role === "unreachable" && isAvailable === true;
+}
+
+function memberRow(member: MemberReport, leaderId: string | undefined): string[] {
+  const { name, id, isLearner, state, lagEntries } = member;
+  const voterRole = leaderId === undefined ? "voter" : id === leaderId ? "leader" : "follower";
+  const role = isUpElsewhere(member) ? `${isLearner ? "learner" : voterRole}*` : member.role;
   const sizes = [state?.sizeBytes, state?.sizeInUseBytes, state?.quotaBytes];
   const cells = [name, id, role, state?.version, lagEntries?.toString()];
   return [...cells, ...sizes.map((bytes = 0) => bytes > 0 && humanBytes(bytes))].map((cell) =>

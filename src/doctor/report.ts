@@ -8,12 +8,23 @@ import { checkPeers } from "./checks/peers.ts";
 import { checkReachability } from "./checks/reachability.ts";
 import { checkRejoin } from "./checks/rejoin.ts";
 import { checkAlarms, checkSpace } from "./checks/storage.ts";
-import { isUnstarted, nameOf, type Quorum, quorumOf, responding } from "./cluster-facts.ts";
+import {
+  isAvailabilityUnknown,
+  isAvailable,
+  isUnstarted,
+  leaderIdOf,
+  type Quorum,
+  quorumOf,
+  responding,
+  silenceOf,
+} from "./cluster-facts.ts";
 import type { Check, Etcdctl, Finding, Results, Severity } from "./finding.ts";
 import { isResponding, type ListedMember, type MemberState, type MemberSurvey, type Survey } from "./survey.ts";
 
 export interface MemberReport extends ListedMember {
   readonly role: "leader" | "follower" | "learner" | "leaderless" | "unreachable" | "unstarted";
+  /** Whether it takes part in Raft, even if it is unreachable from here. Undefined if nothing shows that. */
+  readonly isAvailable?: boolean | undefined;
   readonly endpoint: string | undefined;
   readonly lagEntries: number | undefined;
   readonly state: MemberState | undefined;
@@ -29,6 +40,7 @@ export interface CheckReport {
 export interface Report {
   readonly status: Severity | "healthy";
   readonly clusterId: string | undefined;
+  readonly leaderId?: string | undefined;
   readonly quorum: Quorum | undefined;
   readonly members: readonly MemberReport[];
   /** Critical ones first. */
@@ -63,15 +75,21 @@ export function diagnose(survey: Survey, etcdctl: Etcdctl = (url) => ["etcdctl",
     findings.push(...found.map((finding) => ({ check: name, ...finding })));
     return { name, status: found.length > 0 ? "failed" : skipped.length > 0 ? "incomplete" : "passed", skipped };
   });
-  findings.sort((a, b) => Number(b.severity === "critical") - Number(a.severity === "critical"));
+  findings.sort((a, b) => urgency(b) - urgency(a));
   return {
     status: findings[0]?.severity ?? "healthy",
     clusterId: survey.clusterId,
+    leaderId: leaderIdOf(survey),
     quorum: quorumOf(survey),
-    members: survey.members.map(memberReport),
+    members: survey.members.map((member) => memberReport(survey, member)),
     findings,
     checks,
   };
+}
+
+/** An invalid certificate comes first, since it causes failed handshakes and lost quorums. */
+function urgency({ code, severity }: Finding): number {
+  return code === "certificate-invalid" ? 2 : Number(severity === "critical");
 }
 
 function needsOneMember(check: Check): Check {
@@ -83,17 +101,18 @@ function needsEachMember(check: Check): Check {
   return needsOneMember(function* (survey, etcdctl): Results {
     if (!survey.hasMemberList) yield { skipped: "the member list is unavailable" };
     for (const member of survey.members)
-      if (!isResponding(member) && !isUnstarted(member)) yield { skipped: `${nameOf(member)} did not respond` };
+      if (!isResponding(member) && !isUnstarted(member)) yield { skipped: silenceOf(survey, member) };
     yield* check(survey, etcdctl);
   });
 }
 
-function memberReport(member: MemberSurvey): MemberReport {
+function memberReport(survey: Survey, member: MemberSurvey): MemberReport {
   const { id, name, isLearner, peerUrls, clientUrls, endpoint, lagEntries, state } = member;
   return {
     id,
     name,
     role: roleOf(member),
+    isAvailable: isAvailabilityUnknown(survey, member) ? undefined : isAvailable(survey, member),
     isLearner,
     peerUrls,
     clientUrls,

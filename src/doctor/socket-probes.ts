@@ -1,4 +1,5 @@
 /** The probes that do not use gRPC: a port with its certificates, and /metrics. None of them rejects. */
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { get as getHttp, type IncomingMessage } from "node:http";
 import { get as getHttps } from "node:https";
@@ -67,6 +68,22 @@ export async function probePort(url: string, options: ProbeOptions): Promise<Por
   } finally {
     // The server may still reject our certificate, which is of no interest here.
     socket?.on("error", () => undefined).destroy();
+  }
+}
+
+/** The client certificate, and the CA if there is only one: a bundle may keep expired CAs that nothing uses. */
+export function ownCertificates({ tls }: ProbeOptions): Certificate[] {
+  const authorities = String(tls?.ca ?? "");
+  const hasOneAuthority = authorities.match(/BEGIN CERTIFICATE/g)?.length === 1;
+  return [...parsed("client", String(tls?.cert ?? "")), ...(hasOneAuthority ? parsed("CA", authorities) : [])];
+}
+
+function parsed(role: Certificate["role"], pem: string): Certificate[] {
+  try {
+    return pem === "" ? [] : [summarize(role, new X509Certificate(pem).toLegacyObject())];
+  } catch {
+    // The handshake reports an unusable certificate.
+    return [];
   }
 }
 

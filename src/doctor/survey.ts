@@ -35,6 +35,8 @@ export interface MemberState {
   readonly clusterId: string | undefined;
   readonly version: string;
   readonly hasLeader: boolean;
+  /** Undefined without a leader, or if the state comes from metrics. */
+  readonly leaderId?: string | undefined;
   readonly isLeader: boolean;
   readonly isLearner: boolean;
   readonly committedIndex: number;
@@ -96,6 +98,10 @@ export interface Survey {
   /** If false, `members` holds only those that responded, without names and peer URLs. */
   readonly hasMemberList: boolean;
   readonly members: readonly MemberSurvey[];
+  /** Members responded, but none at a URL that it advertises: as through a port-forward or a load balancer. */
+  readonly isForwarded?: boolean;
+  /** Those of the survey's own TLS settings, which are known without a handshake. */
+  readonly ownCertificates?: readonly Certificate[];
   /** How the survey connected. A printed command may need the same. */
   readonly access?: { readonly hasLogin: boolean; readonly skipsVerification: boolean };
   /** Added by a caller that has listed a backup archive. It takes the place of the members' backup metrics. */

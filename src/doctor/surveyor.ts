@@ -10,7 +10,7 @@ import { EtcdClient, type EtcdClientOptions } from "../client/etcd-client.ts";
 import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
 import { membershipOf, stateFromMetrics, stateFromStatus } from "./member-state.ts";
 import type { Metrics } from "./metrics.ts";
-import { type ProbeOptions, probePort, scrapeMetrics } from "./socket-probes.ts";
+import { ownCertificates, type ProbeOptions, probePort, scrapeMetrics } from "./socket-probes.ts";
 import {
   type EndpointSurvey,
   failure,
@@ -77,7 +77,17 @@ export class Surveyor {
     );
     const { auth, tls } = this.#options;
     const access = { hasLogin: auth !== undefined, skipsVerification: tls?.rejectUnauthorized === false };
-    const survey = { ...membership, atMs: Date.now(), endpoints, members, access };
+    const isForwarded =
+      membership.hasMemberList && !members.some((member) => this.#respondsAsAdvertised(member, visited));
+    const survey = {
+      ...membership,
+      atMs: Date.now(),
+      endpoints,
+      members,
+      access,
+      isForwarded,
+      ownCertificates: ownCertificates(this.#options),
+    };
     return options.skipHashes === true ? survey : { ...survey, members: await this.#withHashes(members) };
   }
 
@@ -96,6 +106,11 @@ export class Surveyor {
     const { target, tls } = endpointAddress(url);
     const isTls = tls === "when configured" ? this.#options.tls !== undefined : tls === "always";
     return JSON.stringify([target ?? url, isTls]);
+  }
+
+  #respondsAsAdvertised({ id, clientUrls }: ListedMember, visited: readonly EndpointSurvey[]): boolean {
+    const keys = clientUrls.map((url) => this.#addressKey(url));
+    return visited.some(({ url, state }) => state?.id === id && keys.includes(this.#addressKey(url)));
   }
 
   #visit(url: string, round: Round): Promise<EndpointSurvey> {

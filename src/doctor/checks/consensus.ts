@@ -6,6 +6,7 @@ import {
   isUnstarted,
   nameOf,
   namesOf,
+  peerCertificateStep,
   quorumOf,
   responding,
   workingEndpoint,
@@ -16,7 +17,7 @@ import { LAG_ENTRIES_MAX, type RespondingMember, type Survey } from "../survey.t
 export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
   const members = responding(survey);
   if (!members.some((member) => isServing(member) && (!member.isLearner || !survey.hasMemberList))) {
-    yield noQuorum(survey);
+    yield noQuorum(survey, etcdctl);
     return;
   }
   for (const member of members.filter((each) => !isServing(each)))
@@ -29,7 +30,8 @@ export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
       remedy: [statusStep(survey, etcdctl, "Check its network path to the peer URLs, and its peer certificates.")],
     };
   const quorum = quorumOf(survey);
-  if (quorum === undefined) yield { skipped: "the member list is unavailable" };
+  if (quorum === undefined)
+    yield { skipped: survey.hasMemberList ? "the state of some voters is unknown" : "the member list is unavailable" };
   if (quorum === undefined || quorum.tolerance > 0 || quorum.voters === 1) return;
   const missing = survey.members.filter((member) => !member.isLearner && !isAvailable(survey, member));
   const advice =
@@ -48,7 +50,7 @@ function outage(member: RespondingMember): string {
   return `${nameOf(member)} ${reason === undefined ? "has no leader" : `failed a linearizable read: ${reason}`}`;
 }
 
-function noQuorum(survey: Survey): Finding {
+function noQuorum(survey: Survey, etcdctl: Etcdctl): Finding {
   const members = responding(survey);
   const quorum = quorumOf(survey);
   const count = members.filter(({ isLearner }) => !isLearner).length;
@@ -64,6 +66,10 @@ function noQuorum(survey: Survey): Finding {
     remedy: [
       { text: "If the leader has just failed, wait a few seconds for an election and run doctor again." },
       { text: "Start the missing members, or fix the network between the members. That loses no data." },
+      ...(survey.isForwarded
+        ? [{ text: "The members that are not reachable from here may have a quorum: run doctor on them too." }]
+        : []),
+      ...(survey.hasMemberList && !survey.isForwarded ? [] : [peerCertificateStep(etcdctl)]),
       {
         text: "Only if a majority is lost for good: stop the survivors, and print a plan for recovery from their data:",
         command: ["etcdutl", "recover", "DATA_DIR", "--data-dir=NEW_DATA_DIR", ...identityFlags(newest!)],
@@ -113,6 +119,8 @@ export function* checkUnstarted(survey: Survey, etcdctl: Etcdctl): Results {
 }
 
 function statusStep(survey: Survey, etcdctl: Etcdctl, advice: string): Step {
-  const command = [...etcdctl(workingEndpoint(survey)), "endpoint", "status", "--cluster", "-w", "table"];
+  // --cluster dials the advertised URLs.
+  const words = survey.isForwarded ? ["doctor"] : ["endpoint", "status", "--cluster", "-w", "table"];
+  const command = [...etcdctl(workingEndpoint(survey)), ...words];
   return { text: `${advice} Follow the progress with:`, command };
 }

@@ -22,6 +22,8 @@ export function* checkCertificates(survey: Survey): Results {
   const secure = [...ports].filter(({ isTls }) => isTls);
   if (secure.length === 0) yield { skipped: "no URL uses TLS" };
   const seen = new Map<string, { certificate: Certificate; urls: string[] }>();
+  for (const certificate of secure.length === 0 ? [] : (survey.ownCertificates ?? []))
+    seen.set(JSON.stringify(certificate), { certificate, urls: [] });
   for (const { url, certificates } of secure) {
     if (!certificates.ok) yield { skipped: `${url}: ${certificates.reason}` };
     for (const certificate of certificates.ok ? certificates.value : []) {
@@ -37,7 +39,11 @@ export function* checkCertificates(survey: Survey): Results {
       ...verdict,
       summary: `the ${role} certificate ${commonName === "" ? "" : `"${commonName}" `}${verdict.summary}`,
       evidence: [
-        role === "client" ? "given with --cert" : `used at ${urls.join(", ")}`,
+        role === "client"
+          ? "given with --cert"
+          : urls.length === 0
+            ? "given with --cacert"
+            : `used at ${urls.join(", ")}`,
         `serial ${serial}, valid from ${timeText(notBeforeMs)} to ${timeText(notAfterMs)}`,
       ],
       remedy: [

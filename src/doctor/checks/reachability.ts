@@ -1,12 +1,31 @@
 /** Members and endpoints that do not respond, or respond for another cluster. */
-import { isAvailable, isHung, isServing, movedMembersStep, nameOf, replaceStep, responding } from "../cluster-facts.ts";
+import { connectionAdvice } from "../../net/transport/client/connection-advice.ts";
+import {
+  isAvailabilityUnknown,
+  isAvailable,
+  isConnected,
+  isHung,
+  isServing,
+  movedMembersStep,
+  nameOf,
+  namesOf,
+  peerCertificateStep,
+  replaceStep,
+  responding,
+  silenceOf,
+  workingEndpoint,
+} from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import { type EndpointSurvey, isResponding, type MemberSurvey, type Survey } from "../survey.ts";
 
 export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of survey.members) {
     if (isResponding(member) || member.endpoint === undefined) continue;
-    yield { ...silentMember(survey, member, member.endpoint, etcdctl), memberId: member.id };
+    const mayBeUp = isAvailable(survey, member) || isAvailabilityUnknown(survey, member);
+    const isNamed = survey.endpoints.includes(member.endpoint);
+    if (survey.isForwarded && mayBeUp && !isNamed && !member.endpoint.port.isOpen)
+      yield { skipped: silenceOf(survey, member) };
+    else yield { ...silentMember(survey, member, member.endpoint, etcdctl), memberId: member.id };
   }
   // A member serves no client before it has had a quorum.
   const firstHung = responding(survey).length === 0 ? survey.endpoints.find(isHung) : undefined;
@@ -19,7 +38,10 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
       yield {
         ...finding,
         severity,
-        remedy: [...finding.remedy, ...(endpoint === firstHung ? [movedMembersStep("")] : [])],
+        remedy: [
+          ...finding.remedy,
+          ...(endpoint === firstHung ? [peerCertificateStep(etcdctl), movedMembersStep("")] : []),
+        ],
       };
     } else if (isForeign(survey, endpoint)) yield foreignEndpoint(survey, endpoint, etcdctl);
   }
@@ -42,9 +64,26 @@ function silentMember(survey: Survey, member: MemberSurvey, endpoint: EndpointSu
       summary: `member ${nameOf(member)} is connected to its peers, but cannot be reached from here`,
       remedy: [retry("Check its --advertise-client-urls and the firewall.", endpoint, etcdctl)],
     };
+  const remedy = survey.isForwarded
+    ? [
+        {
+          text: "Start it, or fix its network. Then confirm:",
+          command: [...etcdctl(workingEndpoint(survey)), "doctor"],
+        },
+      ]
+    : finding.remedy;
+  const serving = responding(survey).filter(isServing);
   // Replacing a member needs a quorum.
-  if (!responding(survey).some(isServing)) return finding;
-  return { ...finding, remedy: [...finding.remedy, replaceStep(survey, member, "If its data is lost,")] };
+  if (serving.length === 0) return { ...finding, remedy };
+  const witnesses = serving.filter((peer) => isConnected(peer, member) === false);
+  return {
+    ...finding,
+    ...(witnesses.length > 0 && {
+      summary: `member ${nameOf(member)} is unreachable, also for its peers: it is down or cut off`,
+      evidence: [...finding.evidence, `not connected to it: ${namesOf(witnesses)}`],
+    }),
+    remedy: [...remedy, replaceStep(survey, member, "If its data is lost,")],
+  };
 }
 
 function silentEndpoint(endpoint: EndpointSurvey, subject: string, etcdctl: Etcdctl): Finding {
@@ -67,9 +106,7 @@ function silentEndpoint(endpoint: EndpointSurvey, subject: string, etcdctl: Etcd
     return finding(
       "handshake-failed",
       `the ${port.isTls ? "TLS" : "gRPC"} handshake with ${subject} failed`,
-      port.isTls
-        ? "Check --cacert, --cert and --key, that the port uses TLS, and that its certificate names this host."
-        : "Check that this is a client port. If it uses TLS, use https:// and --cacert.",
+      `It ${connectionAdvice({ endpoint: url, reason: statusFailure.reason, usesTls: port.isTls })}`,
     );
   return finding("unreachable", `${subject} is unreachable`, "Start it, or fix the address or the network.");
 }

@@ -28,6 +28,9 @@ export function* checkAlarms(survey: Survey, etcdctl: Etcdctl): Results {
       summary: `member ${nameOf(member)} reports an error`,
       evidence: member.state.errors,
       remedy: [
+        ...(member.state.errors.some((text) => text.endsWith("was removed, moved or replaced"))
+          ? [{ text: "If its files were moved, move them back: writes then resume." }]
+          : []),
         {
           text: "Read its log. Save its data before you stop it:",
           command: [...etcdctl(member.endpoint.url), "snapshot", "save", "rescue.db"],
@@ -41,7 +44,14 @@ function noSpace(survey: Survey, ids: readonly string[], etcdctl: Etcdctl): Find
   const full = members.filter(({ state }) => exceedsShare(state, state.sizeBytes));
   const names = ids.map((id) => survey.members.find((member) => member.id === id)?.name || id);
   const steps =
-    full.length > 0 ? shrinkSteps(survey, full, etcdctl) : [{ text: "If a disk is full, free space on it." }];
+    full.length > 0
+      ? shrinkSteps(survey, full, etcdctl)
+      : [
+          {
+            text: "No database is near its quota. If a disk is full, free space on it. To check, on that member's machine:",
+            command: ["df", "-h", "DATA_DIR"],
+          },
+        ];
   const disarmFirst = disarmFirstStep(survey, etcdctl);
   return {
     code: "alarm-nospace",
