@@ -52,7 +52,7 @@ export interface EtcdClientOptions {
   readonly keepaliveTimeoutMs?: number | undefined;
   /** Takes the members' client URLs as endpoints, every so many milliseconds. 0 or absent: never. See {@link EtcdClient.syncEndpoints}. */
   readonly syncIntervalMs?: number | undefined;
-  /** Largest answer in bytes; default 2 GiB. */
+  /** Largest answer in bytes; default 2 GiB. With a limit, watches ask for fragments, which etcd is slow to cut. */
   readonly messageBytesMax?: number | undefined;
   /** Watches move to another member when theirs has lost its leader; default true. */
   readonly requireLeader?: boolean | undefined;

@@ -88,6 +88,11 @@ export class ConnectionPool {
     this.#closed = false;
   }
 
+  /** The user has set a limit on the size of a response. */
+  get limitsMessages(): boolean {
+    return this.#options.messageBytesMax !== undefined;
+  }
+
   get endpoints(): Endpoint[] {
     return this.#connections.map(({ endpoint }) => endpoint);
   }

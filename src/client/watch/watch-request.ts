@@ -24,6 +24,5 @@ export function watchRequest(
     progressNotify: options.progressNotify,
     prevKv: options.prevKv,
     filters: options.ignore === undefined ? [] : [chosen("ignore", options.ignore, FILTERS)],
-    fragment: true,
   };
 }

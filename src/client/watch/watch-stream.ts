@@ -136,7 +136,9 @@ export class WatchStream implements WatchCarrier, CallListener {
       this.#unsent.delete(watcher);
       const id = this.#nextId++;
       this.#creating.set(id, watcher);
-      this.#send({ createRequest: { ...watcher.createRequest, watchId: id } });
+      // etcd's time to cut a response into fragments is quadratic in its events: over a minute for 50,000.
+      const fragment = this.#caller.pool.limitsMessages;
+      this.#send({ createRequest: { ...watcher.createRequest, fragment, watchId: id } });
     }
   }
 

@@ -20,7 +20,8 @@ before(async () => {
   etcd = await startEtcd();
   proxy = await CutProxy.start(etcd.port);
   direct = new EtcdClient({ endpoints: etcd.clientUrl });
-  client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` });
+  // Only a client with a limit asks for fragments.
+  client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}`, messageBytesMax: 2_200_000 });
 });
 after(async () => {
   await client.close();
