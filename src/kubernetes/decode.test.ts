@@ -103,3 +103,15 @@ const seed = Number(process.env["SEED"] ?? 1);
 test(`mutated values decode or get a note (SEED=${seed})`, () => {
   checkMutations(new Prng(seed), [DEPLOYMENT, CBOR, Buffer.from(jsonValue("Cake/a", {}, { n: [1, 2.5] }))], 2000);
 });
+
+test("a removed field is left out if it is empty, and a newer one never is", () => {
+  const metadata = (fields: Record<number, string | number>): unknown => {
+    const value = protobufValue(
+      { apiVersion: "v1", kind: "ConfigMap" },
+      message({ 1: message({ 1: "a", ...fields }) }),
+    );
+    return (decodeValue(value).object as Record<string, unknown>)["metadata"];
+  };
+  assert.deepEqual(metadata({ 15: "" }), { name: "a" });
+  assert.deepEqual(metadata({ 15: "east", 99: 0 }), { name: "a", "#15": "east", "#99": 0 });
+});

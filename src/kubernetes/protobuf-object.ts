@@ -73,6 +73,7 @@ export class ProtobufDecoder {
       if (field.name === "") inline(object, value, number);
       else if (!isOmitted(field, value, values.length > 0)) object[field.name] = value;
     }
+    dropRemovedFields(wire, fields);
     // A short JSON form has no place for unknown fields.
     if (wire.size > 0) return Object.assign(object, this.#unknown(wire, depth));
     if (fields.get(1)?.isWrapped) return object["items"] ?? [];
@@ -154,6 +155,17 @@ function take(wire: WireFields, number: number): readonly WireValue[] {
   const values = wire.get(number) ?? [];
   wire.delete(number);
   return values;
+}
+
+/**
+ * A gap in a message's numbers is a field that Kubernetes has removed, and older releases wrote it even when empty. A
+ * higher number is a newer field, whose zero value may mean something.
+ */
+function dropRemovedFields(unknown: WireFields, known: ReadonlyMap<number, Field>): void {
+  for (const [number, values] of unknown) {
+    const isEmpty = values.every((value) => (value instanceof Uint8Array ? value.length === 0 : value === 0n));
+    if (isEmpty && number < Math.max(...known.keys())) unknown.delete(number);
+  }
 }
 
 /** Unknown field 9 of inlined field 2 becomes `#2.9`, which cannot collide with the parent's own field 9. */
