@@ -25,7 +25,7 @@ export const RELATED_TO_ETCDUTL: Related = {
   relatedCommands: [
     ...["get", "put", "del", "txn", "watch", "lease", "compaction", "lock", "elect", "auth", "user", "role", "check"],
     ...["alarm", "endpoint", "member", "move-leader", "make-mirror", "downgrade", "snapshot save"],
-    ...["doctor", "backup run", "diff", "du", "history", "top", "undelete"],
+    ...["doctor", "backup run", "diff", "du", "history", "top", "undelete", "revert", "export", "import", "console"],
   ].map((path) => `etcdctl ${path}`),
   flagHints: new Map([
     ...OUTPUT_HINTS,

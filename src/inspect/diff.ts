@@ -36,14 +36,15 @@ export async function diffKeys(
   const spans = beforeView.spans.flatMap((part) => coveredParts(part, afterView.spans));
   const beforeRevision = before.revision ?? beforeView.revision;
   const afterRevision = after.revision ?? afterView.revision;
-  const differences = merge(
+  const differences = mergeDifferences(
     scan(before.source, spans, { signal: options.signal, revision: beforeRevision }),
     scan(after.source, spans, { ...options, revision: afterRevision }),
   );
   return { beforeRevision, afterRevision, isPartial: beforeView.isPartial || afterView.isPartial, differences };
 }
 
-async function* merge(
+/** Both sides are in key order. */
+export async function* mergeDifferences(
   older: AsyncGenerator<Entry, undefined>,
   newer: AsyncGenerator<Entry, undefined>,
 ): AsyncIterable<KeyDifference> {

@@ -1,7 +1,13 @@
 /** A stored value as text for people, and the difference between two such texts. */
 import { structuredPatch } from "diff";
 import { terminalLines, terminalText } from "../base/text/terminal-text.ts";
-import { type DecodedValue, isKubernetesObject } from "../kubernetes/decode.ts";
+import {
+  type DecodedValue,
+  type DecodeOptions,
+  decodeValue,
+  isKubernetesObject,
+  textOrHex,
+} from "../kubernetes/decode.ts";
 import { without } from "../kubernetes/document.ts";
 import { toYaml } from "../kubernetes/render.ts";
 
@@ -13,6 +19,19 @@ export interface TextOptions {
 const CONTEXT_LINES = 3;
 /** The search is quadratic in the number of changed lines. Beyond this, the whole text shows as replaced. */
 const EDITS_MAX = 2000;
+
+/** Only Kubernetes objects are normalised: other JSON stays the stored text. With `raw`, any value is text or hex. */
+export function displayedValue(
+  bytes: Uint8Array,
+  options: DecodeOptions & { readonly raw?: boolean | undefined } = {},
+): DecodedValue {
+  const value = options.raw ? undefined : decodeValue(bytes, options);
+  return value === undefined || isPlainJson(value) ? textOrHex(bytes, []) : value;
+}
+
+export function isPlainJson({ format, object }: DecodedValue): boolean {
+  return format === "json" && !isKubernetesObject(object);
+}
 
 /** YAML, text or hex, after the notes as comments. It is safe for a terminal and ends with a line feed. */
 export function valueText(value: DecodedValue, options: TextOptions = {}): string {

@@ -83,7 +83,7 @@ function decodeFormat(bytes: Uint8Array): DecodedValue {
     : { format, object: decodeJsonOrCbor(bytes, new Budget()), notes: [] };
 }
 
-function textOrHex(bytes: Uint8Array, notes: readonly string[]): DecodedValue {
+export function textOrHex(bytes: Uint8Array, notes: readonly string[]): DecodedValue {
   const text = bytes.includes(0) ? undefined : utf8TextStrict(bytes);
   if (text !== undefined) return { format: "text", text, notes };
   return { format: "binary", hex: Buffer.from(bytes).toString("hex"), notes };

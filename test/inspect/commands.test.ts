@@ -1,13 +1,15 @@
 /** The inspection commands of the built etcdctl, and the package's `kubernetes` export. */
 import assert from "node:assert/strict";
-import { execFile, spawn } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { execFile, spawn, spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { message, protobufValue } from "../support/kubernetes-values.ts";
+import { promisify } from "node:util";
+import { shellCommand } from "../../src/base/text/shell-quote.ts";
+import { jsonValue, message, protobufValue } from "../support/kubernetes-values.ts";
 import { repository } from "../support/repository.ts";
 import { servedClient } from "../support/served-client.ts";
 
@@ -133,6 +135,81 @@ test("history and undelete search the older snapshots of an archive", async () =
   assert.match(await etcdctl(`history /old --from ${url}`), /\+first\n.*-first\n\+second\n/s);
   await etcdctl(`undelete /old --from ${url} --yes`);
   assert.equal((await client.get("/old"))?.value, "second");
+});
+
+test("plain JSON is shown as it is stored, and --raw decodes nothing", async () => {
+  const [older, newer] = [1, 2].map((digit) => `{"z":"a&b","a":1.00000000000000000${digit}}`) as [string, string];
+  for (const value of [older, newer]) await client.put("/rate", value);
+  assert.ok((await etcdctl("history /rate")).includes(`-${older}\n+${newer}\n`));
+  for (const line of ["history /rate -w json", "get /rate --decode", "get /rate --decode -w json --print-value-only"])
+    assert.ok((await etcdctl(line)).includes(newer), line);
+  assert.match(await etcdctl(`history ${KEY} --raw`), /^\+6b387300/m);
+});
+
+const hasScript = spawnSync("script", ["-qfec", "true", "/dev/null"]).status === 0;
+test("a terminal gets Secrets masked, and a pipe does not", {
+  skip: !hasScript && "needs util-linux's script",
+}, async () => {
+  const key = "/registry/secrets/shop/db";
+  const { header } = await client.put(key, jsonValue("Secret/db", {}, { data: { pin: "hidden1" } }));
+  await client.put(key, jsonValue("Secret/db", {}, { data: { pin: "hidden2" } }));
+  const onTerminal = async (line: string): Promise<string> => {
+    const words = [
+      process.execPath,
+      ETCDCTL,
+      `--endpoints=${etcd.clientUrl}`,
+      "--command-timeout=60s",
+      ...line.split(" "),
+    ];
+    return (await promisify(execFile)("script", ["-qfec", shellCommand(words), "/dev/null"])).stdout;
+  };
+  const then = `${key} --rev ${header.revision}`;
+  for (const line of [`history ${key}`, `history ${key} --raw`, `diff ${then} -w json`]) {
+    const output = await onTerminal(line);
+    assert.match(output, /--show-secrets/);
+    assert.doesNotMatch(output, /hidden/);
+  }
+  assert.match(await onTerminal(`diff ${then} --show-secrets`), /hidden2/);
+  assert.match(await etcdctl(`diff ${then} --prefix`), /hidden2/);
+});
+
+test("revert and import show a diff, and write only with --yes", async () => {
+  const file = join(folder, "app.yaml");
+  const { revision } = (await client.put("/app/mode", "good")).header;
+  writeFileSync(file, await etcdctl("export /app/ -w yaml"));
+  for (const line of [`revert /app/mode --rev ${revision}`, `import ${file}`]) {
+    await client.put("/app/mode", "bad");
+    assert.match(await etcdctl(line), /change +\/app\/mode\n.*-bad\n\+good\n.*1 to change.*Nothing was written/s);
+    assert.match(await etcdctl(`${line} --yes --unchanged-since ${revision}`, 1), /mode changed after revision/);
+    assert.equal((await client.get("/app/mode"))?.value, "bad");
+    assert.match(await etcdctl(`${line} --yes`), /Wrote 1 key/);
+    assert.equal((await client.get("/app/mode"))?.value, "good");
+  }
+  writeFileSync(file, await etcdctl("get /app/ --prefix -w json"));
+  await etcdctl(`import ${file} --from-prefix /app/ --to-prefix /copy/ --yes`);
+  assert.equal((await client.get("/copy/mode"))?.value, "good");
+});
+
+test("a prefix in place of a key gets a hint", async () => {
+  const { revision } = (await client.put("/folder/a", "1")).header;
+  await client.delete("/folder/a");
+  for (const line of ["undelete /folder/", `revert /folder/ --rev ${revision}`])
+    assert.match(await etcdctl(line, 1), /Hint: .*add --prefix/);
+  assert.match(await etcdctl("history /folder/", 1), /Hint: .*etcdctl diff PREFIX/);
+});
+
+test("completion offers the formats that a command takes", async () => {
+  const expected = { undelete: "simple json yaml", history: "simple json", "get --decode": "simple yaml json" };
+  for (const [line, formats] of Object.entries(expected)) {
+    const { stdout } = await promisify(execFile)(process.execPath, [
+      ETCDCTL,
+      "__complete",
+      ...line.split(" "),
+      "-w",
+      "",
+    ]);
+    assert.deepEqual(stdout.split("\n").slice(0, -2), formats.split(" "));
+  }
 });
 
 test("bad arguments are named", async () => {

@@ -7,6 +7,7 @@ import { gzipSync } from "node:zlib";
 import { utf8 } from "../../src/base/bytes.ts";
 import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
+import { archivedTimes } from "../../src/inspect/archive-times.ts";
 import { keyHistory } from "../../src/inspect/history.ts";
 import { ClusterSource } from "../../src/inspect/source/cluster-source.ts";
 import { ALL_KEYS } from "../../src/inspect/source/key-span.ts";
@@ -64,6 +65,19 @@ test("a snapshot with a wrong checksum can be read, but not written back", async
     assert.match(source.warnings.join(), /checksum/);
     const { items } = await planUndelete({ source, cluster: undefined, selection: { prefix: utf8("/") } });
     assert.deepEqual(new Set(items.map(({ action }) => action)), new Set(["refuse"]));
+  });
+});
+
+test("the cluster's archive tells the times of its revisions, and another does not", async () => {
+  const { revision } = (await client.range("a")).header;
+  await untilArchived(backupUrl, revision);
+  const times = await archivedTimes(client, backupUrl, [2, revision, revision + 1]);
+  assert.deepEqual(new Set(times.keys()), new Set([2, revision]));
+  await withSource(backupUrl, async (source) => assert.deepEqual(times, await source.timesOf!([2, revision])));
+  const stranger = await startEtcd({ config: { initialClusterToken: "other" } });
+  await withClosing(stranger, async () => {
+    const other = new EtcdClient({ endpoints: stranger.clientUrl });
+    await withClosing(other, () => assert.rejects(archivedTimes(other, backupUrl, [2]), /no continuous backup/));
   });
 });
 

@@ -34,6 +34,8 @@ export interface CommandSpec {
   readonly groups?: readonly CommandGroup[];
   /** Gives the refusal of positional arguments, or undefined. */
   readonly checkArgs?: (command: Command, args: readonly string[]) => string | undefined;
+  /** The values of `--write-out` that it takes with these flags. Absent or undefined: the flag's own choices. */
+  readonly formats?: (flags: FlagSet) => readonly string[] | undefined;
   readonly validArgs?: readonly string[];
   readonly disableFlagsInUseLine?: boolean;
   readonly hidden?: boolean;

@@ -40,7 +40,8 @@ function completionOf(root: Command, before: readonly string[], typed: string): 
   if (takesFlags && value !== undefined && value.flag === undefined)
     return refused(`Subcommand '${command.name}' does not support flag '${value.name}'`);
   if (flags.lookup("help")!.changed && !command.declaresHelpFlag) return { directive: "NoFileComp" };
-  if (value?.flag !== undefined) return takesFlags ? valuesOf(value.flag, value.start) : { directive: "Default" };
+  if (value?.flag !== undefined)
+    return takesFlags ? valuesOf(command, value.flag, value.start) : { directive: "Default" };
   return takesFlags && typed.startsWith("-") ? flagsOf(command, typed) : wordsOf(command, parsed.args, typed);
 }
 
@@ -65,14 +66,15 @@ function valueAtCursor(
   return !isJoined && flag?.spec.kind === "bool" ? undefined : { name, flag, start: match[3] ?? typed, isJoined };
 }
 
-function valuesOf({ spec }: Flag, start: string): Completion {
+function valuesOf(command: Command, { spec }: Flag, start: string): Completion {
   if (spec.isDirectory === true) return { directive: "FilterDirs" };
+  const formats = spec.name === "write-out" ? command.spec.formats?.(command.flags()) : undefined;
   // DIVERGES: cobra gives all, and its scripts choose.
   return {
     directive: "Default",
     candidates: beginning(
       start,
-      (spec.choices ?? []).map((choice) => [choice]),
+      (formats ?? spec.choices ?? []).map((choice) => [choice]),
     ),
   };
 }

@@ -7,7 +7,7 @@ import { SERVER_FLAGS } from "./server-flags.ts";
 
 const ETCDCTL_COMMANDS =
   "alarm auth backup compaction defrag del diff doctor downgrade du elect endpoint get history lease lock make-mirror " +
-  "member move-leader put role snapshot top txn undelete user watch";
+  "member move-leader put role snapshot top txn undelete user watch console export import revert";
 
 /** Completes "expected ...". */
 export function expectedValue({ kind, unit, values }: Option): string {

@@ -128,7 +128,7 @@ export class ClusterSource implements Source {
   }
 }
 
-function entryOf(kv: KeyValue): Entry {
+export function entryOf(kv: KeyValue): Entry {
   const { keyBytes: key, valueBytes: value, createRevision, modRevision, version, lease } = kv;
   return { key, value, createRevision, modRevision, version, lease };
 }

@@ -5,6 +5,7 @@ import { EtcdError } from "../../client/errors.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import { op } from "../../client/kv/operation.ts";
 import { compare } from "../../client/kv/transaction.ts";
+import { txnBatches } from "../guarded-writes.ts";
 import type { Cancellable, Entry } from "../source/source.ts";
 import type { UndeletePlan } from "./plan.ts";
 
@@ -20,11 +21,6 @@ export interface UndeleteResult {
   transactions: number;
 }
 
-/** etcd's default limits, less some space for the request's header. */
-const TXN_OPERATIONS_MAX = 128;
-const TXN_BYTES_MAX = 1.5 * (1 << 20) - 4096;
-const OPERATION_OVERHEAD_BYTES = 48;
-
 /** The checks are as old as the plan, so make the plan right before. Throws ToolError. */
 export async function applyUndelete(
   client: EtcdClient,
@@ -37,7 +33,7 @@ export async function applyUndelete(
   const entries = plan.items.filter(({ action }) => action === "restore").map(({ object }) => object.entry);
   const result: UndeleteResult = { restored: 0, appeared: [], transactions: 0 };
   try {
-    for (const batch of batches(entries)) await write(client, batch, result, options);
+    for (const batch of txnBatches(entries)) await write(client, batch, result, options);
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     const state = `${result.restored} of ${entries.length} keys are confirmed written`;
@@ -48,23 +44,6 @@ export async function applyUndelete(
     );
   }
   return result;
-}
-
-function* batches(entries: readonly Entry[]): Iterable<Entry[]> {
-  let batch: Entry[] = [];
-  let bytes = 0;
-  for (const entry of entries) {
-    // The key is in the condition and in both branches.
-    const size = 3 * entry.key.length + entry.value.length + OPERATION_OVERHEAD_BYTES;
-    if (batch.length === TXN_OPERATIONS_MAX || bytes + size > TXN_BYTES_MAX) {
-      yield batch;
-      batch = [];
-      bytes = 0;
-    }
-    batch.push(entry);
-    bytes += size;
-  }
-  yield batch;
 }
 
 async function write(

@@ -43,8 +43,8 @@ interface Scope {
 }
 
 /** A plan is held in memory. */
-const PLAN_KEYS_MAX = 500_000;
-const PLAN_BYTES_MAX = 1 << 30;
+export const PLAN_KEYS_MAX = 500_000;
+export const PLAN_BYTES_MAX: number = 1 << 30;
 
 export async function planUndelete(options: UndeleteOptions): Promise<UndeletePlan> {
   const { source, cluster, signal, onProgress } = options;

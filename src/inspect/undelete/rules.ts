@@ -8,6 +8,8 @@ export interface LiveState {
   readonly services: readonly StoredObject[];
   /** The values of `encryptionId()` that are in use. */
   readonly encryptions: ReadonlySet<string>;
+  /** For a revert: the candidates that must not replace their live version, with the reason. */
+  readonly vetoes?: ReadonlyMap<StoredObject, string>;
 }
 
 export interface Verdict {
@@ -100,6 +102,8 @@ class Judge {
   #check(object: StoredObject): Verdict | undefined {
     const reason = skipReason(object);
     if (reason !== undefined) return { action: "skip", reason };
+    const veto = this.#live.vetoes?.get(object);
+    if (veto !== undefined) return refuse(veto);
     if (this.#live === UNKNOWN_CLUSTER) return this.#checkValue(object);
     return (
       this.#checkValue(object) ??
@@ -161,9 +165,9 @@ class Judge {
     return action === "restore" ? undefined : { action, reason: `its ${name} is not restored` };
   }
 
-  #checkService({ path, allocations, isReadable }: StoredObject): Verdict | undefined {
+  #checkService({ key, path, allocations, isReadable }: StoredObject): Verdict | undefined {
     if (path?.resource !== "services") return undefined;
-    const taken = allocations.find((each) => this.#holders.has(each));
+    const taken = allocations.find((each) => (this.#holders.get(each)?.key ?? key) !== key);
     if (taken !== undefined) {
       const holder = this.#holders.get(taken)!.path!;
       return refuse(`its ${taken} is taken by Service ${holder.namespace}/${holder.name}`);

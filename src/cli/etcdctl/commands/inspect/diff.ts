@@ -6,7 +6,7 @@ import { prefixSpan } from "../../../../inspect/source/key-span.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { badArgs } from "../../connection/session.ts";
-import { changeText, entryJson } from "./entry-text.ts";
+import { changeText, entryJson, shownJson } from "./entry-text.ts";
 import { outputFormat, revisionFlag, soleArgument } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
 import { jsonLine } from "./report-text.ts";
@@ -14,7 +14,7 @@ import { jsonLine } from "./report-text.ts";
 export async function runDiff(invocation: Invocation): Promise<void> {
   const { flags } = invocation;
   const span = prefixSpan(soleArgument(invocation, "prefix"));
-  const format = outputFormat(flags, ["simple", "json"]);
+  const format = outputFormat(invocation);
   const revision = revisionFlag(flags);
   if (revision === undefined && !["from", "at", "to"].some((name) => flags.changed(name)))
     throw badArgs("diff needs an older state to compare with: give --rev or --from");
@@ -50,6 +50,8 @@ function differenceText(difference: KeyDifference, flags: FlagSet): string {
 }
 
 function differenceJson({ type, key, before, after }: KeyDifference, flags: FlagSet): string {
-  const keysOnly = flags.bool("keys-only");
-  return jsonLine({ type, key: rawText(key), before: entryJson(before, keysOnly), after: entryJson(after, keysOnly) });
+  const [older, newer] = [before, after].map((entry) =>
+    flags.bool("keys-only") ? entryJson(entry, true) : shownJson(entry, flags),
+  );
+  return jsonLine({ type, key: rawText(key), before: older, after: newer });
 }

@@ -13,7 +13,7 @@ export async function runDu(invocation: Invocation): Promise<void> {
   const { flags } = invocation;
   const groups = groupOptions(invocation);
   const revision = revisionFlag(flags);
-  const format = outputFormat(flags, ["simple", "table", "json"]);
+  const format = outputFormat(invocation);
   await Inspection.run(invocation, async (inspection) => {
     const usage = await spaceUsage(await inspection.source({ revision, appliesCompactions: true }), {
       ...groups,

@@ -1,12 +1,20 @@
 /** A version of a key, or the change between two, as the inspection commands print it. */
-import { equalBytes } from "../../../../base/bytes.ts";
+import { isatty } from "node:tty";
+import { isDeepStrictEqual } from "node:util";
+import { equalBytes, utf8Text } from "../../../../base/bytes.ts";
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
+import { isSecret, masked } from "../../../../inspect/masking.ts";
 import type { Entry } from "../../../../inspect/source/source.ts";
-import { unifiedDiff, valueText } from "../../../../inspect/value-text.ts";
+import { displayedValue, isPlainJson, unifiedDiff, valueText } from "../../../../inspect/value-text.ts";
 import { type DecodedValue, decodeValue } from "../../../../kubernetes/decode.ts";
 import type { Document } from "../../../../kubernetes/document.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
+import { StoredJson } from "./report-text.ts";
+
+type Change = Record<"before" | "after", Entry | undefined>;
+
+const MASK_NOTE = "masked; --show-secrets shows the value";
 
 export function decodedText(value: DecodedValue, flags: FlagSet): string {
   return valueText(value, { showManagedFields: flags.bool("show-managed-fields") });
@@ -17,18 +25,32 @@ export function heading(entry: Entry, label: string = ""): string {
   return `# ${label}${terminalText(entry.key)} (revision ${entry.modRevision})\n`;
 }
 
-/** Without `resourceVersion`, which would differ every time. */
-export function changeText({ before, after }: Record<"before" | "after", Entry | undefined>, flags: FlagSet): string {
-  const [older, newer] = [before, after].map((entry) => entry && decodeValue(entry.value));
-  const diff = unifiedDiff({
-    before: older ? decodedText(older, flags) : "",
-    after: newer ? decodedText(newer, flags) : "",
-  });
-  if (diff !== "" || before === undefined || after === undefined) return diff;
-  if (equalBytes(before.value, after.value)) return "(same value)\n";
-  return newer?.object === undefined
-    ? "(the change is in encrypted or undecoded bytes)\n"
-    : "(only managed fields or the encoding changed)\n";
+function isMasked(entry: Entry | undefined, flags: FlagSet): boolean {
+  if (entry === undefined || flags.bool("show-secrets") || !isatty(1)) return false;
+  return isSecret(rawText(entry.key), decodeValue(entry.value));
+}
+
+/** Without `resourceVersion`, which would differ every time. A terminal gets secrets masked. */
+export function changeText(change: Change, flags: FlagSet): string {
+  const { before, after } = change;
+  if (before && after && equalBytes(before.value, after.value)) return "(same value)\n";
+  const [older, newer] = displayedSides(change, flags.bool("raw"));
+  if (isMasked(before, flags) || isMasked(after, flags))
+    return `${diffText([older && masked(older), newer && masked(newer, older)], flags)}(${MASK_NOTE})\n`;
+  const diff = diffText([older, newer], flags);
+  if (diff !== "") return diff;
+  if (newer?.object === undefined) return "(the change is in encrypted or undecoded bytes)\n";
+  // Decoding rounds long decimals, so equal objects may come from different numbers.
+  if (newer.format === "json" && isDeepStrictEqual(older, newer)) return diffText(displayedSides(change, true), flags);
+  return "(only managed fields or the encoding changed)\n";
+}
+
+function displayedSides({ before, after }: Change, raw: boolean): (DecodedValue | undefined)[] {
+  return [before, after].map((entry) => entry && displayedValue(entry.value, { raw }));
+}
+
+function diffText([older, newer]: readonly (DecodedValue | undefined)[], flags: FlagSet): string {
+  return unifiedDiff({ before: older ? decodedText(older, flags) : "", after: newer ? decodedText(newer, flags) : "" });
 }
 
 export function valueJson(value: DecodedValue): Document {
@@ -40,6 +62,17 @@ export function valueJson(value: DecodedValue): Document {
 export function entryJson(entry: Entry | undefined, keysOnly: boolean = false): object | undefined {
   if (entry === undefined) return undefined;
   const value = keysOnly || entry.version === 0 ? undefined : decodeValue(entry.value, entry);
+  return fieldsJson(entry, value);
+}
+
+/** As {@link entryJson}, with the masks and the `--raw` of {@link changeText}. */
+export function shownJson(entry: Entry | undefined, flags: FlagSet): object | undefined {
+  if (entry === undefined || entry.version === 0) return entryJson(entry);
+  const value = flags.bool("raw") ? displayedValue(entry.value, { raw: true }) : decodeValue(entry.value, entry);
+  return fieldsJson(entry, isMasked(entry, flags) ? { ...masked(value), notes: [MASK_NOTE] } : value);
+}
+
+function fieldsJson(entry: Entry, value: DecodedValue | undefined): object {
   return {
     key: rawText(entry.key),
     create_revision: entry.createRevision,
@@ -48,6 +81,6 @@ export function entryJson(entry: Entry | undefined, keysOnly: boolean = false): 
     lease: entry.lease || undefined,
     format: value?.format,
     notes: value?.notes.length ? value.notes : undefined,
-    value: value && valueJson(value),
+    value: value && (isPlainJson(value) ? new StoredJson(utf8Text(entry.value)) : valueJson(value)),
   };
 }

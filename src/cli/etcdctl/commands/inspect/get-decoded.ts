@@ -2,10 +2,11 @@
 import { isatty } from "node:tty";
 import { utf8 } from "../../../../base/bytes.ts";
 import { rawText } from "../../../../base/text/raw-text.ts";
-import { terminalLines, terminalText } from "../../../../base/text/terminal-text.ts";
+import { escapeControls, terminalLines, terminalText } from "../../../../base/text/terminal-text.ts";
 import { queryRange } from "../../../../inspect/range-query.ts";
 import { requestSpan } from "../../../../inspect/source/key-span.ts";
 import type { Entry, Source } from "../../../../inspect/source/source.ts";
+import { displayedValue, isPlainJson } from "../../../../inspect/value-text.ts";
 import { decodeValue } from "../../../../kubernetes/decode.ts";
 import { toJson } from "../../../../kubernetes/render.ts";
 import { RangeRequest } from "../../../../proto/generated/rpc.ts";
@@ -37,7 +38,7 @@ export async function runDecodedGet(invocation: Invocation): Promise<void> {
   const request = RangeRequest.create(rangeRequest(flags, args));
   if (request.key.length === 0) throw badArgs("the key is empty; add --prefix to get all keys");
   if (decodes && request.countOnly) throw badArgs("--count-only has no values to decode");
-  const format = outputFormat(flags, decodes ? ["simple", "yaml", "json"] : ["simple", "json", "fields", "protobuf"]);
+  const format = outputFormat(invocation);
   await Inspection.run(invocation, async (inspection) => {
     const source = await inspection.source({
       revision: request.revision || undefined,
@@ -96,7 +97,7 @@ async function printYaml(query: Query): Promise<void> {
   for await (const entry of entriesOf(query)) {
     const head = separator + (flags.bool("print-value-only") ? "" : heading(entry));
     inspection.print(
-      request.keysOnly ? `${terminalText(entry.key)}\n` : head + decodedText(decodeValue(entry.value, entry), flags),
+      request.keysOnly ? `${terminalText(entry.key)}\n` : head + decodedText(displayedValue(entry.value, entry), flags),
     );
     separator = "---\n";
   }
@@ -122,7 +123,9 @@ async function printAsKubectl(query: Query): Promise<void> {
   for await (const entry of entriesOf(query)) {
     const value = decodeValue(entry.value, entry);
     for (const note of value.notes) inspection.warn(`${rawText(entry.key)}: ${note}`);
-    const text = toJson(valueJson(value));
+    const text = isPlainJson(value)
+      ? `${escapeControls(rawText(entry.value).replaceAll("\r", "").trimEnd())}\n`
+      : toJson(valueJson(value));
     inspection.print(isList ? `${isFirst ? `${start}[` : ","}\n${text.trimEnd().replace(/^/gm, "        ")}` : text);
     isFirst = false;
   }

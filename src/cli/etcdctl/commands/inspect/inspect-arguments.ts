@@ -9,7 +9,8 @@ import { environmentVariable } from "../../../exact-process.ts";
 import { badArgs } from "../../connection/session.ts";
 
 /** Call it once, before connecting. */
-export function outputFormat<Format extends string>(flags: FlagSet, formats: readonly Format[]): Format {
+export function outputFormat({ command, flags }: Invocation): string {
+  const formats = command.spec.formats!(flags)!;
   const wanted = flags.changed("write-out")
     ? flags.text("write-out")
     : environmentVariable("ETCDCTL_WRITE_OUT") || "simple";

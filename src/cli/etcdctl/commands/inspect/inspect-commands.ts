@@ -24,7 +24,22 @@ export const SOURCE_FLAGS: readonly FlagSpec[] = [
 const DECODE = bool("decode", "Show values as kubectl does: YAML, or JSON with -w json");
 const MANAGED_FIELDS = bool("show-managed-fields", "Keep metadata.managedFields in YAML; JSON always has them");
 const KUBERNETES_PREFIX = text("kubernetes-prefix", "The API server's --etcd-prefix (default: detected)");
+const IMPLIED_PREFIX = bool("prefix", "Accepted as in get; the argument is always a prefix");
+const KEYS_ONLY = bool("keys-only", "List the keys without their values");
+const DIFF_FLAGS: readonly FlagSpec[] = [
+  MANAGED_FIELDS,
+  bool("show-secrets", "Do not mask secrets on a terminal"),
+  bool("raw", "Show the stored bytes as text or hex, without decoding"),
+];
+const PLAN_FLAGS: readonly FlagSpec[] = [
+  bool("yes", "Write the plan to the cluster"),
+  int64("unchanged-since", "Write nothing if a key to be overwritten has changed since this revision"),
+  KEYS_ONLY,
+  ...DIFF_FLAGS,
+];
+const DECODED_FORMATS: readonly string[] = ["simple", "yaml", "json"];
 const GROUP_FLAGS: readonly FlagSpec[] = [
+  IMPLIED_PREFIX,
   {
     ...text("by", 'Group keys by "prefix", "resource", "namespace" or "resource,namespace"'),
     default: "prefix",
@@ -41,9 +56,11 @@ const HISTORY: CommandSpec = {
   flags: [
     count("limit", 100, "Show only the newest so many versions; 0 shows all"),
     int64("rev", "End at this revision"),
-    MANAGED_FIELDS,
+    text("backup-url", "The cluster's continuous backup, which tells the time of each version"),
+    ...DIFF_FLAGS,
     ...SOURCE_FLAGS,
   ],
+  formats: () => ["simple", "json"],
   run: async (invocation) => (await import("./history.ts")).runHistory(invocation),
 };
 
@@ -60,10 +77,12 @@ Without any of the latter, the newer state is the cluster as it is now.`,
     text("to", "Source of the newer state (default with --to-rev or --to-at: that of the older state)"),
     text("to-at", "Moment of the newer state"),
     int64("to-rev", "Revision of the newer state"),
-    bool("keys-only", "List the keys without their values"),
-    MANAGED_FIELDS,
+    IMPLIED_PREFIX,
+    KEYS_ONLY,
+    ...DIFF_FLAGS,
     ...SOURCE_FLAGS,
   ],
+  formats: () => ["simple", "json"],
   run: async (invocation) => (await import("./diff.ts")).runDiff(invocation),
 };
 
@@ -78,6 +97,7 @@ const DU: CommandSpec = {
     int64("rev", "Revision to measure"),
     ...SOURCE_FLAGS,
   ],
+  formats: () => ["simple", "table", "json"],
   run: async (invocation) => (await import("./du.ts")).runDu(invocation),
 };
 
@@ -90,6 +110,7 @@ const TOP: CommandSpec = {
     count("count", 0, "Exit after so many reports (default: run until interrupted)"),
     count("limit", 10, "Groups and keys to show; 0 shows all"),
   ],
+  formats: () => ["simple", "table", "json"],
   run: async (invocation) => (await import("./top.ts")).runTop(invocation),
 };
 
@@ -110,19 +131,77 @@ By default it only shows a plan. -w yaml exports the objects for kubectl.
     KUBERNETES_PREFIX,
     ...SOURCE_FLAGS,
   ],
+  formats: () => ["simple", "json", "yaml"],
   run: async (invocation) => (await import("./undelete.ts")).runUndelete(invocation),
 };
 
+const REVERT: CommandSpec = {
+  use: "revert [options] (<key> | --prefix <prefix>)",
+  short: "Sets keys back to their values at an earlier revision or moment",
+  long: `Sets keys back to their values at a revision, or in the source that --from names.
+
+By default it only shows a plan. --yes writes it, and stops at a key that has changed meanwhile.`,
+  example:
+    'etcdctl revert /config/app --rev 1200\netcdctl revert --prefix /config/ --from s3://backups/etcd --at "10m ago" --yes',
+  flags: [
+    bool("prefix", "Select all keys with this prefix"),
+    int64("rev", "Revision to go back to"),
+    bool("delete-new", "Also delete the keys that did not exist then"),
+    bool("skip-refused", "Go on without the keys that are unsafe to revert"),
+    ...PLAN_FLAGS,
+    KUBERNETES_PREFIX,
+    ...SOURCE_FLAGS,
+  ],
+  formats: () => ["simple", "json"],
+  run: async (invocation) => (await import("./revert.ts")).runRevert(invocation),
+};
+
+const EXPORT: CommandSpec = {
+  use: "export [options] <prefix>",
+  short: "Prints the keys and values of one revision as JSON Lines, or as YAML with -w yaml",
+  example: 'etcdctl export /config/ > config.jsonl\netcdctl export "" --from snapshot.db -w yaml',
+  flags: [IMPLIED_PREFIX, int64("rev", "Revision to export"), ...SOURCE_FLAGS],
+  formats: () => ["simple", "json", "yaml"],
+  run: async (invocation) => (await import("./export.ts")).runExport(invocation),
+};
+
+const IMPORT: CommandSpec = {
+  use: "import [options] <file>",
+  short: "Compares a file of keys with the cluster, and writes it with --yes",
+  long: `Reads the output of export or of get -w json from a file, or from standard input for "-".
+
+By default it only shows a diff. --yes writes the keys that differ, and deletes none.
+After an interruption, repeat it. A record may have 32 MiB, and an unsorted file a million keys.`,
+  example: "etcdctl import config.jsonl\netcdctl import config.jsonl --to-prefix /staging/ --yes",
+  flags: [
+    text("to-prefix", "Write the keys under this prefix instead"),
+    text("from-prefix", "The prefix that --to-prefix replaces (default: the export's)"),
+    {
+      ...text("leases", 'Keys that had a lease: "skip" them, or "detach" them so that they do not expire'),
+      default: "skip",
+      choices: ["skip", "detach"],
+    },
+    ...PLAN_FLAGS,
+  ],
+  formats: () => ["simple", "json"],
+  run: async (invocation) => (await import("./import.ts")).runImport(invocation),
+};
+
 export const INSPECTION: readonly Extension[] = [
-  { commands: [HISTORY, DIFF, DU, TOP, UNDELETE] },
+  { commands: [HISTORY, DIFF, DU, TOP, UNDELETE, REVERT, EXPORT, IMPORT] },
   {
     under: "get",
     flags: [DECODE, MANAGED_FIELDS, ...SOURCE_FLAGS],
+    formats: (flags) => {
+      if (flags.bool("decode")) return DECODED_FORMATS;
+      return flags.changed("from") || flags.changed("at") ? ["simple", "json", "fields", "protobuf"] : undefined;
+    },
     run: async (invocation) => (await import("./get-decoded.ts")).runDecodedGet(invocation),
   },
   {
     under: "watch",
     flags: [DECODE, MANAGED_FIELDS],
+    formats: (flags) => (flags.bool("decode") ? DECODED_FORMATS : undefined),
     run: async (invocation) => (await import("./watch-decoded.ts")).runDecodedWatch(invocation),
   },
 ];

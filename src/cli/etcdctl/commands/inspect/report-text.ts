@@ -1,4 +1,5 @@
 /** Columns and JSON lines that are safe for a terminal. */
+import { momentText } from "../../../../backup/moment.ts";
 import { escapeControls, terminalText } from "../../../../base/text/terminal-text.ts";
 import { renderTable } from "../../../print/table.ts";
 
@@ -10,6 +11,26 @@ export function columns(format: string, rows: readonly (readonly string[])[]): s
   return safe.map((row) => `${row.map((cell, i) => cell.padStart(widths[i] ?? 0)).join("  ")}\n`).join("");
 }
 
+export function originText({
+  revision,
+  timeMs,
+}: {
+  readonly revision: number;
+  readonly timeMs: number | undefined;
+}): string {
+  return `From revision ${revision}${timeMs === undefined ? "" : ` (${momentText(timeMs)})`}`;
+}
+
+/** Valid JSON that {@link jsonLine} embeds with its own numbers, escapes and order of fields. */
+export class StoredJson {
+  readonly text: string;
+
+  constructor(text: string) {
+    // JSON has these characters only between its tokens.
+    this.text = text.replace(/[\n\r\t] */g, "");
+  }
+}
+
 /** One line of JSON. A byte that is not UTF-8 stays an escape from `\udc80` to `\udcff`, so keys stay distinct. */
 export function jsonLine(value: object): string {
   return `${escapeControls(jsonText(value))}\n`;
@@ -17,6 +38,7 @@ export function jsonLine(value: object): string {
 
 /** As JSON.stringify, which refuses bigints. */
 function jsonText(value: unknown): string {
+  if (value instanceof StoredJson) return value.text;
   if (typeof value === "bigint") return String(value);
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
   if (Array.isArray(value)) return `[${value.map(jsonText).join(",")}]`;

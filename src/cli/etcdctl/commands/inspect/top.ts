@@ -24,7 +24,7 @@ interface Report extends Activity {
 export async function runTop(invocation: Invocation): Promise<void> {
   const { flags } = invocation;
   const groups = groupOptions(invocation);
-  const format = outputFormat(flags, ["simple", "table", "json"]);
+  const format = outputFormat(invocation);
   const intervalMs = flags.durationMs("interval");
   if (intervalMs < INTERVAL_MIN_MS || intervalMs > INTERVAL_MAX_MS)
     throw badArgs("--interval must be between 100ms and 24h");

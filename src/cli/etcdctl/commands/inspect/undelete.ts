@@ -1,5 +1,4 @@
 /** `etcdctl undelete`. */
-import { momentText } from "../../../../backup/moment.ts";
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { ALL_KEYS } from "../../../../inspect/source/key-span.ts";
@@ -16,7 +15,8 @@ import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { badArgs } from "../../connection/session.ts";
 import { outputFormat, revisionFlag, rootsFlag, soleArgument } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
-import { jsonLine } from "./report-text.ts";
+import { ADD_PREFIX_HINT, isFolder } from "./prefix-hint.ts";
+import { jsonLine, originText } from "./report-text.ts";
 
 const OLDER_STATE_HINT =
   "choose an older state with --rev or --at. If the deletion was compacted, give a snapshot or a backup URL with --from.";
@@ -24,12 +24,10 @@ const OLDER_STATE_HINT =
 export async function runUndelete(invocation: Invocation): Promise<void> {
   const { flags } = invocation;
   const selection = selectionOf(invocation);
-  const format = outputFormat(flags, ["simple", "json", "yaml"]);
+  const format = outputFormat(invocation);
   if (format === "yaml" && flags.bool("yes")) throw badArgs("-w yaml exports and --yes writes: choose one");
   await Inspection.run(invocation, async (inspection) => {
     const plan = await makePlan(inspection, flags, selection);
-    if (plan.items.length + plan.existing === 0)
-      throw new CommandExit(ExitCode.Error, `found nothing to undelete at revision ${plan.revision}`, OLDER_STATE_HINT);
     if (format === "yaml") return printManifests(inspection, plan);
     inspection.print(format === "json" ? planJson(plan) : planText(plan));
     for (const warning of plan.warnings) inspection.warn(warning);
@@ -77,7 +75,7 @@ async function makePlan(inspection: Inspection, flags: FlagSet, selection: Selec
     inspection.warn("the cluster does not respond, so all keys count as absent and nothing is checked against it");
     cluster = undefined;
   }
-  return planUndelete({
+  const plan = await planUndelete({
     source,
     cluster,
     selection,
@@ -85,6 +83,10 @@ async function makePlan(inspection: Inspection, flags: FlagSet, selection: Selec
     roots: rootsFlag(flags),
     onProgress: inspection.onProgress,
   });
+  if (plan.items.length + plan.existing > 0) return plan;
+  const needsPrefix = "key" in selection && (await isFolder(source, selection.key));
+  const hint = needsPrefix ? `${ADD_PREFIX_HINT} For this key alone, ${OLDER_STATE_HINT}` : OLDER_STATE_HINT;
+  throw new CommandExit(ExitCode.Error, `found nothing to undelete at revision ${plan.revision}`, hint);
 }
 
 async function isReachable(cluster: Source): Promise<boolean> {
@@ -93,7 +95,7 @@ async function isReachable(cluster: Source): Promise<boolean> {
 
 function printManifests(inspection: Inspection, plan: UndeletePlan): void {
   const { objects, failures, warnings } = manifestsOf(plan);
-  inspection.print(`# ${origin(plan)}\n`);
+  inspection.print(`# ${originText(plan)}\n`);
   for (const object of objects) inspection.print(`---\n${toYaml(object)}`);
   for (const warning of warnings) inspection.warn(warning);
   for (const { key, reason } of failures) inspection.warn(`${key} was not exported: ${reason}`);
@@ -109,17 +111,13 @@ function countOf({ items }: UndeletePlan, wanted: Verdict["action"]): number {
   return items.filter(({ action }) => action === wanted).length;
 }
 
-function origin({ revision, timeMs }: UndeletePlan): string {
-  return `From revision ${revision}${timeMs === undefined ? "" : ` (${momentText(timeMs)})`}`;
-}
-
 function planText(plan: UndeletePlan): string {
   const lines = plan.items.map(
     ({ action, object, reason }) =>
       `  ${action.padEnd(7)}  ${terminalText(reason ? `${object.key}: ${reason}` : object.key)}\n`,
   );
   const counts = `${countOf(plan, "restore")} to restore, ${countOf(plan, "skip")} skipped, ${countOf(plan, "refuse")} refused`;
-  return `${origin(plan)}:\n${lines.join("")}${counts}, ${plan.existing} already there.\n`;
+  return `${originText(plan)}:\n${lines.join("")}${counts}, ${plan.existing} already there.\n`;
 }
 
 function planJson(plan: UndeletePlan): string {

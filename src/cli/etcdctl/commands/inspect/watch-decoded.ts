@@ -1,5 +1,5 @@
 /** `etcdctl watch --decode`: the ordinary watch with another printer. */
-import { decodeValue } from "../../../../kubernetes/decode.ts";
+import { displayedValue } from "../../../../inspect/value-text.ts";
 import { type Event, EventType, type KeyValue } from "../../../../proto/generated/kv.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
@@ -12,7 +12,7 @@ import { jsonLine } from "./report-text.ts";
 export function runDecodedWatch(invocation: Invocation): Promise<void> {
   const { flags } = invocation;
   if (!flags.bool("decode")) return runWatch(invocation);
-  const isJson = outputFormat(flags, ["simple", "yaml", "json"]) === "json";
+  const isJson = outputFormat(invocation) === "json";
   return runWatch(invocation, {
     watch({ events }) {
       for (const event of events) writeOut(isJson ? eventJson(event) : eventYaml(event, flags));
@@ -32,6 +32,6 @@ function eventYaml(event: Event, flags: FlagSet): string {
   const document = (label: string, kv: KeyValue | undefined): string =>
     kv === undefined
       ? ""
-      : `---\n${heading(kv, `${label} `)}${kv.version === 0 ? "" : decodedText(decodeValue(kv.value, kv), flags)}`;
+      : `---\n${heading(kv, `${label} `)}${kv.version === 0 ? "" : decodedText(displayedValue(kv.value, kv), flags)}`;
   return document("PREVIOUS", event.prevKv) + document(typeOf(event), event.kv);
 }

@@ -1,0 +1,48 @@
+/** The times of a live cluster's revisions, from its continuous backup. It replays nothing, and needs no private key. */
+import { lineageOf, parentOf, withTwins } from "../backup/lineage/lineage.ts";
+import { type Outline, readOutlines } from "../backup/lineage/outline.ts";
+import { openArchive } from "../backup/open-archive.ts";
+import { timesOfRevisions } from "../backup/restore/revision-times.ts";
+import { ToolError } from "../backup/tool-environment.ts";
+import type { EtcdClient } from "../client/etcd-client.ts";
+
+/** Revisions that the archive lacks are left out. Rejects with ToolError unless exactly one history fits the cluster. */
+export async function archivedTimes(
+  client: EtcdClient,
+  url: string,
+  revisions: readonly number[],
+): Promise<ReadonlyMap<number, number>> {
+  const archive = await openArchive(url);
+  try {
+    const outlines = await readOutlines(archive);
+    const { header } = await client.maintenance.status();
+    const times = new Map<number, number>();
+    let wanted = revisions;
+    // After a restore, the revisions up to the restored one are in the parent's history.
+    for (const history of ancestry(outlines, header!.clusterId)) {
+      const branchRevision = parentOf(history)?.revision ?? 0;
+      const own = wanted.filter((revision) => revision > branchRevision);
+      for (const [revision, timeMs] of await timesOfRevisions(archive, history.id, own)) times.set(revision, timeMs);
+      wanted = wanted.filter((revision) => revision <= branchRevision);
+    }
+    return times;
+  } finally {
+    archive.close();
+  }
+}
+
+/** The cluster's current history, then those that it was restored from. */
+function ancestry(outlines: readonly Outline[], clusterId: bigint): Set<Outline> {
+  const lineage = lineageOf(outlines);
+  const current = lineage.heads.flatMap((head) => withTwins(lineage, head));
+  const line = new Set(
+    outlines.filter((each) => current.includes(each.id) && each.tip && BigInt(`0x${each.clusterId}`) === clusterId),
+  );
+  if (line.size === 0) throw new ToolError("the archive has no continuous backup of this cluster");
+  if (line.size > 1) throw new ToolError("several histories of the archive may be this cluster's");
+  for (const history of line) {
+    const parent = outlines.find(({ id }) => id === parentOf(history)?.history);
+    if (parent !== undefined) line.add(parent);
+  }
+  return line;
+}

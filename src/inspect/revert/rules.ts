@@ -1,0 +1,83 @@
+/** Decides what a revert does with each key that differs. It adds to undelete's rules, and has no I/O either. */
+import { isDeepStrictEqual } from "node:util";
+import type { Entry } from "../source/source.ts";
+import { decide, type LiveState, type Verdict, warningsFor } from "../undelete/rules.ts";
+import { type StoredObject, skipReason } from "../undelete/stored-object.ts";
+
+export interface RevertItem {
+  readonly action: "add" | "change" | "delete" | "skip" | "refuse";
+  readonly reason?: string | undefined;
+  readonly key: Uint8Array;
+  /** The cluster's version. */
+  readonly before: Entry | undefined;
+  /** The earlier version. */
+  readonly after: Entry | undefined;
+}
+
+export interface Candidates {
+  /** Earlier versions, each with the cluster's. */
+  readonly earlier: ReadonlyMap<StoredObject, StoredObject | undefined>;
+  /** Keys that only the cluster has. */
+  readonly created: readonly StoredObject[];
+}
+
+export interface RevertRules {
+  readonly deletesNew: boolean;
+  readonly sourceDamage: string | undefined;
+}
+
+export const CREATED_SINCE = "it did not exist then";
+
+/** Items are in the order of writing, with deletions last. */
+export function decideRevert(
+  { earlier, created }: Candidates,
+  live: LiveState,
+  rules: RevertRules,
+): { items: RevertItem[]; warnings: string[] } {
+  const vetoes = new Map<StoredObject, string>();
+  for (const [object, current] of earlier) {
+    const reason = current && overwriteRefusal({ object, current });
+    if (reason !== undefined) vetoes.set(object, reason);
+  }
+  const decided = decide([...earlier.keys()], { ...live, vetoes }, rules.sourceDamage);
+  const items = decided.map(({ action, reason, object }): RevertItem => {
+    const before = earlier.get(object)?.entry;
+    const write = before === undefined ? "add" : "change";
+    return {
+      action: action === "restore" ? write : action,
+      reason,
+      key: object.entry.key,
+      before,
+      after: object.entry,
+    };
+  });
+  for (const object of created)
+    items.push({ ...deletionVerdict(object, rules), key: object.entry.key, before: object.entry, after: undefined });
+  const warnings = warningsFor(decided);
+  if (decided.some(({ action, object }) => action === "restore" && object.path && earlier.get(object)))
+    warnings.push("the objects' status, generation and finalizers go back too, and immutable fields are not checked");
+  const leased = items.filter(({ action, before }) => action === "change" && before!.lease !== 0n).length;
+  if (leased > 0) warnings.push(`${leased} changed key(s) keep their current lease, and expire with it`);
+  return { items, warnings };
+}
+
+function overwriteRefusal({ object, current }: Record<"object" | "current", StoredObject>): string | undefined {
+  if (current.path === undefined) return undefined;
+  if (current.encryption !== undefined || object.encryption !== undefined) {
+    if (current.entry.createRevision !== object.entry.createRevision)
+      return "it was created again, and its encrypted UID cannot be compared";
+  } else if (current.isReadable && current.uid !== object.uid) return "it was created again with another UID";
+  if (current.isTerminating) return "it is being deleted";
+  if (current.isReadable && !isDeepStrictEqual(new Set(current.allocations), new Set(object.allocations)))
+    return "its cluster IP or node ports would change without the allocator's knowledge; use kubectl";
+  return undefined;
+}
+
+function deletionVerdict(object: StoredObject, rules: RevertRules): Pick<RevertItem, keyof Verdict> {
+  if (!rules.deletesNew) return { action: "skip", reason: CREATED_SINCE };
+  if (skipReason(object) !== undefined)
+    return { action: "skip", reason: "it belongs to a lease, a controller or the API server" };
+  if (object.path !== undefined || object.uid !== "" || object.encryption !== undefined)
+    return { action: "refuse", reason: "deleting it here would bypass its finalizers; use kubectl delete" };
+  return rules.sourceDamage === undefined ? { action: "delete" } : { action: "refuse", reason: rules.sourceDamage };
+}

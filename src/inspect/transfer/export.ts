@@ -1,0 +1,96 @@
+/** Streams the keys of a prefix at one revision, in the format of docs/reference/export-format.md. */
+import { idHex } from "../../base/bytes.ts";
+import { escapeControls } from "../../base/text/terminal-text.ts";
+import { decodeValue } from "../../kubernetes/decode.ts";
+import { printableText } from "../../kubernetes/document.ts";
+import { base64 } from "../../proto/base64.ts";
+import { prefixSpan } from "../source/key-span.ts";
+import { type ScanOptions, scan } from "../source/scan.ts";
+import type { Entry, Source } from "../source/source.ts";
+import { valueText } from "../value-text.ts";
+import { EXPORT_FORMAT, EXPORT_VERSION } from "./records.ts";
+
+export interface ExportOptions extends ScanOptions {
+  readonly prefix: Uint8Array;
+  readonly format: "json" | "yaml";
+}
+
+export interface Export {
+  readonly revision: number;
+  /** Permissions hide some keys. */
+  readonly isPartial: boolean;
+  /** Of the keys that were read so far. */
+  readonly count: () => number;
+  /** Read on demand, once. Only the last chunk has the end record, without which an import fails. */
+  readonly chunks: AsyncIterable<string>;
+}
+
+type Fields = Record<string, string | number | boolean>;
+
+const CHUNK_LENGTH = 1 << 16;
+
+export async function exportKeys(source: Source, options: ExportOptions): Promise<Export> {
+  const { prefix, format, signal, onProgress } = options;
+  const { spans, isPartial, revision: newest } = await source.view(prefixSpan(prefix), options);
+  const { revision = newest } = options;
+  const render = format === "json" ? jsonRecord : yamlRecord;
+  const header: Fields = { format: EXPORT_FORMAT, version: EXPORT_VERSION, revision };
+  setBytes(header, "prefix", prefix);
+  if (isPartial) header["partial"] = true;
+  if (source.damage !== undefined) header["damage"] = source.damage;
+  let count = 0;
+  async function* chunks(): AsyncIterable<string> {
+    let text = render(header);
+    for await (const entry of scan(source, spans, { revision, signal, onProgress })) {
+      text += render(fieldsOf(entry)) + (format === "yaml" ? decodedComment(entry.value) : "");
+      count++;
+      if (text.length < CHUNK_LENGTH) continue;
+      yield text;
+      text = "";
+    }
+    yield text + render({ end: true, count });
+  }
+  return { revision, isPartial, count: () => count, chunks: chunks() };
+}
+
+function fieldsOf({ key, value, lease }: Entry): Fields {
+  const fields: Fields = {};
+  setBytes(fields, "key", key);
+  setBytes(fields, "value", value);
+  if (lease !== 0n) fields["lease"] = idHex(lease);
+  return fields;
+}
+
+function setBytes(fields: Fields, name: string, bytes: Uint8Array): void {
+  const text = printableText(bytes);
+  // YAML has no place for a byte order mark or these noncharacters.
+  if (text === undefined || /[\ufeff\ufffe\uffff]/.test(text)) fields[`${name}Base64`] = base64(bytes);
+  else fields[name] = text;
+}
+
+function jsonRecord(fields: Fields): string {
+  return `${escapeControls(JSON.stringify(fields))}\n`;
+}
+
+function yamlRecord(fields: Fields): string {
+  const lines = Object.entries(fields).map(
+    ([name, value]) => `${name}: ${typeof value === "string" ? yamlScalar(value) : value}\n`,
+  );
+  return `- ${lines.join("  ")}`;
+}
+
+/** Only forms that keep their bytes when an editor trims lines or adds blank ones between records. */
+function yamlScalar(text: string): string {
+  if (/^\/[\w./-]*$/.test(text)) return text;
+  const isSafe = escapeControls(text) === text;
+  if (isSafe && !text.includes("\n")) return `'${text.replaceAll("'", "''")}'`;
+  if (!isSafe || /^\s|[^\S\n](\n|$)|\n\n$/.test(text)) return escapeControls(JSON.stringify(text));
+  return `${text.endsWith("\n") ? "|" : "|-"}\n${text.trimEnd().replace(/^(?=.)/gm, "    ")}`;
+}
+
+/** Base64 tells a reader nothing, so a binary Kubernetes object follows in decoded form. */
+function decodedComment(value: Uint8Array): string {
+  if (printableText(value) !== undefined) return "";
+  const decoded = decodeValue(value);
+  return decoded.object === undefined ? "" : valueText(decoded).replace(/.*\n/g, "  # $&");
+}

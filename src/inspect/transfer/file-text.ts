@@ -1,0 +1,79 @@
+/** The text of an import file as people save it: UTF-8 or UTF-16, with or without a byte order mark, with any line ends. */
+import { TextDecoder } from "node:util";
+import { ToolError } from "../../backup/tool-environment.ts";
+
+export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+const SLICE_BYTES = 1 << 16;
+
+export function lineError(line: number, reason: string): ToolError {
+  return new ToolError(`line ${line}: ${reason}`);
+}
+
+export function lineFeeds(text: string): number {
+  let count = 0;
+  for (let at = text.indexOf("\n"); at >= 0; at = text.indexOf("\n", at + 1)) count++;
+  return count;
+}
+
+/** Short chunks in which every line ends with a line feed, the last one too. Throws ToolError. */
+export async function* fileText(chunks: Chunks): AsyncIterable<string> {
+  let decoder: FileDecoder | undefined;
+  let start = Buffer.alloc(0);
+  for await (let chunk of chunks) {
+    if (decoder === undefined) {
+      chunk = start = Buffer.concat([start, chunk]);
+      if (start.length < 2) continue;
+      decoder = new FileDecoder(encodingOf(start));
+    }
+    for (let at = 0; at < chunk.length; at += SLICE_BYTES) yield decoder.decode(chunk.subarray(at, at + SLICE_BYTES));
+  }
+  yield decoder?.end() ?? `${start.toString()}\n`;
+}
+
+/** Every format starts with an ASCII character, so a zero byte reveals UTF-16. */
+function encodingOf([first, second]: Uint8Array): string {
+  if (first === 0x1f && second === 0x8b)
+    throw new ToolError("the file is compressed").withHint("unpack it, as in: gzip -dc FILE | etcdctl import -");
+  if (first === 0 && second === 0)
+    throw new ToolError("the file is not text").withHint(
+      "export the keys of a snapshot with: etcdctl export PREFIX --from FILE",
+    );
+  if ((first === 0xff && second === 0xfe) || second === 0) return "utf-16le";
+  return (first === 0xfe && second === 0xff) || first === 0 ? "utf-16be" : "utf-8";
+}
+
+class FileDecoder {
+  readonly #strict: TextDecoder;
+  /** Shows where the strict one failed. */
+  readonly #lenient: TextDecoder;
+  #line = 1;
+  #last = "\n";
+
+  constructor(encoding: string) {
+    this.#strict = new TextDecoder(encoding, { fatal: true });
+    this.#lenient = new TextDecoder(encoding);
+  }
+
+  /** Without bytes, it checks that no character is incomplete. */
+  decode(bytes?: Uint8Array): string {
+    const options = { stream: bytes !== undefined };
+    const decoded = this.#lenient.decode(bytes, options);
+    const text = decoded.slice(this.#last === "\r" && decoded[0] === "\n" ? 1 : 0).replace(/\r\n?/g, "\n");
+    try {
+      this.#strict.decode(bytes, options);
+    } catch {
+      const line = this.#line + lineFeeds(text.slice(0, text.indexOf("\ufffd")));
+      throw lineError(line, `the text is not ${this.#strict.encoding.toUpperCase()}`).withHint(
+        "save the file as UTF-8.",
+      );
+    }
+    this.#last = decoded.at(-1) ?? this.#last;
+    this.#line += lineFeeds(text);
+    return text;
+  }
+
+  end(): string {
+    return this.decode() + ("\r\n".includes(this.#last) ? "" : "\n");
+  }
+}

@@ -1,0 +1,112 @@
+/** An import file that was read to its end and checked. It is read once, so a pipe works, and later edits have no effect. */
+import { createHash } from "node:crypto";
+import { ToolError } from "../../backup/tool-environment.ts";
+import { compareBytes, concatBytes, EMPTY_BYTES, sharedPrefixLength } from "../../base/bytes.ts";
+import { terminalText } from "../../base/text/terminal-text.ts";
+import { closeAfterFailure } from "../../io/closing.ts";
+import type { ScanOptions } from "../source/scan.ts";
+import { type Chunks, lineError } from "./file-text.ts";
+import { RecordSpool } from "./record-spool.ts";
+import { rawRecords } from "./record-syntax.ts";
+import { type KeyRecord, RecordReader } from "./records.ts";
+
+export interface ImportFileOptions extends Pick<ScanOptions, "onProgress"> {
+  /** Every key must start with it. Default: the export's prefix. */
+  readonly fromPrefix?: Uint8Array | undefined;
+  /** Replaces `fromPrefix` in each key. */
+  readonly toPrefix?: Uint8Array | undefined;
+}
+
+/** Finding duplicates among unsorted keys takes memory for each. */
+const UNSORTED_KEYS_MAX = 1_000_000;
+
+export class ImportFile {
+  readonly #reader = new RecordReader();
+  readonly #spool = new RecordSpool();
+  #lastKey = EMPTY_BYTES;
+  #isSorted = true;
+
+  private constructor() {}
+
+  /** Rejects with a ToolError that names the line. The caller closes the result. */
+  static async read(chunks: Chunks, options: ImportFileOptions = {}): Promise<ImportFile> {
+    const file = new ImportFile();
+    try {
+      await file.#load(chunks, options);
+      return file;
+    } catch (error) {
+      await closeAfterFailure(file);
+      throw error;
+    }
+  }
+
+  get count(): number {
+    return this.#reader.count;
+  }
+
+  /** Undefined unless the file is an export. */
+  get prefix(): Uint8Array | undefined {
+    return this.#reader.prefix;
+  }
+
+  get warnings(): readonly string[] {
+    return [...this.#reader.warnings];
+  }
+
+  /** In the file's order, with the new prefix. Each batch fits a transaction. */
+  batches(): AsyncIterable<readonly KeyRecord[]> {
+    return this.#spool.batches();
+  }
+
+  close(): Promise<void> {
+    return this.#spool.close();
+  }
+
+  async #load(chunks: Chunks, options: ImportFileOptions): Promise<void> {
+    for await (const records of rawRecords(chunks)) {
+      const keys: KeyRecord[] = [];
+      for (const record of records) {
+        const key = this.#reader.read(record);
+        if (key !== undefined) keys.push(this.#checked(this.#moved(key, options)));
+      }
+      await this.#spool.add(keys);
+      options.onProgress?.(this.count);
+    }
+    this.#reader.finish();
+    if (!this.#isSorted) await this.#requireDistinctKeys();
+  }
+
+  #moved(record: KeyRecord, { fromPrefix = this.prefix, toPrefix }: ImportFileOptions): KeyRecord {
+    if (toPrefix === undefined) return record;
+    if (fromPrefix === undefined)
+      throw new ToolError("the file does not name the prefix to replace").withHint("give it with --from-prefix.");
+    const { line, key, value, isLeased } = record;
+    if (sharedPrefixLength(key, fromPrefix) < fromPrefix.length)
+      throw lineError(line, `${terminalText(key)} does not start with ${terminalText(fromPrefix)}`);
+    return { line, key: concatBytes([toPrefix, key.subarray(fromPrefix.length)]), value, isLeased };
+  }
+
+  #checked(record: KeyRecord): KeyRecord {
+    if (record.key.length === 0) throw lineError(record.line, "the key is empty");
+    this.#isSorted &&= compareBytes(this.#lastKey, record.key) < 0;
+    this.#lastKey = record.key;
+    if (!this.#isSorted && this.count > UNSORTED_KEYS_MAX)
+      throw lineError(
+        record.line,
+        `a file of more than ${UNSORTED_KEYS_MAX} keys must be sorted by key, without duplicates`,
+      );
+    return record;
+  }
+
+  async #requireDistinctKeys(): Promise<void> {
+    const lines = new Map<string, number>();
+    for await (const batch of this.batches()) {
+      for (const { key, line } of batch) {
+        const digest = createHash("sha256").update(key).digest("binary");
+        const first = lines.get(digest);
+        if (first !== undefined) throw lineError(line, `${terminalText(key)} is a duplicate of line ${first}`);
+        lines.set(digest, line);
+      }
+    }
+  }
+}

@@ -1,0 +1,170 @@
+/**
+ * Plans and writes an import. Both passes compare the file with the cluster batch by batch, so memory does not grow with
+ * the file, and a repeated import writes only the keys that still differ. No old revision is read: a compaction does no harm.
+ */
+import { equalBytes } from "../../base/bytes.ts";
+import type { EtcdClient } from "../../client/etcd-client.ts";
+import { op } from "../../client/kv/operation.ts";
+import {
+  ConflictError,
+  type GuardedWrite,
+  GuardedWriter,
+  requireUnchanged,
+  txnBytes,
+  type WriteResult,
+  withinLimits,
+} from "../guarded-writes.ts";
+import { entryOf } from "../source/cluster-source.ts";
+import { progressCounter, type ScanOptions } from "../source/scan.ts";
+import type { Entry } from "../source/source.ts";
+import { storedObject } from "../undelete/stored-object.ts";
+import type { ImportFile } from "./import-file.ts";
+import type { KeyRecord } from "./records.ts";
+
+/** For keys that had a lease when they were exported: leave them out, or write them without it. */
+export const LEASE_POLICIES = ["skip", "detach"] as const;
+export type LeasePolicy = (typeof LEASE_POLICIES)[number];
+
+export interface ImportItem {
+  readonly action: "add" | "change" | "skip";
+  readonly reason?: string | undefined;
+  readonly key: Uint8Array;
+  /** The cluster's version. */
+  readonly before: Entry | undefined;
+  /** The file's key and value. It has no revisions yet. */
+  readonly after: Entry;
+  /** It had a lease when it was exported. */
+  readonly isLeased: boolean;
+}
+
+type PassOptions = Omit<ScanOptions, "revision">;
+
+export interface ImportOptions extends PassOptions {
+  /** Default: `skip`. */
+  readonly leases?: LeasePolicy | undefined;
+  /** Rejects with ConflictError if a key to be written has changed since this revision. */
+  readonly unchangedSince?: number | undefined;
+  /** Called in the file's order for each key that differs. */
+  readonly visit?: ((item: ImportItem) => void) | undefined;
+}
+
+export interface ImportPlan {
+  readonly file: ImportFile;
+  readonly leases: LeasePolicy;
+  /** When the comparison began; 0 for a file without keys. Later writes are never overwritten. */
+  readonly clusterRevision: number;
+  readonly counts: Readonly<Record<ImportItem["action"] | "unchanged", number>>;
+  readonly largestWrite: GuardedWrite | undefined;
+  readonly warnings: readonly string[];
+}
+
+export async function planImport(
+  client: EtcdClient,
+  file: ImportFile,
+  options: ImportOptions = {},
+): Promise<ImportPlan> {
+  const { leases = "skip" } = options;
+  const tally = new Tally();
+  let clusterRevision = 0;
+  for await (const { items, revision } of compared(client, { file, leases }, options)) {
+    clusterRevision ||= revision;
+    for (const item of items) {
+      if (item.action !== "skip") requireUnchanged(item.before, options.unchangedSince);
+      tally.add(item);
+      options.visit?.(item);
+    }
+  }
+  const { add, change, skip } = tally.counts;
+  const counts = { add, change, skip, unchanged: file.count - add - change - skip };
+  const warnings = [...file.warnings, ...tally.warnings()];
+  return { file, leases, clusterRevision, counts, largestWrite: tally.largestWrite, warnings };
+}
+
+/** The plan's file must still be open. Rejects with ToolError, which is a ConflictError if a key has changed. */
+export function applyImport(client: EtcdClient, plan: ImportPlan, options: PassOptions = {}): Promise<WriteResult> {
+  const writer = new GuardedWriter(client, options);
+  return writer.run(plan.counts.add + plan.counts.change, async () => {
+    if (plan.largestWrite === undefined) return;
+    await writer.requireFit(plan.largestWrite);
+    let added = 0;
+    for await (const { items } of compared(client, plan, options)) {
+      const writes = items.filter(({ action }) => action !== "skip").map(writeOf);
+      for (const { current } of writes) requireUnchanged(current, plan.clusterRevision);
+      added += writes.filter(({ current }) => current === undefined).length;
+      if (added > plan.counts.add) throw new ConflictError("keys were deleted after the plan was made");
+      await writer.write(writes);
+    }
+  });
+}
+
+async function* compared(
+  client: EtcdClient,
+  { file, leases }: Pick<ImportPlan, "file" | "leases">,
+  options: PassOptions,
+): AsyncIterable<{ items: ImportItem[]; revision: number }> {
+  const count = progressCounter(options);
+  for await (const batch of file.batches()) {
+    const items: ImportItem[] = [];
+    let revision = 0;
+    // Single keys: a range could hold any number of others, and the user may not be allowed to read them.
+    await withinLimits(batch, async (part) => {
+      const { header, results } = await client
+        .txn()
+        .then(...part.map(({ key }) => op.get(key)))
+        .commit({ signal: options.signal });
+      revision ||= header.revision;
+      for (const [i, record] of part.entries()) {
+        const live = results[i];
+        count();
+        if (live === undefined || !equalBytes(live.valueBytes, record.value))
+          items.push(itemOf(record, live && entryOf(live), leases));
+      }
+    });
+    yield { items, revision };
+  }
+}
+
+function itemOf({ key, value, isLeased }: KeyRecord, before: Entry | undefined, leases: LeasePolicy): ImportItem {
+  const after = { key, value, createRevision: 0, modRevision: 0, version: 1, lease: 0n };
+  if (isLeased && leases === "skip")
+    return { action: "skip", reason: "it was attached to a lease", key, before, after, isLeased };
+  return { action: before === undefined ? "add" : "change", reason: undefined, key, before, after, isLeased };
+}
+
+function writeOf({ key, before, after }: ImportItem): GuardedWrite {
+  return { key, value: after.value, current: before };
+}
+
+class Tally {
+  readonly counts = { add: 0, change: 0, skip: 0 };
+  largestWrite: GuardedWrite | undefined;
+  #detached = 0;
+  #keptLeases = 0;
+  #hasObjects = false;
+
+  add(item: ImportItem): void {
+    this.counts[item.action]++;
+    if (item.action === "skip") return;
+    if (item.before?.lease) this.#keptLeases++;
+    else if (item.isLeased) this.#detached++;
+    if (this.largestWrite === undefined || txnBytes(item.after) > txnBytes(this.largestWrite))
+      this.largestWrite = writeOf(item);
+    if (this.#hasObjects) return;
+    const { uid, encryption } = storedObject(item.after, []);
+    this.#hasObjects = uid !== "" || encryption !== undefined;
+  }
+
+  warnings(): string[] {
+    const { skip } = this.counts;
+    const warnings: [boolean, string][] = [
+      [skip > 0, `${skip} key(s) had a lease and are skipped; --leases=detach writes them without it`],
+      [this.#detached > 0, `${this.#detached} key(s) lose their lease, and will not expire`],
+      [this.#keptLeases > 0, `${this.#keptLeases} changed key(s) keep their current lease, and expire with it`],
+      [
+        this.#hasObjects,
+        "Kubernetes objects are written without admission control and without the checks of undelete and revert",
+      ],
+    ];
+    return warnings.filter(([applies]) => applies).map(([, text]) => text);
+  }
+}

@@ -1,0 +1,207 @@
+/** Cuts JSON or YAML into records and parses each alone, so that memory does not grow with the file. */
+import { parseDocument } from "yaml";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { isJsonObject, type ParsedJson, type ParsedJsonObject, parseBigJson } from "../../base/text/big-json.ts";
+import { terminalText } from "../../base/text/terminal-text.ts";
+import { type Chunks, fileText, lineError, lineFeeds } from "./file-text.ts";
+
+export interface RawRecord {
+  readonly line: number;
+  readonly fields: ParsedJsonObject;
+  /** An element of `kvs` in the output of `get -w json`. The object around it follows, with that list empty. */
+  readonly isInResponse: boolean;
+}
+
+interface Splitter {
+  push(text: string): Iterable<RawRecord>;
+  end(): Iterable<RawRecord>;
+}
+
+export const RECORD_LENGTH_MAX: number = 32 << 20;
+
+/** The records of each chunk, which must be consumed before the next. Throws ToolError. */
+export async function* rawRecords(chunks: Chunks): AsyncIterable<Iterable<RawRecord>> {
+  let splitter: Splitter | undefined;
+  let line = 1;
+  for await (const text of fileText(chunks)) {
+    if (splitter === undefined && /\S/.test(text))
+      splitter = /^\s*[[{]/.test(text) ? new JsonSplitter(line) : new YamlSplitter(line);
+    if (splitter === undefined) line += lineFeeds(text);
+    else yield splitter.push(text);
+  }
+  if (splitter !== undefined) yield splitter.end();
+}
+
+/** The text of a record that has begun. */
+class Pending {
+  readonly line: number;
+  text = "";
+
+  constructor(line: number) {
+    this.line = line;
+  }
+
+  add(text: string): void {
+    this.text += text;
+    if (this.text.length > RECORD_LENGTH_MAX) throw this.error("the record exceeds the limit of 32 MiB");
+  }
+
+  error(reason: string, offset: number = 0): Error {
+    return lineError(this.line + lineFeeds(this.text.slice(0, offset)), terminalText(reason));
+  }
+}
+
+/** Takes objects one after another, on one line each or indented, also inside a list. */
+class JsonSplitter implements Splitter {
+  #line: number;
+  #isInString = false;
+  #isEscaped = false;
+  /** The last character outside strings and white space. */
+  #previous = "";
+  /** Of brackets within the record. */
+  #depth = 0;
+  /** The parser would silently keep the last of two fields with one name. */
+  #fieldCount = 0;
+  #record: Pending | undefined;
+  /** The record whose `kvs` are being read. */
+  #response: Pending | undefined;
+  #isInList = false;
+
+  constructor(line: number) {
+    this.#line = line;
+  }
+
+  *push(text: string): Iterable<RawRecord> {
+    let from = 0;
+    for (let at = 0; at < text.length; at++) {
+      const character = text[at]!;
+      if (!this.#isStructure(character)) continue;
+      if (this.#record === undefined) {
+        from = at;
+        this.#betweenRecords(character);
+      } else if (this.#isBoundary(character)) {
+        this.#record.add(text.slice(from, at + 1));
+        from = at + 1;
+        yield* this.#atBoundary(this.#record);
+      }
+      this.#previous = character;
+    }
+    this.#record?.add(text.slice(from));
+  }
+
+  end(): Iterable<RawRecord> {
+    if (this.#record !== undefined || this.#response !== undefined || this.#isInList)
+      throw lineError(this.#record?.line ?? this.#line - 1, "the JSON is incomplete: the file may be truncated");
+    return [];
+  }
+
+  /** False for white space, and after a string's opening quote. */
+  #isStructure(character: string): boolean {
+    if (this.#isInString) {
+      if (character === "\n") throw lineError(this.#line, "a string is not closed: the line may be truncated");
+      this.#isInString = this.#isEscaped || character !== '"';
+      this.#isEscaped = !this.#isEscaped && character === "\\";
+      return false;
+    }
+    if (character === "\n") this.#line++;
+    this.#isInString = character === '"';
+    return !" \t\n".includes(character);
+  }
+
+  #betweenRecords(character: string): void {
+    const response = this.#response;
+    if (character === "{") {
+      this.#record = new Pending(this.#line);
+      this.#fieldCount = 0;
+      this.#depth = 1;
+    } else if (character === "]" && response !== undefined) {
+      this.#record = response;
+      this.#fieldCount = 0;
+      this.#response = undefined;
+      this.#depth = 1;
+    } else if (character === (this.#isInList ? "]" : "[") && response === undefined) this.#isInList = !this.#isInList;
+    else if (character !== ",")
+      throw lineError(this.#line, `expected a JSON object, but found '${terminalText(character)}'`);
+  }
+
+  /** Whether the record ends here, or one of its own fields starts a list. */
+  #isBoundary(character: string): boolean {
+    if (character === ":" && this.#depth === 1) this.#fieldCount++;
+    if (character === "}" || character === "]") return --this.#depth === 0;
+    if (character !== "{" && character !== "[") return false;
+    if (this.#depth === 1 && this.#previous !== ":")
+      throw this.#record!.error("invalid JSON: the object is not closed");
+    return ++this.#depth === 2 && character === "[";
+  }
+
+  *#atBoundary(record: Pending): Iterable<RawRecord> {
+    this.#record = undefined;
+    if (this.#depth > 0) {
+      if (this.#response !== undefined || !/^\s*\{[^[]*"kvs"\s*:\s*\[$/.test(record.text))
+        throw record.error("unexpected list: a key and its value must be strings", record.text.length);
+      this.#response = record;
+      return;
+    }
+    const parsed = parseBigJson(record.text);
+    if (!parsed.ok) throw record.error(`invalid JSON: ${parsed.reason}`, parsed.offset);
+    const fields = parsed.value as ParsedJsonObject;
+    if (Object.keys(fields).length < this.#fieldCount) throw record.error("a field is given twice");
+    yield { line: record.line, fields, isInResponse: this.#response !== undefined };
+  }
+}
+
+const NOT_A_RECORD = 'expected a JSON object or a YAML list item with "key" and "value"';
+
+/** Takes a block list. An item ends where a line starts with a dash at the same indentation. */
+class YamlSplitter implements Splitter {
+  #current: Pending;
+  #record: Pending | undefined;
+  #indentation: string | undefined;
+
+  constructor(line: number) {
+    this.#current = new Pending(line);
+  }
+
+  *push(text: string): Iterable<RawRecord> {
+    for (const part of text.split(/(?<=\n)/)) {
+      this.#current.add(part);
+      if (!part.endsWith("\n")) continue;
+      yield* this.#takeLine(this.#current);
+      this.#current = new Pending(this.#current.line + 1);
+    }
+  }
+
+  *end(): Iterable<RawRecord> {
+    const record = this.#record;
+    this.#record = undefined;
+    if (record === undefined) return;
+    const items = parseYaml(record);
+    const fields: ParsedJson | undefined = Array.isArray(items) && items.length === 1 ? items[0] : undefined;
+    if (!isJsonObject(fields)) throw record.error(NOT_A_RECORD);
+    yield { line: record.line, fields, isInResponse: false };
+  }
+
+  *#takeLine(line: Pending): Iterable<RawRecord> {
+    const indentation = /^( *)-\s/.exec(line.text)?.[1];
+    this.#indentation ??= indentation;
+    if (indentation !== undefined && indentation === this.#indentation) {
+      yield* this.end();
+      this.#record = line;
+    } else if (/^(---|\.\.\.|%YAML \S+)\s+(#|$)/.test(line.text)) yield* this.end();
+    else if (this.#record !== undefined) this.#record.add(line.text);
+    else if (!/^\s*(#|$)/.test(line.text)) throw line.error(NOT_A_RECORD);
+  }
+}
+
+/** Every scalar is a string, so `1.10` and `no` stay as they were typed. */
+function parseYaml(record: Pending): ParsedJson {
+  const document = parseDocument(record.text, { schema: "failsafe", prettyErrors: false, logLevel: "error" });
+  const [problem] = [...document.errors, ...document.warnings];
+  if (problem !== undefined)
+    throw record.error(`invalid YAML: ${problem.message}`, Math.min(problem.pos[0], record.text.length - 1));
+  try {
+    return document.toJS() as ParsedJson;
+  } catch (error) {
+    throw record.error(`invalid YAML: ${reasonOf(error)}`);
+  }
+}
