@@ -9,6 +9,7 @@ import { damageRefusal } from "../../base/errors/damage-refusal.ts";
 import { EtcdError, etcdError, textError } from "../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { type CallType, ClientVersions } from "./client-versions.ts";
@@ -77,24 +78,29 @@ export class CallAdmission {
     )
       return etcdError("InvalidClientAPIVersion");
     this.clientVersions.count(type, version);
-    if (call.metadata("hasleader") === "true") {
-      if (!this.#source.hasLeader()) return etcdError("NoLeader");
-      if (type === "stream") this.#leaderStreams.add(call);
-    }
-    if (type === "stream" && this.#source.refusal !== undefined) this.#streams.add(call);
+    const requiresLeader = call.metadata("hasleader") === "true";
+    if (requiresLeader && !this.#source.hasLeader()) return etcdError("NoLeader");
+    if (type === "stream") this.#track(call, requiresLeader);
     return undefined;
   }
 
-  /** Forgets streams that ended; to be called now and then. */
-  sweep(): void {
-    for (const call of this.#leaderStreams) if (call.finished) this.#leaderStreams.delete(call);
-    for (const call of this.#streams) if (call.finished) this.#streams.delete(call);
+  /** A finished stream must go at once: it holds its buffers, which no longer count against any budget (ADR 0053). */
+  #track(call: ServerCall, requiresLeader: boolean): void {
+    if (call.finished) return;
+    this.#streams.add(call);
+    if (requiresLeader) this.#leaderStreams.add(call);
+    setCallbacks(call, {
+      onFinish: () => {
+        this.#streams.delete(call);
+        this.#leaderStreams.delete(call);
+      },
+    });
   }
 
   /** Ends the streams that would not be admitted any more. */
   failRefusedStreams(): void {
     for (const call of this.#streams) {
-      const refusal = call.finished ? undefined : this.#source.refusal?.(call.method);
+      const refusal = this.#source.refusal?.(call.method);
       if (refusal === undefined) continue;
       call.onCancel?.();
       call.fail(refusal);

@@ -50,6 +50,7 @@ export class GatewayCall implements ServerCall {
   onMessage: ((message: Uint8Array) => void) | undefined;
   onHalfClose: (() => void) | undefined;
   onCancel: (() => void) | undefined;
+  onFinish: (() => void) | undefined;
   onDrain: (() => void) | undefined;
   bufferedBytes: number;
   readonly #header: (name: string) => string | undefined;
@@ -93,6 +94,7 @@ export class GatewayCall implements ServerCall {
     this.onMessage = undefined;
     this.onHalfClose = undefined;
     this.onCancel = undefined;
+    this.onFinish = undefined;
     this.onDrain = undefined;
     this.bufferedBytes = 0;
     this.#header = options.header;
@@ -205,6 +207,7 @@ export class GatewayCall implements ServerCall {
 
   #finish(code: GrpcCode, message: string): void {
     this.#finished = true;
+    this.onFinish?.();
     if (this.span !== undefined) endCallSpan(this.span, code, message);
     this.#timer?.cancel();
     this.#long?.breakOff(message);

@@ -73,6 +73,14 @@ export class ForwardingCall implements ServerCall {
     return this.inner.isCongested;
   }
 
+  get onFinish(): ServerCall["onFinish"] {
+    return this.inner.onFinish;
+  }
+
+  set onFinish(callback: ServerCall["onFinish"]) {
+    this.inner.onFinish = callback;
+  }
+
   get onDrain(): ServerCall["onDrain"] {
     return this.inner.onDrain;
   }

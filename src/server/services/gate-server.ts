@@ -46,7 +46,6 @@ export class GateServer implements CallGate {
       this.#withoutLeader = member.leader === NONE ? this.#withoutLeader + 1 : 0;
       this.#stuckTimeouts = this.#isStuck() ? this.#stuckTimeouts + 1 : 0;
       this.#appliedIndex = member.appliedIndex;
-      this.admission.sweep();
       // Notices that a damaged database was replaced.
       member.damage.refresh();
       if (Math.max(this.#withoutLeader, this.#stuckTimeouts) >= NO_LEADER_TIMEOUTS) this.admission.failLeaderStreams();

@@ -69,6 +69,8 @@ export interface ServerCall {
   onHalfClose: (() => void) | undefined;
   /** Once, when `cancelled` becomes true; also when the transport fails the call (bad message, a callback that threw). Never after `end` or `fail`. */
   onCancel: (() => void) | undefined;
+  /** Once, when `finished` becomes true. It belongs to the admission of streams, not to the handler. */
+  onFinish?: (() => void) | undefined;
   /** `bufferedBytes` fell below the low-water mark after `send` had returned false. */
   onDrain: (() => void) | undefined;
   /** Bytes queued for this call that flow control or the socket has not taken yet. */

@@ -25,6 +25,7 @@ export abstract class GrpcServerReply extends Http2Stream {
   readonly server: ServerConnection;
   readonly head: RequestHead;
   onCancel: (() => void) | undefined;
+  onFinish: (() => void) | undefined;
   onDrain: (() => void) | undefined;
   /** True once the call ended in any way. */
   finished: boolean;
@@ -47,6 +48,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     this.server = server;
     this.head = head;
     this.onCancel = undefined;
+    this.onFinish = undefined;
     this.onDrain = undefined;
     this.finished = false;
     this.cancelled = false;
@@ -269,6 +271,7 @@ export abstract class GrpcServerReply extends Http2Stream {
   /** The call is over for the handler: counts it and gives back what it holds. */
   #finish(code: GrpcCode, message: string): void {
     this.finished = true;
+    this.onFinish?.();
     if (this.span !== undefined) endCallSpan(this.span, code, message);
     this.releaseRequests();
     const stats = this.head.stats;
