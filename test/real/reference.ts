@@ -56,7 +56,17 @@ export const OUR_ETCD: readonly string[] = [
 
 export function temporaryFolder(name: string): { path: string; remove: () => void } {
   const path = mkdtempSync(join(tmpdir(), `etcd-ts-${name}-`));
-  return { path, remove: () => rmSync(path, { recursive: true, force: true }) };
+  const removeNow = (): void => rmSync(path, { recursive: true, force: true });
+  const remove = (): void => {
+    try {
+      removeNow();
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ENOTEMPTY") throw error;
+      // A server still writes here. A hook that throws would skip the later hook that stops it, and hang the file.
+      process.once("exit", removeNow);
+    }
+  };
+  return { path, remove };
 }
 
 export interface RunResult {

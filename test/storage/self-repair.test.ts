@@ -4,6 +4,7 @@ import {
   closeSync,
   cpSync,
   mkdirSync,
+  mkdtempSync,
   openSync,
   readdirSync,
   readFileSync,
@@ -12,7 +13,7 @@ import {
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { after, type TestContext, test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { listArchive } from "../../src/backup/archive/catalog.ts";
 import { openArchive } from "../../src/backup/open-archive.ts";
@@ -79,11 +80,10 @@ async function start(t: TestContext, size: number, config: Partial<ServerConfig>
   };
 }
 
-function folder(t: TestContext): string {
-  const { path, remove } = temporaryFolder("self-repair");
-  t.after(remove);
-  return path;
-}
+/** Removed last, when no member ships to it any more. */
+const scratch = temporaryFolder("self-repair");
+after(scratch.remove);
+const folder = (): string => mkdtempSync(join(scratch.path, "test-"));
 
 test("a torn first start is made again, but a cut database without a WAL is not", { timeout }, async (t) => {
   const { cluster, member, database, fill, value } = await start(t, 1, {});
@@ -126,7 +126,7 @@ test("a server that waits for peers to repair from can be closed", { timeout }, 
 });
 
 test("the archive of another life of the cluster is no source, and its own is", { timeout }, async (t) => {
-  const root = folder(t);
+  const root = folder();
   const { cluster, member, database, fill, value, logged } = await start(t, 1, { backupUrl: `file://${root}/a` });
   await fill();
   await cluster.stopMember(0);
@@ -150,7 +150,7 @@ test("the archive of another life of the cluster is no source, and its own is", 
 test("the only member with a damaged WAL restores its backup only if the operator allows it", {
   timeout,
 }, async (t) => {
-  const root = folder(t);
+  const root = folder();
   const config = { backupUrl: `file://${root}/backup`, walDir: `${root}/wal`, autoBootstrap: true };
   const { cluster, fill, value } = await start(t, 1, config);
   await fill();
@@ -164,7 +164,7 @@ test("the only member with a damaged WAL restores its backup only if the operato
 });
 
 test("the only member restores no backup that lacks writes which its files still hold", { timeout }, async (t) => {
-  const root = folder(t);
+  const root = folder();
   const config = { backupUrl: `file://${root}/backup`, autoBootstrap: true, initialClusterFromBackup: true };
   const { cluster, member, database, fill, value, logged } = await start(t, 1, config);
   await fill();
