@@ -11,6 +11,7 @@ import { fileURLToPath } from "node:url";
 import { freshSeed } from "../support/seed.ts";
 import { smallFileSystem } from "../support/small-file-system.ts";
 import {
+  ELECTIONS,
   fillDisk,
   killAll,
   killFollower,
@@ -42,10 +43,15 @@ const folder = temporaryFolder("chaos");
 after(() => folder.remove());
 const withoutPorcupine = buildPorcupine(folder.path);
 
-/** In every round, apart from the time for which the machine gave the survivors no processor. */
+/**
+ * In every round, apart from the time for which the machine gave the survivors no processor. The limit is for one
+ * election: Raft's random timeouts make a split vote rare, not impossible.
+ */
 function leadsWithin(outcomes: readonly Outcome[], limitMs: number): void {
-  for (const outcome of outcomes)
-    assert.ok(outcome[NEW_LEADER]! - outcome[STARVED]! < limitMs, `${limitMs} ms are over: ${JSON.stringify(outcome)}`);
+  for (const outcome of outcomes) {
+    const tookMs = outcome[NEW_LEADER]! - outcome[STARVED]!;
+    assert.ok(tookMs < limitMs * outcome[ELECTIONS]!, `${limitMs} ms are over: ${JSON.stringify(outcome)}`);
+  }
 }
 
 async function withCluster(

@@ -31,11 +31,16 @@ async function leaderAfter(
 ): Promise<{ atMs: number; times: Record<string, number> }> {
   const survivors = others(cluster, old);
   const starved = starvation(survivors.map((member) => member.process!.pid));
-  const { atMs } = await cluster.newLeader(old, survivors);
-  return { atMs, times: { [NEW_LEADER]: atMs - startMs, [STARVED]: starved() } };
+  const termOf = async (member: ProcessMember): Promise<number> => (await cluster.status(member))?.raftTerm ?? NaN;
+  const termBefore = await termOf(survivors[0]!);
+  const { atMs, leader } = await cluster.newLeader(old, survivors);
+  const times = { [NEW_LEADER]: atMs - startMs, [STARVED]: starved() };
+  return { atMs, times: { ...times, [ELECTIONS]: (await termOf(leader)) - termBefore || 1 } };
 }
 
 export const NEW_LEADER = "new leader";
+/** A count, not a time: more than one after a split vote. */
+export const ELECTIONS = "elections";
 export const STARVED = "without a processor";
 
 /** Milliseconds from a time until a write that was acknowledged behind another one. */

@@ -3,12 +3,15 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { Prng } from "../../support/prng.ts";
+import { until } from "../../support/until.ts";
 import type { ProcessCluster } from "../process-cluster.ts";
 import type { Fault, Outcome } from "./faults.ts";
 import { History } from "./history.ts";
 import { Load } from "./load.ts";
 import { askPorcupine } from "./porcupine.ts";
 import { watchRevisions } from "./watched-revisions.ts";
+
+const CALLS_PER_ROUND_MIN = 50;
 
 export interface ChaosOptions {
   readonly cluster: ProcessCluster;
@@ -53,6 +56,8 @@ export async function runChaos(t: TestContext, options: ChaosOptions): Promise<C
       if (round > 0) for (const member of cluster.members) await load.readRound(round - 1, member);
     }
     await pause(300);
+    // A slow machine needs longer for the same load.
+    await until(() => history.calls.filter(({ end }) => Number.isFinite(end)).length > rounds * CALLS_PER_ROUND_MIN);
   } finally {
     await load.stop();
   }
@@ -72,7 +77,7 @@ export async function runChaos(t: TestContext, options: ChaosOptions): Promise<C
     t.diagnostic(`porcupine: ${opinion.operations} operations in ${opinion.groups} histories`);
     assert.deepEqual(opinion.illegal, [], `${where}: histories that porcupine refuses`);
     assert.deepEqual(opinion.unknown, [], `${where}: histories that porcupine could not decide in time`);
-    assert.ok(opinion.groups > 0 && opinion.operations > rounds * 50, "there was a load to judge");
+    assert.ok(opinion.groups > 0 && opinion.operations > rounds * CALLS_PER_ROUND_MIN, "there was a load to judge");
   }
   assert.deepEqual(load.late, [], `${where}: calls that outlived their deadline`);
   return { outcomes };
