@@ -1,6 +1,7 @@
 // Runs test files with node:test and reports on each when it finishes.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { appendFileSync } from "node:fs";
 import { text as readText } from "node:stream/consumers";
 import { runConcurrently } from "./run-concurrently.mjs";
 
@@ -8,6 +9,8 @@ import { runConcurrently } from "./run-concurrently.mjs";
 const TEST_TIMEOUT_MS = 900_000;
 /** Skip reasons that mean a missing program, unlike those that name a limit of the machine, such as no IPv6. */
 const MISSING_PROGRAM = /\bnot (built|installed)\b/;
+/** Collects the beginning of each file's failures. Runners inside tests do not inherit it. */
+const FAILURE_LOG = process.env.ETCD_TS_FAILURE_LOG;
 /** Set by the `npm run` around the tests, and not meant for the npm commands in them. */
 const NPM_RUN = /^npm_(command$|lifecycle_|package_|config_(loglevel|local_prefix)$)/;
 
@@ -24,7 +27,10 @@ export async function runTestFiles(root, files, alone = []) {
     const seconds = result.seconds.toFixed(1).padStart(5);
     const source = file.replace(/^build\/(.*)\.js$/, "$1.ts");
     console.log(`[${position}/${files.length}] ${statusOf(result)} ${seconds} s  ${source}`);
-    if (result.failed > 0) process.stdout.write(failures(result.tap) || result.tap);
+    if (result.failed === 0) return;
+    const details = failures(result.tap) || result.tap;
+    process.stdout.write(details);
+    if (FAILURE_LOG !== undefined) appendFileSync(FAILURE_LOG, `${source}\n${details.slice(0, 1000)}\n`);
   };
   const runsAlone = (file) => alone.some((part) => file.includes(part));
   await runConcurrently(
@@ -37,7 +43,8 @@ export async function runTestFiles(root, files, alone = []) {
 
 /** Settings of etcd in the shell would reach the programs under test, and gRPC clients would proxy even loopback. */
 export function testEnvironment() {
-  const own = Object.entries(process.env).filter(([name]) => !/^ETCD(CTL)?_(?!TS_)/.test(name) && !NPM_RUN.test(name));
+  const { ETCD_TS_FAILURE_LOG: _, ...inherited } = process.env;
+  const own = Object.entries(inherited).filter(([name]) => !/^ETCD(CTL)?_(?!TS_)/.test(name) && !NPM_RUN.test(name));
   return { ...Object.fromEntries(own), no_grpc_proxy: "127.0.0.1,localhost" };
 }
 
