@@ -101,7 +101,7 @@ test("a malformed URL or recipient stops the start, and the error repeats no sec
   const backupUrl = `file://${scratchFolder(t)}`;
   const s3 = "s3://b?endpoint=http://127.0.0.1:1";
   for (const [config, reason] of [
-    [{ backupUrl: "/var/backup" }, /expected s3:/],
+    [{ backupUrl: "var/backup" }, /expected s3:/],
     [{ backupUrl: "file://relative/path" }, /three slashes/],
     [{ backupUrl: s3.replace("b", "id:hunter2@b") }, /credentials/],
     [{ backupUrl: `${s3}&secret=hunter2` }, /unknown option "secret"/],

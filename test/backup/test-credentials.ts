@@ -1,10 +1,10 @@
-/** Credentials for stores that tests start. The machine's own AWS settings are never used. */
+/** Credentials for stores that tests start. The machine's own AWS and proxy settings are never used. */
 export const ACCESS_KEY = "test-access-key";
 export const SECRET_KEY = "test-secret-key";
 
 /** For this process and its children. */
 export function useTestCredentials(): void {
-  for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) delete process.env[name];
+  for (const name of Object.keys(process.env)) if (/^AWS_|^(https?|no)_proxy$/i.test(name)) delete process.env[name];
   Object.assign(process.env, {
     AWS_ACCESS_KEY_ID: ACCESS_KEY,
     AWS_SECRET_ACCESS_KEY: SECRET_KEY,

@@ -1,4 +1,10 @@
-/** Archive URLs: `file:///dir` and `s3://bucket/prefix?options`. Errors never quote the URL, which may hold a secret. */
+/**
+ * Archive URLs: `/dir`, `file:///dir` and `s3://bucket/prefix?options`. Errors never quote the URL, which may hold a
+ * secret.
+ */
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
+import { ROOT } from "../archive/object-names.ts";
 
 export interface S3Location {
   readonly kind: "s3";
@@ -10,6 +16,9 @@ export interface S3Location {
   readonly pathStyle: boolean | undefined;
   readonly caFile: string | undefined;
   readonly instanceMetadata: boolean;
+  /** Server-side encryption. */
+  readonly sse?: (typeof SSE_KINDS)[number] | undefined;
+  readonly sseKmsKeyId?: string | undefined;
 }
 
 export type ArchiveLocation = S3Location | { readonly kind: "file"; readonly path: string };
@@ -18,11 +27,14 @@ export type ArchiveUrlResult =
   | { readonly ok: true; readonly location: ArchiveLocation }
   | { readonly ok: false; readonly reason: string };
 
-const S3_OPTIONS = ["endpoint", "region", "path-style", "ca-file", "instance-metadata"];
+const S3_OPTIONS = ["endpoint", "region", "path-style", "ca-file", "instance-metadata", "sse", "sse-kms-key-id"];
+const SSE_KINDS = ["AES256", "aws:kms"] as const;
+const SCHEME = /^(s3|file):\/\//i;
 const NO_CREDENTIALS = "credentials do not belong in the URL: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
 
+/** For arguments that may also name a snapshot or a data directory: a plain path counts only if it holds an archive. */
 export function isArchiveUrl(text: string): boolean {
-  return /^(s3|file):\/\//i.test(text);
+  return SCHEME.test(text) || (text.startsWith("/") && existsSync(`${text}/${ROOT}`) && !existsSync(`${text}/member`));
 }
 
 export function parseArchiveUrl(text: string): ArchiveUrlResult {
@@ -31,7 +43,10 @@ export function parseArchiveUrl(text: string): ArchiveUrlResult {
 }
 
 function locationOrReason(text: string): ArchiveLocation | string {
-  if (!isArchiveUrl(text) || !URL.canParse(text)) return "expected s3://bucket/prefix or file:///absolute/path";
+  if (text.startsWith("/"))
+    return resolve(text) === "/" ? "expected a directory below /" : { kind: "file", path: resolve(text) };
+  if (!SCHEME.test(text) || !URL.canParse(text))
+    return "expected s3://bucket/prefix or file:///absolute/path, or an absolute path";
   const url = new URL(text);
   if (url.username !== "" || url.password !== "") return NO_CREDENTIALS;
   if (url.hash !== "") return "write # as %23";
@@ -60,6 +75,12 @@ function s3Location({ host, searchParams }: URL, path: string): S3Location | str
   if (endpoint?.includes("@")) return NO_CREDENTIALS;
   if (endpoint !== undefined && !(/^https?:\/\//.test(endpoint) && URL.canParse(endpoint)))
     return "option endpoint must be an http:// or https:// URL";
+  const sseKmsKeyId = options.get("sse-kms-key-id");
+  const sseText = options.get("sse") ?? (sseKmsKeyId && "aws:kms");
+  const sse = SSE_KINDS.find((kind) => kind.toLowerCase() === sseText?.toLowerCase());
+  if (sseText !== undefined && sse === undefined) return `option sse must be ${SSE_KINDS.join(" or ")}`;
+  if (sseKmsKeyId !== undefined && sse !== "aws:kms") return "option sse-kms-key-id needs sse=aws:kms";
+  if (/[^!-~]/.test(sseKmsKeyId ?? "")) return "option sse-kms-key-id must be the ID, alias or ARN of a key";
   return {
     kind: "s3",
     bucket: host,
@@ -69,5 +90,7 @@ function s3Location({ host, searchParams }: URL, path: string): S3Location | str
     pathStyle: options.has("path-style") ? options.get("path-style") === "true" : undefined,
     caFile: options.get("ca-file"),
     instanceMetadata: options.get("instance-metadata") === "true",
+    sse,
+    sseKmsKeyId,
   };
 }

@@ -26,6 +26,8 @@ export interface ObjectStore {
   upload(key: string): Promise<Upload>;
   /** Succeeds if the object does not exist. */
   remove(key: string): Promise<void>;
+  /** For stores, such as SeaweedFS, in which a folder outlasts its objects. Does nothing if one is left in it. */
+  removeEmptyFolder?(folder: string): Promise<void>;
   close(): void;
 }
 

@@ -2,31 +2,50 @@
  * An archive in an S3 bucket, through the AWS SDK. Only requests that S3-compatible stores share are used: known
  * lengths and signed payloads, no checksum trailers, no conditional puts and no bulk deletes.
  */
-import { readFileSync } from "node:fs";
-import type { S3 } from "@aws-sdk/client-s3";
-import { EMPTY_BYTES } from "../../base/bytes.ts";
-import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { createHash, getFips } from "node:crypto";
+import type { ListObjectsV2Output, PutObjectRequest, S3 } from "@aws-sdk/client-s3";
+import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { ToolError } from "../tool-environment.ts";
 import type { S3Location } from "./archive-url.ts";
 import type { ObjectStore, StoredObject, Upload } from "./object-store.ts";
+import { IDLE_TIMEOUT_MS, s3Agents } from "./s3-agents.ts";
+import { describeFailure, S3Error, type SdkError } from "./s3-error.ts";
+import { type ObjectPage, OrderedListing } from "./s3-listing.ts";
 
 const CONNECT_TIMEOUT_MS = 5000;
-const IDLE_TIMEOUT_MS = 20_000;
 /** For one request with its retries. No request carries more than one part. */
 const REQUEST_TIMEOUT_MS = 120_000;
 const DOWNLOAD_ATTEMPTS = 3;
 
+export interface ObjectVersion {
+  readonly key: string;
+  readonly versionId: string;
+}
+
+export interface S3StoreOptions {
+  /** Keys in one page of a listing. */
+  readonly pageKeysMax?: number;
+  /** Hears of each version and delete marker that this client creates in a bucket with versioning. */
+  readonly onVersion?: (version: ObjectVersion) => void;
+}
+
+type Page = Pick<ListObjectsV2Output, "Contents" | "CommonPrefixes"> & { readonly isLast: boolean };
+
 export class S3Store implements ObjectStore {
   readonly #client: S3;
   readonly #location: S3Location;
+  readonly #options: S3StoreOptions;
+  readonly #listing: OrderedListing;
 
-  private constructor(client: S3, location: S3Location) {
+  private constructor(client: S3, location: S3Location, options: S3StoreOptions) {
     this.#client = client;
     this.#location = location;
+    this.#options = options;
+    this.#listing = new OrderedListing((folder, after) => this.#objectPages(folder, after));
   }
 
   /** Loads the SDK. Sends no request. */
-  static async open(location: S3Location): Promise<S3Store> {
+  static async open(location: S3Location, options: S3StoreOptions = {}): Promise<S3Store> {
     const { env } = process;
     // The SDK has no options for these two. A worker changes only its own copy of the environment.
     if (!location.instanceMetadata) env.AWS_EC2_METADATA_DISABLED = "true";
@@ -47,42 +66,66 @@ export class S3Store implements ObjectStore {
       requestHandler: {
         connectionTimeout: CONNECT_TIMEOUT_MS,
         socketTimeout: IDLE_TIMEOUT_MS,
-        ...(caFile ? { httpsAgent: { ca: readAuthorities(caFile) } } : {}),
+        ...(await s3Agents({ endpoint, caFile }, env)),
       },
     });
-    return new S3Store(client, location);
+    return new S3Store(client, location, options);
   }
 
   async folders(folder: string): Promise<string[]> {
-    const names: string[] = [];
-    const start = this.#location.prefix.length + folder.length;
-    for await (const { CommonPrefixes = [] } of this.#pages(folder, { Delimiter: "/" }))
-      for (const { Prefix = "" } of CommonPrefixes) names.push(Prefix.slice(start, -1));
-    return names.sort();
+    const names = new Set<string>();
+    const start = this.#location.prefix + folder;
+    for await (const { CommonPrefixes = [], Contents = [] } of this.#pages(folder, { Delimiter: "/" })) {
+      // A store that ignores the delimiter returns the objects instead.
+      for (const path of [
+        ...CommonPrefixes.map(({ Prefix }) => `${Prefix}/`),
+        ...Contents.map(({ Key = "" }) => Key),
+      ]) {
+        const end = path.indexOf("/", start.length);
+        if (path.startsWith(start) && end > start.length) names.add(path.slice(start.length, end));
+      }
+    }
+    return [...names].sort();
   }
 
-  async *list(folder: string, after?: string): AsyncGenerator<StoredObject> {
+  list(folder: string, after = ""): AsyncGenerator<StoredObject> {
+    return this.#listing.list(folder, after);
+  }
+
+  async *#objectPages(folder: string, after: string): AsyncGenerator<ObjectPage> {
     const { prefix } = this.#location;
-    let last = after ?? "";
-    for await (const { Contents = [] } of this.#pages(folder, after ? { StartAfter: prefix + after } : {})) {
-      const page = Contents.map(({ Key = "", Size = 0 }) => ({ key: Key.slice(prefix.length), bytes: Size }));
-      for (const object of page.sort((a, b) => (a.key < b.key ? -1 : 1))) {
-        if (object.key < last) throw new ToolError("this store does not list objects in key order");
-        if (object.key !== last) yield object;
-        last = object.key;
+    try {
+      for await (const { Contents = [], isLast } of this.#pages(folder, after ? { StartAfter: prefix + after } : {})) {
+        const objects = Contents.flatMap(({ Key = "", Size = 0 }) =>
+          // Some stores list folders as empty objects.
+          Key.startsWith(prefix + folder) && !Key.endsWith("/") ? { key: Key.slice(prefix.length), bytes: Size } : [],
+        );
+        yield { objects, isLast };
       }
+    } catch (error) {
+      const isRefused = error instanceof S3Error && (error.httpStatus === 400 || error.httpStatus === 501);
+      if (after === "" || !isRefused) throw error;
+      yield* this.#objectPages(folder, "");
     }
   }
 
-  async *#pages(folder: string, query: { Delimiter?: string; StartAfter?: string }) {
-    let ContinuationToken: string | undefined;
-    do {
-      const page = await this.#request("list", folder, ({ Bucket, Key }, options) =>
-        this.#client.listObjectsV2({ Bucket, Prefix: Key, ContinuationToken, ...query }, options),
-      );
-      yield page;
-      ContinuationToken = page.NextContinuationToken;
-    } while (ContinuationToken);
+  async *#pages(folder: string, query: { Delimiter?: string; StartAfter?: string }): AsyncGenerator<Page> {
+    const common = { Delimiter: query.Delimiter, MaxKeys: this.#options.pageKeysMax };
+    let next: { StartAfter?: string; ContinuationToken?: string; Marker?: string } = query;
+    for (;;) {
+      const page: ListObjectsV2Output = await this.#request("list", folder, ({ Bucket, Key }, options) => {
+        const request = { Bucket, Prefix: Key, ...common, ...next };
+        return next.Marker ? this.#client.listObjects(request, options) : this.#client.listObjectsV2(request, options);
+      });
+      const { NextContinuationToken: token, IsTruncated = Boolean(token), Contents, CommonPrefixes } = page;
+      // A store that knows only the first version of the call gives no token.
+      const position = token || [Contents?.at(-1)?.Key ?? "", CommonPrefixes?.at(-1)?.Prefix ?? ""].sort()[1]!;
+      if (IsTruncated && (!position || position === (next.ContinuationToken ?? next.Marker)))
+        throw new ToolError(`cannot list ${this.#url(folder)}: the store does not continue a truncated listing`);
+      yield { ...page, isLast: !IsTruncated };
+      if (!IsTruncated) return;
+      next = token ? { ContinuationToken: token } : { Marker: position };
+    }
   }
 
   async read(key: string, offset: number, length: number): Promise<Uint8Array> {
@@ -90,9 +133,10 @@ export class S3Store implements ObjectStore {
     const Range = `bytes=${offset}-${offset + length - 1}`;
     return await this.#request("read", key, async (object, options) => {
       for (let attempt = 1; ; attempt++) {
-        const { Body } = await this.#client.getObject({ ...object, Range }, options);
+        const { Body, ContentRange, $metadata } = await this.#client.getObject({ ...object, Range }, options);
         try {
-          return await Body!.transformToByteArray();
+          if ($metadata.httpStatusCode === 206 || ContentRange) return await Body!.transformToByteArray();
+          return await rangeOf(Body as AsyncIterable<Uint8Array>, { offset, length });
         } catch (error) {
           // The SDK retries a request only until the response begins.
           if (attempt === DOWNLOAD_ATTEMPTS) throw error;
@@ -101,26 +145,30 @@ export class S3Store implements ObjectStore {
     });
   }
 
-  async put(key: string, Body: Uint8Array): Promise<void> {
-    await this.#request("write", key, (object, options) => this.#client.putObject({ ...object, Body }, options));
+  async put(key: string, bytes: Uint8Array): Promise<void> {
+    const result = await this.#request("write", key, (object, options) =>
+      this.#client.putObject({ ...object, ...this.#encryption(), ...payload(bytes) }, options),
+    );
+    this.#reportVersion(key, result);
   }
 
   async upload(key: string): Promise<Upload> {
     const client = this.#client;
     const { UploadId } = await this.#request("write", key, (object, options) =>
-      client.createMultipartUpload(object, options),
+      client.createMultipartUpload({ ...object, ...this.#encryption() }, options),
     );
     const Parts: { PartNumber: number; ETag: string | undefined }[] = [];
     return {
-      addPart: (Body) =>
+      addPart: (bytes) =>
         this.#request("write", key, async (object, options) => {
           const PartNumber = Parts.length + 1;
-          const { ETag } = await client.uploadPart({ ...object, UploadId, PartNumber, Body }, options);
+          const { ETag } = await client.uploadPart({ ...object, UploadId, PartNumber, ...payload(bytes) }, options);
           Parts.push({ PartNumber, ETag });
         }),
       complete: () =>
         this.#request("write", key, async (object, options) => {
-          await client.completeMultipartUpload({ ...object, UploadId, MultipartUpload: { Parts } }, options);
+          const request = { ...object, UploadId, MultipartUpload: { Parts } };
+          this.#reportVersion(key, await client.completeMultipartUpload(request, options));
         }),
       abort: () =>
         this.#request("abort the upload of", key, async (object, options) => {
@@ -130,11 +178,61 @@ export class S3Store implements ObjectStore {
   }
 
   async remove(key: string): Promise<void> {
-    await this.#request("remove", key, (object, options) => this.#client.deleteObject(object, options));
+    try {
+      const result = await this.#request("remove", key, (object, options) =>
+        this.#client.deleteObject(object, options),
+      );
+      this.#reportVersion(key, result);
+    } catch (error) {
+      // Unlike S3, some stores report a missing object.
+      if (!(error instanceof S3Error && ["NoSuchKey", "NotFound"].includes(error.code))) throw error;
+    }
+  }
+
+  async removeEmptyFolder(folder: string): Promise<void> {
+    const [, parent = "", name = ""] = /^(.*\/)?([^/]+)\/$/.exec(folder) ?? [];
+    if (!(await this.folders(parent)).includes(name)) return;
+    for await (const _object of this.list(folder)) return;
+    const removeTree = async (path: string): Promise<void> => {
+      for (const child of await this.folders(path)) await removeTree(`${path}${child}/`);
+      await this.remove(path);
+    };
+    await removeTree(folder);
+  }
+
+  async removeVersion({ key, versionId }: ObjectVersion): Promise<void> {
+    await this.#request("remove a version of", key, (object, options) =>
+      this.#client.deleteObject({ ...object, VersionId: versionId }, options),
+    );
+  }
+
+  async hasVersioning(): Promise<boolean> {
+    const { Status } = await this.#request("read the versioning of", "", ({ Bucket }, options) =>
+      this.#client.getBucketVersioning({ Bucket }, options),
+    );
+    return Status === "Enabled";
   }
 
   close(): void {
     this.#client.destroy();
+  }
+
+  #encryption(): Pick<PutObjectRequest, "ServerSideEncryption" | "SSEKMSKeyId"> {
+    return { ServerSideEncryption: this.#location.sse, SSEKMSKeyId: this.#location.sseKmsKeyId };
+  }
+
+  #reportVersion(key: string, { VersionId }: { readonly VersionId?: string | undefined }): void {
+    if (VersionId) this.#options.onVersion?.({ key, versionId: VersionId });
+  }
+
+  #url(key: string): string {
+    return `s3://${this.#location.bucket}/${this.#location.prefix}${key}`;
+  }
+
+  /** The SDK has cached the credentials with which it signed. */
+  async #secrets(): Promise<string[]> {
+    const found = await this.#client.config.credentials().catch(() => undefined);
+    return [found?.accessKeyId, found?.secretAccessKey, found?.sessionToken].flatMap((secret) => secret || []);
   }
 
   async #request<T>(
@@ -148,29 +246,31 @@ export class S3Store implements ObjectStore {
     try {
       return await send({ Bucket: bucket, Key: prefix + key }, { abortSignal: abort.signal });
     } catch (error) {
-      // No cause is attached: the SDK's errors carry the signed request.
-      throw new ToolError(`cannot ${verb} s3://${bucket}/${prefix}${key}: ${describe(error as Error)}`);
+      const failure = error as SdkError;
+      const secrets = failure.$metadata?.httpStatusCode === undefined ? [] : await this.#secrets();
+      throw new S3Error(`cannot ${verb} ${this.#url(key)}: ${describeFailure(failure, secrets)}`, failure);
     } finally {
       clearTimeout(timer);
     }
   }
 }
 
-/** A store's own message is left out, because some repeat the access key or the session token. */
-function describe(error: NodeJS.ErrnoException & { $metadata?: { httpStatusCode?: number } }): string {
-  const status = error.$metadata?.httpStatusCode;
-  if (status !== undefined) return `${error.name} (HTTP ${status})`;
-  if (error.name === "CredentialsProviderError")
-    return "no usable credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add instance-metadata=true to the URL for an instance role";
-  return error.name === "AbortError" ? "timed out" : error.message || (error.code ?? error.name);
+/** A bucket with Object Lock refuses an upload without Content-MD5. OpenSSL has no MD5 in FIPS mode. */
+function payload(Body: Uint8Array): { Body: Uint8Array; ContentMD5: string | undefined } {
+  return { Body, ContentMD5: getFips() ? undefined : createHash("md5").update(Body).digest("base64") };
 }
 
-function readAuthorities(path: string): string {
-  try {
-    const pem = readFileSync(path, "utf8").trim();
-    if (!pem.includes("-----BEGIN CERTIFICATE-----")) throw new Error("it holds no PEM certificate");
-    return pem;
-  } catch (error) {
-    throw new ToolError(`cannot use the CA file ${path}: ${reasonOf(error)}`);
+/** For a store that ignores Range and sends the whole object. */
+async function rangeOf(
+  body: AsyncIterable<Uint8Array>,
+  { offset, length }: { readonly offset: number; readonly length: number },
+): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let at = 0;
+  for await (const chunk of body) {
+    if (at + chunk.length > offset) chunks.push(chunk.subarray(Math.max(0, offset - at), offset + length - at));
+    at += chunk.length;
+    if (at > offset + length) break;
   }
+  return concatBytes(chunks);
 }

@@ -42,10 +42,13 @@ function parseProxy(text: string): HttpProxy | undefined {
 }
 
 /** Names with or without their subdomains, addresses, networks, each with a port or without; `*`: everything. This machine is never reached through a proxy. */
-function exclusions(list: string): (host: string, port: number) => boolean {
+export function exclusions(
+  list: string,
+  { loopbackBits = 8 }: { readonly loopbackBits?: number } = {},
+): (host: string, port: number) => boolean {
   // Apart, as in Go: for Node `::/0` holds the addresses of IPv4 too.
   const networks = { ipv4: new BlockList(), ipv6: new BlockList() };
-  networks.ipv4.addSubnet("127.0.0.0", 8, "ipv4");
+  networks.ipv4.addSubnet("127.0.0.1", loopbackBits, "ipv4");
   networks.ipv6.addAddress("::1", "ipv6");
   const others: { readonly name: string; readonly port: number | undefined }[] = [];
   for (const entry of list.toLowerCase().split(",")) {
