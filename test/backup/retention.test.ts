@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Archive } from "../../src/backup/archive/archive.ts";
 import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
+import { expireSnapshots, type SnapshotPolicy } from "../../src/backup/writer/snapshot-retention.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { MemoryStore } from "./memory-store.ts";
 
@@ -10,8 +11,11 @@ const HISTORY = "20270101T140000Z-c1-snapshots-00000001";
 const HOUR_MS = 3_600_000;
 const START_MS = Date.UTC(2027, 0, 1);
 
-/** Takes a snapshot at each of these hours by the job's clock, keeps three hours, and returns which ones are left. */
-async function kept(hours: readonly number[]): Promise<number[]> {
+/** Takes a snapshot at each of these hours by the job's clock, and returns which ones are left. */
+async function kept(
+  hours: readonly number[],
+  policy: SnapshotPolicy = { keep: 0, retentionMs: 3 * HOUR_MS },
+): Promise<number[]> {
   const store = new MemoryStore();
   const writer = new StoreWriter(store);
   for (const [index, hour] of hours.entries()) {
@@ -19,7 +23,7 @@ async function kept(hours: readonly number[]): Promise<number[]> {
     await writer.beginBase(HISTORY, { index, timeMs, writer: "1.1", databaseBytes: 1 });
     await writer.appendBase(utf8("x"));
     await writer.finishBase({ revision: index + 1, anchor: "0", etcdVersion: "3.7.1" });
-    await writer.expire(HISTORY, timeMs - 3 * HOUR_MS, { retentionMs: 3 * HOUR_MS });
+    await expireSnapshots({ archive: new Archive(store), writer, history: HISTORY }, policy, timeMs);
   }
   return (await new Archive(store).bases(HISTORY)).bases.map(({ index }) => index);
 }
@@ -33,4 +37,15 @@ test("hourly snapshots keep their window, whether the clock is right or jumps ei
     assert.deepEqual(await kept(hours), [3, 4, 5, 6], hours.join());
   assert.deepEqual(await kept([0, 1, 2, 3, 4, -715, 6]), [2, 3, 4, 5, 6]);
   assert.deepEqual(await kept([0, -719, 2]), [0, 1, 2]);
+});
+
+test("a count keeps the newest snapshots, never fewer after a clock jump, and adds to a window", async () => {
+  const hours = [0, 1, 2, 3, 4, 5, 6];
+  for (const keep of [1, 2, 3, 7, 100])
+    assert.deepEqual(await kept(hours, { keep, retentionMs: undefined }), hours.slice(-keep));
+  assert.deepEqual(await kept([0, 1, 2, 3, -700], { keep: 3, retentionMs: undefined }), [1, 2, 3, 4]);
+  assert.deepEqual(await kept([0, 1, 700, 3, 4, 5], { keep: 3, retentionMs: undefined }), [3, 4, 5]);
+  assert.deepEqual(await kept(hours, { keep: 2, retentionMs: 3 * HOUR_MS }), [3, 4, 5, 6]);
+  assert.deepEqual(await kept(hours, { keep: 5, retentionMs: HOUR_MS }), [2, 3, 4, 5, 6]);
+  assert.deepEqual(await kept(hours, { keep: 2, retentionMs: 0 }), hours);
 });

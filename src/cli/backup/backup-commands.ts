@@ -6,8 +6,8 @@ import type { FlagSpec } from "../cobra/flag-set.ts";
 import { RESTORE_FLAGS } from "../etcdutl/snapshot-commands.ts";
 import { ARCHIVE_FLAGS } from "./archive-flags.ts";
 
-const URL_HELP = `URL is file:///directory or s3://bucket/prefix. An S3 URL takes the options endpoint, region, path-style, ca-file and
-instance-metadata, as in 's3://bucket/prefix?endpoint=https://minio.example:9000'.
+const URL_HELP = `URL is /directory, file:///directory or s3://bucket/prefix. An S3 URL takes the options endpoint, region, path-style,
+ca-file, instance-metadata, sse and sse-kms-key-id, as in 's3://bucket/prefix?endpoint=https://minio.example:9000'.
 `;
 
 /** Where `backup restore` differs from `snapshot restore`. */
@@ -49,7 +49,7 @@ export function etcdutlBackup(surroundings: CommandSurroundings): Extension {
         name: "to-time",
         kind: "string",
         default: "",
-        usage: "Time to restore: RFC 3339, '2027-01-01 14:05' (local time) or '10m ago'",
+        usage: "Time to restore: RFC 3339, '2027-01-01 14:05' (local time), Unix seconds or '10 minutes ago'",
       },
       { name: "to-revision", kind: "uint64", default: "0", usage: "Revision to restore" },
       {
@@ -67,7 +67,26 @@ export function etcdutlBackup(surroundings: CommandSurroundings): Extension {
     short: "Records which history holds the newest state, where several do not continue each other",
     run: async (invocation) => (await import("./choose.ts")).choose(surroundings, invocation),
   };
-  const commands = [list, verify, restore, choose].map((command) => ({
+  const check: CommandSpec = {
+    use: "check <URL>",
+    short: "Tests whether a store has the permissions and behaviour that backups and restores need",
+    run: async (invocation) => (await import("./check.ts")).check(surroundings, invocation),
+  };
+  const prune: CommandSpec = {
+    use: "prune <URL>",
+    short: "Removes superseded histories; prints only the plan unless --yes is given",
+    flags: [
+      {
+        name: "older-than",
+        kind: "longDuration",
+        default: "0s",
+        usage: "Keep histories that ended less than this long ago",
+      },
+      { name: "yes", kind: "bool", default: "false", usage: "Carry out the plan" },
+    ],
+    run: async (invocation) => (await import("./prune.ts")).prune(surroundings, invocation),
+  };
+  const commands = [list, verify, restore, choose, check, prune].map((command) => ({
     ...command,
     long: URL_HELP,
     checkArgs: exactArgs(1),
@@ -95,6 +114,12 @@ ${URL_HELP}`,
   flags: [
     { name: "every", kind: "longDuration", default: "0s", usage: "Keep running, and save a snapshot at this interval" },
     { name: "retention", kind: "longDuration", default: "7d", usage: "How long to keep snapshots; 0 keeps all" },
+    {
+      name: "keep",
+      kind: "uint64",
+      default: "0",
+      usage: "Keep this many snapshots; if --retention is given too, at least this many",
+    },
     { name: "recipient", kind: "stringSlice", default: "[]", usage: "Encrypt to this age public key (age1...)" },
   ],
   run: async (invocation) => (await import("./run.ts")).run(invocation),

@@ -7,6 +7,7 @@ import { openStore } from "../../backup/open-archive.ts";
 import { withoutChecksum, writeChunks } from "../../backup/replay/snapshot-checksum.ts";
 import { type CommandSurroundings, ToolError } from "../../backup/tool-environment.ts";
 import { type ArchiveWriter, StoreWriter } from "../../backup/writer/archive-writer.ts";
+import { expireSnapshots, type SnapshotPolicy } from "../../backup/writer/snapshot-retention.ts";
 import { type FetchedSnapshot, uploadSnapshot } from "../../backup/writer/snapshot-upload.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
@@ -34,7 +35,7 @@ interface Schedule extends CommandSurroundings {
   readonly endpoints: readonly string[];
   readonly archive: Archive;
   readonly writer: ArchiveWriter;
-  readonly retentionMs: number;
+  readonly policy: SnapshotPolicy;
   readonly format: ReturnType<typeof resultFormat>;
 }
 
@@ -46,6 +47,10 @@ export async function run(invocation: Invocation): Promise<void> {
     const retentionMs = flags.durationMs("retention");
     if (everyMs < 0 || retentionMs < 0)
       throw new ToolError("--every and --retention must not be negative", ExitCode.BadArgs);
+    const keep = Number(flags.bigint("keep"));
+    if (flags.changed("keep") && keep === 0)
+      throw new ToolError("--keep must be at least 1; --retention=0 keeps all snapshots", ExitCode.BadArgs);
+    const policy = { keep, retentionMs: keep === 0 || flags.changed("retention") ? retentionMs : undefined };
     // An unset shell variable must not switch encryption off.
     if (flags.changed("recipient") && flags.list("recipient").length === 0)
       throw new ToolError("--recipient is empty", ExitCode.BadArgs);
@@ -60,7 +65,7 @@ export async function run(invocation: Invocation): Promise<void> {
           endpoints,
           archive: new Archive(store),
           writer,
-          retentionMs,
+          policy,
           format: resultFormat(flags),
         };
         return everyMs === 0 ? saveOnce(schedule) : saveForever(schedule, everyMs);
@@ -86,7 +91,7 @@ async function saveForever(schedule: Schedule, everyMs: number): Promise<never> 
 }
 
 async function saveOnce(schedule: Schedule): Promise<void> {
-  const { environment, archive, writer, retentionMs, format, stdout, stderr } = schedule;
+  const { environment, archive, writer, policy, format, stdout, stderr } = schedule;
   const { history, base } = await withTemporaryDirectory((directory) =>
     withProgress(environment.clock, async (show) => {
       const step = (verb: string) => (bytes: number) => show(`${verb}: ${humanBytes(bytes)}`);
@@ -104,11 +109,10 @@ async function saveOnce(schedule: Schedule): Promise<void> {
       "Warning: this cluster does not continue the other data in the backup, and may have lost its own. " +
         `Compare them with: ${shellCommand(["etcdutl", "backup", "list", schedule.url])}\n`,
     );
-  if (retentionMs === 0) return;
   // The snapshot is safe, so a failure here must not cause another one a minute later.
-  const { problems } = await writer
-    .expire(history, base.timeMs - retentionMs, { retentionMs })
-    .catch((error: unknown) => ({ problems: [reasonOf(error)] }));
+  const { problems } = await expireSnapshots({ archive, writer, history }, policy, base.timeMs).catch(
+    (error: unknown) => ({ problems: [reasonOf(error)] }),
+  );
   for (const problem of problems) stderr(`Warning: retention: ${terminalText(problem)}\n`);
 }
 

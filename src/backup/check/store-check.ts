@@ -1,0 +1,118 @@
+/** Runs the round trip on a directory or a bucket, explains its failures, and removes its traces. */
+import { existsSync } from "node:fs";
+import { rmdir } from "node:fs/promises";
+import { dirname } from "node:path";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { NodeRandom } from "../../io/node/random.ts";
+import { randomHex } from "../archive/object-names.ts";
+import { parseArchiveUrl, type S3Location } from "../store/archive-url.ts";
+import { DirectoryStore } from "../store/directory-store.ts";
+import { S3Error } from "../store/s3-error.ts";
+import { type ObjectVersion, S3Store } from "../store/s3-store.ts";
+import { ToolError } from "../tool-environment.ts";
+import { RoundTrip, STEPS, type Step } from "./round-trip.ts";
+
+export interface StepReport {
+  readonly name: Step;
+  readonly result: "ok" | "failed" | "not tried";
+  readonly problem: string | undefined;
+  readonly advice: string | undefined;
+}
+
+export interface CheckReport {
+  readonly ok: boolean;
+  readonly steps: readonly StepReport[];
+  readonly warnings: readonly string[];
+  /** Test data that could not be removed. */
+  readonly leftovers: readonly string[];
+}
+
+/** Errors that no permission fixes. */
+const ADVICE_BY_CODE: ReadonlyMap<string, string> = new Map([
+  ["NoSuchBucket", "create the bucket, or correct its name"],
+  ["InvalidAccessKeyId", "check AWS_ACCESS_KEY_ID and the URL's endpoint option"],
+  ["SignatureDoesNotMatch", "check AWS_SECRET_ACCESS_KEY"],
+  ["ExpiredToken", "renew the credentials"],
+  ["RequestTimeTooSkewed", "correct this machine's clock"],
+  ["AuthorizationHeaderMalformed", "check the URL's region option"],
+]);
+
+const VERSIONING =
+  "the bucket has versioning, so retention frees no space unless a lifecycle rule has NoncurrentVersionExpiration " +
+  "and ExpiredObjectDeleteMarker";
+
+export async function checkStore(url: string, signal?: AbortSignal): Promise<CheckReport> {
+  const parsed = parseArchiveUrl(url);
+  if (!parsed.ok) throw new ToolError(`invalid backup URL: ${parsed.reason}`);
+  const { location } = parsed;
+  const folder = `check-${randomHex(new NodeRandom())}/`;
+  return await (location.kind === "s3"
+    ? checkBucket(location, folder, signal)
+    : checkDirectory(location, folder, signal));
+}
+
+async function checkDirectory(
+  { path }: { readonly path: string },
+  folder: string,
+  signal?: AbortSignal,
+): Promise<CheckReport> {
+  const missing: string[] = [];
+  for (let each = path; !existsSync(each); each = dirname(each)) missing.push(each);
+  const trip = new RoundTrip(new DirectoryStore(path), folder, signal);
+  await trip.run(() => true);
+  // A directory that root leaves here would lock the member's user out.
+  for (const each of missing.filter(existsSync)) await rmdir(each).catch(() => trip.leftovers.push(each));
+  const isNew = missing.length > 0 && trip.results.get("list") === undefined;
+  return reportOn(trip, isNew ? [`${missing.at(-1)} does not exist yet; if it should, check the mount`] : []);
+}
+
+async function checkBucket(location: S3Location, folder: string, signal?: AbortSignal): Promise<CheckReport> {
+  const versions: ObjectVersion[] = [];
+  // Small pages make a few objects enough to test a continued listing.
+  const store = await S3Store.open(location, { pageKeysMax: 3, onVersion: (version) => versions.push(version) });
+  try {
+    const trip = new RoundTrip(store, folder, signal);
+    await trip.run((error) => !isDenied(error));
+    const locked = new Set<string>();
+    for (const version of versions) {
+      // Without its delete marker, a version that stays would be visible again.
+      if (locked.has(version.key)) continue;
+      await store.removeVersion(version).catch((error: unknown) => {
+        if (locked.add(version.key).size === 1) trip.leftovers.push(`old versions in ${folder}: ${reasonOf(error)}`);
+      });
+    }
+    // Members need no permission to ask for the setting, and not every store has the call.
+    const hasVersioning =
+      versions.some(({ versionId }) => versionId !== "null") ||
+      (trip.results.has("delete") && (await store.hasVersioning().catch(() => false)));
+    return reportOn(trip, hasVersioning ? [VERSIONING] : [], location);
+  } finally {
+    store.close();
+  }
+}
+
+function reportOn({ results, leftovers }: RoundTrip, warnings: readonly string[], bucket?: S3Location): CheckReport {
+  const steps = (Object.keys(STEPS) as Step[]).map((name): StepReport => {
+    const error = results.get(name);
+    const result = error ? "failed" : results.has(name) ? "ok" : "not tried";
+    return { name, result, problem: error?.message, advice: error && bucket && adviceOn(name, error, bucket) };
+  });
+  return { ok: steps.every(({ result }) => result === "ok"), steps, warnings, leftovers };
+}
+
+function isDenied(error: Error): boolean {
+  if (!(error instanceof S3Error) || ADVICE_BY_CODE.has(error.code)) return false;
+  return error.httpStatus === 403 || error.code === "AccessDenied";
+}
+
+function adviceOn(step: Step, error: Error, { sse }: S3Location): string | undefined {
+  if (!isDenied(error)) return error instanceof S3Error ? ADVICE_BY_CODE.get(error.code) : undefined;
+  const permission = STEPS[step];
+  const allow = `allow ${permission}`;
+  if (step === "delete") return `${allow}; until then s3:PutObject is not tested, as its objects would stay`;
+  if (permission !== "s3:PutObject" && permission !== "s3:GetObject") return allow;
+  if (sse === "aws:kms") return `${allow}, and kms:GenerateDataKey and kms:Decrypt on the key`;
+  return step === "write" && sse === undefined
+    ? `${allow}; if the bucket's policy demands encryption, add sse=AES256 or sse=aws:kms to the URL`
+    : allow;
+}

@@ -1,0 +1,66 @@
+/** Decides which histories of an archive can be removed, and in which order. Pure. */
+import { assert } from "../../base/assert.ts";
+import { comparePositions } from "../archive/object-names.ts";
+import { type Lineage, lineageOf } from "../lineage/lineage.ts";
+import type { Outline } from "../lineage/outline.ts";
+
+export interface PruneRules {
+  /** Histories that end after this time stay. */
+  readonly cutoffMs: number;
+  /** Only this history may go. Naming it settles doubts about whether it is superseded. */
+  readonly only?: string | undefined;
+}
+
+export interface Verdict {
+  readonly id: string;
+  readonly action: "remove" | "keep";
+  readonly reason: string;
+}
+
+/** Removals come first. After each of them, in order, the archive still has the same single head. */
+export function planPrune(lineage: Lineage, rules: PruneRules): Verdict[] {
+  assert(lineage.heads.length === 1, "the archive has one newest state");
+  const verdicts = new Map(lineage.outlines.map((each) => [each, { id: each.id, ...judge(lineage, each, rules) }]));
+  const removals: Verdict[] = [];
+  const canGo = (outline: Outline): boolean =>
+    verdicts.get(outline)!.action === "remove" &&
+    lineageOf([...verdicts.keys()].filter((each) => each !== outline)).heads.join() === lineage.heads[0];
+  for (;;) {
+    const next = [...verdicts.keys()].find(canGo);
+    if (next === undefined) break;
+    removals.push(verdicts.get(next)!);
+    verdicts.delete(next);
+  }
+  const link = keep("it links an earlier history to the newest state");
+  return [...removals, ...[...verdicts.values()].map((each) => (each.action === "keep" ? each : { ...each, ...link }))];
+}
+
+function keep(reason: string): Omit<Verdict, "id"> {
+  return { action: "keep", reason };
+}
+
+function judge(
+  { outlines, heads, links }: Lineage,
+  outline: Outline,
+  { cutoffMs, only }: PruneRules,
+): Omit<Verdict, "id"> {
+  const { id, end } = outline;
+  const head = outlines.find((each) => each.id === heads[0])!;
+  if (outline === head) return keep("it has the newest state");
+  if (only !== undefined && id !== only) return keep("--history names another one");
+  if (end.timeMs > cutoffMs) return keep("it ended too recently for --older-than");
+  if (id === only) return { action: "remove", reason: "--history names it" };
+  const claims = links.filter(({ history, isInForce }) => history === id && isInForce);
+  const twin = outlines.findLast(({ clusterId, kind }) => clusterId === head.clusterId && kind !== head.kind);
+  const isTwin = claims.some(({ relation, claimant }) => relation === "twin" && claimant === head.id);
+  if (isTwin || outline === twin) return keep("it is the other kind of backup of the current cluster");
+  const certain = claims.filter(({ relation, isUncertain }) => relation !== "twin" && !isUncertain);
+  if (certain.length === 0) return keep("nothing proves that it is superseded; name it with --history to remove it");
+  const claim = certain.findLast((each) => comparePositions(end, each.end) <= 0);
+  if (claim === undefined)
+    return keep("its cluster may still run; stop that, then name it with --history to remove it");
+  return {
+    action: "remove",
+    reason: `${claim.relation === "rejected" ? "set aside for" : "continued by"} ${claim.claimant}`,
+  };
+}

@@ -1,0 +1,67 @@
+/** Prunes an archive. Nothing is removed before every object of the newest history has been verified. */
+import { isDeepStrictEqual } from "node:util";
+import type { Archive } from "../archive/archive.ts";
+import { type Catalog, type History, listArchive } from "../archive/catalog.ts";
+import { headsOf, selectHistories } from "../restore/restore-plan.ts";
+import { verifyHistory } from "../restore/verify.ts";
+import { type ToolEnvironment, ToolError } from "../tool-environment.ts";
+import { interruptedRemovals, type Removal, removalOf, removeHistory } from "./history-removal.ts";
+import { type PruneRules, planPrune, type Verdict } from "./prune-plan.ts";
+
+export interface Pruning {
+  readonly rules: PruneRules;
+  readonly head: History;
+  readonly verdicts: readonly Verdict[];
+  readonly removals: readonly Removal[];
+}
+
+/** Changes nothing. `rules.only` may be a part of an ID. Throws ToolError unless there is one good newest history. */
+export async function preparePruning(archive: Archive, catalog: Catalog, rules: PruneRules): Promise<Pruning> {
+  const histories = selectHistories(catalog, undefined);
+  const [head, rival] = headsOf(catalog);
+  if (head === undefined || rival !== undefined) throw refusal("the archive has no single newest state");
+  const [problem] = [...head.problems, ...catalog.lineage.outlines.find(({ id }) => id === head.id)!.problems];
+  if (problem !== undefined) throw damaged(problem);
+  const interrupted = (await interruptedRemovals(archive, catalog)).filter(({ id }) => id.includes(rules.only ?? ""));
+  const only = rules.only && (interrupted[0] ?? selectHistories(catalog, rules.only)[0]!).id;
+  const planned = planPrune(catalog.lineage, { ...rules, only }).filter(({ id }) =>
+    histories.some((each) => each.id === id),
+  );
+  const named = planned.find(({ id }) => id === only);
+  if (named?.action === "keep") throw refusal(`history ${named.id} stays, because ${named.reason}`);
+  const resumed = interrupted.map(
+    ({ id }): Verdict => ({ id, action: "remove", reason: "its removal was interrupted" }),
+  );
+  const removals = planned
+    .filter(({ action }) => action === "remove")
+    .map(({ id }) => removalOf(histories.find((each) => each.id === id)!));
+  return { rules, head, verdicts: [...resumed, ...planned], removals: [...interrupted, ...removals] };
+}
+
+export async function carryOutPruning(
+  environment: ToolEnvironment,
+  archive: Archive,
+  { rules, head, removals }: Pruning,
+  onProgress: (text: string) => void,
+): Promise<{ objects: number; bytes: number }> {
+  for await (const problem of verifyHistory(environment, archive, head, { onProgress })) throw damaged(problem);
+  // Verifying takes a while, in which an old cluster can return.
+  const current = await preparePruning(archive, await listArchive(archive, onProgress), rules);
+  if (current.head.id !== head.id || !isDeepStrictEqual(current.removals, removals))
+    throw refusal("the histories changed meanwhile; look at the plan again");
+  const removed = { objects: 0, bytes: 0 };
+  for (const removal of removals)
+    await removeHistory(archive, removal, ({ bytes }) => {
+      removed.bytes += bytes;
+      onProgress(`removing: ${++removed.objects} objects`);
+    });
+  return removed;
+}
+
+function refusal(reason: string): ToolError {
+  return new ToolError(`nothing was removed: ${reason}`);
+}
+
+function damaged(problem: string): ToolError {
+  return refusal(`the newest history does not verify, so an earlier one may be the last good one: ${problem}`);
+}

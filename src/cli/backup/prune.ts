@@ -1,0 +1,54 @@
+/** `etcdutl backup prune`. */
+import { listArchive } from "../../backup/archive/catalog.ts";
+import { pointText } from "../../backup/moment.ts";
+import { carryOutPruning, preparePruning } from "../../backup/prune/prune.ts";
+import { HistoryChoiceError, SEVERAL_LINES } from "../../backup/restore/history-choice.ts";
+import { headsOf } from "../../backup/restore/restore-plan.ts";
+import { type CommandSurroundings, ToolError } from "../../backup/tool-environment.ts";
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import type { Invocation } from "../cobra/command.ts";
+import { ExitCode } from "../cobra/program.ts";
+import { historyOf, withArchive } from "./archive-flags.ts";
+import { resultFormat, withProgress } from "./backup-output.ts";
+import { repeatedCommand } from "./history-commands.ts";
+
+export async function prune({ environment, stdout }: CommandSurroundings, invocation: Invocation): Promise<void> {
+  const { args, flags } = invocation;
+  const { clock } = environment;
+  const url = args[0]!;
+  const format = resultFormat(flags);
+  const ageMs = flags.durationMs("older-than");
+  const only = historyOf(flags);
+  if (ageMs < 0) throw new ToolError("--older-than must not be negative", ExitCode.BadArgs);
+  // An unset shell variable must not widen the removal.
+  if (flags.changed("history") && only === undefined) throw new ToolError("--history is empty", ExitCode.BadArgs);
+  const cutoffMs = ageMs === 0 ? Number.POSITIVE_INFINITY : clock.wallNow() - ageMs;
+  await withArchive(url, flags, async (archive) => {
+    const catalog = await withProgress(clock, (show) => listArchive(archive, show));
+    const heads = headsOf(catalog);
+    const choose = (id: string): string[] => ["etcdutl", "backup", "choose", url, `--history=${id}`];
+    if (heads.length > 1)
+      throw new HistoryChoiceError(`nothing was removed: ${SEVERAL_LINES}`, catalog, heads).withCommands(choose);
+    const pruning = await preparePruning(archive, catalog, { cutoffMs, only });
+    const histories = pruning.verdicts.map((verdict) => {
+      const history = catalog.histories.find(({ id }) => id === verdict.id);
+      return { ...verdict, bytes: history?.bytes, end: history?.end };
+    });
+    const lines = histories.flatMap(({ id, action, reason, bytes = 0, end }) => [
+      `${action.padEnd(8)}${id}${end === undefined ? "" : `, ${humanBytes(bytes)}, until ${pointText(end)}`}`,
+      `${"".padEnd(8)}${reason}`,
+    ]);
+    let removed = { objects: 0, bytes: 0 };
+    if (pruning.removals.length === 0) lines.push("There is nothing to remove.");
+    else if (flags.bool("yes")) {
+      removed = await withProgress(clock, (show) => carryOutPruning(environment, archive, pruning, show));
+      lines.push(`Verified the newest history, and removed ${removed.objects} objects, ${humanBytes(removed.bytes)}.`);
+    } else
+      lines.push(
+        "Nothing was removed. To carry out this plan, run:",
+        `  ${shellCommand([...repeatedCommand(invocation, {}), "--yes"])}`,
+      );
+    stdout(format({ histories, removed }, lines));
+  });
+}
