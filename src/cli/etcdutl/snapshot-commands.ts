@@ -18,7 +18,29 @@ export function snapshotCommand(surroundings: CommandSurroundings): CommandSpec 
   return {
     use: "snapshot <subcommand>",
     short: "Manages etcd node snapshots",
-    commands: [restoreCommand(surroundings), statusCommand(surroundings)],
+    commands: [restoreCommand, statusCommand].map((command) => readingStdin(command, surroundings)),
+  };
+}
+
+/** DIVERGES: the file name "-" means stdin. */
+function readingStdin(
+  command: (surroundings: CommandSurroundings) => CommandSpec,
+  surroundings: CommandSurroundings,
+): CommandSpec {
+  const spec = command(surroundings);
+  return {
+    ...spec,
+    async run(invocation) {
+      const { args, flags } = invocation;
+      if (args.length !== 1 || args[0] !== "-") return await spec.run!(invocation);
+      const { withPipedSnapshot } = await import("../../backup/snapshot/piped-snapshot.ts");
+      // A program that restarts with a larger heap could not read stdin again.
+      const { makeRoomForKeys: _restart, ...environment } = surroundings.environment;
+      const mayBeDamaged = command === restoreCommand && wantsSalvage(flags);
+      await withPipedSnapshot(process.stdin, { fileSystem: environment.fileSystem, mayBeDamaged }, async (path) => {
+        await command({ ...surroundings, environment }).run!({ ...invocation, args: [path] });
+      });
+    },
   };
 }
 

@@ -2,7 +2,7 @@
 
 import { readSync } from "node:fs";
 import { rawText } from "../../../base/text/raw-text.ts";
-import { writeOut } from "../../print/output.ts";
+import { writeError, writeOut } from "../../print/output.ts";
 
 /** Blocks until some bytes of stdin are there; 0 at its end. */
 function readSome(into: Uint8Array): number {
@@ -102,6 +102,13 @@ const OUTER_SPACE = /^\p{White_Space}+|\p{White_Space}+$/gu;
 
 const ENDING_SIGNALS = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"] as const;
 
+let writePrompt: (text: string) => void = writeOut;
+
+/** For a command whose stdout carries binary data. */
+export function promptOnStderr(): void {
+  writePrompt = writeError;
+}
+
 /** Turns the terminal's echo off, shows the prompt and reads one line. A signal meanwhile ends the program, with the echo on again. */
 export async function askPassword(prompt: string): Promise<string> {
   // Loaded where they are needed, as few calls ask for a password.
@@ -117,13 +124,13 @@ export async function askPassword(prompt: string): Promise<string> {
   const isTerminal = isatty(0);
   if (isTerminal) for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
   setTerminal("-echo");
-  writeOut(prompt);
+  writePrompt(prompt);
   try {
     return (isTerminal ? await readTerminalLine() : readPlainLine()).replace(OUTER_SPACE, "");
   } finally {
     for (const signal of ENDING_SIGNALS) process.removeListener(signal, onSignal);
     setTerminal("echo");
-    writeOut("\n");
+    writePrompt("\n");
   }
 }
 

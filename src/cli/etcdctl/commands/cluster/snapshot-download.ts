@@ -3,7 +3,6 @@
  * holds back while the disk is behind, so memory stays bounded.
  */
 import { createHash } from "node:crypto";
-import type { FileHandle } from "node:fs/promises";
 import { equalBytes } from "../../../../base/bytes.ts";
 import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
 import { settlement } from "../../../../base/settlement.ts";
@@ -34,6 +33,11 @@ export interface DownloadLimits {
   readonly startBy: Deadline;
 }
 
+/** A file or stdout. A write may be partial. */
+export interface DownloadTarget {
+  writev(chunks: readonly Uint8Array[]): Promise<{ bytesWritten: number }>;
+}
+
 /** How `snapshot save` ends without a snapshot. */
 export function refusal(reason: string): CommandExit {
   return new CommandExit(ExitCode.Interrupted, reason);
@@ -41,7 +45,7 @@ export function refusal(reason: string): CommandExit {
 
 /** One snapshot stream into one file. */
 export class SnapshotDownload {
-  readonly #file: FileHandle;
+  readonly #file: DownloadTarget;
   readonly #path: string;
   readonly #syncs: IncrementalSync;
   readonly #hash: ReturnType<typeof createHash>;
@@ -59,7 +63,7 @@ export class SnapshotDownload {
   version: string;
 
   /** A failure of `syncs` has to be a {@link refusal}. */
-  constructor(file: FileHandle, path: string, syncs: IncrementalSync) {
+  constructor(file: DownloadTarget, path: string, syncs: IncrementalSync) {
     this.#file = file;
     this.#path = path;
     this.#syncs = syncs;
@@ -184,7 +188,7 @@ export class SnapshotDownload {
   }
 }
 
-async function writeAll(file: FileHandle, chunks: readonly Uint8Array[]): Promise<void> {
+async function writeAll(file: DownloadTarget, chunks: readonly Uint8Array[]): Promise<void> {
   const { bytesWritten } = await file.writev(chunks);
   let skip = bytesWritten;
   for (const chunk of chunks) {
@@ -192,7 +196,7 @@ async function writeAll(file: FileHandle, chunks: readonly Uint8Array[]): Promis
       skip -= chunk.length;
       continue;
     }
-    for (let at = skip; at < chunk.length; ) at += (await file.write(chunk, at)).bytesWritten;
+    for (let at = skip; at < chunk.length; ) at += (await file.writev([chunk.subarray(at)])).bytesWritten;
     skip = 0;
   }
 }

@@ -2,9 +2,12 @@
  * `etcdctl snapshot save`: the backend's file streamed to `<file>.part`, synced, then given its name. Source of behaviour: client/v3/snapshot. The name
  * is synced too: etcdctl says of a file that it is saved, and a power failure may take it away again.
  */
-import { constants } from "node:fs";
+import { constants, writev } from "node:fs";
 import { type FileHandle, open, rename, rm, stat, statfs } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { isatty } from "node:tty";
+import { promisify } from "node:util";
 import { withClosing } from "../../../../io/closing.ts";
 import { IncrementalSync, SYNC_STEP_BYTES } from "../../../../io/incremental-sync.ts";
 import { runOnDescriptor } from "../../../../io/node/descriptor-program.ts";
@@ -13,7 +16,7 @@ import { NodeFileSystem } from "../../../../io/node/file-system.ts";
 import { systemPath } from "../../../../io/node/system-path.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
-import { writeOut } from "../../../print/output.ts";
+import { writeError, writeOut } from "../../../print/output.ts";
 import type { Connection } from "../../connection/connection.ts";
 import {
   badArgs,
@@ -23,6 +26,7 @@ import {
   connectDeadline,
   failed,
 } from "../../connection/session.ts";
+import { promptOnStderr } from "../../terminal/stdin.ts";
 import { type DownloadLimits, refusal, SHA256_BYTES, SnapshotDownload } from "./snapshot-download.ts";
 
 const SECTOR_BYTES = 512;
@@ -32,7 +36,10 @@ const FUSE_SUPER_MAGIC = 0x65735546;
 export async function runSnapshotSave(invocation: Invocation): Promise<void> {
   if (invocation.args.length !== 1) throw badArgs("snapshot save expects one argument <filename>");
   const path = invocation.args[0]!;
-  await refuseDevice(path);
+  const isPiped = path === "-";
+  if (!isPiped) await refuseDevice(path);
+  else if (isatty(1)) throw badArgs("a snapshot is not written to a terminal: redirect stdout, or give a file name");
+  else promptOnStderr();
   const settings = await clientSettings(invocation);
   const config = settings.config();
   // Without --command-timeout a snapshot may take as long as it takes.
@@ -51,14 +58,16 @@ export async function runSnapshotSave(invocation: Invocation): Promise<void> {
   }
   let version: string;
   try {
-    version = await save(connection, path, { deadline, startBy: deadline ?? connectDeadline(invocation) });
+    const limits = { deadline, startBy: deadline ?? connectDeadline(invocation) };
+    version = await (isPiped ? pipe(connection, limits) : save(connection, path, limits));
   } catch (error) {
     throw failed(error, ExitCode.Interrupted);
   } finally {
     connection.close();
   }
-  writeOut(`Snapshot saved at ${path}\n`);
-  if (version !== "") writeOut(`Server version ${version}\n`);
+  const report = isPiped ? writeError : writeOut;
+  report(isPiped ? "Snapshot written to stdout\n" : `Snapshot saved at ${path}\n`);
+  if (version !== "") report(`Server version ${version}\n`);
 }
 
 /** Go says of a directory in the way that it exists. */
@@ -90,6 +99,31 @@ async function syncStepBytes(path: string): Promise<number> {
   return found?.type === FUSE_SUPER_MAGIC ? Number.POSITIVE_INFINITY : SYNC_STEP_BYTES;
 }
 
+function requireChecksum(download: SnapshotDownload): void {
+  if (download.bytes % SECTOR_BYTES !== SHA256_BYTES)
+    throw refusal(`sha256 checksum not found [bytes: ${download.bytes}]`);
+  if (!download.checksumMatches()) throw refusal("sha256 checksum does not match the received data");
+}
+
+/** DIVERGES: etcdctl saves to a file named "-". */
+async function pipe(connection: Connection, limits: DownloadLimits): Promise<string> {
+  const noSyncs = new IncrementalSync(() => Promise.resolve(), Number.POSITIVE_INFINITY);
+  const download = new SnapshotDownload({ writev: writeStdout }, "stdout", noSyncs);
+  await download.run(connection, limits);
+  requireChecksum(download);
+  return download.version;
+}
+
+/** Asynchronous, so that the connection's keepalive goes on while the reader is slow. */
+async function writeStdout(chunks: readonly Uint8Array[]): Promise<{ bytesWritten: number }> {
+  try {
+    return await promisify(writev)(1, chunks);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EAGAIN") throw error;
+    return await delay(1, { bytesWritten: 0 });
+  }
+}
+
 async function save(connection: Connection, path: string, limits: DownloadLimits): Promise<string> {
   const partPath = `${path}.part`;
   const file = await openPart(partPath);
@@ -97,9 +131,7 @@ async function save(connection: Connection, path: string, limits: DownloadLimits
   const download = new SnapshotDownload(file, partPath, syncs);
   try {
     await withClosing(syncs, () => download.run(connection, limits));
-    if (download.bytes % SECTOR_BYTES !== SHA256_BYTES)
-      throw refusal(`sha256 checksum not found [bytes: ${download.bytes}]`);
-    if (!download.checksumMatches()) throw refusal("sha256 checksum does not match the received data");
+    requireChecksum(download);
     await file.sync().catch(unsynced);
     await rename(systemPath(partPath), systemPath(path)).catch((error: unknown) => {
       throw refusal(`could not rename ${partPath} to ${path} (rename ${partPath} ${path}: ${renameErrorText(error)})`);

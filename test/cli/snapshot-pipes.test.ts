@@ -1,0 +1,47 @@
+/** Snapshots through stdin and stdout, and an archive at a plain path, as a shell runs them. */
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { mkdirSync, readdirSync } from "node:fs";
+import { test } from "node:test";
+import { promisify } from "node:util";
+import { EtcdClient } from "../../src/client/index.ts";
+import { startEtcd } from "../../src/server/index.ts";
+import { filesIn, scratchFolder } from "../backup/sample-archive.ts";
+import { repository } from "../support/repository.ts";
+import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
+
+test("snapshots in a shell", { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
+  const cwd = scratchFolder(t);
+  mkdirSync(`${cwd}/tmp`);
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: [etcd.clientUrl] });
+  for (const key of ["a", "b", "c"]) await client.put(key, key.repeat(1 << 20));
+  const env = { PATH: process.env.PATH, TMPDIR: `${cwd}/tmp`, ETCDCTL_ENDPOINTS: etcd.clientUrl };
+  const prelude = `set -eo pipefail; ctl() { "${process.execPath}" "${repository}/dist/cli/etcdctl.js" "$@"; }`;
+  const shell = (script: string) =>
+    promisify(execFile)("bash", ["--norc", "-c", `${prelude}; ${script}`], { cwd, env });
+
+  await t.test("save, status and restore work in a pipe, also after a password prompt", async () => {
+    const { stdout, stderr } = await shell("echo pw | ctl --user=u snapshot save - | tee db | ctl snapshot status -");
+    assert.match(stdout, /^\w+, 4, 3, /);
+    assert.match(stderr, /Password: [\s\S]*Snapshot written to stdout/);
+    await shell("gzip <db | ctl snapshot restore - --data-dir=data");
+    await using restored = await startEtcd({ dataDir: `${cwd}/data` });
+    await using reader = new EtcdClient({ endpoints: [restored.clientUrl] });
+    assert.equal((await reader.get("c"))?.value, "c".repeat(1 << 20));
+  });
+
+  await t.test("a broken pipe or bad input fails and leaves no file", async () => {
+    await assert.rejects(shell("ctl snapshot save - | true"), { code: 5, stderr: /stdout: broken pipe/ });
+    await assert.rejects(shell("head -c 100000 db | ctl snapshot restore -"), { stderr: / stdin is truncated/ });
+    await assert.rejects(shell("yes | ctl snapshot status -"), { stderr: /does not begin with an etcd snapshot/ });
+    await assert.rejects(shell("true | ctl snapshot status -"), { stderr: /stdin is empty/ });
+    assert.deepEqual([readdirSync(cwd), readdirSync(env.TMPDIR)], [["data", "db", "tmp"], []]);
+  });
+
+  await t.test("backup run keeps a count at a plain path, which --from reads", async () => {
+    await shell('for i in 1 2; do ctl backup run "$PWD/archive" --keep=1; done');
+    assert.equal(filesIn(`${cwd}/archive`, /\.gz$/).length, 1);
+    assert.equal((await shell('ctl get a --keys-only --from "$PWD/archive"')).stdout.trim(), "a");
+  });
+});
