@@ -8,9 +8,21 @@ import { keyHistory } from "../../src/inspect/history.ts";
 import { ClusterSource } from "../../src/inspect/source/cluster-source.ts";
 import { openSource } from "../../src/inspect/source/open-source.ts";
 import { spaceUsage } from "../../src/inspect/space-usage.ts";
+import { exportKeys } from "../../src/inspect/transfer/export.ts";
+import { applyImport, planImport } from "../../src/inspect/transfer/import.ts";
+import { ImportFile } from "../../src/inspect/transfer/import-file.ts";
 import { withClosing } from "../../src/io/closing.ts";
-import { checkSource, writeHistory } from "../support/source-contract.ts";
+import { checkSource, collect, writeHistory } from "../support/source-contract.ts";
 import { missing, reference, startMember, temporaryFolder } from "./reference.ts";
+
+/** Long enough for the pages of etcd 3.6 to have windows. */
+async function checkLongTransfer(client: EtcdClient): Promise<void> {
+  const lines = Array.from({ length: 12_000 }, (_, i) => `{"key":"long/${i}","value":"${i}"}`).sort();
+  const file = await ImportFile.read([Buffer.from(lines.join("\n"))]);
+  await withClosing(file, async () => applyImport(client, await planImport(client, file)));
+  const { chunks } = await exportKeys(new ClusterSource(client), { prefix: Buffer.from("long/"), format: "json" });
+  assert.deepEqual((await collect(chunks)).join("").split("\n").slice(1, -2), lines);
+}
 
 for (const program of ["etcd", "etcd-3.6"] as const) {
   test(`${program} and its data directory are sources`, { skip: missing(program) }, async (t) => {
@@ -33,6 +45,7 @@ for (const program of ["etcd", "etcd-3.6"] as const) {
     client.setEndpoints(member.endpoint);
     // More than etcd sends to a lagging watch at once.
     await Promise.all(Array.from({ length: 2500 }, () => client.put("/a/hot", "x")));
+    await checkLongTransfer(client);
     const readable = await client.count({ prefix: "/a/" });
     for (const name of ["root", "reader"]) {
       await client.auth.addUser(name, "secret");

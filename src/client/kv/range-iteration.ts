@@ -18,6 +18,7 @@ import { asEtcdError, EtcdError } from "../errors.ts";
 import type { KeyPrefix, KeySelector } from "./key-range.ts";
 import { KeyValue } from "./key-value.ts";
 import { type RangeOptions, rangeRequest } from "./operation.ts";
+import { PageWindow } from "./page-window.ts";
 
 export interface EntriesOptions extends Omit<RangeOptions, "sort">, CallOptions {
   /** Keys of a page; default 1000. */
@@ -126,16 +127,21 @@ async function* paged(
   pageSize: number,
   options: CallOptions,
 ): AsyncGenerator<RangeResponse, void, void> {
-  let { key, revision, limit: rest = 0 } = request;
+  const window = new PageWindow({ key: request.key!, rangeEnd: request.rangeEnd! });
+  let { revision, limit: rest = 0 } = request;
   const isLimited = rest !== 0;
   for (;;) {
     const limit = isLimited ? Math.min(pageSize, rest) : pageSize;
-    const response = await caller.unary(KVService.range, { ...request, key, revision, limit }, "read", options);
+    const { key, rangeEnd } = window;
+    const response = await caller.unary(
+      KVService.range,
+      { ...request, key, rangeEnd, revision, limit },
+      "read",
+      options,
+    );
     yield response;
-    const last = response.kvs.at(-1);
     rest -= response.kvs.length;
-    if (!response.more || last === undefined || (isLimited && rest <= 0)) return;
-    key = keyAfter(last.key);
+    if ((isLimited && rest <= 0) || !window.advance(response)) return;
     if (revision === undefined || revision === 0) revision = response.header?.revision ?? 0;
   }
 }

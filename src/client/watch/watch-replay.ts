@@ -1,10 +1,11 @@
 /**
  * Reads past events and then ends. etcd does not announce that a watch has caught up, but it responds to a progress
- * request only when all watches of the stream have. So a replay has its own stream, and asks until it gets a response.
+ * request only when all watches of the stream have. So each watch has its own stream, and asks until it gets a response.
  */
 import type { Caller } from "../connection/caller.ts";
-import { timeoutError } from "../errors.ts";
+import { abortedError, closedError, timeoutError } from "../errors.ts";
 import type { KeyPrefix, KeySelector } from "../kv/key-range.ts";
+import { replayInRounds, type Stretch } from "./replay-rounds.ts";
 import { WatchStream } from "./watch-stream.ts";
 import type { WatchEvent } from "./watch-types.ts";
 import { Watcher } from "./watcher.ts";
@@ -35,36 +36,66 @@ export async function replayEvents(
   options: ReplayOptions,
 ): Promise<number> {
   const { revision, signal, visit } = options;
-  const { clock } = caller;
-  const stream = new WatchStream(caller, { requireLeader: false });
-  // The visitor is synchronous, so the queue drains after each response and the watch need never pause.
-  const watcher = new SoleWatcher(stream, prefix, selector, {
-    startRevision: 1,
-    onCompaction: "skip",
-    queueMax: Number.MAX_SAFE_INTEGER,
-    signal,
-  });
+  const watchers = new Set<Watcher>();
   let compactRevision = 0;
+  const read = async (stretch: Stretch): Promise<number> => {
+    if (signal?.aborted) throw abortedError(signal);
+    const stream = new WatchStream(caller, { requireLeader: false });
+    // The visitor is synchronous, so the queue drains after each response and the watch need never pause.
+    const watcher = new SoleWatcher(stream, prefix, selector, {
+      startRevision: stretch.from,
+      onCompaction: "skip",
+      queueMax: Number.MAX_SAFE_INTEGER,
+    });
+    watchers.add(watcher.on("compacted", (at) => (compactRevision = Math.max(compactRevision, at))));
+    return await readStretch(caller, { stream, watcher }, stretch).finally(() => watchers.delete(watcher));
+  };
+  // One listener for all watches: Node warns of more than ten on a signal.
+  const abort = (): void => {
+    for (const watcher of watchers) watcher.fail(abortedError(signal!));
+  };
+  signal?.addEventListener("abort", abort);
+  try {
+    await replayInRounds(read, { to: revision, visit });
+    return compactRevision;
+  } finally {
+    signal?.removeEventListener("abort", abort);
+    for (const watcher of watchers) void watcher.return();
+  }
+}
+
+async function readStretch(
+  caller: Caller,
+  { stream, watcher }: { readonly stream: WatchStream; readonly watcher: Watcher },
+  stretch: Stretch,
+): Promise<number> {
+  const { clock } = caller;
+  let { to } = stretch;
+  let revisions = 0;
+  let lastRevision = 0;
   let heardAtMs = clock.now();
   const endIfComplete = (): void => {
     heardAtMs = clock.now();
-    if (watcher.nextRevision > revision) void watcher.cancel();
+    if (watcher.nextRevision > to) void watcher.cancel();
   };
-  watcher.on("progress", endIfComplete).on("compacted", (at) => {
-    compactRevision = at;
-    endIfComplete();
-  });
+  watcher.on("progress", endIfComplete).on("compacted", endIfComplete);
   const timer = clock.setRepeating(PROGRESS_INTERVAL_MS, () => {
     if (clock.now() - heardAtMs > SILENCE_MAX_MS) watcher.fail(timeoutError());
     else stream.requestProgress();
   });
   try {
-    if (!watcher.isEnded) stream.add(watcher);
+    stream.add(watcher);
     for await (const event of watcher) {
-      if (event.kv.modRevision <= revision) visit(event);
+      const { modRevision } = event.kv;
+      if (modRevision > to) break;
+      if (modRevision !== lastRevision && ++revisions === stretch.revisionsMax) to = modRevision;
+      lastRevision = modRevision;
+      stretch.visit(event);
       endIfComplete();
     }
-    return compactRevision;
+    // Closing the client ends a watch without an error.
+    if (watcher.nextRevision <= to) throw closedError();
+    return to;
   } finally {
     timer.cancel();
     caller.unregister(stream);
