@@ -12,6 +12,7 @@ export const RELATED_TO_ETCDCTL: Related = {
   flagHints: new Map([
     ...OUTPUT_HINTS,
     ...["ca-file", "trusted-ca-file"].map((name) => [name, "did you mean `--cacert`?"] as const),
+    ["dry-run", "undelete, revert and import only show a plan unless you add `--yes`."],
     ["peers", "did you mean `--endpoints`?"],
     ["recursive", "did you mean `--prefix`?"],
     [

@@ -199,7 +199,7 @@ test("a prefix in place of a key gets a hint", async () => {
 });
 
 test("completion offers the formats that a command takes", async () => {
-  const expected = { undelete: "simple json yaml", history: "simple json", "get --decode": "simple yaml json" };
+  const expected = { undelete: "simple json yaml", "backup run": "simple json", "get --decode": "simple yaml json" };
   for (const [line, formats] of Object.entries(expected)) {
     const { stdout } = await promisify(execFile)(process.execPath, [
       ETCDCTL,

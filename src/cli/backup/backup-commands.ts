@@ -95,6 +95,7 @@ export function etcdutlBackup(surroundings: CommandSurroundings): Extension {
     commands: [
       {
         use: "backup <subcommand>",
+        formats: () => ["simple", "json"],
         short: "Lists, verifies and restores backup archives",
         persistentFlags: ARCHIVE_FLAGS,
         commands,
@@ -126,5 +127,12 @@ ${URL_HELP}`,
 };
 
 export const ETCDCTL_BACKUP: Extension = {
-  commands: [{ use: "backup <subcommand>", short: "Saves scheduled snapshots to a backup archive", commands: [RUN] }],
+  commands: [
+    {
+      use: "backup <subcommand>",
+      formats: () => ["simple", "json"],
+      short: "Saves scheduled snapshots to a backup archive",
+      commands: [RUN],
+    },
+  ],
 };

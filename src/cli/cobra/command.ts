@@ -34,7 +34,7 @@ export interface CommandSpec {
   readonly groups?: readonly CommandGroup[];
   /** Gives the refusal of positional arguments, or undefined. */
   readonly checkArgs?: (command: Command, args: readonly string[]) => string | undefined;
-  /** The values of `--write-out` that it takes with these flags. Absent or undefined: the flag's own choices. */
+  /** The values of `--write-out` that it and its subcommands take with these flags. Default: the flag's choices. */
   readonly formats?: (flags: FlagSet) => readonly string[] | undefined;
   readonly validArgs?: readonly string[];
   readonly disableFlagsInUseLine?: boolean;

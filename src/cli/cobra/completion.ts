@@ -68,7 +68,8 @@ function valueAtCursor(
 
 function valuesOf(command: Command, { spec }: Flag, start: string): Completion {
   if (spec.isDirectory === true) return { directive: "FilterDirs" };
-  const formats = spec.name === "write-out" ? command.spec.formats?.(command.flags()) : undefined;
+  const formats =
+    spec.name === "write-out" ? (command.spec.formats ?? command.parent?.spec.formats)?.(command.flags()) : undefined;
   // DIVERGES: cobra gives all, and its scripts choose.
   return {
     directive: "Default",

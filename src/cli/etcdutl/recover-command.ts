@@ -31,6 +31,7 @@ may be lost. With --yes it writes a one-member cluster with a new ID. The inputs
           ...SALVAGE_FLAGS,
           { name: "bump-revision", kind: "uint64", default: "1000000000", usage: "How much to increase the revision" },
         ],
+        formats: () => ["simple"],
         run: async (invocation) => (await import("./recover.ts")).runRecover(surroundings, invocation),
       },
     ],

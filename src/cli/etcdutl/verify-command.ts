@@ -14,6 +14,7 @@ structure. Changes nothing. Exits with status 1 if anything is damaged.
         flags: [
           { name: "wal-dir", kind: "string", default: "", usage: "The member's --wal-dir, if any", isDirectory: true },
         ],
+        formats: () => ["simple"],
         run: async (invocation) => (await import("./verify.ts")).runVerify(surroundings, invocation),
       },
     ],

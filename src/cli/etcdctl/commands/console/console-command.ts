@@ -21,6 +21,7 @@ It connects with etcdctl's endpoints, certificates and user, and is read-only wi
           usage: "The cluster's backup archive, for the Backups view",
         },
       ],
+      formats: () => ["simple"],
       run: async (invocation) => (await import("./console.ts")).runConsole(invocation),
     },
   ],

@@ -31,6 +31,7 @@ Exit codes: 0 no problem found, 4 warnings only, 5 a critical problem.
           usage: "Do not compare key hashes, for which each member reads its whole database",
         },
       ],
+      formats: () => ["simple", "table", "json"],
       run: async (invocation) => (await import("./doctor.ts")).runDoctor(invocation),
     },
   ],
