@@ -63,6 +63,10 @@ export function newWriterId(memberId: bigint, random: Random): string {
   return `${memberId.toString(16)}.${randomHex(random)}`;
 }
 
+export function memberOfWriter(writer: string): bigint {
+  return BigInt(`0x0${writer.split(".", 1)[0]}`);
+}
+
 export function randomHex(random: Random): string {
   return Buffer.from(random.bytes(4)).toString("hex");
 }

@@ -1,11 +1,14 @@
-/** The intervals and limits of continuous backup. Only tests change them. */
+/** The intervals and limits of continuous backup. */
+import type { MemberConfig } from "../member-config.ts";
 
 export interface BackupTuning {
-  /** Between segments while entries arrive. Polls and takeovers wait for multiples of it. */
+  /** Polls and takeovers wait for multiples of it. */
   readonly intervalMs: number;
+  /** Between segments while entries arrive. */
+  readonly shipMs: number;
   /** Between segments while no entries arrive. */
   readonly heartbeatMs: number;
-  /** Between searches for other histories and checks that the newest base still exists. */
+  /** Searches for other histories, and checks that the newest base still exists, wait for multiples of it. */
   readonly surveyMs: number;
   readonly retentionCheckMs: number;
   /** How long a stopping member tries to ship its last entries. */
@@ -20,6 +23,7 @@ export interface BackupTuning {
 
 export const BACKUP_TUNING: BackupTuning = {
   intervalMs: 1000,
+  shipMs: 1000,
   heartbeatMs: 60_000,
   surveyMs: 30_000,
   retentionCheckMs: 600_000,
@@ -30,3 +34,11 @@ export const BACKUP_TUNING: BackupTuning = {
   baseEntries: 1_000_000,
   baseLogBytes: 2 ** 30,
 };
+
+/** Only tests pass `changes`. */
+export function tuningOf(config: MemberConfig, changes: Partial<BackupTuning> = {}): BackupTuning {
+  const shipMs = changes.intervalMs ?? config.backupIntervalMs;
+  // The cache size follows the container's memory limit.
+  const queueBytes = Math.min(BACKUP_TUNING.queueBytes, config.backendCacheBytes / 4);
+  return { ...BACKUP_TUNING, shipMs, queueBytes, ...changes };
+}

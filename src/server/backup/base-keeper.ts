@@ -56,7 +56,7 @@ export class BaseKeeper {
   async refresh({ history }: Tip, force: boolean): Promise<void> {
     const { member, writer, tuning } = this.#parts;
     const known = this.#newest;
-    if (!force && known?.history === history && member.clock.now() - known.seenMs < tuning.surveyMs) return;
+    if (!force && known?.history === history && member.clock.now() - known.seenMs < 2 * tuning.surveyMs) return;
     const base = await writer.newestBase(history);
     if (this.#newest === known) this.#newest = { history, base, seenMs: member.clock.now() };
   }

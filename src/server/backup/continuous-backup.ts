@@ -1,30 +1,35 @@
-/**
- * Continuous backup of one member (docs/internals/backup-format.md): decides when this member ships.
- *
- * Members coordinate through the archive alone, because the leader may be a stock etcd. One ships and the others stand
- * by. A standby takes over when the archive stops advancing, after a delay that grows with its rank, and a shipper
- * steps back when it finds a newer segment than its own. Two shippers at once only write redundant objects.
- */
-import { isStepBack, newWriterId } from "../../backup/archive/object-names.ts";
+/** Continuous backup of one member (docs/internals/backup-format.md): carries out what `shipping-step.ts` decides. */
+
+import { isStepBack, memberOfWriter, newWriterId } from "../../backup/archive/object-names.ts";
 import type { ArchiveWriter } from "../../backup/writer/archive-writer.ts";
+import { Backlog } from "../../core/backup/backlog.ts";
+import {
+  calmMs,
+  isPollDue,
+  nextShippingState,
+  roundMs,
+  SHIPPING_START,
+  type ShippingEvent,
+  type ShippingState,
+  type ShippingView,
+  shippingStep,
+} from "../../core/backup/shipping-step.ts";
 import type { Timer } from "../../io/clock.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import { Pauses } from "../../io/pauses.ts";
 import type { Member } from "../member.ts";
 import type { Job } from "../upkeep/job.ts";
 import { type BackupParts, FailureLog } from "./backup-parts.ts";
-import { BACKUP_TUNING, type BackupTuning } from "./backup-tuning.ts";
+import { type BackupTuning, tuningOf } from "./backup-tuning.ts";
 import { BaseKeeper } from "./base-keeper.ts";
-import { HistoryTracker } from "./history-tracker.ts";
+import { HistoryTracker, type Tip } from "./history-tracker.ts";
 import { LineageKeeper } from "./lineage-keeper.ts";
 import { LocalLog } from "./local-log.ts";
 import { RunningTime } from "./running-time.ts";
 import { SegmentShipper } from "./segment-shipper.ts";
 
 /** In intervals. */
-const SHIPPER_POLL = 5;
-const TAKEOVER = 3;
-const TAKEOVER_PER_RANK = 2;
+const STALL = 3;
 const SLOW_STEP = 15;
 
 export interface BackupSetup {
@@ -33,7 +38,6 @@ export interface BackupSetup {
 }
 
 export class ContinuousBackup implements Job {
-  isShipping = false;
   readonly #parts: BackupParts;
   readonly #tracker: HistoryTracker;
   readonly #bases: BaseKeeper;
@@ -44,16 +48,12 @@ export class ContinuousBackup implements Job {
   #step: { readonly startMs: number; readonly ended: Promise<void> } | undefined;
   /** The newest restorable time, and when it was first seen, by the monotonic clock. */
   #restorable: { readonly timeMs: number; readonly seenMs: number } | undefined;
-  #polledMs = Number.NEGATIVE_INFINITY;
-  /** When the archive was last seen to advance. */
-  #advancedMs = 0;
-  /** Since when a standby has had work for a reachable archive that does not advance. */
-  #waitingSinceMs: number | undefined;
+  readonly #backlog: Backlog = new Backlog();
+  #state: ShippingState = SHIPPING_START;
+  #roundStartMs = 0;
 
   constructor(member: Member, fileSystem: FileSystem, setup: BackupSetup) {
-    // The cache size follows the container's memory limit.
-    const queueBytes = Math.min(BACKUP_TUNING.queueBytes, member.config.backendCacheBytes / 4);
-    const tuning = { ...BACKUP_TUNING, queueBytes, ...setup.tuning };
+    const tuning = tuningOf(member.config, setup.tuning);
     this.#parts = {
       member,
       tuning,
@@ -101,6 +101,10 @@ export class ContinuousBackup implements Job {
     return { history: this.#tracker.tip?.history, rivals: this.#lineage.rivals };
   }
 
+  get isShipping(): boolean {
+    return this.#state.role === "shipping";
+  }
+
   get url(): string {
     return this.#parts.member.config.backupUrl;
   }
@@ -115,7 +119,8 @@ export class ContinuousBackup implements Job {
 
   start(): void {
     const { member, tuning } = this.#parts;
-    this.#timer = member.clock.setRepeating(tuning.intervalMs, () => this.#tick());
+    this.#timer = member.clock.setRepeating(roundMs(tuning), () => this.#tick());
+    member.onLeaderChange.add(() => this.#record({ kind: "disturbed" }));
     void member.ready.then(() => this.#tick());
   }
 
@@ -141,8 +146,8 @@ export class ContinuousBackup implements Job {
     if (isBehind())
       await failures.attempt("ship the log", async () => {
         await this.#poll();
-        if (!isBehind() || !(this.isShipping || (await tracker.compare(tracker.tip!)) === "same")) return;
-        await this.#bases.refresh(tracker.tip!, !this.isShipping);
+        if (!isBehind() || !(this.isShipping || (await tracker.compare(tracker.knownTip)) === "same")) return;
+        await this.#bases.refresh(tracker.knownTip, !this.isShipping);
         await this.#segments.shipEntries();
       });
     await this.#bases.idle;
@@ -158,94 +163,86 @@ export class ContinuousBackup implements Job {
   }
 
   async #runStep(): Promise<void> {
-    const succeeded = await this.#parts.failures.attempt("ship the log", async () => {
+    const { member, failures } = this.#parts;
+    if (this.#hasPassed(STALL, this.#roundStartMs)) this.#record({ kind: "disturbed" });
+    this.#roundStartMs = member.clock.now();
+    const succeeded = await failures.attempt("ship the log", async () => {
       await this.#lineage.origin();
-      if (this.isShipping && this.#hasPassed(SHIPPER_POLL, this.#polledMs)) await this.#poll();
-      if (!this.isShipping) await this.#standBy();
-      await this.#lineage.maintain();
-      if (this.isShipping) await this.#ship();
+      if (isPollDue(this.#state, this.#view())) await this.#poll();
+      const step = shippingStep(this.#state, this.#view());
+      if (step.kind === "takeOver") await this.#takeOver(step.mayLeaveGap);
+      await this.#lineage.maintain(this.#state.role === "following");
+      if (this.isShipping) await this.#ship(this.#tracker.knownTip);
     });
-    if (!succeeded) this.#polledMs = Number.NEGATIVE_INFINITY;
+    if (!succeeded) this.#record({ kind: "failed" });
     this.#noteRestorable();
     this.#step = undefined;
   }
 
-  async #poll(): Promise<void> {
-    const { clock } = this.#parts.member;
-    const waitingSinceMs = this.#waitingSinceMs;
-    // An outage restarts the delay, or all members would take over at once when it ends.
-    this.#waitingSinceMs = undefined;
-    if (await this.#tracker.poll()) {
-      this.#advancedMs = clock.now();
-      this.#setShipping(false);
-    } else this.#waitingSinceMs = waitingSinceMs;
-    this.#polledMs = clock.now();
-  }
-
-  async #standBy(): Promise<void> {
-    if (!this.#hasWork() && this.#tracker.tip?.isRestorable === true) return;
-    await this.#poll();
-    if (!this.#hasWork()) return;
-    this.#waitingSinceMs ??= this.#parts.member.clock.now();
-    if (!this.#isTurn(false)) return;
-    const { tip } = this.#tracker;
-    const comparison = tip === undefined ? undefined : await this.#tracker.compare(tip);
-    if (comparison === "different") return this.#tracker.abandon();
-    if (comparison !== "same" || !(await this.#hasNextEntry())) {
-      if ((tip !== undefined || this.#tracker.hasUndecided) && !this.#isTurn(true)) return;
-      await this.#segments.startAnew();
-    }
-    await this.#bases.refresh(this.#tracker.tip!, true);
-    this.#setShipping(true);
-  }
-
-  #hasWork(): boolean {
+  #view(): ShippingView {
     const { member, log, tuning } = this.#parts;
     const { tip } = this.#tracker;
+    const nowMs = member.clock.now();
+    const writerId = tip === undefined ? 0n : memberOfWriter(tip.writer);
+    return {
+      nowMs,
+      times: tuning,
+      memberId: member.memberId,
+      memberIds: member.state.cluster.members().map(({ id }) => id),
+      tip: tip && { writerId, connectedSinceMs: member.peers.activeSinceMs(writerId), isRestorable: tip.isRestorable },
+      backlogMs: this.#backlog.ageMs({ shippedIndex: tip?.index ?? 0, lastIndex: log.lastIndex }, nowMs),
+      isUrgent: tip !== undefined && this.#isUrgent(tip),
+    };
+  }
+
+  #isUrgent(tip: Tip): boolean {
+    const { log } = this.#parts;
+    if (tip.index < log.lastIndex && log.isQueueFilling) return true;
     return (
-      tip === undefined || tip.index < log.lastIndex || member.clock.now() - this.#advancedMs >= tuning.heartbeatMs
+      this.#segments.isClockOff || tip.isRestorable !== this.#bases.leadsTo(tip, Math.max(tip.index, log.lastIndex))
     );
   }
 
-  async #hasNextEntry(): Promise<boolean> {
+  #record(event: ShippingEvent): void {
+    const wasShipping = this.isShipping;
+    this.#state = nextShippingState(this.#state, event, this.#view());
+    if (this.isShipping === wasShipping) return;
+    const message = wasShipping ? "this member no longer ships the backup" : "this member now ships the backup";
+    this.#parts.member.logger.info(message, { history: this.#tracker.tip?.history });
+  }
+
+  async #poll(): Promise<void> {
+    const hasOtherAdvanced = await this.#tracker.poll(calmMs(this.#state, this.#parts.member.clock.now()));
+    this.#record({ kind: "polled", hasOtherAdvanced });
+  }
+
+  async #takeOver(mayLeaveGap: boolean): Promise<void> {
+    const { tip, hasUndecided } = this.#tracker;
+    const comparison = tip && (await this.#tracker.compare(tip));
+    if (comparison === "different") return this.#tracker.abandon();
+    if (tip === undefined || comparison !== "same" || !(await this.#hasEntryAfter(tip))) {
+      if ((tip !== undefined || hasUndecided) && !mayLeaveGap) return;
+      await this.#segments.startAnew();
+    }
+    await this.#bases.refresh(this.#tracker.knownTip, true);
+    this.#record({ kind: "tookOver" });
+  }
+
+  async #hasEntryAfter({ index }: Tip): Promise<boolean> {
     const { log } = this.#parts;
-    const { index } = this.#tracker.tip!;
     return index >= log.lastIndex || (await log.read(index + 1, 1)).length > 0;
   }
 
-  /** A member that would leave a gap waits until all others have had their turn. */
-  #isTurn(leavesGap: boolean): boolean {
-    const { memberId, state } = this.#parts.member;
-    const { tip } = this.#tracker;
-    const members = state.cluster.members();
-    const wasShipping = tip?.writer.startsWith(`${memberId.toString(16)}.`) === true;
-    if (members.length === 1 || (wasShipping && !leavesGap)) return true;
-    const rank = members.filter(({ id }) => id < memberId).length + (leavesGap ? members.length : 0);
-    return this.#hasPassed(
-      (tip === undefined && !leavesGap ? 0 : TAKEOVER) + TAKEOVER_PER_RANK * rank,
-      this.#waitingSinceMs!,
-    );
-  }
-
-  async #ship(): Promise<void> {
-    const { member, log } = this.#parts;
-    const tip = this.#tracker.tip!;
+  async #ship(tip: Tip): Promise<void> {
     await this.#bases.refresh(tip, false);
     await this.#runningTime.follow(tip);
     // Before the log, so that retention can make room in a full store.
     this.#bases.maintain(tip);
-    if (tip.index < log.lastIndex) this.#setShipping(await this.#segments.shipEntries());
-    else if (this.#hasWork() || this.#segments.isClockOff || tip.isRestorable !== this.#bases.leadsTo(tip, tip.index))
-      await this.#segments.heartbeat();
-    if (this.#tracker.tip !== tip) this.#advancedMs = member.clock.now();
-  }
-
-  #setShipping(isShipping: boolean): void {
-    if (isShipping === this.isShipping) return;
-    this.isShipping = isShipping;
-    this.#waitingSinceMs = undefined;
-    const message = isShipping ? "this member now ships the backup" : "this member no longer ships the backup";
-    this.#parts.member.logger.info(message, { history: this.#tracker.tip?.history });
+    const { kind } = shippingStep(this.#state, this.#view());
+    if (kind === "heartbeat") await this.#segments.heartbeat();
+    const lacksEntries = kind === "shipEntries" && !(await this.#segments.shipEntries());
+    if (this.#tracker.tip !== tip) this.#record({ kind: "shipped", startMs: this.#roundStartMs });
+    if (lacksEntries) this.#record({ kind: "lacksEntries" });
   }
 
   #hasPassed(intervals: number, sinceMs: number): boolean {

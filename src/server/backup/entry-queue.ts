@@ -23,6 +23,10 @@ export class EntryQueue {
     this.#bytesMax = bytesMax;
   }
 
+  get isHalfFull(): boolean {
+    return 2 * this.#bytes > this.#bytesMax;
+  }
+
   /** Drops the oldest entries when it is full. Indexes may jump, as they do after a leader's snapshot. */
   add(entry: Entry): void {
     let block = this.#blocks.at(-1);

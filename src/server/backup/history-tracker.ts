@@ -2,9 +2,14 @@
  * Finds the history that holds this member's log, and follows its end. Cluster ID, term and index repeat after a
  * restore, so only a matching anchor identifies a history. If several match, all members settle on the newest.
  */
+
 import { UNKNOWN_ANCHOR } from "../../backup/archive/entries.ts";
 import type { SegmentName } from "../../backup/archive/object-names.ts";
+import { assert } from "../../base/assert.ts";
 import type { BackupParts } from "./backup-parts.ts";
+
+/** In a calm cluster, the pause between searches for a newer history grows to this many surveys. */
+const SEARCH_SURVEYS_MAX = 10;
 
 /** The last segment of a history. */
 export interface Tip extends SegmentName {
@@ -24,16 +29,23 @@ export class HistoryTracker {
     this.#parts = parts;
   }
 
+  get knownTip(): Tip {
+    assert(this.tip !== undefined, "a history was found or begun");
+    return this.tip;
+  }
+
   /** Another member may be able to continue a history that this one cannot judge. */
   get hasUndecided(): boolean {
     return this.#undecided.size > 0;
   }
 
   /** Resolves to whether another writer has made progress. */
-  async poll(): Promise<boolean> {
+  async poll(calmMs: number): Promise<boolean> {
     const { member, writer, tuning } = this.#parts;
-    const isSurveyDue = this.tip === undefined || member.clock.now() - (this.#surveyedMs ?? 0) >= tuning.surveyMs;
-    if (isSurveyDue && (await this.#survey())) return true;
+    const sinceMs = member.clock.now() - (this.#surveyedMs ?? 0);
+    const isSurveyDue = sinceMs >= tuning.surveyMs;
+    const isSearchDue = isSurveyDue && sinceMs >= Math.min(calmMs / 2, SEARCH_SURVEYS_MAX * tuning.surveyMs);
+    if ((this.tip === undefined || isSearchDue) && (await this.#survey())) return true;
     if (this.tip === undefined) return false;
     const { history } = this.tip;
     const newer = await writer.newestSegment(history, this.tip);
@@ -55,7 +67,7 @@ export class HistoryTracker {
 
   /** The history has diverged from the local log. It is never written again. */
   abandon(): void {
-    const { history } = this.tip!;
+    const { history } = this.knownTip;
     this.#parts.member.logger.warn("another cluster writes to the backup history; leaving it", { history });
     this.#rejected.add(history);
     this.tip = undefined;

@@ -16,6 +16,8 @@ import type { HistoryTracker } from "./history-tracker.ts";
 
 /** While nothing changes, the pause between checks doubles up to this many surveys. */
 const CHECK_SURVEYS_MAX = 10;
+/** The same for a member that follows a shipper, which checks too. A check lists every history. */
+const FOLLOWER_CHECK_SURVEYS_MAX = 120;
 
 export class LineageKeeper {
   /** The other heads, as last seen. While there is one, restores without --history refuse or give other data. */
@@ -28,7 +30,7 @@ export class LineageKeeper {
   #origin: { readonly value: Origin | undefined } | undefined;
   /** A history whose note is stored, and whose first segment may not be. */
   #begun: string | undefined;
-  #checked: { readonly history: string; readonly dueMs: number; readonly surveys: number } | undefined;
+  #checked: { readonly history: string; readonly atMs: number; readonly surveys: number } | undefined;
   #isChecking = false;
 
   constructor(parts: BackupParts, tracker: HistoryTracker, fileSystem: FileSystem) {
@@ -104,13 +106,16 @@ export class LineageKeeper {
   }
 
   /** Starts a check if one is due, without waiting for it. A change of history is checked at once. */
-  async maintain(): Promise<void> {
-    const { member, failures } = this.#parts;
+  async maintain(isFollowing: boolean): Promise<void> {
+    const { member, failures, tuning } = this.#parts;
     const history = this.#tracker.tip?.history;
     if (history === undefined) return;
     const origin = await this.origin();
     if (origin?.kind !== "history" || origin.history !== history) await this.#remember({ kind: "history", history });
-    if (this.#isChecking || (this.#checked?.history === history && member.clock.now() < this.#checked.dueMs)) return;
+    const surveysMax = isFollowing ? FOLLOWER_CHECK_SURVEYS_MAX : CHECK_SURVEYS_MAX;
+    const { atMs = 0, surveys = 0 } = this.#checked ?? {};
+    const dueMs = atMs + Math.min(surveys, surveysMax) * tuning.surveyMs;
+    if (this.#isChecking || (this.#checked?.history === history && member.clock.now() < dueMs)) return;
     this.#isChecking = true;
     void failures
       .attempt("compare the histories", () => this.#check(history))
@@ -120,9 +125,10 @@ export class LineageKeeper {
   }
 
   async #check(history: string): Promise<void> {
-    const { member, writer, tuning } = this.#parts;
-    const surveys = this.#checked?.history === history ? Math.min(2 * this.#checked.surveys, CHECK_SURVEYS_MAX) : 1;
-    this.#checked = { history, surveys: 1, dueMs: member.clock.now() + tuning.surveyMs };
+    const { member, writer } = this.#parts;
+    const surveys =
+      this.#checked?.history === history ? Math.min(2 * this.#checked.surveys, FOLLOWER_CHECK_SURVEYS_MAX) : 1;
+    this.#checked = { history, surveys: 1, atMs: member.clock.now() };
     const outlines = await writer.outlines(history);
     const lineage = lineageOf(outlines, [history]);
     const inferred = inferredNote(lineage, history);
@@ -140,8 +146,7 @@ export class LineageKeeper {
       history,
       others.filter((each) => !duplicates.includes(each)),
     );
-    if (others.length === 0)
-      this.#checked = { history, surveys, dueMs: member.clock.now() + surveys * tuning.surveyMs };
+    if (others.length === 0) this.#checked = { history, surveys, atMs: member.clock.now() };
   }
 
   #report(history: string, rivals: readonly Outline[]): void {

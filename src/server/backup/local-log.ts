@@ -50,6 +50,11 @@ export class LocalLog {
     return this.marks.last!.index;
   }
 
+  /** Unshipped entries may soon be only in the WAL, which does not keep them for the backup. */
+  get isQueueFilling(): boolean {
+    return this.#queue.isHalfFull;
+  }
+
   /** A database from before the start, or from the leader, holds entries whose times are not known. */
   #noteDatabase(): void {
     const { state } = this.#member;

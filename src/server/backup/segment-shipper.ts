@@ -40,7 +40,7 @@ export class SegmentShipper {
   async shipEntries(): Promise<boolean> {
     const { log, tuning } = this.#parts;
     const { lastIndex } = log;
-    for (let tip = this.#tracker.tip!; tip.index < lastIndex; tip = this.#tracker.tip!) {
+    for (let tip = this.#tracker.knownTip; tip.index < lastIndex; tip = this.#tracker.knownTip) {
       const entries = await log.read(tip.index + 1, tuning.segmentBytes);
       if (entries.length === 0) return false;
       const marks = log.marks.between(tip, entries.at(-1)!.index);
@@ -52,13 +52,13 @@ export class SegmentShipper {
   /** Whether the archive's last time no longer fits the clock. A heartbeat is then due at once. */
   get isClockOff(): boolean {
     const { timeMs, isAfterJump } = this.#parts.log.wallClock.read();
-    return isAfterJump || isStepBack({ previousMs: this.#tracker.tip!.timeMs, timeMs });
+    return isAfterJump || isStepBack({ previousMs: this.#tracker.knownTip.timeMs, timeMs });
   }
 
   /** Records that nothing has changed. Only a quorum can tell an idle cluster from a member that is cut off. */
   async heartbeat(): Promise<void> {
     const { member, log } = this.#parts;
-    const tip = this.#tracker.tip!;
+    const tip = this.#tracker.knownTip;
     const reading = log.wallClock.read();
     if (isStepBack({ previousMs: tip.timeMs, timeMs: reading.timeMs })) {
       // Names sort by index and then by time, so an earlier time needs a new entry. This one only lists the alarms.

@@ -20,6 +20,14 @@ export const BACKUP_OPTIONS = {
     help: "How far back the backup can be restored (0 keeps everything).",
     check: (ms: number): string | undefined => (ms === 0 || ms >= 1000 ? undefined : "must be 0 or at least 1s"),
   },
+  backupIntervalMs: {
+    name: "backup-interval",
+    kind: "duration",
+    default: "1s",
+    needs: "backup-url",
+    help: "How often new writes are uploaded (100ms to 1m). A longer interval costs less, and a disaster loses more.",
+    check: (ms: number): string | undefined => (ms >= 100 && ms <= 60_000 ? undefined : "must be between 100ms and 1m"),
+  },
   backupRecipients: {
     name: "backup-recipient",
     kind: "strings",

@@ -1,0 +1,18 @@
+/** How long applied entries have waited for the backup archive, by the monotonic clock. */
+
+/** More than the rounds between two polls. Beyond it, the second oldest sample is folded into the oldest. */
+const SAMPLES_MAX = 1000;
+
+export class Backlog {
+  #samples: { index: number; readonly seenMs: number }[] = [];
+
+  /** The time since a call first saw an entry after `shippedIndex`; undefined if there is no such entry. */
+  ageMs(log: { readonly shippedIndex: number; readonly lastIndex: number }, nowMs: number): number | undefined {
+    if (log.lastIndex !== this.#samples.at(-1)?.index) this.#samples.push({ index: log.lastIndex, seenMs: nowMs });
+    this.#samples = this.#samples.filter(({ index }) => index > log.shippedIndex);
+    const [oldest] = this.#samples;
+    if (oldest === undefined) return undefined;
+    if (this.#samples.length > SAMPLES_MAX) oldest.index = this.#samples.splice(1, 1)[0]!.index;
+    return nowMs - oldest.seenMs;
+  }
+}
