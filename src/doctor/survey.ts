@@ -114,6 +114,7 @@ export interface ArchiveSurvey {
   readonly newestMs: Probe<number>;
   /** The ends of its lines of descent. */
   readonly heads?: readonly string[] | undefined;
+  readonly isPartlyPlaintext?: boolean | undefined;
   readonly ageMsMax: number;
 }
 

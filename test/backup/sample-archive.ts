@@ -19,7 +19,7 @@ export const HISTORY = "20270101T140000Z-c1-log-00000001";
 const START_MS = Date.UTC(2027, 0, 1, 14);
 
 /** Entry N makes revision N + 1, N seconds after 14:00 UTC. */
-function pointAt(index: number): { index: number; timeMs: number; revision: number } {
+export function pointAt(index: number): { index: number; timeMs: number; revision: number } {
   return { index, timeMs: START_MS + 1000 * index, revision: index + 1 };
 }
 

@@ -41,8 +41,10 @@ export interface ShippingOptions {
 export class ShippingCluster {
   readonly cluster: SimulatedCluster;
   readonly objects: Map<string, Uint8Array>;
-  /** Without faults or delays. */
+  /** Without faults. */
   readonly archive: Archive;
+  /** How long the cluster runs before each store operation of {@link restore}. */
+  readDelayMs = 0;
   /** Runs before each of a member's store operations, and may throw or wait. */
   fault: ((node: SimulatedNode, ...operation: Parameters<Gate>) => Promise<void> | void) | undefined;
   readonly #backups: Map<SimulatedNode, ContinuousBackup> = new Map();
@@ -121,7 +123,13 @@ export class ShippingCluster {
   restore(target: RestoreTarget, inspect?: (store: Store) => void, options?: SnapshotOptions): Promise<Reached> {
     return withTemporaryDirectory(async (directory) => {
       const path = `${directory}/db`;
-      const reached = await snapshotAt(environment, this.archive, target, path, options);
+      let running = Promise.resolve();
+      const delayed = new MemoryStore(
+        this.objects,
+        () => (running = running.then(() => this.cluster.run(this.readDelayMs))),
+      );
+      const archive = this.readDelayMs === 0 ? this.archive : new Archive(delayed);
+      const reached = await snapshotAt(environment, archive, target, path, options).finally(() => running);
       await this.cluster.await(checkBackup(this.cluster, await readFile(path)), 10_000, "the check");
       const database = await ReplayedDatabase.open(environment, path);
       await withClosing(database, async () => inspect?.(database.store));

@@ -1,10 +1,16 @@
 /** Continuous backup under random faults. `SEED=N` replays one run, and `SEEDS=N` makes that many. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { inspect } from "node:util";
+import { listArchive } from "../../src/backup/archive/catalog.ts";
+import { planRestore } from "../../src/backup/restore/restore-plan.ts";
+import { ToolError } from "../../src/backup/tool-environment.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { sleep } from "../../src/io/clock.ts";
 import * as rpc from "../../src/proto/generated/rpc.ts";
+import { UnmergedTwin } from "../backup/unmerged-twin.ts";
 import type { SeededRandom } from "./random.ts";
 import { makeScript } from "./script.ts";
 import { ShippingCluster, unreachable } from "./shipping-cluster.ts";
@@ -16,6 +22,8 @@ const TUNING = {
   segmentBytes: 2000,
   queueBytes: 8000,
   baseEntries: 250,
+  mergeSegments: 6,
+  retentionCheckMs: 2000,
 };
 const FIRST_SEED = Number(process.env.SEED ?? 1);
 const SEEDS = Number(process.env.SEEDS ?? (process.env.SEED === undefined ? 4 : 1));
@@ -63,10 +71,34 @@ function harm(shipping: ShippingCluster): void {
     }
 }
 
+/** Restores a random time while the cluster runs on, so that objects vanish between the requests of the reader. */
+async function restoreMeanwhile(shipping: ShippingCluster, unmerged: UnmergedTwin): Promise<void> {
+  const { cluster, archive } = shipping;
+  const { id, periods, problems } = (await listArchive(archive)).histories.findLast(({ bases }) => bases.length > 0)!;
+  assert.deepEqual(problems, []);
+  const { from, to } = periods[cluster.random.integer(periods.length)]!;
+  const target = {
+    history: id,
+    timeMs: from.timeMs + cluster.random.integer(Math.max(0, to.timeMs - from.timeMs) + 1),
+  };
+  const expected = await planRestore(unmerged.archive, target);
+  assert.deepEqual((await planRestore(archive, target)).point, expected.point);
+  shipping.readDelayMs = 25;
+  const { revision } = expected.point;
+  try {
+    if (revision > from.revision) await shipping.assertExact(revision, id);
+    await shipping.restore(target);
+  } catch (error) {
+    if (!(error instanceof ToolError && (await archive.hasExpired(id, expected.bases.at(-1)!)))) throw error;
+  }
+  shipping.readDelayMs = 0;
+}
+
 for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
-  test(`under crashes, partitions and store faults a restore to any revision equals the model (seed ${seed})`, async (t) => {
-    const config = { walSegmentBytes: 32 << 10, backupRetentionMs: seed % 3 === 0 ? 30_000 : 0 };
-    const shipping = await ShippingCluster.start({ seed, members: 3, tuning: TUNING, config });
+  test(`under merging, retention, takeovers and store faults a restore to any moment equals the model (seed ${seed})`, async (t) => {
+    const config = { walSegmentBytes: 32 << 10, backupRetentionMs: seed % 2 === 1 ? 30_000 : 0 };
+    const objects = new UnmergedTwin();
+    const shipping = await ShippingCluster.start({ seed, members: 3, tuning: TUNING, config, objects });
     const { cluster } = shipping;
     const { random } = cluster;
     for (const [i, step] of makeScript(seed, 700).entries()) {
@@ -76,6 +108,7 @@ for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
       if (step.kind === "request") proposer?.propose(step.field, step.bytes, undefined, ignore);
       if (random.chance(0.3)) proposer?.propose(...otherRequest(random), undefined, ignore);
       await cluster.run(50);
+      if (i % 100 === 75) await restoreMeanwhile(shipping, objects);
     }
     heal(shipping);
     await cluster.run(15_000);
@@ -83,6 +116,12 @@ for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     await cluster.run(2000);
 
     assert.equal(shipping.shippers.length, 1);
+    assert.ok(shipping.logged(/merged backup segments/) > 0 && shipping.logged(/now ships/) > 1);
+    assert.equal(shipping.logged(/removed expired/) > 0, config.backupRetentionMs > 0);
+    assert.deepEqual(
+      cluster.log.lines.filter((line) => /assert/i.test(inspect(line))),
+      [],
+    );
     const histories = await shipping.verified();
     assert.equal((await shipping.restore({})).revision, shipping.revision);
     const targets = histories.flatMap(({ id, periods }) =>

@@ -1,4 +1,5 @@
 /** Finds, checks and decodes the objects of an archive. A bad object gives an ObjectError with its key. */
+
 import { createHash } from "node:crypto";
 import { pipeline, Readable } from "node:stream";
 import { createGunzip, gunzipSync } from "node:zlib";
@@ -7,18 +8,25 @@ import { reasonOf } from "../../base/errors/failure-reason.ts";
 import type { KeyValueHash } from "../../core/mvcc/hash.ts";
 import type { Entry } from "../../core/raft/types.ts";
 import { withoutChecksum } from "../replay/snapshot-checksum.ts";
-import { type ObjectStore, PARTIAL_SUFFIX, prefetched, type StoredObject } from "../store/object-store.ts";
+import {
+  MissingObjectError,
+  type ObjectStore,
+  PARTIAL_SUFFIX,
+  prefetched,
+  type StoredObject,
+} from "../store/object-store.ts";
 import { decodeEntries } from "./entries.ts";
 import {
   type BaseManifest,
   type Header,
   ObjectError,
   requireKnownVersion,
-  type SegmentHeader,
   snapshotKey,
   splitJsonLine,
   unseal,
 } from "./envelope.ts";
+import { lastSegment } from "./last-segment.ts";
+import { type Segment, type StoredSegment, unsealSegments } from "./merged-segment.ts";
 import {
   baseFolder,
   comparePositions,
@@ -35,12 +43,7 @@ import {
 const RANGE_BYTES = 4 << 20;
 const WRONG_KEY = "wrong key: none of the given identities decrypts it";
 
-export type StoredSegment = SegmentName & StoredObject;
-
-export interface Segment extends StoredSegment {
-  readonly header: SegmentHeader;
-  readonly payload: Uint8Array;
-}
+export type { Segment, StoredSegment };
 
 export interface SegmentContents {
   readonly entries: readonly Entry[];
@@ -69,8 +72,23 @@ export class Archive {
     this.store.close();
   }
 
-  canDecode({ isEncrypted }: Header): boolean {
+  canDecode({ isEncrypted }: Pick<Header, "isEncrypted">): boolean {
     return !isEncrypted || this.#decrypter !== undefined;
+  }
+
+  /** Rejects with VanishedError if the object is gone. */
+  async read({ key, bytes }: StoredObject, offset = 0): Promise<Uint8Array> {
+    try {
+      return await this.store.read(key, offset, bytes);
+    } catch (error) {
+      if (!(error instanceof MissingObjectError)) throw error;
+      throw new VanishedError(key, "missing since it was listed; it may have expired meanwhile");
+    }
+  }
+
+  /** Whether retention has passed this position by now. */
+  async hasExpired(history: string, position: Position): Promise<boolean> {
+    return comparePositions(position, (await this.baseFiles(history)).floor) < 0;
   }
 
   /** The names in a history's base folder, without the expired ones. Unknown keys are added to `foreign`. */
@@ -100,12 +118,12 @@ export class Archive {
       if (base instanceof ObjectError) listing.unusable.push({ ...file, problem: base.message });
       else listing.bases.push(base);
     }
-    return listing;
+    return listing.unusable.length > 0 && (await this.hasExpired(history, floor)) ? await this.bases(history) : listing;
   }
 
   /** Also checks that `files` has the snapshot, with the right size. */
   async readManifest({ key, bytes }: StoredObject, files: readonly StoredObject[]): Promise<BaseManifest> {
-    const base = unseal(key, await this.store.read(key, 0, bytes)).header as BaseManifest;
+    const base = unseal(key, await this.read({ key, bytes })).header as BaseManifest;
     const wanted = snapshotKey(base);
     const size = files.find((file) => file.key === wanted)?.bytes;
     if (size === undefined) throw new ObjectError(wanted, "missing");
@@ -132,24 +150,43 @@ export class Archive {
   /** The last segment in key order; with `after`, only if it sorts after that one. */
   async newestSegment(history: string, after?: SegmentName): Promise<SegmentName | undefined> {
     const log = logFolder(history);
-    if (after !== undefined) return await this.#lastIn(history, log, segmentKey(history, after));
+    if (after !== undefined)
+      return await lastSegment(this.store, { history, folder: log, after: segmentKey(history, after) });
     for (const outer of (await this.store.folders(log)).reverse()) {
       for (const inner of (await this.store.folders(`${log}${outer}/`)).reverse()) {
-        const last = await this.#lastIn(history, `${log}${outer}/${inner}/`);
+        const last = await lastSegment(this.store, { history, folder: `${log}${outer}/${inner}/` });
         if (last !== undefined) return last;
       }
     }
     return undefined;
   }
 
-  async #lastIn(history: string, folder: string, after?: string): Promise<SegmentName | undefined> {
-    let last: SegmentName | undefined;
-    for await (const { key } of this.store.list(folder, after)) last = parseSegmentKey(history, key) ?? last;
-    return last;
+  /**
+   * The segments that end at or after `from`, in order. Unknown keys are added to `foreign`. A listing is not atomic,
+   * and can miss both a merged segment and its parts, so a hole counts only once a second listing shows it too.
+   */
+  async *segments(history: string, from: Position, foreign?: string[]): AsyncGenerator<StoredSegment> {
+    let last = from;
+    const yieldedAtLast = new Set<string>();
+    for (let isRepeat = false, mustList = true; mustList; isRepeat = true) {
+      mustList = false;
+      const strangers: string[] = [];
+      for await (const segment of this.#listSegments(history, last, strangers)) {
+        if (yieldedAtLast.has(segment.key)) continue;
+        mustList = !isRepeat && segment.afterIndex > (last.index || segment.startIndex);
+        if (mustList) break;
+        isRepeat = false;
+        if (comparePositions(segment, last) > 0) yieldedAtLast.clear();
+        yieldedAtLast.add(segment.key);
+        last = segment;
+        yield segment;
+      }
+      const known = new Set(foreign);
+      for (const key of strangers) if (!known.has(key)) foreign?.push(key);
+    }
   }
 
-  /** The segments that end at or after `from`, in order. Unknown keys are added to `foreign`. */
-  async *segments(history: string, from: Position, foreign?: string[]): AsyncGenerator<StoredSegment> {
+  async *#listSegments(history: string, from: Position, foreign?: string[]): AsyncGenerator<StoredSegment> {
     for await (const object of this.store.list(logFolder(history), segmentPrefix(history, from))) {
       const name = parseSegmentKey(history, object.key);
       if (name !== undefined) yield { ...name, ...object };
@@ -157,10 +194,11 @@ export class Archive {
     }
   }
 
-  async readSegment(stored: StoredSegment): Promise<Segment> {
-    const { header, payload } = unseal(stored.key, await this.store.read(stored.key, 0, stored.bytes));
-    requireKnownVersion(header);
-    return { ...stored, header: header as SegmentHeader, payload };
+  /** The parts of a merged segment, or else the segment itself. Each has the key of the object. */
+  async readSegments(stored: StoredSegment): Promise<Segment[]> {
+    const segments = unsealSegments(stored, await this.read(stored));
+    for (const { header } of segments) requireKnownVersion({ ...header, key: stored.key });
+    return segments.map((segment) => ({ ...segment, key: stored.key }));
   }
 
   async decodeSegment({ key, header, payload, afterIndex }: Segment): Promise<SegmentContents> {
@@ -200,7 +238,7 @@ export class Archive {
       ranges.push({ at, bytes: Math.min(RANGE_BYTES, base.bytes - at) });
     const hash = createHash("sha256");
     let read = 0;
-    for await (const chunk of prefetched(ranges, ({ at, bytes }) => this.store.read(key, at, bytes))) {
+    for await (const chunk of prefetched(ranges, ({ at, bytes }) => this.read({ key, bytes }, at))) {
       hash.update(chunk);
       read += chunk.length;
       onBytes?.(read);
@@ -218,6 +256,9 @@ export class Archive {
     }
   }
 }
+
+/** The object was listed and is gone, as after merging or retention. */
+export class VanishedError extends ObjectError {}
 
 /** The object may be intact, but the private key for it was not given. */
 export class KeyError extends ObjectError {}

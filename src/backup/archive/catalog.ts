@@ -1,8 +1,11 @@
 /** What an archive holds, as plain data. It is computed from the objects themselves, and needs no private key. */
+
 import { type Lineage, lineageOf } from "../lineage/lineage.ts";
-import { readOutlines } from "../lineage/outline.ts";
+import { type Outline, readOutline } from "../lineage/outline.ts";
+import { prefetched } from "../store/object-store.ts";
 import type { Archive } from "./archive.ts";
 import { Coverage, type Period } from "./coverage.ts";
+import { type Encryption, EncryptionSurvey } from "./encryption-survey.ts";
 import { type BaseManifest, newerFormat } from "./envelope.ts";
 import {
   comparePositions,
@@ -12,7 +15,11 @@ import {
   parseHistoryId,
   pointOf,
   ROOT,
+  type SegmentName,
 } from "./object-names.ts";
+
+/** A narrow listing skips to the last segment after so many heartbeats at its index. */
+const HEARTBEATS_MAX = 500;
 
 export interface History {
   readonly id: string;
@@ -21,6 +28,7 @@ export interface History {
   readonly kind: HistoryKind;
   readonly bytes: number;
   readonly objects: number;
+  readonly encryption: Encryption;
   readonly bases: readonly BaseManifest[];
   /** Both ends are restorable, and so is everything between them. Oldest first. */
   readonly periods: readonly Period[];
@@ -46,23 +54,55 @@ export interface Catalog {
   readonly lineage: Lineage;
 }
 
-export async function listArchive(archive: Archive, onProgress?: (text: string) => void): Promise<Catalog> {
+/**
+ * A history for which `isNeededWhole` is false is listed narrowly, from its newest base on. Its ID, bases, end, the end
+ * of its last period, `isEndDamaged` and the lineage are then the same. Its other fields cover only that stretch.
+ */
+export async function listArchive(
+  archive: Archive,
+  onProgress?: (text: string) => void,
+  isNeededWhole: (history: string) => boolean = () => true,
+): Promise<Catalog> {
   const histories: History[] = [];
+  const outlines: Outline[] = [];
   const foreign: string[] = [];
+  let listed = 0;
+  const onObject = (): void => onProgress?.(`listing: ${listed++} objects`);
+  const read = async ({ id }: { readonly id: string }) => {
+    const early = isNeededWhole(id) ? undefined : await readOutline(archive, id, foreign);
+    const [history] = await listHistory(archive, id, { foreign, onObject, narrowTo: early?.tip });
+    return { history, outline: early ?? (await readOutline(archive, id, foreign)) };
+  };
+  const folders: { id: string; bytes: number }[] = [];
   for (const id of await archive.store.folders(ROOT)) {
     if (parseHistoryId(id) === undefined) foreign.push(`${ROOT}${id}/`);
-    else histories.push(...(await listHistory(archive, id, foreign, onProgress)));
+    else folders.push({ id, bytes: 0 });
+  }
+  for await (const { history, outline } of prefetched(folders, read)) {
+    if (history !== undefined) histories.push(history);
+    // The history's listing decides what is restorable: a base may have been completed between the two.
+    const isCandidate = history !== undefined && (history.periods.length > 0 || history.isEndDamaged);
+    if (outline !== undefined) outlines.push({ ...outline, isCandidate });
   }
   const problems = (await archive.store.folders("")).flatMap((name) => {
     const format = Number(/^format-(\d+)$/.exec(name)?.[1]);
     return format > FORMAT ? `${name}/: ${newerFormat(format)}` : [];
   });
-  // The listing above decides what is restorable: a base may have been completed since.
-  const outlines = (await readOutlines(archive, foreign)).map((outline) => {
-    const history = histories.find(({ id }) => id === outline.id);
-    return { ...outline, isCandidate: history !== undefined && (history.periods.length > 0 || history.isEndDamaged) };
-  });
-  return { histories, foreign, problems, lineage: lineageOf(outlines) };
+  return { histories, foreign: foreign.sort(), problems, lineage: lineageOf(outlines) };
+}
+
+/** Lists every history narrowly: enough to find and restore the newest state. */
+export function listEnds(archive: Archive, onProgress?: (text: string) => void): Promise<Catalog> {
+  return listArchive(archive, onProgress, () => false);
+}
+
+/** Lists whole only the histories that `--history` may mean, which without it are all. */
+export function listNamed(
+  archive: Archive,
+  name: string | undefined,
+  onProgress?: (text: string) => void,
+): Promise<Catalog> {
+  return listArchive(archive, onProgress, (id) => id.includes(name ?? ""));
 }
 
 /** Whether the archive never held anything restorable. A damaged archive is not empty. */
@@ -72,28 +112,46 @@ export function isEmpty({ histories, problems }: Catalog): boolean {
 
 /** Rejects if the store is unreachable. */
 export async function isArchiveEmpty(archive: Archive): Promise<boolean> {
-  return isEmpty(await listArchive(archive));
+  return isEmpty(await listEnds(archive));
+}
+
+interface Listing {
+  readonly foreign: string[];
+  readonly onObject: () => void;
+  /** The history's last segment, for a narrow listing. */
+  readonly narrowTo: SegmentName | undefined;
+}
+
+async function listLog(archive: Archive, id: string, { foreign, onObject, narrowTo }: Listing) {
+  const { files, floor } = await archive.baseFiles(id);
+  // Not a base after the last segment: the listing must include that segment.
+  const manifests = files.filter(
+    (file) => file.key.endsWith(".manifest") && narrowTo && comparePositions(file, narrowTo) <= 0,
+  );
+  const start = (await archive.firstGoodBase(manifests.reverse(), files)) ?? floor;
+  const log = { start, coverage: new Coverage(), survey: new EncryptionSurvey(), bytes: 0, objects: 0 };
+  let heartbeats = 0;
+  for await (const segment of archive.segments(id, start, foreign)) {
+    if (segment.afterIndex === narrowTo?.index && segment.timeMs < narrowTo.timeMs && ++heartbeats > HEARTBEATS_MAX) {
+      log.coverage.add(narrowTo);
+      break;
+    }
+    log.coverage.add(segment);
+    log.survey.add(segment);
+    log.bytes += segment.bytes;
+    log.objects++;
+    onObject();
+  }
+  return log;
 }
 
 /** Empty if the folder holds no object of ours. */
-async function listHistory(
-  archive: Archive,
-  id: string,
-  foreign: string[],
-  onProgress?: (text: string) => void,
-): Promise<History[]> {
-  const coverage = new Coverage();
-  let bytes = 0;
-  let objects = 0;
-  for await (const segment of archive.segments(id, (await archive.baseFiles(id)).floor, foreign)) {
-    coverage.add(segment);
-    bytes += segment.bytes;
-    onProgress?.(`listing: ${objects} objects`);
-    objects++;
-  }
+async function listHistory(archive: Archive, id: string, listing: Listing): Promise<History[]> {
+  const { start, coverage, survey, bytes, objects } = await listLog(archive, id, listing);
   // After the log: a member may be writing, and a segment must not seem to have lost a base that was just completed.
-  const { bases, unusable, floor } = await archive.bases(id, foreign);
-  const periods = coverage.periods(bases);
+  const { bases, unusable, floor } = await archive.bases(id, listing.foreign);
+  const firstIndex = Math.max(floor.index, start.index);
+  const periods = coverage.periods(bases.filter((base) => comparePositions(base, start) >= 0));
   const last = periods.at(-1)?.to;
   const ends = [...unusable.map((base) => ({ ...base, revision: 0 })), coverage.end ?? [], last ?? []].flat();
   if (ends.length === 0) return [];
@@ -102,8 +160,8 @@ async function listHistory(
     revision: Math.max(...ends.map((each) => each.revision)),
   };
   const losses = coverage
-    .losses([...bases, ...unusable].sort(comparePositions), floor.index)
-    .filter(({ index }) => index >= floor.index)
+    .losses([...bases, ...unusable].sort(comparePositions), firstIndex)
+    .filter(({ index }) => index >= firstIndex)
     .map(({ index, problem }) => ({ index, problem: `${ROOT}${id}/: ${problem}` }));
   const damage = [...unusable, ...losses];
   const gaps = periods.slice(1).map(({ from }, i) => ({ from: periods[i]!.to, to: from }));
@@ -114,6 +172,7 @@ async function listHistory(
       ...parseHistoryId(id)!,
       bytes: bases.reduce((sum, base) => sum + base.bytes, bytes),
       objects: objects + 2 * bases.length,
+      encryption: await survey.result(archive, bases),
       bases,
       periods,
       gaps,

@@ -1,5 +1,13 @@
 /** Computes a history's restorable periods from object names. Memory grows with the gaps, not with the segments. */
-import { comparePositions, isStepBack, nextTimeMs, type Point, pointOf, type SegmentName } from "./object-names.ts";
+import {
+  comparePositions,
+  isMerged,
+  isStepBack,
+  nextTimeMs,
+  type Point,
+  pointOf,
+  type SegmentName,
+} from "./object-names.ts";
 
 export interface Period {
   readonly from: Point;
@@ -25,7 +33,9 @@ export class Coverage {
   add(segment: SegmentName): void {
     let { afterIndex, startIndex, timeMs, revision } = segment;
     const { end } = this;
-    const hasStepped = end !== undefined && isStepBack({ previousMs: end.timeMs, timeMs });
+    // The clock did not go back within a merged segment, whatever a delayed upload of another writer says.
+    while (isMerged(segment) && (this.clockSteps.at(-1)?.to.index ?? -1) > afterIndex) this.clockSteps.pop();
+    const hasStepped = end !== undefined && !isMerged(segment) && isStepBack({ previousMs: end.timeMs, timeMs });
     if (hasStepped) this.clockSteps.push({ from: end, to: pointOf(segment) });
     let restorableIndex = segment.isRestorable ? segment.index : Number.POSITIVE_INFINITY;
     while ((this.#runs.at(-1)?.end.index ?? -1) >= afterIndex) {

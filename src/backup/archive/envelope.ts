@@ -6,7 +6,7 @@
  *   payload
  */
 import { createHash } from "node:crypto";
-import { concatBytes, EMPTY_BYTES, latin1, utf8, utf8Text } from "../../base/bytes.ts";
+import { concatBytes, EMPTY_BYTES, latin1, totalLength, utf8, utf8Text } from "../../base/bytes.ts";
 import { minorVersion, parseVersion, versionLessThan } from "../../base/text/semver.ts";
 import { SERVER_MINOR_VERSION } from "../../core/version/server-version.ts";
 import { ToolError } from "../tool-environment.ts";
@@ -91,33 +91,43 @@ export function splitJsonLine(bytes: Uint8Array): [value: unknown, rest: Uint8Ar
 }
 
 export function seal<Sealed extends Header>(header: Sealed, payload: Uint8Array = EMPTY_BYTES): Uint8Array {
-  const body = withJsonLine(header, payload);
-  return concatBytes([utf8(`${MAGIC} ${FORMAT} ${body.length} ${sha256(body)}\n`), body]);
+  return sealChunks(FORMAT, header, [payload]);
+}
+
+export function sealChunks(format: number, header: Pick<Header, "key">, payload: readonly Uint8Array[]): Uint8Array {
+  const body = [withJsonLine(header, EMPTY_BYTES), ...payload];
+  const hash = createHash("sha256");
+  for (const chunk of body) hash.update(chunk);
+  return concatBytes([utf8(`${MAGIC} ${format} ${totalLength(body)} ${hash.digest("hex")}\n`), ...body]);
 }
 
 /** Throws ObjectError. */
-export function unseal(key: string, bytes: Uint8Array): { readonly header: Header; readonly payload: Uint8Array } {
-  const [value, payload] = splitJsonLine(checkedBody(key, bytes));
+export function unseal(
+  key: string,
+  bytes: Uint8Array,
+  format: number = FORMAT,
+): { readonly header: Header; readonly payload: Uint8Array } {
+  const [value, payload] = splitJsonLine(checkedBody(key, bytes, format));
   const header = value as Header;
   if (header.key !== key) throw new ObjectError(key, `foreign object: it was written as ${JSON.stringify(header.key)}`);
   return { header, payload };
 }
 
-function checkedBody(key: string, bytes: Uint8Array): Uint8Array {
+function checkedBody(key: string, bytes: Uint8Array, known: number): Uint8Array {
   const [line = ""] = latin1(bytes.subarray(0, 128)).split("\n", 1);
   const [magic = "", format, length, hash] = line.split(" ");
   if (!MAGIC.startsWith(magic)) throw new ObjectError(key, "foreign object: it does not begin like a backup object");
-  if (Number(format) > FORMAT) throw new ObjectError(key, newerFormat(Number(format)));
+  if (Number(format) > known) throw new ObjectError(key, newerFormat(Number(format), known));
   const body = bytes.subarray(line.length + 1);
   if (body.length === 0 || body.length < Number(length))
     throw new ObjectError(key, `truncated to ${bytes.length} bytes`);
-  if (magic !== MAGIC || Number(format) !== FORMAT || body.length !== Number(length) || hash !== sha256(body))
+  if (magic !== MAGIC || Number(format) !== known || body.length !== Number(length) || hash !== sha256(body))
     throw new ObjectError(key, "checksum mismatch");
   return body;
 }
 
-export function newerFormat(format: number): string {
-  return `newer format ${format}: this release reads format ${FORMAT}; upgrade etcd-ts`;
+export function newerFormat(format: number, known: number = FORMAT): string {
+  return `newer format ${format}: this release reads format ${known}; upgrade etcd-ts`;
 }
 
 /** A newer etcd may have requests that replay does not know. Throws ObjectError. */

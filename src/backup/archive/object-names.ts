@@ -67,6 +67,20 @@ export function memberOfWriter(writer: string): bigint {
   return BigInt(`0x0${writer.split(".", 1)[0]}`);
 }
 
+/** The WRITER of a merged segment: that of its parts, and the random digits of the process that merged them. */
+export function mergedWriterId(part: SegmentName, merger: string): string {
+  return `${part.writer}.${merger.split(".").at(-1)}`;
+}
+
+export function isMerged({ writer }: SegmentName): boolean {
+  return writer.indexOf(".") !== writer.lastIndexOf(".");
+}
+
+/** The process that shipped the entries. */
+export function shipperOf({ writer }: SegmentName): string {
+  return writer.split(".", 2).join(".");
+}
+
 export function randomHex(random: Random): string {
   return Buffer.from(random.bytes(4)).toString("hex");
 }

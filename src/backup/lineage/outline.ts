@@ -4,6 +4,7 @@ import { type Header, ObjectError, unseal } from "../archive/envelope.ts";
 import {
   comparePositions,
   type HistoryKind,
+  isMerged,
   type Point,
   parseHistoryId,
   pointOf,
@@ -44,7 +45,7 @@ export async function readOutlines(archive: Archive, foreign?: string[]): Promis
   return outlines;
 }
 
-async function readOutline(archive: Archive, id: string, foreign?: string[]): Promise<Outline | undefined> {
+export async function readOutline(archive: Archive, id: string, foreign?: string[]): Promise<Outline | undefined> {
   const tip = await archive.newestSegment(id);
   const { files, floor } = await archive.baseFiles(id);
   const manifests = files.filter(({ key }) => key.endsWith(".manifest"));
@@ -58,7 +59,8 @@ async function readOutline(archive: Archive, id: string, foreign?: string[]): Pr
   if (end === undefined) return undefined;
   const segment = tip && (await firstOf(archive.segments(id, floor)));
   const firstBase = await archive.firstGoodBase(manifests, files);
-  const first = segment ?? firstBase ?? end;
+  // The name of a merged segment shows only its end.
+  const first = (segment !== undefined && isMerged(segment) ? firstBase : undefined) ?? segment ?? firstBase ?? end;
   return {
     id,
     ...parseHistoryId(id)!,

@@ -1,13 +1,15 @@
 /** The archive's part in a member's repair. It runs in the backup worker, outside the server's bundle. */
+
 import { withClosing } from "../../io/closing.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
 import type { DataDir } from "../../storage/data-dir.ts";
 import { type Archive, orObjectError } from "../archive/archive.ts";
-import { listArchive } from "../archive/catalog.ts";
+import { listEnds } from "../archive/catalog.ts";
 import { UNKNOWN_ANCHOR } from "../archive/entries.ts";
 import { type BaseManifest, ObjectError } from "../archive/envelope.ts";
+import { readLog } from "../archive/log-reader.ts";
 import { openArchive } from "../open-archive.ts";
 import { openBase, replayLog } from "../restore/log-replay.ts";
 import { headsOf, planRestore } from "../restore/restore-plan.ts";
@@ -46,7 +48,7 @@ export async function serveRepair(
   const archive = await openArchive(url, request.kind === "build" ? request : {});
   try {
     if (request.kind === "end") {
-      const heads = headsOf(await listArchive(archive));
+      const heads = headsOf(await listEnds(archive));
       return heads.length === 1 && heads[0]!.id === request.history ? heads[0]!.periods.at(-1)?.to.index : undefined;
     }
     const environment = {
@@ -68,11 +70,11 @@ export async function buildArchivedDatabase(
   query: ArchiveQuery,
   path: string,
 ): Promise<ArchivedDatabase> {
-  const catalog = await listArchive(archive);
+  const catalog = await listEnds(archive);
   const own = catalog.histories.filter(({ clusterId }) => clusterId === query.clusterId);
   const history = (own.find(({ id }) => id === query.history) ?? own.at(-1))?.id;
   if (history === undefined) throw new ToolError(`the archive has no backup of cluster ${query.clusterId}`);
-  const { bases, point } = await planRestore(archive, { history }, catalog);
+  const { bases, point } = await planRestore(archive, { history });
   const problems: string[] = [];
   for (const base of bases.toReversed()) {
     const database = await orObjectError(openBase(environment, archive, base, path, {}));
@@ -88,7 +90,12 @@ export async function buildArchivedDatabase(
 
 async function anchorAt(archive: Archive, history: string, base: BaseManifest, index: number): Promise<string> {
   if (base.index === index) return base.anchor;
-  for await (const segment of archive.segments(history, { index, timeMs: 0 }))
-    if (segment.index >= index) return segment.index === index ? segment.anchor : UNKNOWN_ANCHOR;
+  const query = { history, from: { index, timeMs: 0 }, untilIndex: index, isWanted: () => false };
+  for await (const { stored, read } of readLog(archive, query)) {
+    if (stored.index === index) return stored.anchor;
+    const parts = stored.afterIndex < index ? await read() : [];
+    const part = parts instanceof ObjectError ? undefined : parts.find((each) => each.index === index);
+    if (part !== undefined) return part.anchor;
+  }
   return UNKNOWN_ANCHOR;
 }

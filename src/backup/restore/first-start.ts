@@ -4,7 +4,7 @@ import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
 import type { Archive } from "../archive/archive.ts";
-import { isArchiveEmpty, isEmpty, listArchive } from "../archive/catalog.ts";
+import { isArchiveEmpty, isEmpty, listEnds } from "../archive/catalog.ts";
 import { pointText } from "../moment.ts";
 import { openArchive } from "../open-archive.ts";
 import { ToolError } from "../tool-environment.ts";
@@ -63,12 +63,12 @@ async function restoreAdvice(
   archive: Archive,
   { command, identityFile }: Extract<FirstStartRequest, { kind: "advice" }>,
 ): Promise<string | undefined> {
-  const catalog = await listArchive(archive);
+  const catalog = await listEnds(archive);
   if (isEmpty(catalog)) return undefined;
-  const isEncrypted = catalog.histories.some(({ bases }) => bases.some((base) => base.isEncrypted));
+  const isEncrypted = catalog.histories.some(({ encryption }) => encryption !== "none");
   const restore = isEncrypted ? [...command, `--identity=${identityFile || "KEY_FILE"}`] : command;
   try {
-    const { point } = await planRestore(archive, {}, catalog);
+    const { point } = await planRestore(archive, {});
     return `To restore ${pointText(point)}, run: ${shellCommand(restore)}`;
   } catch (error) {
     if (error instanceof HistoryChoiceError)

@@ -1,9 +1,11 @@
 /** Finds the point of a history that a time, a revision or an index names. Needs no private key. */
+
 import type { Archive } from "../archive/archive.ts";
 import type { History } from "../archive/catalog.ts";
 import { monotonicSpans, type Period } from "../archive/coverage.ts";
-import type { Mark } from "../archive/envelope.ts";
-import { comparePositions, type Point, pointOf } from "../archive/object-names.ts";
+import { type Mark, ObjectError } from "../archive/envelope.ts";
+import { readLog } from "../archive/log-reader.ts";
+import { comparePositions, isMerged, logFolder, type Point, pointOf } from "../archive/object-names.ts";
 import { momentText } from "../moment.ts";
 
 /** One coordinate of a point. */
@@ -61,17 +63,37 @@ async function locate(
   const from = bases.findLast((base) => isInSpan(base) && precedes(base, goal)) ?? span.from;
   let before = pointOf(from);
   if (from[axis] === value) return exactly(before);
-  for await (const segment of archive.segments(id, from)) {
-    if (segment.index > span.to.index) break;
-    // The end of a segment must stay restorable when the next one is damaged.
-    if (axis === "timeMs" && before.timeMs === value && isPast(segment)) break;
-    const marks = isPast(segment) ? (await archive.readSegment(segment)).header.marks : [pointOf(segment)];
-    for (const mark of marks.filter(({ index }) => index >= before.index)) {
-      if (!isPast(mark)) before = pointOf(mark);
-      else if (axis !== "timeMs") return exactly({ ...pointOf(mark), [axis]: value });
-      else return { point: before, ...judged(before, mark, goal) };
+  // The end of a segment must stay restorable when the next one is damaged.
+  const endsBefore = (next: Point): boolean => axis === "timeMs" && before.timeMs === value && isPast(next);
+  let damage: ObjectError | undefined;
+  const query = { history: id, from, untilIndex: span.to.index, isWanted: () => false };
+  for await (const { stored, read } of readLog(archive, query)) {
+    // A merged segment, later in key order, has the marks before this one.
+    if (stored.afterIndex > before.index) continue;
+    if (stored.index > span.to.index && !isMerged(stored)) break;
+    if (endsBefore(stored) && !isMerged(stored)) return exactly(before);
+    const segments = isPast(stored) || stored.index > span.to.index ? await read() : undefined;
+    if (segments instanceof ObjectError) {
+      if (endsBefore(stored)) return exactly(before);
+      damage ??= segments;
+      continue;
+    }
+    for (const segment of segments ?? [{ ...stored, header: { marks: [pointOf(stored)] } }]) {
+      if (comparePositions(segment, from) < 0 || segment.index > span.to.index) continue;
+      if (endsBefore(segment)) return exactly(before);
+      for (const mark of segment.header.marks.filter(({ index }) => index >= before.index)) {
+        if (!isPast(mark)) before = pointOf(mark);
+        else if (axis !== "timeMs") return exactly({ ...pointOf(mark), [axis]: value });
+        else return { point: before, ...judged(before, mark, goal) };
+      }
     }
   }
+  if (damage !== undefined) throw damage;
+  if (before.index < span.to.index)
+    throw new ObjectError(
+      logFolder(id),
+      `missing log segment with entry ${before.index + 1}; it may have expired meanwhile`,
+    );
   return exactly(axis === "timeMs" ? before : { ...span.to, [axis]: value });
 }
 

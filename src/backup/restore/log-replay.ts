@@ -1,13 +1,14 @@
 /** Replays a history's segments onto a base, checking the links, revisions and key hashes that the writers recorded. */
+
 import { humanBytes } from "../../base/text/human-bytes.ts";
-import { type Archive, orObjectError, type Segment, type StoredSegment } from "../archive/archive.ts";
+import { type Archive, type Segment, type StoredSegment, VanishedError } from "../archive/archive.ts";
 import { anchorAfter, anchorsDiffer } from "../archive/entries.ts";
 import { type BaseManifest, ObjectError } from "../archive/envelope.ts";
+import { readLog } from "../archive/log-reader.ts";
 import { logFolder, type Point } from "../archive/object-names.ts";
 import { pointText } from "../moment.ts";
 import { ReplayedDatabase, type ReplayOptions } from "../replay/replayed-database.ts";
 import { writeChunks } from "../replay/snapshot-checksum.ts";
-import { prefetched } from "../store/object-store.ts";
 import type { ToolEnvironment } from "../tool-environment.ts";
 
 export interface ProgressOptions {
@@ -52,35 +53,29 @@ export async function replayLog(archive: Archive, database: ReplayedDatabase, ra
   if (isDone()) return;
   let reached: Point & { readonly anchor: string } = base;
   let damage: ObjectError | undefined;
-  const read = async (stored: StoredSegment) => ({ stored, segment: await orObjectError(archive.readSegment(stored)) });
-  for await (const { stored, segment } of prefetched(segmentsToRead(archive, range), read)) {
+  const isWanted = ({ afterIndex, index }: StoredSegment): boolean => afterIndex < Math.min(index, untilIndex);
+  const from = { index: base.index + 1, timeMs: 0 };
+  for await (const { stored, read } of readLog(archive, { history, from, untilIndex, isWanted })) {
     // Another writer's segment, later in key order, may still cover a damaged or missing one.
     if (stored.index <= database.index || stored.afterIndex > database.index) continue;
-    if (segment instanceof ObjectError) {
-      damage = segment;
+    const segments = await read();
+    if (segments instanceof ObjectError) {
+      damage = segments;
       continue;
     }
-    await applySegment(archive, database, segment, reached.anchor, range);
-    if (isDone()) return;
-    reached = stored;
+    for (const segment of segments) {
+      if (segment.index <= database.index || segment.afterIndex > database.index) continue;
+      await applySegment(archive, database, segment, reached.anchor, range);
+      if (isDone()) return;
+      reached = segment;
+    }
     damage = undefined;
     range.onProgress?.(`replaying: ${database.index - base.index} of ${untilIndex - base.index} entries`);
   }
+  if (await archive.hasExpired(history, base)) throw new VanishedError(base.key, "expired while it was being read");
   damage ??= new ObjectError(logFolder(history), `missing log segment with entry ${database.index + 1}`);
   damage.message += `\n  nearest before: ${pointText(reached)}`;
   throw damage;
-}
-
-async function* segmentsToRead(
-  archive: Archive,
-  { history, base, untilIndex }: LogRange,
-): AsyncGenerator<StoredSegment> {
-  let beyond = 0;
-  for await (const segment of archive.segments(history, { index: base.index + 1, timeMs: 0 })) {
-    if (segment.afterIndex < Math.min(segment.index, untilIndex)) yield segment;
-    // Writers overlap only briefly, so the rest of a long archive need not be listed.
-    else if (segment.afterIndex >= untilIndex && ++beyond > 1000) return;
-  }
 }
 
 async function applySegment(

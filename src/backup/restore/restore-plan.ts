@@ -1,6 +1,6 @@
 /** Resolves a target to a history, a point in it and the bases to start from, or says why it cannot be restored. */
 import type { Archive } from "../archive/archive.ts";
-import { type Catalog, type History, listArchive } from "../archive/catalog.ts";
+import { type Catalog, type History, listArchive, listEnds, listNamed } from "../archive/catalog.ts";
 import type { BaseManifest } from "../archive/envelope.ts";
 import { comparePositions, type Point } from "../archive/object-names.ts";
 import { type Lineage, lineOf, parentOf, uncertainAncestors } from "../lineage/lineage.ts";
@@ -37,8 +37,8 @@ export interface RestorePlan {
 type Found = Omit<Location, "evidence">;
 
 /** Needs no private key. Rejects with ToolError, which is a HistoryChoiceError if --history would help. */
-export async function planRestore(archive: Archive, target: RestoreTarget, known?: Catalog): Promise<RestorePlan> {
-  const catalog = known ?? (await listArchive(archive));
+export async function planRestore(archive: Archive, target: RestoreTarget, catalog?: Catalog): Promise<RestorePlan> {
+  if (catalog === undefined) return await listAndPlan(archive, target);
   const histories = selectHistories(catalog, target.history);
   const axis = (["timeMs", "revision", "index"] as const).find((each) => target[each] !== undefined);
   const goal = axis === undefined ? undefined : { axis, value: target[axis]! };
@@ -63,6 +63,29 @@ export async function planRestore(archive: Archive, target: RestoreTarget, known
     origin: restoreOrigin(catalog.lineage, parent, goal !== undefined && point.index < history.end.index),
     warnings: [...history.problems, ...found.warnings],
   };
+}
+
+/** Like {@link planRestore}, and lists no more than the target needs. */
+export async function listAndPlan(
+  archive: Archive,
+  target: RestoreTarget,
+  onProgress?: (text: string) => void,
+): Promise<RestorePlan> {
+  if ((target.timeMs ?? target.revision ?? target.index) !== undefined)
+    return await planRestore(archive, target, await listNamed(archive, target.history, onProgress));
+  const ends = await listEnds(archive, onProgress);
+  const [head, ...rivals] =
+    target.history === undefined ? headsOf(ends) : ends.histories.filter(({ id }) => id.includes(target.history!));
+  // Refusals describe whole histories.
+  if (head === undefined || rivals.length > 0 || head.problems.length + head.gaps.length > 0)
+    return await planRestore(archive, target, await listArchive(archive, onProgress));
+  const plan = await planRestore(archive, target, ends);
+  const tip = ends.lineage.outlines.find(({ id }) => id === head.id)?.tip;
+  // Older bases stand in for a damaged one. Replay notices if the log after them has a hole.
+  const older = head.bases.filter(
+    (base) => tip && base.index >= tip.startIndex && comparePositions(base, plan.bases[0]!) < 0,
+  );
+  return { ...plan, bases: [...older, ...plan.bases] };
 }
 
 /** All histories, or the named one. Throws ToolError if there is none. */

@@ -1,6 +1,9 @@
 /** Looks up when revisions were written. Needs no private key. */
+
 import type { Archive, StoredSegment } from "../archive/archive.ts";
-import { prefetched } from "../store/object-store.ts";
+import { ObjectError } from "../archive/envelope.ts";
+import { readLog } from "../archive/log-reader.ts";
+import { isMerged } from "../archive/object-names.ts";
 
 /**
  * Maps each revision to the time by which it was applied, in Unix milliseconds. Revisions from before the archived log
@@ -12,21 +15,31 @@ export async function timesOfRevisions(
   revisions: Iterable<number>,
 ): Promise<Map<number, number>> {
   const times = new Map<number, number>();
-  const read = async (segment: Holder) => ({ ...segment, ...(await archive.readSegment(segment)) });
-  for await (const { wanted, header } of prefetched(holders(archive, history, revisions), read))
-    for (const revision of wanted) times.set(revision, header.marks.find((mark) => mark.revision >= revision)!.timeMs);
+  const descending = [...revisions].sort((a, b) => b - a);
+  const unlisted = [...descending];
+  const isWanted = ({ revision }: StoredSegment): boolean => takeUpTo(unlisted, revision).length > 0;
+  const query = { history, from: { index: 0, timeMs: 0 }, untilIndex: Number.POSITIVE_INFINITY, isWanted };
+  let previousIndex = -1;
+  for await (const { stored, read } of readLog(archive, query)) {
+    const oldest = descending.at(-1);
+    if (oldest === undefined) break;
+    if (oldest > stored.revision || (stored.afterIndex > previousIndex && !isMerged(stored))) {
+      takeUpTo(descending, stored.revision);
+      previousIndex = stored.index;
+      continue;
+    }
+    const segments = await read();
+    if (segments instanceof ObjectError) throw segments;
+    for (const { afterIndex, index, header } of segments) {
+      for (const mark of header.marks)
+        for (const revision of takeUpTo(descending, mark.revision))
+          if (afterIndex <= previousIndex) times.set(revision, mark.timeMs);
+      previousIndex = index;
+    }
+  }
   return times;
 }
 
-type Holder = StoredSegment & { readonly wanted: readonly number[] };
-
-async function* holders(archive: Archive, history: string, revisions: Iterable<number>): AsyncGenerator<Holder> {
-  const descending = [...revisions].sort((a, b) => b - a);
-  let previousIndex = -1;
-  for await (const segment of archive.segments(history, { index: 0, timeMs: 0 })) {
-    if (descending.length === 0) return;
-    const wanted = descending.splice(descending.findLastIndex((revision) => revision > segment.revision) + 1);
-    if (wanted.length > 0 && segment.afterIndex <= previousIndex) yield { ...segment, wanted };
-    previousIndex = segment.index;
-  }
+function takeUpTo(descending: number[], revision: number): number[] {
+  return descending.splice(descending.findLastIndex((each) => each > revision) + 1);
 }

@@ -1,7 +1,7 @@
 /** Builds the database of a past moment from an archive. */
 import { parentOf } from "../../base/text/parent-path.ts";
 import { withClosing } from "../../io/closing.ts";
-import { type Archive, KeyError, orObjectError } from "../archive/archive.ts";
+import { type Archive, KeyError, orObjectError, VanishedError } from "../archive/archive.ts";
 import { listArchive } from "../archive/catalog.ts";
 import { ObjectError } from "../archive/envelope.ts";
 import type { Point } from "../archive/object-names.ts";
@@ -9,7 +9,7 @@ import type { ReplayOptions } from "../replay/replayed-database.ts";
 import { appendChecksum } from "../replay/snapshot-checksum.ts";
 import { type ToolEnvironment, ToolError } from "../tool-environment.ts";
 import { openBase, type ProgressOptions, replayLog } from "./log-replay.ts";
-import { planRestore, type RestorePlan, type RestoreTarget } from "./restore-plan.ts";
+import { listAndPlan, planRestore, type RestorePlan, type RestoreTarget } from "./restore-plan.ts";
 
 export interface SnapshotOptions extends ReplayOptions, ProgressOptions {
   /** Starts from the oldest base that leads to the target. With `skipCompactions` this keeps the most key history. */
@@ -33,7 +33,10 @@ export async function snapshotAt(
   options: SnapshotOptions = {},
 ): Promise<Reached> {
   const { fileSystem } = environment;
-  const plan = await planRestore(archive, target, await listArchive(archive, options.onProgress));
+  const plan =
+    options.oldestBase === true
+      ? await planRestore(archive, target, await listArchive(archive, options.onProgress))
+      : await listAndPlan(archive, target, options.onProgress);
   const partial = `${path}.part`;
   try {
     const reached = await buildDatabase(environment, archive, plan, partial, options);
@@ -63,7 +66,7 @@ export async function buildDatabase(
       damaged.push(database.message);
       continue;
     }
-    return await withClosing(database, async () => {
+    const replay = withClosing(database, async () => {
       let wrongHash: string | undefined;
       await replayLog(archive, database, {
         history: history.id,
@@ -95,6 +98,10 @@ export async function buildDatabase(
         warnings,
       };
     });
+    const reached = await orObjectError(replay);
+    if (!(reached instanceof ObjectError)) return reached;
+    if (!(reached instanceof VanishedError)) throw reached;
+    damaged.push(reached.message);
   }
   throw new ToolError(damaged.join("\n"));
 }

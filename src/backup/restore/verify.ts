@@ -4,13 +4,13 @@ import { type Archive, orObjectError, type Segment, type StoredSegment } from ".
 import type { History } from "../archive/catalog.ts";
 import { anchorAfter, anchorsDiffer, UNKNOWN_ANCHOR } from "../archive/entries.ts";
 import { type BaseManifest, ObjectError, requireKnownVersion } from "../archive/envelope.ts";
+import { readLog } from "../archive/log-reader.ts";
 import { type StateDigest, stateDigest } from "../replay/state-digest.ts";
-import { prefetched } from "../store/object-store.ts";
 import type { ToolEnvironment } from "../tool-environment.ts";
 import { openBase, type ProgressOptions, replayLog } from "./log-replay.ts";
 
 /** Segments are compared with so many before them. */
-const RECENT_SEGMENTS = 256;
+const RECENT_SEGMENTS = 512;
 
 export interface VerifyOptions extends ProgressOptions {
   /** A temporary file for the trial replay. Without it nothing is replayed. */
@@ -30,7 +30,7 @@ export async function* verifyHistory(
   for (const [i, base] of history.bases.entries()) {
     const onBytes = (): void => onProgress?.(`checking base ${i + 1} of ${history.bases.length}`);
     const error = await orObjectError(checkBase(archive, base, onBytes));
-    if (error !== undefined) yield error.message;
+    if (error !== undefined && !(await archive.hasExpired(history.id, base))) yield error.message;
   }
 }
 
@@ -48,17 +48,24 @@ async function* checkSegments(
   const { floor } = await archive.baseFiles(history.id);
   const recent: Link[] = [];
   let checked = 0;
-  const read = (stored: StoredSegment) => orObjectError(archive.readSegment(stored));
-  for await (const segment of prefetched(archive.segments(history.id, floor), read)) {
+  const untilIndex = history.end.index;
+  const isWanted = ({ afterIndex }: StoredSegment): boolean => afterIndex <= untilIndex;
+  for await (const { stored, read } of readLog(archive, { history: history.id, from: floor, untilIndex, isWanted })) {
+    if (!isWanted(stored)) continue;
     onProgress?.(`checking object ${++checked} of ${history.objects}`);
-    if (segment instanceof ObjectError) {
-      yield segment.message;
+    const segments = await read();
+    if (segments instanceof ObjectError) {
+      yield segments.message;
       continue;
     }
-    const error = await orObjectError(checkLinks(archive, segment, [...history.bases, ...recent]));
-    if (error !== undefined) yield error.message;
-    if (recent.push({ key: segment.key, index: segment.index, anchor: segment.anchor }) > RECENT_SEGMENTS)
-      recent.shift();
+    const problems = new Set<string>();
+    for (const segment of segments) {
+      const error = await orObjectError(checkLinks(archive, segment, [...history.bases, ...recent]));
+      if (error !== undefined) problems.add(error.message);
+      if (recent.push({ key: segment.key, index: segment.index, anchor: segment.anchor }) > RECENT_SEGMENTS)
+        recent.shift();
+    }
+    yield* problems;
   }
 }
 
@@ -99,7 +106,7 @@ async function* replayBases(
   };
   for (const [i, base] of bases.entries()) {
     const error = await orObjectError(replay(base, bases[i + 1]?.index ?? Number.POSITIVE_INFINITY));
-    if (error !== undefined) yield error.message;
+    if (error !== undefined && !(await archive.hasExpired(id, base))) yield error.message;
   }
 }
 

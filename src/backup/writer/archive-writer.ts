@@ -2,6 +2,7 @@
  * Everything that a writer does to an archive. Arguments and results are plain data, so that a member can call it in
  * a worker (`worker-writer.ts`), away from its event loop.
  */
+
 import type { Encrypter } from "age-encryption";
 import { assert } from "../../base/assert.ts";
 import type { KeyValueHash } from "../../core/mvcc/hash.ts";
@@ -29,6 +30,7 @@ import { type Outline, readOutlines } from "../lineage/outline.ts";
 import { withoutContents } from "../lineage/samples.ts";
 import type { ObjectStore } from "../store/object-store.ts";
 import { BaseUpload, compress } from "./base-upload.ts";
+import { MergePass, type MergeRequest, type MergeResult } from "./merging.ts";
 import { type Expiry, expire, type RetentionWindow } from "./retention.ts";
 
 export interface NewSegment extends Pick<SegmentHeader, "previousAnchor" | "minLeaseTtlSeconds" | "marks" | "runMs"> {
@@ -56,6 +58,8 @@ export interface ArchiveWriter {
   newestBase(history: string): Promise<BaseManifest | undefined>;
   /** The running time that the segment at this position records, or else the newest base; 0 if neither does. */
   runMsAt(history: string, position: Position): Promise<number>;
+  /** Whether the segment at this position or the newest base is encrypted. */
+  isEncryptedAt(history: string, position: Position): Promise<boolean>;
   putSegment(history: string, segment: NewSegment, entries: Uint8Array): Promise<void>;
   /** One base is written at a time. */
   beginBase(history: string, base: NewBase): Promise<void>;
@@ -65,6 +69,7 @@ export interface ArchiveWriter {
   /** Does nothing unless a base is unfinished. */
   abortBase(): Promise<void>;
   expire(history: string, cutoffMs: number, window?: RetentionWindow): Promise<Expiry>;
+  merge(request: MergeRequest): Promise<MergeResult>;
   close(): Promise<void>;
 }
 
@@ -72,14 +77,16 @@ export class StoreWriter implements ArchiveWriter {
   readonly #store: ObjectStore;
   readonly #archive: Archive;
   readonly #encrypter: Encrypter | undefined;
+  readonly #yieldTurn: () => Promise<void>;
   #base:
     | { readonly upload: BaseUpload; readonly known: Position & Pick<BaseManifest, "key" | "isEncrypted"> }
     | undefined;
 
-  constructor(store: ObjectStore, encrypter?: Encrypter) {
+  constructor(store: ObjectStore, encrypter?: Encrypter, yieldTurn: () => Promise<void> = () => Promise.resolve()) {
     this.#store = store;
     this.#archive = new Archive(store);
     this.#encrypter = encrypter;
+    this.#yieldTurn = yieldTurn;
     this.#base = undefined;
   }
 
@@ -110,12 +117,20 @@ export class StoreWriter implements ArchiveWriter {
   }
 
   async runMsAt(history: string, position: Position): Promise<number> {
+    return (await this.#headerAt(history, position))?.runMs ?? (await this.newestBase(history))?.runMs ?? 0;
+  }
+
+  async isEncryptedAt(history: string, position: Position): Promise<boolean> {
+    const headers = await Promise.all([this.#headerAt(history, position), this.newestBase(history)]);
+    return headers.some((header) => header?.isEncrypted === true);
+  }
+
+  async #headerAt(history: string, position: Position): Promise<SegmentHeader | undefined> {
     for await (const stored of this.#archive.segments(history, position)) {
-      const segment = await orObjectError(this.#archive.readSegment(stored));
-      if (!(segment instanceof ObjectError) && segment.header.runMs !== undefined) return segment.header.runMs;
-      break;
+      const segments = await orObjectError(this.#archive.readSegments(stored));
+      return segments instanceof ObjectError ? undefined : segments.at(-1)?.header;
     }
-    return (await this.newestBase(history))?.runMs ?? 0;
+    return undefined;
   }
 
   async putSegment(history: string, { name, hashes, ...rest }: NewSegment, entries: Uint8Array): Promise<void> {
@@ -159,6 +174,10 @@ export class StoreWriter implements ArchiveWriter {
 
   expire(history: string, cutoffMs: number, window?: RetentionWindow): Promise<Expiry> {
     return expire(this.#archive, history, cutoffMs, window);
+  }
+
+  merge(request: MergeRequest): Promise<MergeResult> {
+    return new MergePass(this.#archive, request, this.#yieldTurn).run();
   }
 
   close(): Promise<void> {

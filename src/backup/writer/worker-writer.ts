@@ -24,12 +24,14 @@ export async function startWorkerWriter(settings: WriterSettings): Promise<Archi
     newestSegment: (...args) => thread.call("newestSegment", args),
     newestBase: (...args) => thread.call("newestBase", args),
     runMsAt: (...args) => thread.call("runMsAt", args),
+    isEncryptedAt: (...args) => thread.call("isEncryptedAt", args),
     putSegment: (...args) => thread.call("putSegment", args),
     beginBase: (...args) => thread.call("beginBase", args),
     appendBase: (...args) => thread.call("appendBase", args),
     finishBase: (...args) => thread.call("finishBase", args),
     abortBase: () => thread.call("abortBase", []),
     expire: (...args) => thread.call("expire", args),
+    merge: (...args) => thread.call("merge", args),
     close: () => thread.close(),
   };
 }

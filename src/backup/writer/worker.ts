@@ -1,5 +1,6 @@
 /** The entry point of the worker thread that compresses, encrypts and uploads for a member. */
 
+import { setImmediate } from "node:timers/promises";
 import { parentPort, workerData } from "node:worker_threads";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { loadEncrypter } from "../archive/encryption.ts";
@@ -29,7 +30,7 @@ export interface WorkerReply {
 let opening: Promise<ArchiveWriter> | undefined;
 
 async function open({ url, recipients }: WriterSettings): Promise<ArchiveWriter> {
-  return new StoreWriter(await openStore(url), await loadEncrypter(recipients));
+  return new StoreWriter(await openStore(url), await loadEncrypter(recipients), setImmediate);
 }
 
 async function handle({ id, method, args }: WorkerCall): Promise<WorkerReply> {

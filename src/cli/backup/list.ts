@@ -1,5 +1,5 @@
 /** `etcdutl backup list`. */
-import { type History, listArchive } from "../../backup/archive/catalog.ts";
+import { type History, listNamed } from "../../backup/archive/catalog.ts";
 import type { Period } from "../../backup/archive/coverage.ts";
 import type { Lineage } from "../../backup/lineage/lineage.ts";
 import { pointText } from "../../backup/moment.ts";
@@ -11,12 +11,14 @@ import type { Invocation } from "../cobra/command.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { conflictLines, firstLines, resultFormat, withProgress } from "./backup-output.ts";
 
+const ENCRYPTION_TEXTS = { all: "encrypted", partial: "partly in plaintext", none: "not encrypted" } as const;
+
 export async function list({ environment, stdout }: CommandSurroundings, { args, flags }: Invocation): Promise<void> {
   const format = resultFormat(flags);
-  const catalog = await withArchive(args[0]!, flags, (archive) =>
-    withProgress(environment.clock, (show) => listArchive(archive, show)),
-  );
   const name = historyOf(flags);
+  const catalog = await withArchive(args[0]!, flags, (archive) =>
+    withProgress(environment.clock, (show) => listNamed(archive, name, show)),
+  );
   const histories = name === undefined ? catalog.histories : selectHistories(catalog, name);
   const { lineage, ...listing } = catalog;
   const lines = [
@@ -38,7 +40,7 @@ function lineageLines(lineage: Lineage, id: string): string[] {
 
 function historyLines(history: History): string[] {
   const { id, clusterId, kind, bytes, objects, bases, periods, gaps, clockSteps, problems } = history;
-  const encryption = bases.some((base) => base.isEncrypted) ? "encrypted" : "not encrypted";
+  const encryption = ENCRYPTION_TEXTS[history.encryption];
   const rows = periods.flatMap((period, i) => {
     if (kind === "snapshots") return `  snapshot    ${pointText(period.from)}, ${humanBytes(bases[i]!.bytes)}`;
     return [

@@ -1,9 +1,8 @@
 /** `etcdutl backup restore`. */
 import type { Archive } from "../../backup/archive/archive.ts";
-import { listArchive } from "../../backup/archive/catalog.ts";
 import { momentText, parseMoment, pointText } from "../../backup/moment.ts";
 import { defaultRevisionBump, restoreMember } from "../../backup/restore/restore-member.ts";
-import { planRestore, type RestoreTarget } from "../../backup/restore/restore-plan.ts";
+import { listAndPlan, type RestoreTarget } from "../../backup/restore/restore-plan.ts";
 import { type Reached, snapshotAt } from "../../backup/restore/snapshot-at.ts";
 import { requireVacant } from "../../backup/snapshot/restore-staging.ts";
 import { type CommandSurroundings, type ToolEnvironment, ToolError } from "../../backup/tool-environment.ts";
@@ -95,7 +94,7 @@ async function toDataDir({ environment, archive, flags, target, onProgress }: Re
   const walDir = flags.text("wal-dir");
   // First, so that the commands of a refusal among histories work.
   await requireVacant(environment.fileSystem, dataDir);
-  const plan = await planRestore(archive, target, await listArchive(archive, onProgress));
+  const plan = await listAndPlan(archive, target, onProgress);
   const members = cleanUrlList(flags.text("initial-cluster"));
   const revisionBump = givenNumber(flags, "bump-revision") ?? defaultRevisionBump(plan);
   // The info lines of `snapshot restore` would bury the result.

@@ -1,6 +1,6 @@
 /** `etcdutl backup verify`. */
 import type { Archive } from "../../backup/archive/archive.ts";
-import { listArchive } from "../../backup/archive/catalog.ts";
+import { listNamed } from "../../backup/archive/catalog.ts";
 import { selectHistories } from "../../backup/restore/restore-plan.ts";
 import { type VerifyOptions, verifyHistory } from "../../backup/restore/verify.ts";
 import { type CommandSurroundings, type ToolEnvironment, ToolError } from "../../backup/tool-environment.ts";
@@ -19,6 +19,8 @@ interface Report {
   readonly foreign: readonly string[];
   /** The ends of the lines of descent. */
   readonly heads: readonly string[];
+  /** Histories with both encrypted objects and others. */
+  readonly partlyPlaintext: readonly string[];
 }
 
 const LEVELS = {
@@ -40,6 +42,7 @@ export async function verify({ environment, stdout }: CommandSurroundings, { arg
     : check());
   const lines = [...firstLines("problem", report.problems), ...firstLines("ignored foreign object", report.foreign)];
   if (report.gaps > 0) lines.push(`gaps: ${report.gaps}; 'etcdutl backup list' shows them`);
+  lines.push(...report.partlyPlaintext.map((id) => `warning: history ${id} is partly in plaintext`));
   lines.push(...conflictLines(report, args[0]!));
   if (report.ok) lines.push(`OK: ${report.objects} objects ${LEVELS[report.level]}`);
   stdout(format(report, lines));
@@ -52,7 +55,7 @@ async function reportOn(
   name: string | undefined,
   options: VerifyOptions,
 ): Promise<Report> {
-  const catalog = await listArchive(archive, options.onProgress);
+  const catalog = await listNamed(archive, name, options.onProgress);
   const histories = selectHistories(catalog, name);
   const { outlines, heads } = catalog.lineage;
   const problems = outlines.flatMap((each) => (histories.some(({ id }) => id === each.id) ? each.problems : []));
@@ -60,7 +63,8 @@ async function reportOn(
     for await (const problem of verifyHistory(environment, archive, history, options)) problems.push(problem);
   const bases = histories.flatMap((history) => history.bases);
   if (bases.length === 0) problems.push("the archive has no complete base");
-  const decoded = bases.every((base) => archive.canDecode(base)) ? "contents" : "checksums";
+  const isEncrypted = histories.some(({ encryption }) => encryption !== "none");
+  const decoded = archive.canDecode({ isEncrypted }) ? "contents" : "checksums";
   return {
     ok: problems.length === 0,
     objects: histories.reduce((sum, { objects }) => sum + objects, 0),
@@ -69,5 +73,6 @@ async function reportOn(
     problems,
     foreign: catalog.foreign,
     heads,
+    partlyPlaintext: histories.filter(({ encryption }) => encryption === "partial").map(({ id }) => id),
   };
 }

@@ -22,12 +22,18 @@ export function* checkBackupEvidence(survey: Survey): Results {
       reported.add(history);
       yield rivalHistories(url || "BACKUP_URL", `${nameOf(member)} ships to history ${history}`, history);
     }
+    if (metricValue(metrics, "etcd_ts_backup_lacks_recipient") === 1)
+      yield {
+        ...plaintext(`${nameOf(member)} has no --backup-recipient, so whatever it ships is in plaintext`),
+        memberId: member.id,
+      };
     const timeMs = 1000 * (metricValue(metrics, RESTORABLE_TIME) ?? 0);
     if (isInFuture(survey, timeMs)) yield { ...clockAhead(nameOf(member), timeMs), memberId: member.id };
   }
   const { url = "", newestMs, heads = [] } = survey.archive ?? {};
   if (heads.length > 1 && reported.size === 0)
     yield rivalHistories(url, `the candidates are ${heads.join(", ")}`, "ID");
+  if (survey.archive?.isPartlyPlaintext === true) yield plaintext("part of the current history is in plaintext");
   if (newestMs?.ok === true && isInFuture(survey, newestMs.value)) yield clockAhead("the archive", newestMs.value);
 }
 
@@ -58,6 +64,20 @@ function clockAhead(subject: string, timeMs: number): Finding {
     evidence: [`the newest restorable time is ${new Date(timeMs).toISOString()}`],
     remedy: [
       { text: "Correct the clock of the member, the backup job or this machine. Until then, use --to-revision." },
+    ],
+  };
+}
+
+function plaintext(evidence: string): Finding {
+  return {
+    code: "backup-plaintext",
+    severity: "warning",
+    summary: "an encrypted backup is also written without encryption",
+    evidence: [evidence],
+    remedy: [
+      {
+        text: "Give every member --backup-recipient, and every backup job --recipient. Stored plaintext stays until it expires.",
+      },
     ],
   };
 }

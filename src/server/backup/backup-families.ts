@@ -11,6 +11,11 @@ export function backupFamilies(families: MetricFamilies, backup: ContinuousBacku
   families.gauge("etcd_ts_backup_is_shipping", "Whether this member ships the backup (1) or stands by (0).", () =>
     backup === undefined ? [] : Number(backup.isShipping),
   );
+  families.gauge(
+    "etcd_ts_backup_lacks_recipient",
+    "Whether this member has no --backup-recipient although its history was encrypted (1).",
+    () => (backup === undefined ? [] : Number(backup.lacksRecipient)),
+  );
   families.counter(
     "etcd_ts_backup_failures_total",
     "Failed or overdue operations on the backup store.",

@@ -16,7 +16,13 @@ export interface BackupParts {
 
 const REPEAT_MS = 60_000;
 
-type Task = "ship the log" | "upload a base" | "remove expired objects" | "compare the histories" | "record the origin";
+type Task =
+  | "ship the log"
+  | "upload a base"
+  | "merge segments"
+  | "remove expired objects"
+  | "compare the histories"
+  | "record the origin";
 
 /** Counts every failure, and logs that of each task once a minute. */
 export class FailureLog {

@@ -15,6 +15,9 @@ export interface BackupTuning {
   readonly stopMs: number;
   readonly segmentBytes: number;
   readonly queueBytes: number;
+  /** The limits of a merged segment. */
+  readonly mergeSegments: number;
+  readonly mergeBytes: number;
   /** A base is due when any of these three is reached. */
   readonly baseMs: number;
   readonly baseEntries: number;
@@ -30,6 +33,8 @@ export const BACKUP_TUNING: BackupTuning = {
   stopMs: 5000,
   segmentBytes: 4 << 20,
   queueBytes: 32 << 20,
+  mergeSegments: 300,
+  mergeBytes: 16 << 20,
   baseMs: 6 * 3_600_000,
   baseEntries: 1_000_000,
   baseLogBytes: 2 ** 30,
@@ -40,5 +45,9 @@ export function tuningOf(config: MemberConfig, changes: Partial<BackupTuning> = 
   const shipMs = changes.intervalMs ?? config.backupIntervalMs;
   // The cache size follows the container's memory limit.
   const queueBytes = Math.min(BACKUP_TUNING.queueBytes, config.backendCacheBytes / 4);
-  return { ...BACKUP_TUNING, shipMs, queueBytes, ...changes };
+  // A merged segment expires as a whole, so it spans about a hundredth of a short retention.
+  const fitting = Math.max(10, Math.floor((config.backupRetentionMs || Number.POSITIVE_INFINITY) / 100 / shipMs));
+  const mergeSegments = Math.min(BACKUP_TUNING.mergeSegments, fitting);
+  const mergeBytes = Math.min(BACKUP_TUNING.mergeBytes, queueBytes / 2);
+  return { ...BACKUP_TUNING, shipMs, queueBytes, mergeSegments, mergeBytes, ...changes };
 }

@@ -25,6 +25,8 @@ import { BaseKeeper } from "./base-keeper.ts";
 import { HistoryTracker, type Tip } from "./history-tracker.ts";
 import { LineageKeeper } from "./lineage-keeper.ts";
 import { LocalLog } from "./local-log.ts";
+import { MergeKeeper } from "./merge-keeper.ts";
+import { RecipientCheck } from "./recipient-check.ts";
 import { RunningTime } from "./running-time.ts";
 import { SegmentShipper } from "./segment-shipper.ts";
 
@@ -42,6 +44,8 @@ export class ContinuousBackup implements Job {
   readonly #tracker: HistoryTracker;
   readonly #bases: BaseKeeper;
   readonly #segments: SegmentShipper;
+  readonly #merges: MergeKeeper;
+  readonly #recipients: RecipientCheck;
   readonly #lineage: LineageKeeper;
   readonly #runningTime: RunningTime;
   #timer: Timer | undefined;
@@ -63,6 +67,8 @@ export class ContinuousBackup implements Job {
       failures: new FailureLog(member),
     };
     this.#tracker = new HistoryTracker(this.#parts);
+    this.#merges = new MergeKeeper(this.#parts);
+    this.#recipients = new RecipientCheck(this.#parts);
     this.#lineage = new LineageKeeper(this.#parts, this.#tracker, fileSystem);
     this.#runningTime = new RunningTime(this.#parts);
     this.#bases = new BaseKeeper(this.#parts, this.#runningTime, () => {
@@ -103,6 +109,10 @@ export class ContinuousBackup implements Job {
 
   get isShipping(): boolean {
     return this.#state.role === "shipping";
+  }
+
+  get lacksRecipient(): boolean {
+    return this.#recipients.isLacking;
   }
 
   get url(): string {
@@ -169,6 +179,7 @@ export class ContinuousBackup implements Job {
     const succeeded = await failures.attempt("ship the log", async () => {
       await this.#lineage.origin();
       if (isPollDue(this.#state, this.#view())) await this.#poll();
+      await this.#recipients.check(this.#tracker.tip);
       const step = shippingStep(this.#state, this.#view());
       if (step.kind === "takeOver") await this.#takeOver(step.mayLeaveGap);
       await this.#lineage.maintain(this.#state.role === "following");
@@ -226,6 +237,7 @@ export class ContinuousBackup implements Job {
     }
     await this.#bases.refresh(this.#tracker.knownTip, true);
     this.#record({ kind: "tookOver" });
+    this.#merges.tookOver();
   }
 
   async #hasEntryAfter({ index }: Tip): Promise<boolean> {
@@ -241,7 +253,11 @@ export class ContinuousBackup implements Job {
     const { kind } = shippingStep(this.#state, this.#view());
     if (kind === "heartbeat") await this.#segments.heartbeat();
     const lacksEntries = kind === "shipEntries" && !(await this.#segments.shipEntries());
-    if (this.#tracker.tip !== tip) this.#record({ kind: "shipped", startMs: this.#roundStartMs });
+    if (this.#tracker.tip !== tip) {
+      this.#record({ kind: "shipped", startMs: this.#roundStartMs });
+      this.#merges.shipped();
+    }
+    this.#merges.maintain(tip.history);
     if (lacksEntries) this.#record({ kind: "lacksEntries" });
   }
 

@@ -28,6 +28,13 @@ export const BACKUP_OPTIONS = {
     help: "How often new writes are uploaded (100ms to 1m). A longer interval costs less, and a disaster loses more.",
     check: (ms: number): string | undefined => (ms >= 100 && ms <= 60_000 ? undefined : "must be between 100ms and 1m"),
   },
+  backupMerge: {
+    name: "backup-merge",
+    kind: "bool",
+    default: "true",
+    needs: "backup-url",
+    help: "Merge old log segments of the backup into larger objects.",
+  },
   backupRecipients: {
     name: "backup-recipient",
     kind: "strings",

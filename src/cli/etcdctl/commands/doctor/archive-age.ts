@@ -1,6 +1,6 @@
 /** `doctor --backup-url`: the newest backup in an archive, for clusters that do not report one in their metrics. */
 import { setTimeout as delay } from "node:timers/promises";
-import { listArchive } from "../../../../backup/archive/catalog.ts";
+import { listEnds } from "../../../../backup/archive/catalog.ts";
 import { openArchive } from "../../../../backup/open-archive.ts";
 import { reasonOf } from "../../../../base/errors/failure-reason.ts";
 import { type ArchiveSurvey, failure } from "../../../../doctor/survey.ts";
@@ -14,7 +14,7 @@ export async function surveyBackup(
   try {
     const archive = await openArchive(url);
     const timeout = delay(timeoutMs, undefined, { ref: false });
-    const catalog = await Promise.race([listArchive(archive), timeout]).finally(() => archive.close());
+    const catalog = await Promise.race([listEnds(archive), timeout]).finally(() => archive.close());
     if (catalog === undefined)
       return { url, newestMs: failure("timeout", "listing it took longer than --command-timeout") };
     const histories = catalog.histories.filter((history) => history.clusterId === (clusterId ?? history.clusterId));
@@ -22,7 +22,8 @@ export async function surveyBackup(
     // A superseded history may have ended by a clock that was ahead.
     const current = histories.filter(({ id }) => heads.includes(id));
     const endsMs = (current.length > 0 ? current : histories).map(({ periods }) => periods.at(-1)?.to.timeMs ?? 0);
-    return { url, newestMs: { ok: true, value: Math.max(0, ...endsMs) }, heads };
+    const isPartlyPlaintext = current.some(({ encryption }) => encryption === "partial");
+    return { url, newestMs: { ok: true, value: Math.max(0, ...endsMs) }, heads, isPartlyPlaintext };
   } catch (error) {
     return { url, newestMs: failure("other", reasonOf(error)) };
   }

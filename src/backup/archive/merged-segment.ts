@@ -1,0 +1,56 @@
+/**
+ * A merged segment holds consecutive segments byte for byte, so merging needs no key. It is named like one long
+ * segment, which earlier releases list and expire correctly. Its envelope has format 2, which they refuse to read.
+ *
+ *   etcd-ts-backup 2 LENGTH SHA256 \n
+ *   {"key": ..., "parts": [{"key": ..., "bytes": ...}, ...]} \n
+ *   the parts, each with its own envelope
+ */
+import type { StoredObject } from "../store/object-store.ts";
+import { type Header, ObjectError, type SegmentHeader, sealChunks, unseal } from "./envelope.ts";
+import { isMerged, parseSegmentKey, type SegmentName } from "./object-names.ts";
+
+const MERGED_FORMAT = 2;
+
+export type StoredSegment = SegmentName & StoredObject;
+
+export interface Segment extends StoredSegment {
+  readonly header: SegmentHeader;
+  readonly payload: Uint8Array;
+}
+
+interface MergedHeader extends Pick<Header, "key"> {
+  readonly parts: readonly StoredObject[];
+}
+
+export interface SealedSegment extends StoredSegment {
+  readonly sealed: Uint8Array;
+}
+
+export function sealMerged(key: string, parts: readonly SealedSegment[]): Uint8Array {
+  const header: MergedHeader = { key, parts: parts.map((part) => ({ key: part.key, bytes: part.sealed.length })) };
+  return sealChunks(
+    MERGED_FORMAT,
+    header,
+    parts.map(({ sealed }) => sealed),
+  );
+}
+
+/** The segments in an object, which is one unless it is merged. Payloads are views of `bytes`. Throws ObjectError. */
+export function unsealSegments(stored: StoredSegment, bytes: Uint8Array): Segment[] {
+  if (!isMerged(stored)) return [unsealSegment(stored, bytes)];
+  const { header, payload } = unseal(stored.key, bytes, MERGED_FORMAT);
+  const [, history = ""] = stored.key.split("/");
+  let at = 0;
+  return (header as Header & MergedHeader).parts.map((part) => {
+    const name = parseSegmentKey(history, part.key);
+    if (name === undefined) throw new ObjectError(stored.key, `foreign object: it holds ${JSON.stringify(part.key)}`);
+    at += part.bytes;
+    return unsealSegment({ ...name, ...part }, payload.subarray(at - part.bytes, at));
+  });
+}
+
+function unsealSegment(stored: StoredSegment, bytes: Uint8Array): Segment {
+  const { header, payload } = unseal(stored.key, bytes);
+  return { ...stored, header: header as SegmentHeader, payload };
+}

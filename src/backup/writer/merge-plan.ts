@@ -1,0 +1,64 @@
+/**
+ * Chooses the segments to merge, from their names. Pure.
+ *
+ * A segment is merged only if it plainly continues the object before it. So the first segment after a gap, a change of
+ * writer, a first base or a step of the clock stays, and the names go on showing the same restorable periods.
+ */
+import type { StoredSegment } from "../archive/merged-segment.ts";
+import { comparePositions, isMerged, type Position, shipperOf } from "../archive/object-names.ts";
+
+export interface MergeLimits {
+  readonly segmentsMax: number;
+  readonly bytesMax: number;
+}
+
+export interface MergePlan {
+  /** Merged segments whose parts may not all have been removed. */
+  readonly unfinished: readonly { readonly merged: StoredSegment; readonly leftovers: readonly StoredSegment[] }[];
+  readonly groups: readonly (readonly StoredSegment[])[];
+  /** Where the next listing starts. */
+  readonly next: Position | undefined;
+}
+
+/** `names` are consecutive in the log's listing. The last `spared` ones are not merged. */
+export function planMerges(names: readonly StoredSegment[], limits: MergeLimits, spared: number): MergePlan {
+  const plain = names.filter((name) => !isMerged(name));
+  const unfinished = names
+    .filter(isMerged)
+    .map((merged) => ({ merged, leftovers: plain.filter((name) => mayHold(merged, name)) }))
+    .filter(({ leftovers }) => leftovers.length > 0);
+  const held = new Set(unfinished.flatMap(({ leftovers }) => leftovers));
+  const groups: StoredSegment[][] = [];
+  let start = 1;
+  let bytes = 0;
+  const closeBefore = (end: number): void => {
+    if (end - start > 1) groups.push(names.slice(start, end));
+    start = end;
+    bytes = 0;
+  };
+  for (let i = 1; i < names.length - spared; i++) {
+    const name = names[i]!;
+    const isMergeable = !isMerged(name) && !held.has(name) && continues(name, names[i - 1]!);
+    if (!isMergeable || bytes + name.bytes > limits.bytesMax) closeBefore(i);
+    bytes += name.bytes;
+    if (!isMergeable || i + 1 - start === limits.segmentsMax) closeBefore(i + 1);
+  }
+  return { unfinished, groups, next: names[start - 1] };
+}
+
+function mayHold(merged: StoredSegment, name: StoredSegment): boolean {
+  return (
+    name.afterIndex >= merged.afterIndex && comparePositions(name, merged) <= 0 && name.writer === shipperOf(merged)
+  );
+}
+
+function continues(name: StoredSegment, previous: StoredSegment): boolean {
+  return (
+    name.afterIndex === previous.index &&
+    name.timeMs >= previous.timeMs &&
+    name.revision >= previous.revision &&
+    name.startIndex === previous.startIndex &&
+    name.isRestorable === previous.isRestorable &&
+    name.writer === shipperOf(previous)
+  );
+}

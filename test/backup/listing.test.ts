@@ -1,0 +1,87 @@
+/** Commands list only the ranges that they need, and tell the truth about encryption. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
+import { Archive } from "../../src/backup/archive/archive.ts";
+import { listEnds } from "../../src/backup/archive/catalog.ts";
+import { segmentKey } from "../../src/backup/archive/object-names.ts";
+import { planRestore } from "../../src/backup/restore/restore-plan.ts";
+import type { StoredObject } from "../../src/backup/store/object-store.ts";
+import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
+import { EMPTY_BYTES } from "../../src/base/bytes.ts";
+import { startEtcd } from "../../src/server/index.ts";
+import { etcdutl } from "../support/etcdutl.ts";
+import { until } from "../support/until.ts";
+import { MemoryStore } from "./memory-store.ts";
+import { HISTORY, pointAt, scratchFolder, writeBase, writeLog } from "./sample-archive.ts";
+
+class CountingStore extends MemoryStore {
+  listed = 0;
+
+  override async *list(folder: string, after?: string): AsyncGenerator<StoredObject> {
+    for await (const object of super.list(folder, after)) {
+      this.listed++;
+      yield object;
+    }
+  }
+}
+
+test("the end of a long log is found without listing it", async () => {
+  for (const [entries, heartbeats] of [
+    [2, 30_000],
+    [1001, 0],
+    [3500, 1000],
+    [1002, 2500],
+  ] as const) {
+    const store = new CountingStore();
+    await writeBase(new StoreWriter(store), 1);
+    const pointOfSecond = (i: number) => ({ ...pointAt(Math.min(i, entries)), timeMs: pointAt(i).timeMs });
+    for (let i = 2; i <= entries + heartbeats; i++) {
+      const rest = {
+        afterIndex: Math.min(i - 1, entries),
+        startIndex: 1,
+        anchor: "0",
+        writer: "1.1",
+        isRestorable: true,
+      };
+      store.objects.set(segmentKey(HISTORY, { ...pointOfSecond(i), ...rest }), EMPTY_BYTES);
+    }
+    const { histories, lineage } = await listEnds(new Archive(store));
+    const end = pointOfSecond(entries + heartbeats);
+    assert.deepEqual([histories[0]!.periods.at(-1)!.to, lineage.outlines[0]!.end], [end, end]);
+    assert.ok(store.listed < 15_000, `${store.listed} names`);
+  }
+});
+
+test("the newest state needs only the log since the newest base, where a hole is still found", async () => {
+  const store = new CountingStore();
+  const writer = new StoreWriter(store);
+  for (const index of [1, 90]) await writeBase(writer, index);
+  await writeLog(writer, 100);
+  const { point, bases, history } = await planRestore(new Archive(store), {});
+  assert.deepEqual([point, bases.map(({ index }) => index), history.objects], [pointAt(100), [1, 90], 15]);
+  store.objects.delete([...store.objects.keys()].sort().at(-3)!);
+  await assert.rejects(planRestore(new Archive(store), {}), /missing log segment with entries 98 to 98/);
+});
+
+test("list, verify and doctor report a member that continues an encrypted history in plaintext", async (t) => {
+  const folder = scratchFolder(t);
+  const config = { backupUrl: `file://${folder}/archive`, dataDir: `${folder}/data` };
+  const backup = async (verb: string) => (await etcdutl("backup", verb, config.backupUrl)).stdout;
+  {
+    const backupRecipients = [await identityToRecipient(await generateX25519Identity())];
+    await using _etcd = await startEtcd({ config: { ...config, backupRecipients } });
+    await until(async () => /bases: 1, encrypted/.test(await backup("list")));
+  }
+  await using etcd = await startEtcd({ config });
+  await until(async () => /partly in plaintext/.test(await backup("list")));
+  assert.match(await backup("verify"), /partly in plaintext\nOK/);
+  const { stdout } = await etcdctl([
+    "doctor",
+    `--endpoints=${etcd.clientUrl}`,
+    `--backup-url=${config.backupUrl}`,
+    "--command-timeout=60s",
+  ]);
+  assert.match(stdout, /has no --backup-recipient/);
+  assert.match(stdout, /current history is in plaintext/);
+});
