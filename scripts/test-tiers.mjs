@@ -22,6 +22,8 @@ export const LONG = [
   "test/api/client-pings.test.ts",
   "test/api/large-list.test.ts",
   "test/backup/lineage.test.ts",
+  "test/backup/listing.test.ts",
+  "test/backup/merging.test.ts",
   "test/backup/salvage.test.ts",
   "test/cli/check-datascale.test.ts",
   "test/cli/etcdctl-requests.test.ts",

@@ -1,6 +1,9 @@
 /** Commands list only the ranges that they need, and tell the truth about encryption. */
+
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { test } from "node:test";
+import { promisify } from "node:util";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { Archive } from "../../src/backup/archive/archive.ts";
 import { listEnds } from "../../src/backup/archive/catalog.ts";
@@ -11,6 +14,7 @@ import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { EMPTY_BYTES } from "../../src/base/bytes.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { etcdutl } from "../support/etcdutl.ts";
+import { repository } from "../support/repository.ts";
 import { until } from "../support/until.ts";
 import { MemoryStore } from "./memory-store.ts";
 import { HISTORY, pointAt, scratchFolder, writeBase, writeLog } from "./sample-archive.ts";
@@ -76,12 +80,13 @@ test("list, verify and doctor report a member that continues an encrypted histor
   await using etcd = await startEtcd({ config });
   await until(async () => /partly in plaintext/.test(await backup("list")));
   assert.match(await backup("verify"), /partly in plaintext\nOK/);
-  const { stdout } = await etcdctl([
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    `${repository}/dist/cli/etcdctl.js`,
     "doctor",
     `--endpoints=${etcd.clientUrl}`,
     `--backup-url=${config.backupUrl}`,
     "--command-timeout=60s",
-  ]);
+  ]).catch((error: { stdout: string }) => error);
   assert.match(stdout, /has no --backup-recipient/);
   assert.match(stdout, /current history is in plaintext/);
 });

@@ -8,7 +8,11 @@ import { ShippingCluster, type ShippingOptions, unreachable } from "./shipping-c
 async function calmCluster(config: ShippingOptions["config"] = {}): Promise<ShippingCluster> {
   const shipping = await ShippingCluster.start({ members: 3, config });
   const { cluster } = shipping;
-  cluster.world.setRepeating(700, () => void (cluster.leader && requestPut(cluster.leader, "key")));
+  // Puts fail on a leader that is cut off.
+  cluster.world.setRepeating(
+    700,
+    () => void (cluster.leader && requestPut(cluster.leader, "key").catch(() => undefined)),
+  );
   await cluster.run(100_000);
   return shipping;
 }

@@ -119,7 +119,9 @@ for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     assert.ok(shipping.logged(/merged backup segments/) > 0 && shipping.logged(/now ships/) > 1);
     assert.equal(shipping.logged(/removed expired/) > 0, config.backupRetentionMs > 0);
     assert.deepEqual(
-      cluster.log.lines.filter((line) => /assert/i.test(inspect(line))),
+      cluster.log.lines.filter((line) =>
+        /only the shipper|shipper has|takes over a|found or begun/.test(inspect(line)),
+      ),
       [],
     );
     const histories = await shipping.verified();

@@ -8,13 +8,7 @@ import { reasonOf } from "../../base/errors/failure-reason.ts";
 import type { KeyValueHash } from "../../core/mvcc/hash.ts";
 import type { Entry } from "../../core/raft/types.ts";
 import { withoutChecksum } from "../replay/snapshot-checksum.ts";
-import {
-  MissingObjectError,
-  type ObjectStore,
-  PARTIAL_SUFFIX,
-  prefetched,
-  type StoredObject,
-} from "../store/object-store.ts";
+import { type ObjectStore, PARTIAL_SUFFIX, prefetched, type StoredObject } from "../store/object-store.ts";
 import { decodeEntries } from "./entries.ts";
 import {
   type BaseManifest,
@@ -81,9 +75,16 @@ export class Archive {
     try {
       return await this.store.read(key, offset, bytes);
     } catch (error) {
-      if (!(error instanceof MissingObjectError)) throw error;
+      // Stores report a missing object in many ways, and one that is still listed is lost rather than removed.
+      if (await this.#isListed(key).catch(() => true)) throw error;
       throw new VanishedError(key, "missing since it was listed; it may have expired meanwhile");
     }
+  }
+
+  async #isListed(key: string): Promise<boolean> {
+    for await (const object of this.store.list(key.slice(0, key.lastIndexOf("/") + 1), key.slice(0, -1)))
+      if (object.key >= key) return object.key === key;
+    return false;
   }
 
   /** Whether retention has passed this position by now. */

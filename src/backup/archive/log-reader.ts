@@ -44,7 +44,7 @@ export async function* readLog(archive: Archive, query: LogQuery): AsyncGenerato
       from = stored;
       const read: LogObject["read"] = async () => {
         const segments = ahead ?? (await download(stored));
-        if (!(segments instanceof VanishedError) || (await isListed(archive, query.history, stored))) return segments;
+        if (!(segments instanceof VanishedError)) return segments;
         hasVanished = true;
         return [];
       };
@@ -70,10 +70,4 @@ async function* listed(archive: Archive, query: LogQuery): AsyncGenerator<Listed
     const isWanted = query.isWanted(stored);
     yield { stored, isWanted, bytes: isWanted ? stored.bytes : 0 };
   }
-}
-
-/** An object that the store still lists but cannot find is lost, not merged. */
-async function isListed(archive: Archive, history: string, stored: StoredSegment): Promise<boolean> {
-  for await (const { key } of archive.segments(history, stored)) if (key >= stored.key) return key === stored.key;
-  return false;
 }
