@@ -65,7 +65,7 @@ test("a crash at any step leaves every moment, and another member finishes the m
   for (let steps = 0, hasCrashed = true; hasCrashed; steps++) {
     const store = new MemoryStore(new Map(SAMPLE));
     let left = steps;
-    const crashing = new MemoryStore(store.objects, async () => assert.ok(left-- > 0));
+    const crashing = new MemoryStore(store.objects, async () => assert.ok(left-- > 0, "crashed"));
     hasCrashed = await merge(crashing).then(
       () => false,
       () => true,
