@@ -1,11 +1,10 @@
 /**
  * What the store and the execution of requests cost without disk and network: a backend that is a Map. Run:
  *
- *     node --expose-gc --import tsx bench/mvcc.ts [keys]
+ *     node --import tsx bench/mvcc.ts [keys]
  *
- * Prints microseconds per operation (median of seven rounds) and the memory of the index per key.
+ * Prints microseconds per operation (median of seven rounds).
  */
-import { latin1 } from "../src/base/bytes.ts";
 import { applyDeleteRange } from "../src/core/kv/delete-range.ts";
 import { applyPut } from "../src/core/kv/put.ts";
 import { encodeRangeResponse, executeRange } from "../src/core/kv/range.ts";
@@ -13,9 +12,6 @@ import { planRange } from "../src/core/kv/range-plan.ts";
 import { ResponseHeaderEncoder } from "../src/core/kv/response-header.ts";
 import { applyTxn } from "../src/core/kv/txn.ts";
 import type { Backend, Bucket, PinnedReader, SortedEntries } from "../src/core/mvcc/backend.ts";
-import { KeyEntry } from "../src/core/mvcc/key-entry.ts";
-import { KeyIndex } from "../src/core/mvcc/key-index.ts";
-import { FROM_KEY } from "../src/core/mvcc/ordered-keys.ts";
 import { Store } from "../src/core/mvcc/store.ts";
 import {
   Compare,
@@ -141,31 +137,3 @@ report("delete and put again", deletions.length, () => {
     applyPut(store, puts[i]!, header);
   }
 });
-
-{
-  const MILLION = 1_000_000;
-  const gc = (globalThis as { gc?: () => void }).gc ?? (() => {});
-  gc();
-  const before = process.memoryUsage().heapUsed;
-  const index = new KeyIndex();
-  const start = process.hrtime.bigint();
-  let longest = 0;
-  for (let i = 0; i < MILLION; i++) {
-    const at = performance.now();
-    const key = latin1(new TextEncoder().encode(`key-${String((i * 7919) % MILLION).padStart(12, "0")}`));
-    index.create(new KeyEntry(key, i + 2, 0, i + 2, 1, 300));
-    longest = Math.max(longest, performance.now() - at);
-  }
-  const micros = Number(process.hrtime.bigint() - start) / 1000;
-  gc();
-  const heap = process.memoryUsage().heapUsed - before;
-  console.log(
-    `index of a million keys: ${(heap / 1e6).toFixed(0)} MB heap, ${(micros / MILLION).toFixed(3)} us per key, longest ${longest.toFixed(1)} ms`,
-  );
-  report("  count of all", 1, () => void index.count("", FROM_KEY, MILLION + 1));
-  report("  count of all, every block changed since", 1, () => void index.count("", FROM_KEY, MILLION / 2));
-  report("  compaction", 1, () => {
-    for (let next: string | undefined = ""; next !== undefined; )
-      next = index.compactSome(next, MILLION / 2, 8192, { kept: 0 });
-  });
-}

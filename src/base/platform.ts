@@ -6,7 +6,11 @@ const platform = globalThis as unknown as {
     allocUnsafeSlow(size: number): { readonly buffer: ArrayBuffer };
     from(text: string, encoding: "base64"): Uint8Array;
     readonly compare: BytesOrder;
-    readonly prototype: { readonly latin1Slice?: TextOfBytes; readonly base64Slice?: TextOfBytes };
+    readonly prototype: {
+      readonly latin1Slice?: TextOfBytes;
+      readonly latin1Write?: TextWrite;
+      readonly base64Slice?: TextOfBytes;
+    };
   };
 };
 
@@ -14,6 +18,8 @@ type BytesOrder = (a: Uint8Array, b: Uint8Array) => number;
 
 /** A text of the bytes of `this` from `start` to `end`. */
 type TextOfBytes = (this: Uint8Array, start: number, end: number) => string;
+
+type TextWrite = (this: Uint8Array, text: string, at: number, length: number) => number;
 
 /**
  * An array buffer with whatever the memory held before: the caller writes every byte of it that it gives on. To fill a megabyte with zeros first takes
@@ -28,6 +34,9 @@ export const nativeCompare: BytesOrder | undefined = platform.Buffer?.compare;
 
 /** With one character per byte. */
 export const latin1Slice: TextOfBytes | undefined = platform.Buffer?.prototype.latin1Slice;
+
+/** The inverse of {@link latin1Slice}. */
+export const latin1Write: TextWrite | undefined = platform.Buffer?.prototype.latin1Write;
 
 /** The standard alphabet, with padding. */
 export const base64Slice: TextOfBytes | undefined = platform.Buffer?.prototype.base64Slice;

@@ -1,5 +1,6 @@
 /**
- * Room for the index of a large database, which is on the heap. V8 takes half of the memory for its heap, but 4 GB at most (2 GB on machines with less than
+ * Heap for what grows with a database: leases, the keys of one deletion, and those that `snapshot status` counts.
+ * V8 takes half of the memory for its heap, but 4 GB at most (2 GB on machines with less than
  * 15 GB), and the limit stays what it was when Node started. A member whose heap is full ends, and would do so again at each start.
  */
 import { statSync } from "node:fs";
@@ -8,7 +9,7 @@ import { memoryLimit } from "../io/node/memory-usage.ts";
 import { isSingleExecutable } from "../io/package-files.ts";
 import type { ServerLogger } from "./log/zap-logger.ts";
 
-/** Measured without values, where the heap is largest beside the file: 3.2 for keys of 40 bytes, 4.5 for keys of 7. */
+/** Allows for an object and a string per key in a file without values. */
 const HEAP_PER_DATABASE = 5;
 const CHOSEN_HEAP = /max[-_](old[-_]space|heap)[-_]size/;
 

@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { LiveKeys } from "../../src/backup/snapshot/snapshot-status.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { LeaseKeys } from "../../src/core/lease/lease-keys.ts";
-import { KeyEntry } from "../../src/core/mvcc/key-entry.ts";
 import { KeyIndex } from "../../src/core/mvcc/key-index.ts";
 import { KeyMap } from "../../src/core/mvcc/key-map.ts";
 import { KeyValue } from "../../src/proto/generated/kv.ts";
@@ -32,7 +31,7 @@ function withoutHashing(work: () => void): void {
 
 test("the index keeps long keys out of V8's tables", () => {
   withoutHashing(() => new KeyMap<number>().set(a, 1));
-  withoutHashing(() => new KeyIndex().create(new KeyEntry(a, 2, 0, 2, 1, 0)));
+  withoutHashing(() => new KeyIndex().create(a, { main: 2, sub: 0, created: 2, version: 1 }, 0));
 });
 
 test("so does a lease, which lists and checks them like the others", () => {
@@ -46,7 +45,7 @@ test("so does a lease, which lists and checks them like the others", () => {
     keys.add(b);
     keys.delete(a);
   });
-  assert.deepEqual([...keys], ["short", b, c]);
+  assert.deepEqual([...keys], [b, c, "short"]);
   assert.deepEqual([...keys.toCheck(user, 1)], [b]);
   assert.equal(keys.size, 3);
 });

@@ -1,4 +1,4 @@
-/** A `Set` holds 2^24 items, and counts up to half as many that were deleted. This takes a gigabyte of memory. */
+/** More than a `Set` can take: it holds 2^24 items, and counts up to half as many that were deleted. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseKeys } from "../../src/core/lease/lease-keys.ts";

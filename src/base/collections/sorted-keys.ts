@@ -1,4 +1,4 @@
-/** Binary search among strings in ascending order. */
+/** Binary search among strings in ascending order, and their common prefixes. */
 
 /** How many are below `key`: its place, or where it would go. */
 export function countBelow(sorted: readonly string[], key: string): number {
@@ -10,4 +10,12 @@ export function countBelow(sorted: readonly string[], key: string): number {
     else high = middle;
   }
   return low;
+}
+
+/** The length of the common prefix. */
+export function commonLength(a: string, b: string): number {
+  const length = Math.min(a.length, b.length);
+  let at = 0;
+  while (at < length && a.charCodeAt(at) === b.charCodeAt(at)) at++;
+  return at;
 }

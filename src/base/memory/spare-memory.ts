@@ -1,6 +1,6 @@
 /**
- * Memory that long work is done with, for the next such work. V8 collects the whole heap after every 64 MB of fresh memory outside of it, and with a million keys
- * that takes a second of two cores. The memory is held weakly: when nobody needs it any more, the next collection takes it.
+ * Memory that long work is done with, for the next such work. V8 collects the whole heap after every 64 MB of fresh memory outside of it.
+ * The memory is held weakly: when nobody needs it any more, the next collection takes it.
  */
 export class SpareMemory {
   readonly #make: (length: number) => Uint8Array;

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ChunkedList } from "../../base/collections/chunked-list.ts";
 import { SpareMemory } from "../../base/memory/spare-memory.ts";
 import { Column } from "./column.ts";
 
@@ -8,13 +7,11 @@ test("columns hold what was pushed and set, across chunks", () => {
   const memory = new SpareMemory();
   const column = new Column(64, memory);
   const narrow = new Column(32, memory);
-  const list = new ChunkedList<string>();
   const numbers: number[] = [];
   for (let i = 0; i < 50_000; i++) {
     const value = i % 3 === 0 ? -1 : i * 2 ** 33;
     column.push(value);
     narrow.push(i % 2 === 0 ? -i : 2 ** 31 - 1 - i);
-    list.push(`k${i}`);
     numbers.push(value);
     assert.equal(column.length, i + 1);
   }
@@ -25,11 +22,7 @@ test("columns hold what was pushed and set, across chunks", () => {
   for (let i = 0; i < numbers.length; i++) {
     assert.equal(column.get(i), numbers[i]);
     assert.equal(narrow.get(i), i % 2 === 0 ? 0 - i : 2 ** 31 - 1 - i);
-    assert.equal(list.get(i), `k${i}`);
   }
-  assert.equal(list.length, 50_000);
-  assert.equal(list.get(50_000), undefined);
-  assert.equal(list.get(1 << 20), undefined);
 });
 
 test("the memory of a cleared column serves one of either width, once, and the cleared one cannot read it", (t) => {

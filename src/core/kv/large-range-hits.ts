@@ -1,12 +1,12 @@
 /** Keys that a large range found in the index, with what sorting and writing need: 16 to 40 bytes each, in columns. */
 import { assert } from "../../base/assert.ts";
-import { ChunkedList } from "../../base/collections/chunked-list.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
 import { putBytes, putUint32 } from "../../proto/writer.ts";
 import type { KeyReader } from "../mvcc/backend.ts";
+import { BLOCK_KEYS_MAX, type KeyBlock } from "../mvcc/key-block.ts";
 import type { FoundRevision, KeyEntry } from "../mvcc/key-entry.ts";
 import type { HitSink } from "../mvcc/key-index.ts";
-import { KeyValueReader, keyValueSize, putKeyOnly } from "../mvcc/key-value.ts";
+import { KeyValueReader, keyValueSize, putIndexedKey, putRevisions } from "../mvcc/key-value.ts";
 import type { Store } from "../mvcc/store.ts";
 import { Column } from "./column.ts";
 import { withoutValue } from "./range.ts";
@@ -33,7 +33,9 @@ export class LargeRangeHits implements HitSink {
   readonly #sizes: Column;
   readonly #createds: Column;
   readonly #versions: Column;
-  readonly #keys: ChunkedList<string> = new ChunkedList();
+  /** The blocks that hold the keys, and for each key its block's index times {@link BLOCK_KEYS_MAX} plus its slot. */
+  readonly #blocks: KeyBlock[] = [];
+  readonly #places: Column;
   readonly #kv: KeyValueReader = new KeyValueReader();
   readonly #columns: readonly Column[];
 
@@ -49,17 +51,19 @@ export class LargeRangeHits implements HitSink {
     this.#sizes = new Column(32, store.rangeMemory);
     this.#createds = new Column(64, store.rangeMemory);
     this.#versions = new Column(64, store.rangeMemory);
-    this.#columns = [this.#mains, this.#subs, this.#sizes, this.#createds, this.#versions];
+    this.#places = new Column(64, store.rangeMemory);
+    this.#columns = [this.#mains, this.#subs, this.#sizes, this.#createds, this.#versions, this.#places];
   }
 
   /** The last call: its memory goes to other ranges. */
   close(): void {
     for (const column of this.#columns) column.clear();
+    this.#blocks.length = 0;
   }
 
   /** Its memory, about. The keys themselves are those of the index. */
   get heldBytes(): number {
-    const listed = this.#keys.length * REFERENCE_BYTES;
+    const listed = this.#blocks.length * REFERENCE_BYTES;
     return this.#columns.reduce((bytes, column) => bytes + column.heldBytes, listed);
   }
 
@@ -77,11 +81,12 @@ export class LargeRangeHits implements HitSink {
       this.#versions.push(found.version);
     }
     if (this.isFromIndex) {
-      this.#keys.push(entry.key);
-      this.#sizes.push(keyValueSize(entry.key.length, found.created, found.main, found.version, 0, 0n));
+      const { block, slot } = entry;
+      if (this.#blocks.at(-1) !== block) this.#blocks.push(block);
+      this.#places.push((this.#blocks.length - 1) * BLOCK_KEYS_MAX + slot);
+      this.#sizes.push(keyValueSize(block.keyLength(slot), found.created, found.main, found.version, 0, 0n));
     } else {
-      const isNewest = entry.modMain === found.main && entry.modSub === found.sub;
-      this.#sizes.push(isNewest && !this.#request.keysOnly ? entry.newestBytes : -1);
+      this.#sizes.push(this.#request.keysOnly ? -1 : entry.storedBytesOf(found));
     }
   }
 
@@ -132,8 +137,10 @@ export class LargeRangeHits implements HitSink {
     const size = this.#sizes.get(i);
     let at: number;
     if (this.isFromIndex) {
-      const key = this.#keys.get(i)!;
-      at = putKeyOnly(into, end, key, this.#createds.get(i), this.#mains.get(i), this.#versions.get(i));
+      const place = this.#places.get(i);
+      const block = Math.floor(place / BLOCK_KEYS_MAX);
+      at = putRevisions(into, end, this.#createds.get(i), this.#mains.get(i), this.#versions.get(i));
+      at = putIndexedKey(into, at, this.#blocks[block]!, place - block * BLOCK_KEYS_MAX);
       assert(end - at === size, "a key has the size that was computed");
       at = putUint32(into, at, size);
     } else {

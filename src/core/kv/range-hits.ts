@@ -1,10 +1,15 @@
 /** Keys that a range found in the index, with what sorting and filtering need; values only where an order by value asks for them. */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
+import type { KeyBlock } from "../mvcc/key-block.ts";
 import type { FoundRevision, KeyEntry } from "../mvcc/key-entry.ts";
 import type { HitSink } from "../mvcc/key-index.ts";
+import { keyValueSize, putIndexedKey, putRevisions } from "../mvcc/key-value.ts";
 
 export class RangeHit {
-  readonly key: string;
+  /** The key stays in the index's block: most responses never need it as a string. */
+  readonly #block: KeyBlock;
+  readonly #slot: number;
+  #key: string | undefined;
   readonly main: number;
   readonly sub: number;
   readonly created: number;
@@ -16,15 +21,33 @@ export class RangeHit {
   /** Filled when it was read. */
   stored: Uint8Array | undefined;
 
-  constructor(key: string, found: FoundRevision, storedBytes: number) {
-    this.key = key;
+  constructor(entry: KeyEntry, found: FoundRevision) {
+    this.#block = entry.block;
+    this.#slot = entry.slot;
+    this.#key = undefined;
     this.main = found.main;
     this.sub = found.sub;
     this.created = found.created;
     this.version = found.version;
-    this.storedBytes = storedBytes;
+    this.storedBytes = entry.storedBytesOf(found);
     this.value = EMPTY_BYTES;
     this.stored = undefined;
+  }
+
+  get key(): string {
+    return (this.#key ??= this.#block.key(this.#slot));
+  }
+
+  get keyLength(): number {
+    return this.#block.keyLength(this.#slot);
+  }
+
+  /** A KeyValue from the index alone: no value, and as in etcd 3.7 no lease. */
+  encodeKeyOnly(): Uint8Array {
+    const { created, main, version } = this;
+    const kv = new Uint8Array(keyValueSize(this.keyLength, created, main, version, 0, 0n));
+    putIndexedKey(kv, putRevisions(kv, kv.length, created, main, version), this.#block, this.#slot);
+    return kv;
   }
 }
 
@@ -32,7 +55,6 @@ export class RangeHits implements HitSink {
   hits: RangeHit[] = [];
 
   add(entry: KeyEntry, found: FoundRevision): void {
-    const isNewest = entry.modMain === found.main && entry.modSub === found.sub;
-    this.hits.push(new RangeHit(entry.key, found, isNewest ? entry.newestBytes : -1));
+    this.hits.push(new RangeHit(entry, found));
   }
 }

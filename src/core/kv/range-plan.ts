@@ -85,7 +85,7 @@ function isSmall(store: Store, hits: readonly RangeHit[], bytesMax: number, isFr
   const { backend } = store;
   const beganMs = backend.waitedMs;
   let bytes = 0;
-  for (const { key, storedBytes } of hits) bytes += isFromIndex ? key.length : Math.max(0, storedBytes);
+  for (const hit of hits) bytes += isFromIndex ? hit.keyLength : Math.max(0, hit.storedBytes);
   if (isFromIndex) return bytes <= bytesMax;
   for (const hit of hits) {
     if (bytes > bytesMax || backend.waitedMs - beganMs > WAIT_MS_MAX) return false;

@@ -8,6 +8,7 @@ import { KeyValue } from "../../proto/generated/kv.ts";
 import { RangeRequest, SortOrder, SortTarget } from "../../proto/generated/rpc.ts";
 import type { Init } from "../../proto/message-codec.ts";
 import { FoundRevision } from "../mvcc/key-entry.ts";
+import { KeyIndex } from "../mvcc/key-index.ts";
 import { Store } from "../mvcc/store.ts";
 import { answeredHits } from "./range.ts";
 import { RangeHit } from "./range-hits.ts";
@@ -18,7 +19,9 @@ const byCreation = { limit: 1, sortTarget: SortTarget.CREATE };
 test("the first and the last of a line are found without sorting it; of equals it is the first key", () => {
   let looks = 0;
   const line = Array.from({ length: 1000 }, (_, i) => {
-    const hit = new RangeHit(String(i).padStart(3, "0"), new FoundRevision(), 0);
+    const [index, key] = [new KeyIndex(), String(i).padStart(3, "0")];
+    index.create(key, new FoundRevision(), 0);
+    const hit = new RangeHit(index.get(key)!, new FoundRevision());
     const get = (): number => {
       looks++;
       // Each twice, in no order.

@@ -2,7 +2,7 @@
  * Execution of a range (etcd server/etcdserver/txn/range.go): revision, then index, filters, order, limit, and last the stored bytes of
  * what is left. `count` is the number of keys in the range at the revision, whatever filters and limit do; `more` comes from the limit.
  */
-import { EMPTY_BYTES, latin1, latin1Bytes } from "../../base/bytes.ts";
+import { EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
 import { putBytes, putInt64, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
@@ -127,15 +127,10 @@ function loadValues(store: Store, hits: readonly RangeHit[]): void {
 /** The KeyValue of a response; with keys_only it is fresh memory. */
 export function wireKv(store: Store, request: RangeRequest, hit: RangeHit): Uint8Array {
   if (request.keysOnly) {
-    if (request.sortTarget !== SortTarget.VALUE) return keyOnlyKv(hit);
+    if (request.sortTarget !== SortTarget.VALUE) return hit.encodeKeyOnly();
     return withoutValue(hit.stored ?? store.storedAt(store.backend, hit.main, hit.sub));
   }
   return hit.stored ?? store.storedAt(store.backend, hit.main, hit.sub);
-}
-
-/** A KeyValue from the index alone: no value, and as in etcd 3.7 no lease. */
-function keyOnlyKv(hit: RangeHit): Uint8Array {
-  return encodeKeyValue(undefined, latin1Bytes(hit.key), hit.created, hit.main, hit.version, EMPTY_BYTES, 0n);
 }
 
 /** Stored bytes without their value; the lease stays. */

@@ -3,11 +3,7 @@
  * 26 ms for 100,000 keys. So only keys attached since a user's last check are looked at, until users or roles change.
  */
 import type { AuthInfo } from "../auth/auth-info.ts";
-import { KeyMap } from "../mvcc/key-map.ts";
-import { isLongKey } from "../mvcc/long-keys.ts";
-
-/** A Set whose items come and go throws once it has more than twice as many. */
-const FIRST_KEYS_MAX = 2 ** 22;
+import { KeySet } from "./key-set.ts";
 
 interface KnownUser {
   /** May write all keys but those from this index of `#since` on. Undefined: was never allowed. */
@@ -16,41 +12,18 @@ interface KnownUser {
   readonly refusedKey: string | undefined;
 }
 
-export class LeaseKeys implements Iterable<string> {
-  readonly #first: Set<string> = new Set();
-  /** Those that are too long or too many for a Set. */
-  #further: KeyMap<true> | undefined = undefined;
+export class LeaseKeys extends KeySet {
   #users: Map<string, KnownUser> | undefined = undefined;
   /** At the time of their checks. */
   #authRevision: number = 0;
   /** Keys in the order in which they were attached, from the oldest of those checks on. */
   #since: string[] = [];
 
-  get size(): number {
-    return this.#first.size + (this.#further?.size ?? 0);
-  }
-
-  has(key: string): boolean {
-    return this.#first.has(key) || this.#further?.get(key) === true;
-  }
-
-  add(key: string): void {
+  override add(key: string): void {
     if (this.#users !== undefined) this.#since.push(key);
     // Others attach and detach keys, and a user is never checked again: do not gather them for ever.
     if (this.#since.length > this.size + 1) this.#forget();
-    const fits = !isLongKey(key) && this.#first.size < FIRST_KEYS_MAX;
-    if (fits && this.#further?.get(key) === undefined) this.#first.add(key);
-    else if (!this.#first.has(key)) (this.#further ??= new KeyMap()).set(key, true);
-  }
-
-  delete(key: string): void {
-    if (!this.#first.delete(key)) this.#further?.delete(key);
-  }
-
-  [Symbol.iterator](): Iterator<string> {
-    if (this.#further === undefined) return this.#first.values();
-    // A copy: a key that is put again meanwhile may move to where the walk has been.
-    return [...this.#first, ...Array.from(this.#further.entries(), ([key]) => key)].values();
+    super.add(key);
   }
 
   /** Those that are still to be checked for this user. */

@@ -6,6 +6,7 @@
  */
 import { concatBytes, latin1 } from "../../base/bytes.ts";
 import { SlicedSort } from "../../base/collections/sliced-sort.ts";
+import { commonLength } from "../../base/collections/sorted-keys.ts";
 import { LeaseTimeToLiveResponse, ResponseHeader } from "../../proto/generated/rpc.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
 import { Reader } from "../../proto/reader.ts";
@@ -64,11 +65,13 @@ function decodeLeaseTime(bytes: Uint8Array): LeaseTime {
 
 /**
  * Keys of a lease (a character a byte) as {@link LeaseTime} has them, in byte order. Gives way after each slice of about a millisecond.
+ * `attached` must not change meanwhile.
  *
  * Most are told apart by the six bytes behind what all begin with: comparing these as numbers halves the time of the whole (100,000 keys: 400 ms to 200).
  */
 export function* encodeLeaseKeys(attached: Iterable<string>): Generator<void, Uint8Array, void> {
-  const keys = [...attached];
+  const keys: string[] = [];
+  for (const key of attached) if (keys.push(key) % KEYS_PER_SLICE === 0) yield;
   let prefix = keys[0] ?? "";
   let size = 0;
   for (let i = 0; i < keys.length; i++) {
@@ -100,12 +103,6 @@ export function* decodeLeaseKeys(encoded: Uint8Array): Generator<string, void, v
     reader.tag();
     yield latin1(reader.bytesView());
   }
-}
-
-function commonLength(a: string, b: string): number {
-  let at = 0;
-  while (at < a.length && a[at] === b[at]) at++;
-  return at;
 }
 
 /** Six bytes from there on, with zeros behind the end. */

@@ -14,7 +14,7 @@ import { assert } from "../../base/assert.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { exponentialBounds, Histogram } from "../../base/histogram.ts";
 import type { Backend } from "../mvcc/backend.ts";
-import { KeyMap } from "../mvcc/key-map.ts";
+import { KeyLeases } from "../mvcc/key-leases.ts";
 import type { LeaseHooks } from "../mvcc/lease-hooks.ts";
 import { DueHeap } from "./due-heap.ts";
 import { inOrderOfExpiry } from "./expiry-order.ts";
@@ -62,7 +62,7 @@ export class Lessor implements LeaseHooks {
   readonly #backend: Backend;
   readonly #minTtlSeconds: number;
   readonly #leases: Map<bigint, Lease>;
-  readonly #leaseOfKey: KeyMap<bigint>;
+  readonly #leaseOfKey: KeyLeases;
   /** By their lease: keys that a long deletion has taken before its end. Checks of permissions leave them out already, since it is committed. */
   readonly #detachedAhead: Map<bigint, string[]>;
   /** Timers of the leases. After a promotion {@link #ordering} adds them in slices. */
@@ -85,7 +85,7 @@ export class Lessor implements LeaseHooks {
     this.#backend = options.backend;
     this.#minTtlSeconds = options.minTtlSeconds;
     this.#leases = new Map();
-    this.#leaseOfKey = new KeyMap();
+    this.#leaseOfKey = new KeyLeases();
     this.#detachedAhead = new Map();
     this.#expiries = new DueHeap();
     this.#awaited = new Set();
@@ -210,7 +210,7 @@ export class Lessor implements LeaseHooks {
   }
 
   leaseOf(key: string): bigint {
-    return this.#leaseOfKey.get(key) ?? 0n;
+    return this.#leaseOfKey.get(key);
   }
 
   attach(id: bigint, key: string): boolean {
@@ -218,8 +218,7 @@ export class Lessor implements LeaseHooks {
     if (lease === undefined) return false;
     lease.keys ??= new LeaseKeys();
     lease.keys.add(key);
-    // Not `id`, which is another object for each key.
-    this.#leaseOfKey.set(key, lease.id);
+    this.#leaseOfKey.set(key, id);
     return true;
   }
 
@@ -239,10 +238,17 @@ export class Lessor implements LeaseHooks {
     this.#detachedAhead.clear();
   }
 
-  /** The keys of a lease as readers see them. Good for this turn. */
+  /** The keys of a lease as readers see them now, unaffected by later changes. */
   visibleKeys({ id, keys }: Lease): Iterable<string> {
-    const attached = keys ?? NO_KEYS;
-    return this.#detachedAhead.get(id)?.concat([...attached]) ?? attached;
+    const attached = keys?.snapshot() ?? NO_KEYS;
+    const detached = this.#detachedAhead.get(id)?.slice();
+    if (detached === undefined) return attached;
+    return {
+      *[Symbol.iterator](): Iterator<string> {
+        yield* detached;
+        yield* attached;
+      },
+    };
   }
 
   forget(key: string): void {

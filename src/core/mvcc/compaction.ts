@@ -64,7 +64,7 @@ export class CompactionJob {
   #plan: CompactionPlan;
   readonly #hasher: KeyValueHasher;
   readonly #kv: KeyValueReader = new KeyValueReader();
-  readonly #found: IndexCompaction = { kept: 0, history: undefined };
+  readonly #found: IndexCompaction & { history: HistoryFilter | undefined } = { kept: 0, history: undefined };
   #indexKey: string | undefined;
   #indexStarted: boolean;
   /** Entries seen since the last batch of deletions, and the keys among them to delete. */
@@ -205,7 +205,7 @@ export class CompactionJob {
       this.#keepsAny = true;
       return true;
     }
-    const entry = this.#store.index.getStored(this.#kv);
+    const entry = this.#store.index.get(this.#kv.key);
     if (entry?.retains(main, subOf(key)) !== true) {
       // A restore ignores entries at revision 0, so they were never counted.
       if (main > 0) this.#store.usage.drop(entry?.key ?? this.#kv.key, valueBytes);

@@ -143,7 +143,7 @@ export class HashJob {
     if (main > compactRevision) return true;
     if ((main === compactRevision && isTombstoneKey(key)) || !this.#kv.parse(value)) return false;
     if (this.#history?.isSolePut(key, this.#kv) === true) return true;
-    const entry = this.#store.index.getStored(this.#kv);
+    const entry = this.#store.index.get(this.#kv.key);
     return entry?.keepsAt(this.#keepsAny ? revision : compactRevision, main, subOf(key)) === true;
   }
 

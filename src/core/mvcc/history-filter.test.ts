@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { HistoryFilter } from "./history-filter.ts";
-import { KeyEntry } from "./key-entry.ts";
+import type { KeyEntry } from "./key-entry.ts";
+import { KeyIndex } from "./key-index.ts";
 import { encodeKeyValue, KeyValueReader } from "./key-value.ts";
 import { revisionKey, tombstoneKey } from "./revision-key.ts";
 
@@ -13,8 +14,10 @@ function parsed(key: string): KeyValueReader {
 }
 
 function entryOf(key: string, laterChanges: readonly ("put" | "tombstone")[]): KeyEntry {
-  const entry = new KeyEntry(key, 2, 0, 2, 1, 0);
-  for (const [i, change] of laterChanges.entries()) entry[change](3 + i, 0, 0);
+  const index = new KeyIndex();
+  index.create(key, { main: 2, sub: 0, created: 2, version: 1 }, 0);
+  const entry = index.get(key)!;
+  for (const [i, change] of laterChanges.entries()) index[change](entry, 3 + i, 0, 0);
   return entry;
 }
 

@@ -24,7 +24,7 @@ export class HistoryFilter {
   }
 
   /** Before the entry is compacted. */
-  note(entry: KeyEntry): void {
+  note(entry: Pick<KeyEntry, "key" | "hasHistory">): void {
     if (!entry.hasHistory) return;
     const bit = hashOfKey(entry.key) >>> this.#shift;
     this.#bits[bit >>> 3]! |= 1 << (bit & 7);

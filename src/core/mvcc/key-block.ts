@@ -1,107 +1,219 @@
 /**
- * Neighbouring keys of the index (`ordered-keys.ts`). New ones go to the end, and to their places only when somebody needs the order:
+ * Up to 256 neighbouring keys of a `KeyTable` in typed arrays, with their common prefix stored once (ADR 0010).
  *
- *   add(d) add(b)   [a c e | d b]   unordered 2
- *   inOrder()       [a b c d e]     unordered 0
+ * A key's *slot* is its number in order of arrival; its *position* is its rank in byte order. After the insertion of
+ * /pods/web, /pods/db and /pods/cache:
  *
- * A search for one place reads eight entries and their keys from all over the heap, and waits for the memory each time. Sorting reads each once (ADR 0010).
+ *   bytes     /pods/ web db cache
+ *   offsets   6 9 11 16                  by slot: where each suffix starts, and where the last one ends
+ *   order     [cac 2] [db 1] [web 0]     by position: the *head* (three bytes of the suffix) and the slot
+ *
+ * A search compares heads, and reads a suffix only if its head matches. A slot is never reused, so a block and a slot
+ * name the same key forever, even after the key's removal or the block's retirement.
  */
-import type { KeyEntry } from "./key-entry.ts";
+import { assert } from "../../base/assert.ts";
+import { compareRanges, copyRange, joinKey, readRange, viewOfKey } from "./key-bytes.ts";
 
-/** For so few a search each takes fewer comparisons than sorting the block. */
-const SEARCHED_MAX = 16;
+export const BLOCK_KEYS_MAX = 256;
+const SLOT_MASK = BLOCK_KEYS_MAX - 1;
+const HEAD_BYTES = 3;
+/** Flipped in a head, so that signed comparison gives byte order. */
+const SIGN_BIT = 1 << 31;
 
-export class KeyBlock {
-  /** Entries whose key exists now. */
-  live: number;
-  /** Revision of the last creation or deletion of a key in here. */
-  changedAt: number;
-  readonly #entries: KeyEntry[];
-  #unordered: number;
-  /** The last count of a past revision, and that revision: all pages of a list ask for the same one. No key exists at revision 0. */
-  #pastCount: number;
-  #pastRevision: number;
+export interface BlockShape {
+  /** All keys of the block start with it. */
+  readonly prefix: string;
+  /** Slots and suffix bytes to allocate now. Both grow on demand. */
+  readonly slots: number;
+  readonly suffixBytes: number;
+}
 
-  /** `entries`: in order; the block owns the array. */
-  constructor(entries: KeyEntry[], live: number, changedAt: number) {
-    this.live = live;
-    this.changedAt = changedAt;
-    this.#entries = entries;
-    this.#unordered = 0;
-    this.#pastCount = 0;
-    this.#pastRevision = 0;
+/** Keys are latin1 strings. `Values` holds the owner's data for each slot. */
+export class KeyBlock<Values = unknown> {
+  readonly prefixLength: number;
+  #size: number;
+  #usedSlots: number;
+  #order: Int32Array;
+  #offsets: Int32Array;
+  #bytes: DataView;
+  #values: Values | undefined;
+
+  constructor({ prefix, slots, suffixBytes }: BlockShape, values: Values) {
+    this.prefixLength = prefix.length;
+    this.#size = 0;
+    this.#usedSlots = 0;
+    [this.#order, this.#offsets, this.#bytes] = allocate(slots, prefix.length + suffixBytes);
+    this.#values = values;
+    this.#offsets[0] = prefix.length;
+    copyRange(this.#bytes, 0, viewOfKey(prefix), 0, prefix.length);
   }
 
   get size(): number {
-    return this.#entries.length;
+    return this.#size;
   }
 
-  /** Entries that {@link inOrder} has yet to move. */
-  get unordered(): number {
-    return this.#unordered;
+  /** Includes the slots of removed keys. */
+  get usedSlots(): number {
+    return this.#usedSlots;
   }
 
-  /** Whether {@link countAt} need not look at the entries. */
-  knowsCountAt(revision: number): boolean {
-    return this.changedAt <= revision || this.#pastRevision === revision;
+  /** The total length of the keys in all used slots, each with its prefix. */
+  get usedKeyBytes(): number {
+    return this.#offsets[this.#usedSlots]! + (this.#usedSlots - 1) * this.prefixLength;
   }
 
-  /** Keys that exist at a revision that is not compacted. */
-  countAt(revision: number): number {
-    if (this.changedAt <= revision) return this.live;
-    if (this.#pastRevision !== revision) {
-      this.#pastRevision = revision;
-      this.#pastCount = 0;
-      for (const entry of this.#entries) if (entry.existsAt(revision)) this.#pastCount++;
+  get values(): Values {
+    assert(this.#values !== undefined, "a retired block has no values");
+    return this.#values;
+  }
+
+  /** Other blocks have taken over its keys and values. */
+  get isRetired(): boolean {
+    return this.#values === undefined;
+  }
+
+  retire(): void {
+    this.#values = undefined;
+  }
+
+  slotAt(position: number): number {
+    return this.#order[position]! & SLOT_MASK;
+  }
+
+  /** A copy of the slots in key order. */
+  slots(): Uint8Array {
+    // The conversion keeps the low byte.
+    return new Uint8Array(this.#order.subarray(0, this.#size));
+  }
+
+  keyLength(slot: number): number {
+    return this.prefixLength + this.#offsets[slot + 1]! - this.#offsets[slot]!;
+  }
+
+  key(slot: number): string {
+    return joinKey(this.#bytes, this.prefixLength, this.#offsets[slot]!, this.#offsets[slot + 1]!);
+  }
+
+  writeKey(slot: number, into: Uint8Array, at: number): void {
+    const start = this.#offsets[slot]!;
+    readRange(into, at, this.#bytes, 0, this.prefixLength);
+    readRange(into, at + this.prefixLength, this.#bytes, start, this.#offsets[slot + 1]! - start);
+  }
+
+  /** The key's position; if it is absent, the complement (`~`) of the position that it would take. */
+  search(key: string): number {
+    const view = viewOfKey(key);
+    const side = this.#comparePrefix(view, key.length);
+    if (side !== 0) return side < 0 ? ~0 : ~this.#size;
+    const order = this.#order;
+    const head = headOf(view, this.prefixLength, key.length);
+    let low = 0;
+    let high = this.#size;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const other = order[middle]!;
+      let isBelow = head < other;
+      if ((other & ~SLOT_MASK) === head) {
+        const sign = this.#compareSuffix(view, key.length, other & SLOT_MASK);
+        if (sign === 0) return middle;
+        isBelow = sign < 0;
+      }
+      if (isBelow) high = middle;
+      else low = middle + 1;
     }
-    return this.#pastCount;
+    return ~low;
   }
 
-  /** The key must not be here. */
-  add(entry: KeyEntry): void {
-    this.#entries.push(entry);
-    this.#unordered++;
-  }
-
-  /** The block's own array, in key order until the next {@link add}. The caller may take entries out. */
-  inOrder(): KeyEntry[] {
-    const entries = this.#entries;
-    if (this.#unordered > SEARCHED_MAX) entries.sort(byKey);
-    else if (this.#unordered > 0) {
-      for (const entry of entries.splice(-this.#unordered)) entries.splice(lowerBound(entries, entry.key), 0, entry);
-    }
-    this.#unordered = 0;
-    return entries;
-  }
-
-  /** Position in {@link inOrder} of the first entry at or behind the key. */
+  /** The position of the first key at or after this one. */
   lowerBound(key: string): number {
-    return lowerBound(this.inOrder(), key);
+    const found = this.search(key);
+    return found < 0 ? ~found : found;
   }
 
-  /** Gives the upper half of the keys to a new block. */
-  split(): KeyBlock {
-    const upper = this.inOrder().splice(this.size >>> 1);
-    let upperLive = 0;
-    for (const moved of upper) if (moved.isLive) upperLive++;
-    this.live -= upperLive;
-    this.#pastCount = 0;
-    this.#pastRevision = 0;
-    return new KeyBlock(upper, upperLive, this.changedAt);
+  /** Whether a key that belongs at this position starts with the prefix. Between two keys it must. */
+  sharesPrefix(position: number, key: string): boolean {
+    return (position > 0 && position < this.#size) || this.#comparePrefix(viewOfKey(key), key.length) === 0;
+  }
+
+  /** Gives the next slot to a key that shares the prefix. */
+  insert(position: number, key: string): void {
+    const slot = this.#takeSlot(key.length);
+    copyRange(this.#bytes, this.#offsets[slot]!, viewOfKey(key), this.prefixLength, key.length - this.prefixLength);
+    this.#place(position, slot);
+  }
+
+  /** As {@link insert}, for a key of another block that sorts after all keys here. */
+  pushFrom(source: KeyBlock, sourceSlot: number): void {
+    const slot = this.#takeSlot(source.keyLength(sourceSlot));
+    const at = this.#offsets[slot]!;
+    // A shorter prefix moves bytes into the suffix, and a longer one takes them from it.
+    const moved = Math.max(0, source.prefixLength - this.prefixLength);
+    const start = source.#offsets[sourceSlot]! + Math.max(0, this.prefixLength - source.prefixLength);
+    copyRange(this.#bytes, at, source.#bytes, this.prefixLength, moved);
+    copyRange(this.#bytes, at + moved, source.#bytes, start, source.#offsets[sourceSlot + 1]! - start);
+    this.#place(this.#size, slot);
+  }
+
+  remove(position: number): void {
+    this.#order.copyWithin(position, position + 1, this.#size--);
+  }
+
+  #takeSlot(keyLength: number): number {
+    assert(this.#usedSlots < BLOCK_KEYS_MAX, "a block that takes a key has a free slot");
+    const slot = this.#usedSlots++;
+    const end = this.#offsets[slot]! + keyLength - this.prefixLength;
+    if (slot === this.#order.length || end > this.#bytes.byteLength) this.#grow(end);
+    this.#offsets[slot + 1] = end;
+    return slot;
+  }
+
+  #grow(usedBytes: number): void {
+    const used = this.#usedSlots;
+    const slots = Math.min(2 * used, BLOCK_KEYS_MAX);
+    // Two more keys of average length absorb the variation.
+    const [order, offsets, bytes] = allocate(slots, Math.ceil(usedBytes * Math.min(2, (slots + 2) / used)));
+    order.set(this.#order.subarray(0, this.#size));
+    offsets.set(this.#offsets.subarray(0, used));
+    copyRange(bytes, 0, this.#bytes, 0, offsets[used - 1]!);
+    this.#order = order;
+    this.#offsets = offsets;
+    this.#bytes = bytes;
+  }
+
+  #place(position: number, slot: number): void {
+    if (position < this.#size) this.#order.copyWithin(position + 1, position, this.#size);
+    this.#order[position] = headOf(this.#bytes, this.#offsets[slot]!, this.#offsets[slot + 1]!) | slot;
+    this.#size++;
+  }
+
+  /** 0 if the key starts with the prefix; otherwise its order relative to all keys that do. */
+  #comparePrefix(key: DataView, keyLength: number): number {
+    const length = Math.min(keyLength, this.prefixLength);
+    return compareRanges(key, 0, this.#bytes, 0, length) || length - this.prefixLength;
+  }
+
+  #compareSuffix(key: DataView, keyLength: number, slot: number): number {
+    const start = this.#offsets[slot]!;
+    const stored = this.#offsets[slot + 1]! - start;
+    const given = keyLength - this.prefixLength;
+    return compareRanges(key, this.prefixLength, this.#bytes, start, Math.min(given, stored)) || given - stored;
   }
 }
 
-function byKey(a: KeyEntry, b: KeyEntry): number {
-  return a.key < b.key ? -1 : 1;
+/** One buffer for all three: each buffer costs an allocation, and an object that the collector must track. */
+function allocate(slots: number, bytes: number): [order: Int32Array, offsets: Int32Array, bytes: DataView] {
+  const bytesStart = 4 * (2 * slots + 1);
+  const buffer = new ArrayBuffer(bytesStart + bytes);
+  return [
+    new Int32Array(buffer, 0, slots),
+    new Int32Array(buffer, 4 * slots, slots + 1),
+    new DataView(buffer, bytesStart),
+  ];
 }
 
-function lowerBound(entries: readonly KeyEntry[], key: string): number {
-  let low = 0;
-  let high = entries.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (entries[middle]!.key < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+/** Padded with zeros, so equal heads decide nothing. */
+function headOf(bytes: DataView, start: number, end: number): number {
+  let head = 0;
+  for (let i = start; i < start + HEAD_BYTES; i++) head = (head | (i < end ? bytes.getUint8(i) : 0)) << 8;
+  return head ^ SIGN_BIT;
 }

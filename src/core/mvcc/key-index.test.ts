@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { KeyBlock } from "./key-block.ts";
-import { KeyEntry } from "./key-entry.ts";
+import type { KeyEntry } from "./key-entry.ts";
 import { KeyIndex } from "./key-index.ts";
 import { CountCursor, FROM_KEY } from "./ordered-keys.ts";
 
@@ -63,7 +63,7 @@ test("collect() and count() agree with a naive twin at every revision, whole and
         const entry = index.get(key);
         revision++;
         if (op.put) {
-          if (entry === undefined) index.create(new KeyEntry(key, revision, 0, revision, 1, 10));
+          if (entry === undefined) index.create(key, { main: revision, sub: 0, created: revision, version: 1 }, 10);
           else index.put(entry, revision, 0, 10);
         } else if (entry === undefined || !index.tombstone(entry, revision, 0)) continue;
         twin.record(key, revision, op.put);
@@ -97,7 +97,8 @@ test("a list in slices finds the keys of its revision in order, however many com
       let revision = 1;
       const create = (numbers: readonly number[] = []): void => {
         for (const key of numbers.map(String))
-          if (index.get(key) === undefined) index.create(new KeyEntry(key, ++revision, 0, revision, 1, 10));
+          if (index.get(key) === undefined)
+            index.create(key, { main: ++revision, sub: 0, created: revision, version: 1 }, 10);
       };
       create(before.flat());
       const atRevision = revision;
@@ -115,28 +116,12 @@ test("a list in slices finds the keys of its revision in order, however many com
   );
 });
 
-test("a slice that has to put keys in order looks at fewer of them", () => {
-  const sink = { add: (): void => undefined };
-  const slices: Record<string, (index: KeyIndex) => string | undefined> = {
-    collect: (index) => index.collect("", FROM_KEY, 30_000, 0, sink, 5000),
-    compactSome: (index) => index.compactSome("", 1, 5000, { kept: 0 }),
-  };
-  for (const [name, slice] of Object.entries(slices)) {
-    const index = new KeyIndex();
-    for (let i = 0; i < 20_000; i++)
-      index.create(new KeyEntry(String((i * 7919) % 20_000).padStart(5, "0"), i + 2, 0, i + 2, 1, 10));
-    const first = Number(slice(index));
-    assert.equal(index.check(), undefined);
-    const ordered = Number(slice(index));
-    assert.ok(first > 0 && first < 4000 && ordered >= 5000, `${name}: ${first} keys, then ${ordered}`);
-  }
-});
-
 test("the later pages of a list count without looking at each key again, whatever comes and goes meanwhile", () => {
   const index = new KeyIndex();
   const keyOf = (i: number): string => String(i).padStart(5, "0");
   let revision = 1;
-  const create = (key: string): void => index.create(new KeyEntry(key, ++revision, 0, revision, 1, 10));
+  const create = (key: string): void =>
+    index.create(key, { main: ++revision, sub: 0, created: revision, version: 1 }, 10);
   for (let i = 0; i < 20_000; i++) create(keyOf(i));
   const listed = revision;
   for (let i = 0; i < 20_000; i += 10) index.tombstone(index.get(keyOf(i))!, ++revision, 0);
@@ -155,7 +140,7 @@ test("the later pages of a list count without looking at each key again, whateve
 test("collect() stops at the limit and names where to go on", () => {
   const index = new KeyIndex();
   for (let i = 0; i < 1000; i++) {
-    index.create(new KeyEntry(`k${String(i).padStart(4, "0")}`, i + 2, 0, i + 2, 1, 10));
+    index.create(`k${String(i).padStart(4, "0")}`, { main: i + 2, sub: 0, created: i + 2, version: 1 }, 10);
   }
   const keys: string[] = [];
   const sink = { add: (entry: KeyEntry): void => void keys.push(entry.key) };
@@ -170,7 +155,7 @@ test("collect() stops at the limit and names where to go on", () => {
 test("collect() passes over blocks of deleted keys, unless it reads a revision at which they existed", () => {
   const index = new KeyIndex();
   const keys = Array.from({ length: 10_000 }, (_, i) => `k${String(i).padStart(4, "0")}`);
-  for (const [i, key] of keys.entries()) index.create(new KeyEntry(key, i + 2, 0, i + 2, 1, 10));
+  for (const [i, key] of keys.entries()) index.create(key, { main: i + 2, sub: 0, created: i + 2, version: 1 }, 10);
   for (const [i, key] of keys.slice(0, 9990).entries()) index.tombstone(index.get(key)!, 10_002 + i, 0);
   const found: string[] = [];
   const sink = { add: (entry: KeyEntry): void => void found.push(entry.key) };
@@ -187,13 +172,13 @@ test("collect() passes over blocks of deleted keys, unless it reads a revision a
 function inFullBlocks(blocks: number): { index: KeyIndex; keys: string[] } {
   const index = new KeyIndex();
   const keys = Array.from({ length: 256 * blocks }, (_, i) => String(i).padStart(4, "0"));
-  for (const [i, key] of keys.entries()) index.create(new KeyEntry(key, 2, i, 2, 1, 10));
+  for (const [i, key] of keys.entries()) index.create(key, { main: 2, sub: i, created: 2, version: 1 }, 10);
   return { index, keys };
 }
 
 test("a key behind the last one of a full block in the middle gets its place there", () => {
   const { index, keys } = inFullBlocks(3);
-  index.create(new KeyEntry("0255+", 3, 0, 3, 1, 10));
+  index.create("0255+", { main: 3, sub: 0, created: 3, version: 1 }, 10);
   assert.equal(index.check(), undefined);
   assert.deepEqual(keysOf(index, "", FROM_KEY, 3, 100), keys.toSpliced(256, 0, "0255+"));
 });
@@ -201,7 +186,7 @@ test("a key behind the last one of a full block in the middle gets its place the
 test("a compaction that empties a block takes it away, and counts only what stays at or below its target", () => {
   const { index, keys } = inFullBlocks(3);
   for (const [i, key] of keys.splice(256, 257).entries()) index.tombstone(index.get(key)!, 3, i);
-  index.create(new KeyEntry("later", 5, 0, 5, 1, 10));
+  index.create("later", { main: 5, sub: 0, created: 5, version: 1 }, 10);
   const result = { kept: 0 };
   assert.equal(index.compactSome("", 4, 10_000, result), undefined);
   assert.deepEqual([index.check(), result.kept], [undefined, keys.length]);
@@ -214,7 +199,7 @@ test("a range with an end looks at no block behind it, and counts the blocks wit
   assert.deepEqual([index.countSome(count, 10), count.count], [true, 4864]);
   const withinBlock = new CountCursor("0001", "4864", 2);
   assert.deepEqual([index.countSome(withinBlock, 10), withinBlock.key], [false, "0256"]);
-  const looks = t.mock.method(KeyBlock.prototype, "inOrder").mock;
+  const looks = t.mock.method(KeyBlock.prototype, "slotAt").mock;
   index.scan("", "0010", 1000, () => true);
   assert.equal(new Set(looks.calls.map((call) => call.this)).size, 1);
 });
@@ -222,7 +207,8 @@ test("a range with an end looks at no block behind it, and counts the blocks wit
 test("keys are ordered by bytes, the empty key first", () => {
   const index = new KeyIndex();
   const keys = ["", "\0", "\0\0", "a", "a\0", "a\xff", "b", "\x80", "\xff", "\xff\xff"];
-  for (const [i, key] of keys.toReversed().entries()) index.create(new KeyEntry(key, i + 2, 0, i + 2, 1, 10));
+  for (const [i, key] of keys.toReversed().entries())
+    index.create(key, { main: i + 2, sub: 0, created: i + 2, version: 1 }, 10);
   const seen: string[] = [];
   index.scan("", FROM_KEY, Number.POSITIVE_INFINITY, (entry) => seen.push(entry.key));
   assert.deepEqual(seen, keys);

@@ -1,16 +1,14 @@
 /**
- * All keys of the store: by hash for single keys, in byte order for ranges (etcd server/storage/mvcc/index.go).
- *
- * The hash is in `entry-table.ts`, the order in `ordered-keys.ts`.
+ * All keys of the store in byte order, with their revisions (etcd server/storage/mvcc/index.go). They are kept outside
+ * V8's heap (ADR 0010): the keys in `key-table.ts`, the revisions in `block-revisions.ts`.
  *
  * Ranges are given as on the wire: `end` empty = the single key, `"\0"` = everything from the key on, else key <= k < end.
  */
 import { assert } from "../../base/assert.ts";
-import { EntryTable } from "./entry-table.ts";
-import { FoundRevision, type KeyEntry } from "./key-entry.ts";
-import { hashOfStoredKey } from "./key-hash.ts";
-import type { KeyValueReader } from "./key-value.ts";
-import { CountCursor, FROM_KEY, type IndexCompaction, OrderedKeys } from "./ordered-keys.ts";
+import { BlockRevisions, type KeyRevision, TOMBSTONE } from "./block-revisions.ts";
+import { FoundRevision, KeyEntry } from "./key-entry.ts";
+import { KeyTable } from "./key-table.ts";
+import { CountCursor, compactBlocks, countBlocks, type IndexCompaction, scanBlocks } from "./ordered-keys.ts";
 
 /** Takes what {@link KeyIndex.collect} finds; `found` is reused for the next key. */
 export interface HitSink {
@@ -18,53 +16,54 @@ export interface HitSink {
 }
 
 export class KeyIndex {
-  readonly #entries: EntryTable;
-  readonly #order: OrderedKeys;
+  readonly #table: KeyTable<BlockRevisions> = new KeyTable((capacity) => new BlockRevisions(capacity));
   /** Of the key that a range has come to. */
   readonly #found: FoundRevision = new FoundRevision();
-
-  /** Both hold the same entries, and belong to the index from now on. */
-  constructor(entries: EntryTable = new EntryTable(), order: OrderedKeys = new OrderedKeys()) {
-    this.#entries = entries;
-    this.#order = order;
-  }
+  #liveKeys = 0;
 
   /** Known keys, including deleted ones that are not compacted yet. */
   get size(): number {
-    return this.#entries.size;
+    return this.#table.size;
   }
 
   /** Keys that exist now. */
   get liveKeys(): number {
-    return this.#order.live;
+    return this.#liveKeys;
   }
 
   get(key: string): KeyEntry | undefined {
-    return this.#entries.get(key);
-  }
-
-  /** As {@link get}, for the key of an entry that was parsed. */
-  getStored(kv: KeyValueReader): KeyEntry | undefined {
-    return this.#entries.get(kv.key, hashOfStoredKey(kv));
+    const table = this.#table;
+    return table.seek(key) ? new KeyEntry(table, table.block, table.slot, key) : undefined;
   }
 
   /** Records a put of a key that {@link get} did not know. */
-  create(entry: KeyEntry): void {
-    this.#entries.add(entry);
-    this.#order.add(entry);
+  create(key: string, revision: Readonly<KeyRevision>, newestBytes: number): void {
+    this.#add(key).push(revision, newestBytes);
+    this.#liveKeys++;
+  }
+
+  /** Records a key whose first known revision is a tombstone, as a restart after a compaction may find it. */
+  createDeleted(key: string, main: number, sub: number): void {
+    this.#add(key).push({ main, sub, created: 0, version: TOMBSTONE }, 0);
+  }
+
+  #add(key: string): BlockRevisions {
+    assert(this.#table.add(key), "a created key is new to the index");
+    return this.#table.block.values;
   }
 
   /** Records a put of a known key. */
   put(entry: KeyEntry, main: number, sub: number, newestBytes: number): void {
     const wasLive = entry.isLive;
-    entry.put(main, sub, newestBytes);
-    if (!wasLive) this.#order.changeLive(entry.key, main, 1);
+    entry.locate().put(entry.slot, main, sub, newestBytes);
+    if (!wasLive) this.#liveKeys++;
   }
 
   /** Records a deletion; false when the key does not exist. */
   tombstone(entry: KeyEntry, main: number, sub: number): boolean {
-    if (!entry.tombstone(main, sub)) return false;
-    this.#order.changeLive(entry.key, main, -1);
+    if (!entry.isLive) return false;
+    entry.locate().tombstone(entry.slot, main, sub);
+    this.#liveKeys--;
     return true;
   }
 
@@ -79,7 +78,7 @@ export class KeyIndex {
     visit: (entry: KeyEntry) => unknown,
     atRevision?: number,
   ): string | undefined {
-    if (end !== "") return this.#order.scan(key, end, entriesMax, visit, atRevision);
+    if (end !== "") return scanBlocks(this.#table, key, end, entriesMax, visit, atRevision);
     const entry = this.get(key);
     if (entry !== undefined) visit(entry);
     return undefined;
@@ -132,7 +131,7 @@ export class KeyIndex {
 
   /** The same in slices: looks at about `entriesMax` entries or blocks; true when the range is counted. `end` is not empty here. */
   countSome(cursor: CountCursor, entriesMax: number): boolean {
-    return this.#order.countSome(cursor, entriesMax);
+    return countBlocks(this.#table, cursor, entriesMax);
   }
 
   /**
@@ -140,19 +139,20 @@ export class KeyIndex {
    * and adds to `result`.
    */
   compactSome(from: string, atRevision: number, entriesMax: number, result: IndexCompaction): string | undefined {
-    return this.#order.compactSome(from, atRevision, entriesMax, result, (entry) => this.#entries.delete(entry.key));
+    return compactBlocks(this.#table, from, atRevision, entriesMax, result);
   }
 
   /** Broken invariants as text, for tests; undefined when all hold. Costs a full walk. */
   check(): string | undefined {
-    let size = 0;
-    let fault: string | undefined;
-    this.#order.scan("", FROM_KEY, Number.POSITIVE_INFINITY, (entry) => {
-      size++;
-      if (this.get(entry.key) !== entry) fault ??= `hash misses ${entry.key}`;
-      if (entry.isEmpty) fault ??= `empty entry ${entry.key}`;
-    });
-    if (size !== this.size) fault ??= `size ${this.size}, counted ${size}`;
-    return fault ?? this.#order.check();
+    let liveKeys = 0;
+    for (const [at, block] of this.#table.blocks.entries()) {
+      const { values } = block;
+      const slots = block.slots();
+      if (slots.some((slot) => values.isForgotten(slot))) return `block ${at} has a key without revisions`;
+      const live = slots.filter((slot) => values.isLive(slot)).length;
+      if (live !== values.live) return `block ${at} counts ${values.live}, has ${live} live`;
+      liveKeys += live;
+    }
+    return liveKeys === this.#liveKeys ? this.#table.check() : `live ${this.#liveKeys}, counted ${liveKeys}`;
   }
 }

@@ -9,6 +9,7 @@ import { latin1Between } from "../../base/bytes.ts";
 import type { ByteSlab } from "../../base/memory/byte-slab.ts";
 import { signedWord } from "../../proto/word.ts";
 import { putBig, putBytes, putInt64, putUint32, sizeOfBig, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
+import type { KeyBlock } from "./key-block.ts";
 
 /** Length of what {@link encodeKeyValue} makes. */
 export function keyValueSize(
@@ -29,7 +30,7 @@ export function keyValueSize(
 }
 
 /** Fields 2 to 4, ending before `at`. */
-function putRevisions(
+export function putRevisions(
   out: Uint8Array,
   at: number,
   createRevision: number,
@@ -52,7 +53,7 @@ function putRevisions(
 }
 
 /** A KeyValue without value and lease, its key a latin1 string, ending before `at`. Returns where it starts. */
-export function putKeyOnly(
+function putKeyOnly(
   out: Uint8Array,
   at: number,
   key: string,
@@ -66,6 +67,16 @@ export function putKeyOnly(
   at -= length;
   for (let i = 0; i < length; i++) out[at + i] = key.charCodeAt(i);
   at = putUint32(out, at, length);
+  out[--at] = 0x0a;
+  return at;
+}
+
+/** Field 1, copied from a block of the index, ending before `at`. Returns where it starts. */
+export function putIndexedKey(out: Uint8Array, at: number, block: KeyBlock, slot: number): number {
+  const length = block.keyLength(slot);
+  if (length === 0) return at;
+  block.writeKey(slot, out, at - length);
+  at = putUint32(out, at - length, length);
   out[--at] = 0x0a;
   return at;
 }

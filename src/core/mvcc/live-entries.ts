@@ -3,18 +3,15 @@
  *
  * A slice ends when its keys weigh `perSlice` ({@link KeyEntry.weight}): the response, or a watcher, may want their values.
  */
-import { SlicedSort } from "../../base/collections/sliced-sort.ts";
+import { assert } from "../../base/assert.ts";
 import type { KeyEntry } from "./key-entry.ts";
 import type { KeyIndex } from "./key-index.ts";
 
 /** May be empty. */
 export type EntrySlice = readonly KeyEntry[];
 
-const NOTHING: EntrySlice = [];
 /** Entries of deleted keys that a slice may skip for each live one that it may return: skipping costs a fifth. */
 export const PASSED_PER_ENTRY = 5;
-/** Steps of collecting and sorting in a slice for each entry that it may return: a step costs a fifth. */
-const MOVES_PER_ENTRY = 5;
 
 /** Those of a range, given as to {@link KeyIndex}. */
 export function* liveInRange(
@@ -37,24 +34,26 @@ export function* liveInRange(
   }
 }
 
-/** Those among some keys, which may come in any order. */
+/** Those among some keys, which must ascend. */
 export function* liveAmong(
   index: KeyIndex,
   keys: Iterable<string>,
   perSlice: number,
 ): Generator<EntrySlice, void, void> {
-  const moves = perSlice * MOVES_PER_ENTRY;
-  const all: string[] = [];
-  for (const key of keys) if (all.push(key) % moves === 0) yield NOTHING;
-  const sort = new SlicedSort(all.length, (a, b) => (all[a]! < all[b]! ? -1 : 1));
-  while (!sort.step(moves)) yield NOTHING;
-  for (let at = 0; at < all.length; ) {
-    const live: KeyEntry[] = [];
-    for (let weight = 0; at < all.length && weight < perSlice; at++) {
-      const entry = index.get(all[sort.order[at]!]!);
-      weight += entry?.weight ?? 1;
-      if (entry?.isLive === true) live.push(entry);
+  let live: KeyEntry[] = [];
+  let weight = 0;
+  let last: string | undefined;
+  for (const key of keys) {
+    assert(last === undefined || last < key, "keys are deleted in byte order");
+    last = key;
+    if (weight >= perSlice) {
+      yield live;
+      live = [];
+      weight = 0;
     }
-    yield live;
+    const entry = index.get(key);
+    weight += entry?.weight ?? 1;
+    if (entry?.isLive === true) live.push(entry);
   }
+  yield live;
 }

@@ -1,24 +1,22 @@
 /**
- * The keys of the store in byte order. They are kept in blocks of up to 256 entries in one array of blocks; a new key costs one binary
- * search for its block, which puts it in order later (`key-block.ts`). Each block knows how many of its keys are live and when that last changed, so that
- * counting a range costs a look per block, not per key: etcd walks the whole range for the `count` of every page of a list (ADR 0010).
+ * Walks over the index in key order: scans, counts and compactions. Each block knows how many of its keys are live and
+ * when that last changed, so a count looks at blocks, not at keys. etcd walks the whole range for the `count` of every
+ * page of a list (ADR 0010).
  *
- *   firstKeys  ["a",            "k",            "t"]
- *   blocks     [[a c d e h j]   [k l o p r s]   [t u x y]]
- *   live        6               5 (p deleted)   4
- *   changedAt   812             934             77          count at revision 900: block 1 is walked, once; 0 and 2 are not
+ *   blocks     [a c d e h j]   [k l o p r s]   [t u x y]
+ *   live       6               5 (p deleted)   4
+ *   changedAt  812             934             77          a count at revision 900 walks only the second block, once
  *
- * Ranges: key <= k < end, and with {@link FROM_KEY} as their end everything from the key on. Walks that are cut into slices go on from a key; what is
- * put or deleted between slices does not disturb them.
+ * Ranges: key <= k < end, and with {@link FROM_KEY} as their end everything from the key on. A walk in slices resumes
+ * from a key, so puts and deletions between slices do not disturb it. `KeyIndex` documents the arguments.
  */
+import type { BlockRevisions } from "./block-revisions.ts";
 import type { HistoryFilter } from "./history-filter.ts";
-import { KeyBlock } from "./key-block.ts";
-import type { KeyEntry } from "./key-entry.ts";
+import type { KeyBlock } from "./key-block.ts";
+import { KeyEntry } from "./key-entry.ts";
+import type { KeyTable } from "./key-table.ts";
 
-export const BLOCK_ENTRIES_MAX = 256;
-/** To put an entry in its place costs a slice as much as to look at so many (bench/key-index.ts). */
-const ORDERING_ENTRIES = 5;
-/** To add the count of a block that knows it costs as much as to look at so many. */
+/** To add the count of a block that knows it costs as much as to look at so many entries. */
 const KNOWN_COUNT_ENTRIES = 0.25;
 
 /** The end that means "no upper bound". */
@@ -28,231 +26,109 @@ export const FROM_KEY = "\0";
 export interface IndexCompaction {
   /** Revisions at or below the target that stay. */
   kept: number;
-  /** Is shown each entry as it was before. */
-  history?: HistoryFilter | undefined;
+  /** Is shown each entry with a history, as it was before. */
+  history?: Pick<HistoryFilter, "note"> | undefined;
 }
 
-export class OrderedKeys {
-  readonly #blocks: KeyBlock[] = [];
-  readonly #firstKeys: string[] = [];
-  #live = 0;
+type IndexTable = KeyTable<BlockRevisions>;
 
-  /** Keys that exist now. */
-  get live(): number {
-    return this.#live;
-  }
-
-  /** Takes in an entry whose key is not here. */
-  add(entry: KeyEntry): void {
-    const block = this.#makeRoom(entry.key);
-    block.add(entry);
-    this.#count(block, entry);
-  }
-
-  /** Takes in 1 to {@link BLOCK_ENTRIES_MAX} entries that are in order, and behind all that are here. It owns the array then. */
-  append(entries: KeyEntry[]): void {
-    const block = this.#appendBlock(entries[0]!.key, entries);
-    for (const entry of entries) this.#count(block, entry);
-  }
-
-  #count(block: KeyBlock, entry: KeyEntry): void {
-    if (entry.isLive) {
-      block.live++;
-      this.#live++;
+/**
+ * A block without a key that exists at `atRevision` is skipped as one entry. In a queue, all keys that were deleted
+ * since the last compaction come before the first live one.
+ */
+export function scanBlocks(
+  table: IndexTable,
+  key: string,
+  end: string,
+  entriesMax: number,
+  visit: (entry: KeyEntry) => unknown,
+  atRevision: number = -1,
+): string | undefined {
+  const first = table.blockIndexOf(key);
+  const last = lastBlockOf(table, first, end);
+  let left = entriesMax;
+  let wantsMore = true;
+  for (let at = first; at <= last; at++) {
+    const block = table.blocks[at]!;
+    if (block.values.live === 0 && block.values.isUnchangedSince(atRevision) && left > 0) {
+      left--;
+      continue;
     }
-    // The newest change of a key is at or behind its last coming or going.
-    if (block.changedAt < entry.modMain) block.changedAt = entry.modMain;
-  }
-
-  /** A key came (1) or went (-1) at a revision. */
-  changeLive(key: string, main: number, by: 1 | -1): void {
-    const block = this.#blocks[this.#blockOf(key)]!;
-    block.live += by;
-    block.changedAt = main;
-    this.#live += by;
-  }
-
-  /** The last block whose first key is at or before the key; 0 when there is none. */
-  #blockOf(key: string): number {
-    const firstKeys = this.#firstKeys;
-    let low = 1;
-    let high = firstKeys.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (firstKeys[middle]! <= key) low = middle + 1;
-      else high = middle;
+    const stop = at === last ? stopIn(block, end) : block.size;
+    for (let position = at === first ? block.lowerBound(key) : 0; position < stop; position++) {
+      const slot = block.slotAt(position);
+      if (left-- <= 0 || !wantsMore) return block.key(slot);
+      wantsMore = visit(new KeyEntry(table, block, slot)) !== false;
     }
-    return low - 1;
   }
+  return undefined;
+}
 
-  /** The block that is to take a new key. */
-  #makeRoom(key: string): KeyBlock {
-    const blocks = this.#blocks;
-    const firstKeys = this.#firstKeys;
-    if (blocks.length === 0) return this.#appendBlock(key);
-    const at = this.#blockOf(key);
+export function countBlocks(table: IndexTable, cursor: CountCursor, entriesMax: number): boolean {
+  const { key, end, atRevision } = cursor;
+  const { blocks } = table;
+  const first = table.blockIndexOf(key);
+  const last = lastBlockOf(table, first, end);
+  let left = entriesMax;
+  for (let at = first; at <= last; at++) {
     const block = blocks[at]!;
-    if (at === 0 && key < firstKeys[0]!) firstKeys[0] = key;
-    if (block.size < BLOCK_ENTRIES_MAX) return block;
-    // Keys that come in order fill their blocks to the brim.
-    if (at === blocks.length - 1 && block.inOrder().at(-1)!.key < key) return this.#appendBlock(key);
-    const upper = block.split();
-    const upperKey = upper.inOrder()[0]!.key;
-    blocks.splice(at + 1, 0, upper);
-    firstKeys.splice(at + 1, 0, upperKey);
-    return key < upperKey ? block : upper;
-  }
-
-  #appendBlock(firstKey: string, entries: KeyEntry[] = []): KeyBlock {
-    const block = new KeyBlock(entries, 0, 0);
-    this.#blocks.push(block);
-    this.#firstKeys.push(firstKey);
-    return block;
-  }
-
-  /** Index in a block from which on its keys are not below `end` any more; their number when the range goes on behind it. */
-  #stopIn(at: number, end: string): number {
-    const block = this.#blocks[at]!;
-    if (end === FROM_KEY) return block.size;
-    const next = this.#firstKeys[at + 1];
-    return next !== undefined && next <= end ? block.size : block.lowerBound(end);
-  }
-
-  /**
-   * Visits the entries of a range in key order, live or not, at most `entriesMax` of them and none after the visitor returned false. Returns the key to
-   * go on from, undefined at the end. The visitor must not change the index.
-   *
-   * `atRevision`: only keys that exist then are wanted. A block without any is skipped as one entry: in a queue, whose keys are created at one end and
-   * deleted at the other, all that were deleted since the last compaction come before the first live one.
-   */
-  scan(
-    key: string,
-    end: string,
-    entriesMax: number,
-    visit: (entry: KeyEntry) => unknown,
-    atRevision: number = -1,
-  ): string | undefined {
-    const blocks = this.#blocks;
-    let left = entriesMax;
-    let wantsMore = true;
-    let at = this.#blockOf(key);
-    let i = at < blocks.length ? blocks[at]!.lowerBound(key) : 0;
-    for (; at < blocks.length; at++, i = 0) {
-      const { live, changedAt, unordered } = blocks[at]!;
-      const entries = blocks[at]!.inOrder();
-      const stop = this.#stopIn(at, end);
-      if (live === 0 && changedAt <= atRevision && left > 0) {
-        left--;
-        i = stop;
-      }
-      for (; i < stop; i++) {
-        const entry = entries[i]!;
-        if (left-- === 0 || !wantsMore) return entry.key;
-        wantsMore = visit(entry) !== false;
-      }
-      if (stop < entries.length) return undefined;
-      left = Math.max(0, left - ORDERING_ENTRIES * unordered);
+    const { values, size } = block;
+    const start = at === first ? block.lowerBound(key) : 0;
+    const stop = at === last ? stopIn(block, end) : size;
+    if (start >= stop) continue;
+    if (left <= 0) {
+      cursor.key = block.key(block.slotAt(start));
+      return false;
     }
-    return undefined;
-  }
-
-  /** Counts the keys that exist at a revision; looks at about `entriesMax` entries or blocks, and returns true when the range is counted. */
-  countSome(cursor: CountCursor, entriesMax: number): boolean {
-    const { key, end, atRevision } = cursor;
-    const blocks = this.#blocks;
-    const firstKeys = this.#firstKeys;
-    const bounded = end !== FROM_KEY;
-    let left = entriesMax;
-    let at = this.#blockOf(key);
-    let i = at < blocks.length ? blocks[at]!.lowerBound(key) : 0;
-    for (; at < blocks.length; at++, i = 0) {
-      const block = blocks[at]!;
-      const whole = i === 0 && (!bounded || (at + 1 < blocks.length && firstKeys[at + 1]! <= end));
-      if (left <= 0 && i < block.size) {
-        cursor.key = i === 0 ? firstKeys[at]! : block.inOrder()[i]!.key;
-        return false;
-      }
-      if (whole) {
-        left -= block.knowsCountAt(atRevision) ? KNOWN_COUNT_ENTRIES : block.size;
-        cursor.count += block.countAt(atRevision);
-        continue;
-      }
-      left -= ORDERING_ENTRIES * block.unordered;
-      const entries = block.inOrder();
-      for (; i < entries.length; i++) {
-        const entry = entries[i]!;
-        if (bounded && entry.key >= end) return true;
-        if (entry.existsAt(atRevision)) cursor.count++;
-        left--;
-      }
+    if (stop - start === size) {
+      left -= values.knowsCountAt(atRevision) ? KNOWN_COUNT_ENTRIES : size;
+      cursor.count += values.countAt(atRevision);
+    } else {
+      left -= stop - start;
+      for (let position = start; position < stop; position++)
+        if (values.existsAt(block.slotAt(position), atRevision)) cursor.count++;
     }
-    return true;
   }
+  return true;
+}
 
-  /**
-   * Compacts the blocks from a key on until about `entriesMax` entries were seen. Returns the key to go on from, undefined at the end,
-   * and adds to `result`. Told of entries with nothing left: `forget`.
-   */
-  compactSome(
-    from: string,
-    atRevision: number,
-    entriesMax: number,
-    result: IndexCompaction,
-    forget: (entry: KeyEntry) => void,
-  ): string | undefined {
-    const blocks = this.#blocks;
-    const firstKeys = this.#firstKeys;
-    let seen = 0;
-    for (let at = this.#blockOf(from); at < blocks.length; ) {
-      if (seen >= entriesMax) return firstKeys[at];
-      const block = blocks[at]!;
-      seen += block.size + ORDERING_ENTRIES * block.unordered;
-      const entries = block.inOrder();
-      let kept = 0;
-      for (let i = 0; i < entries.length; i++) {
-        const entry = entries[i]!;
-        result.history?.note(entry);
-        if (entry.compact(atRevision)) result.kept++;
-        if (entry.isEmpty) forget(entry);
-        else entries[kept++] = entry;
-      }
-      if (kept === entries.length) {
-        at++;
-        continue;
-      }
-      entries.length = kept;
-      if (kept === 0) {
-        blocks.splice(at, 1);
-        firstKeys.splice(at, 1);
-      } else {
-        firstKeys[at] = entries[0]!.key;
-        at++;
-      }
+export function compactBlocks(
+  table: IndexTable,
+  from: string,
+  atRevision: number,
+  entriesMax: number,
+  result: IndexCompaction,
+): string | undefined {
+  let seen = 0;
+  for (let at = table.blockIndexOf(from); at < table.blocks.length; ) {
+    if (seen >= entriesMax) return table.bounds[at];
+    const block = table.blocks[at]!;
+    const { values, size } = block;
+    const forgotten: number[] = [];
+    for (let position = 0; position < size; position++) {
+      const slot = block.slotAt(position);
+      if (values.hasHistory(slot)) {
+        result.history?.note(new KeyEntry(table, block, slot));
+        if (values.compact(slot, atRevision)) result.kept++;
+        if (values.isForgotten(slot)) forgotten.push(position);
+      } else if (values.modMain(slot) <= atRevision) result.kept++;
     }
-    return undefined;
+    values.trim();
+    seen += size;
+    at = table.remove(at, forgotten);
   }
+  return undefined;
+}
 
-  /** Broken invariants as text, for tests; undefined when all hold. Costs a full walk. */
-  check(): string | undefined {
-    let last: string | undefined;
-    let live = 0;
-    for (let at = 0; at < this.#blocks.length; at++) {
-      const { live: blockLive } = this.#blocks[at]!;
-      const entries = this.#blocks[at]!.inOrder();
-      if (entries.length === 0 || entries.length > BLOCK_ENTRIES_MAX)
-        return `block ${at} has ${entries.length} entries`;
-      if (entries[0]!.key !== this.#firstKeys[at]) return `first key of block ${at} differs`;
-      let count = 0;
-      for (const entry of entries) {
-        if (last !== undefined && last >= entry.key) return `order at ${entry.key}`;
-        if (entry.isLive) count++;
-        last = entry.key;
-      }
-      if (count !== blockLive) return `block ${at} counts ${blockLive}, has ${count} live`;
-      live += count;
-    }
-    return live === this.#live ? undefined : `live ${this.#live}, counted ${live}`;
-  }
+/** The block in which a range ends. For a short range that is usually its first. */
+function lastBlockOf(table: IndexTable, first: number, end: string): number {
+  const { bounds } = table;
+  if (end === FROM_KEY || first === bounds.length - 1) return bounds.length - 1;
+  return end <= bounds[first + 1]! ? first : table.blockIndexOf(end);
+}
+
+function stopIn(lastBlock: KeyBlock, end: string): number {
+  return end === FROM_KEY ? lastBlock.size : lastBlock.lowerBound(end);
 }
 
 /** How far a count in slices has come. */

@@ -85,7 +85,7 @@ test("between the steps of a long deletion nothing of it is seen, and it ends as
     const isRevocation = random.integer(3) === 0;
     const perSlice = 1 + random.integer(100);
     const doomed = isRevocation
-      ? liveAmong(store.index, leased, perSlice)
+      ? liveAmong(store.index, [...leased].sort(), perSlice)
       : liveInRange(store.index, from, end, perSlice);
     const write = new StagedWrite(store);
     const deletion = write.delete(doomed, isRevocation ? 7n : 0n);
@@ -178,7 +178,7 @@ test("no turn of a revocation works on more keys than it may, and the last one o
   store.endWrite();
 
   const write = new StagedWrite(store);
-  const deletion = write.delete(liveAmong(store.index, leases.keys.get(7n)!, 100), 7n);
+  const deletion = write.delete(liveAmong(store.index, [...leases.keys.get(7n)!].sort(), 100), 7n);
   for (let isDone = false; !isDone; ) {
     work = 0;
     isDone = deletion.next().done === true;

@@ -6,7 +6,6 @@ import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { wholeJob } from "../../../test/support/whole-job.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
-import { KeyEntry } from "./key-entry.ts";
 import { encodeKeyValue } from "./key-value.ts";
 import { FROM_KEY } from "./ordered-keys.ts";
 import { revisionKey, tombstoneKey } from "./revision-key.ts";
@@ -62,6 +61,6 @@ test("a restored index counts at every revision and takes new keys; a key has th
     assert.equal(index.count("", FROM_KEY, revision), counts[revision]);
   assert.equal(index.check(), undefined);
   for (const [sub, key] of ["/", "/pods/1x", "/pods/4x", "z"].entries())
-    index.create(new KeyEntry(key, counts.length, sub, counts.length, 1, 10));
+    index.create(key, { main: counts.length, sub, created: counts.length, version: 1 }, 10);
   assert.deepEqual([index.check(), index.size, index.liveKeys], [undefined, KEYS + 4, twin.size + 4]);
 });

@@ -9,17 +9,11 @@
  * The revision after a restart is the greatest of: revisions seen, the finished and the scheduled compaction; the entries up to a
  * compaction may all be gone. A compaction that was scheduled and not finished is scheduled again (`resumed`).
  */
-import { ChunkedList } from "../../base/collections/chunked-list.ts";
-import { sortKeys } from "../../base/collections/key-sort.ts";
 import { NOT_LIVE, ResourceUsage } from "../space/resource-usage.ts";
 import type { CompactionJob } from "./compaction.ts";
 import { readCompactionMarks } from "./compaction-marks.ts";
-import { EntryTable } from "./entry-table.ts";
-import { KeyEntry } from "./key-entry.ts";
-import { hashOfStoredKey } from "./key-hash.ts";
 import { KeyIndex } from "./key-index.ts";
-import { KeyMap } from "./key-map.ts";
-import { BLOCK_ENTRIES_MAX, OrderedKeys } from "./ordered-keys.ts";
+import { KeyLeases } from "./key-leases.ts";
 import { isTombstoneKey, mainOf } from "./revision-key.ts";
 import { Store, type StoreParts } from "./store.ts";
 import type { StoredEntry } from "./stored-entry.ts";
@@ -42,12 +36,9 @@ export class StoreRestore {
   readonly #parts: StoreParts;
   readonly #usage: ResourceUsage;
   readonly #revisions: StoredRevisions = new StoredRevisions();
-  readonly #entries: EntryTable = new EntryTable();
-  /** Keys whose first entry has a lease, and those leases. Most keys have no other entry, and a list is quicker than a map. */
-  readonly #firstLeased: ChunkedList<KeyEntry> = new ChunkedList();
-  readonly #firstLeases: ChunkedList<bigint> = new ChunkedList();
-  /** Of keys with several entries: the lease of the last one. */
-  readonly #laterLeases: KeyMap<bigint> = new KeyMap();
+  readonly #index: KeyIndex = new KeyIndex();
+  /** The lease of each key's last entry. The leases themselves are loaded after the keys. */
+  readonly #leases: KeyLeases = new KeyLeases();
 
   constructor(parts: StoreParts) {
     this.#parts = parts;
@@ -60,8 +51,8 @@ export class StoreRestore {
     if (mainOf(stored.keyMemory, stored.keyStart) === 0) return true;
     const { kv, main, sub } = this.#revisions;
     const { key } = kv;
-    const hash = hashOfStoredKey(kv);
-    const entry = this.#entries.get(key, hash);
+    const index = this.#index;
+    const entry = index.get(key);
     const isTombstone = isTombstoneKey(stored.keyMemory, stored.keyStart, stored.keyEnd);
     const kvBytes = stored.valueEnd - stored.valueStart;
     const lease = isTombstone ? 0n : kv.lease;
@@ -69,28 +60,20 @@ export class StoreRestore {
     if (isTombstone) this.#usage.tombstone(key, kvBytes, previousBytes);
     else this.#usage.restore(key, kvBytes, previousBytes);
     if (entry === undefined) {
-      if (isTombstone) this.#create(KeyEntry.ofTombstone(key, main, sub), hash, lease);
-      else this.#create(new KeyEntry(key, main, sub, kv.createRevision, kv.version, kvBytes), hash, lease);
-      return true;
-    }
-    // A second tombstone in a row changes nothing, as in etcd.
-    if (isTombstone) entry.tombstone(main, sub);
-    else entry.put(main, sub, kvBytes);
-    if (lease === 0n) this.#laterLeases.delete(entry.key);
-    else this.#laterLeases.set(entry.key, lease);
+      if (isTombstone) index.createDeleted(key, main, sub);
+      else index.create(key, { main, sub, created: kv.createRevision, version: kv.version }, kvBytes);
+    } else if (isTombstone) {
+      // A second tombstone in a row changes nothing, as in etcd.
+      index.tombstone(entry, main, sub);
+    } else index.put(entry, main, sub, kvBytes);
+    if (lease !== 0n) this.#leases.set(key, lease);
+    else if (entry !== undefined) this.#leases.delete(key);
     return true;
   }
 
-  #create(entry: KeyEntry, hash: number, lease: bigint): void {
-    this.#entries.add(entry, hash);
-    if (lease === 0n) return;
-    this.#firstLeased.push(entry);
-    this.#firstLeases.push(lease);
-  }
-
-  /** After the last entry: orders the keys and attaches them to their leases, in slices. The builder is spent then. */
+  /** After the last entry: attaches the keys to their leases, in slices. The builder is spent then. */
   *finish(keysPerSlice: number): Generator<void, RestoredStore, void> {
-    const index = new KeyIndex(this.#entries, yield* inOrder(this.#entries, keysPerSlice));
+    const index = this.#index;
     const orphans = yield* this.#attachLeases(keysPerSlice);
     const { scheduled = 0, finished } = readCompactionMarks(this.#parts.backend);
     const compactRevision = finished ?? -1;
@@ -102,37 +85,11 @@ export class StoreRestore {
 
   *#attachLeases(keysPerSlice: number): Generator<void, OrphanedKey[], void> {
     const orphans: OrphanedKey[] = [];
-    const attach = (key: string, lease: bigint): void => {
-      if (!this.#parts.leases.attach(lease, key)) orphans.push({ key, lease });
-    };
     let seen = 0;
-    for (let i = 0; i < this.#firstLeased.length; i++) {
-      const { key, hasHistory } = this.#firstLeased.get(i)!;
-      if (!hasHistory) attach(key, this.#firstLeases.get(i)!);
-      if (++seen % keysPerSlice === 0) yield;
-    }
-    for (const [key, lease] of this.#laterLeases.entries()) {
-      attach(key, lease);
+    for (const [key, lease] of this.#leases.entries()) {
+      if (!this.#parts.leases.attach(lease, key)) orphans.push({ key, lease });
       if (++seen % keysPerSlice === 0) yield;
     }
     return orphans;
   }
-}
-
-/** To sort scattered keys once is quicker than to find the place of each (ADR 0010). */
-function* inOrder(entries: EntryTable, keysPerSlice: number): Generator<void, OrderedKeys, void> {
-  const positions = yield* sortKeys(entries.size, (position) => entries.at(position).key, keysPerSlice);
-  const order = new OrderedKeys();
-  for (let first = 0; first < positions.length; first += BLOCK_ENTRIES_MAX) {
-    order.append(entriesAt(entries, positions.subarray(first, first + BLOCK_ENTRIES_MAX)));
-    if (first > 0 && first % keysPerSlice < BLOCK_ENTRIES_MAX) yield;
-  }
-  return order;
-}
-
-function entriesAt(entries: EntryTable, positions: Uint32Array): KeyEntry[] {
-  const found: KeyEntry[] = [];
-  for (let i = 0; i < positions.length; i++) found.push(entries.at(positions[i]!));
-  // Without the room that push() has reserved.
-  return found.slice();
 }

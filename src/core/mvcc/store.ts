@@ -20,7 +20,7 @@ import { CompactionJob } from "./compaction.ts";
 import { readCompactionMarks, writeScheduledCompact } from "./compaction-marks.ts";
 import { type EventPosition, type EventVisitor, scanEvents } from "./event-scan.ts";
 import { HashHistory, HashJob, type KeyValueHash } from "./hash.ts";
-import { FoundRevision, KeyEntry } from "./key-entry.ts";
+import { FoundRevision, type KeyEntry } from "./key-entry.ts";
 import { KeyIndex } from "./key-index.ts";
 import { encodeKeyValue } from "./key-value.ts";
 import { changeLease, type LeaseHooks } from "./lease-hooks.ts";
@@ -196,7 +196,7 @@ export class Store {
     const version = exists ? entry.version + 1 : 1;
     const kv = encodeKeyValue(this.#slab, keyBytes, created, main, version, value, lease);
     this.usage.put(key, kv.length, exists ? entry.newestBytes : NOT_LIVE);
-    if (entry === undefined) this.index.create(new KeyEntry(key, main, sub, main, 1, kv.length));
+    if (entry === undefined) this.index.create(key, { main, sub, created, version }, kv.length);
     else this.index.put(entry, main, sub, kv.length);
     return { key, isDelete: false, isCreate: created === main, modRevision: main, subRevision: sub, kv };
   }

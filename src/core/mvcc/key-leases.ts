@@ -1,0 +1,61 @@
+/** A map from keys to the IDs of their leases, outside V8's heap (ADR 0010). */
+import { BLOCK_KEYS_MAX } from "./key-block.ts";
+import { type BlockValues, KeyTable } from "./key-table.ts";
+
+export class KeyLeases {
+  readonly #table: KeyTable<LeaseIds> = new KeyTable((capacity) => new LeaseIds(capacity));
+
+  /** 0n for a key without a lease. */
+  get(key: string): bigint {
+    const table = this.#table;
+    return table.size > 0 && table.seek(key) ? table.block.values.get(table.slot) : 0n;
+  }
+
+  /** `lease` is signed. */
+  set(key: string, lease: bigint): void {
+    const table = this.#table;
+    if (table.add(key)) table.block.values.push(lease);
+    else table.block.values.set(table.slot, lease);
+  }
+
+  delete(key: string): void {
+    if (this.#table.size > 0) this.#table.delete(key);
+  }
+
+  /** In key order. The map must not change meanwhile. */
+  *entries(): Generator<[key: string, lease: bigint], void, void> {
+    for (const block of this.#table.blocks)
+      for (const slot of block.slots()) yield [block.key(slot), block.values.get(slot)];
+  }
+}
+
+class LeaseIds implements BlockValues<LeaseIds> {
+  #ids: BigInt64Array;
+  #length: number;
+
+  constructor(capacity: number) {
+    this.#ids = new BigInt64Array(capacity);
+    this.#length = 0;
+  }
+
+  get(slot: number): bigint {
+    return this.#ids[slot]!;
+  }
+
+  set(slot: number, lease: bigint): void {
+    this.#ids[slot] = lease;
+  }
+
+  push(lease: bigint): void {
+    if (this.#length === this.#ids.length) {
+      const ids = new BigInt64Array(Math.min(2 * this.#length + 1, BLOCK_KEYS_MAX));
+      ids.set(this.#ids);
+      this.#ids = ids;
+    }
+    this.#ids[this.#length++] = lease;
+  }
+
+  pushFrom(source: LeaseIds, slot: number): void {
+    this.push(source.get(slot));
+  }
+}

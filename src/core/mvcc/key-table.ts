@@ -1,0 +1,277 @@
+/**
+ * An ordered set of keys outside V8's heap: a B+ tree of two levels, whose leaves are `KeyBlock`s (ADR 0010). The key
+ * index and the keys of leases are such tables.
+ *
+ *   bounds   [""            "k"             "t"]
+ *   blocks   [[a c d e h]   [kl lo o p r]   [tu u x y]]
+ *
+ * Block i holds the keys from bound i up to bound i + 1. There is always a block, and only a sole block may be empty.
+ * To split, merge or shrink blocks, or to shorten a prefix, the table copies keys to new blocks and retires the old.
+ */
+import { assert } from "../../base/assert.ts";
+import { latin1, latin1Bytes } from "../../base/bytes.ts";
+import { commonLength } from "../../base/collections/sorted-keys.ts";
+import { BLOCK_KEYS_MAX, KeyBlock } from "./key-block.ts";
+
+/** Bounds the time to copy a block of long keys. A block's first two keys may exceed it. */
+const BLOCK_KEY_BYTES_MAX = 128 << 10;
+/** Each key that shortens a prefix costs a copy of the block. This bounds how often that can happen. */
+const PREFIX_BYTES_MAX = 256;
+/** A new block's capacity relative to its contents. */
+const HEADROOM = 1.5;
+
+/** The owner's data for each slot of a block. */
+export interface BlockValues<Self> {
+  /** Fills the next slot from a block that is about to be retired. */
+  pushFrom(source: Self, slot: number): void;
+}
+
+/** Some keys of a block, in order. */
+interface Run<Values> {
+  readonly block: KeyBlock<Values>;
+  readonly slots: Uint8Array;
+}
+
+export class KeyTable<Values extends BlockValues<Values>> {
+  readonly #newValues: (capacity: number) => Values;
+  readonly #blocks: KeyBlock<Values>[];
+  readonly #bounds: string[];
+  #size: number;
+  /** The last key sought, with its block and `KeyBlock.search` result. A write seeks its key several times. */
+  #sought: string | undefined;
+  #at: number;
+  #found: number;
+  /** The last two searches ended in the same block, so the next one tries it first. */
+  #isSequential: boolean;
+
+  constructor(newValues: (capacity: number) => Values) {
+    this.#newValues = newValues;
+    this.#blocks = [this.#emptyBlock()];
+    this.#bounds = [""];
+    this.#size = 0;
+    this.#sought = undefined;
+    this.#at = 0;
+    this.#found = ~0;
+    this.#isSequential = false;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get blocks(): readonly KeyBlock<Values>[] {
+    return this.#blocks;
+  }
+
+  get bounds(): readonly string[] {
+    return this.#bounds;
+  }
+
+  /** Of the key that {@link seek} has just found, or that {@link add} was just given. */
+  get block(): KeyBlock<Values> {
+    return this.#blocks[this.#at]!;
+  }
+
+  /** That key's slot in {@link block}. */
+  get slot(): number {
+    return this.block.slotAt(this.#found);
+  }
+
+  /** The index of the block whose range contains the key. */
+  blockIndexOf(key: string): number {
+    const bounds = this.#bounds;
+    let low = 1;
+    let high = bounds.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (bounds[middle]! <= key) low = middle + 1;
+      else high = middle;
+    }
+    return low - 1;
+  }
+
+  /** Whether the key is present. */
+  seek(key: string): boolean {
+    if (key !== this.#sought) {
+      const at = this.#isSequential && this.#covers(this.#at, key) ? this.#at : this.blockIndexOf(key);
+      this.#isSequential = at === this.#at;
+      this.#sought = key;
+      this.#at = at;
+      this.#found = this.block.search(key);
+    }
+    return this.#found >= 0;
+  }
+
+  /** Adds a key unless it is present. If it was new (true), the caller fills the next slot of the block's values. */
+  add(key: string): boolean {
+    if (this.seek(key)) return false;
+    while (!hasSpace(this.block, key) || !this.block.sharesPrefix(~this.#found, key)) {
+      this.#makeSpace(key);
+      this.seek(key);
+    }
+    this.#found = ~this.#found;
+    this.block.insert(this.#found, key);
+    this.#size++;
+    return true;
+  }
+
+  delete(key: string): void {
+    if (this.seek(key)) this.remove(this.#at, [this.#found]);
+  }
+
+  /**
+   * Removes the keys at ascending positions of a block. A block that has lost half of its keys shrinks, or joins the
+   * previous one. Later blocks are left alone; returns the new index of the first of them.
+   */
+  remove(at: number, positions: readonly number[]): number {
+    const block = this.#blocks[at]!;
+    for (let i = positions.length - 1; i >= 0; i--) block.remove(positions[i]!);
+    this.#size -= positions.length;
+    this.#sought = undefined;
+    if (2 * block.size > block.usedSlots) return at + 1;
+    if (this.#size === 0) {
+      this.#replace(at, this.#emptyBlock());
+      return at + 1;
+    }
+    if (block.size > 0) {
+      const previous = at > 0 ? this.#blocks[at - 1] : undefined;
+      if (previous === undefined || !fitHalfBlock(previous, block)) {
+        this.#replace(at, this.#pack([runOf(block)]));
+        return at + 1;
+      }
+      this.#replace(at - 1, this.#pack([runOf(previous), runOf(block)]));
+    }
+    this.#dropBlock(at);
+    return at;
+  }
+
+  /** The keys in order. The table may change meanwhile: a key that stays throughout is yielded once. */
+  *keys(): Generator<string, void, void> {
+    for (let from: string | undefined = ""; from !== undefined; ) {
+      const at = this.blockIndexOf(from);
+      const block = this.#blocks[at]!;
+      const slots = block.slots().subarray(block.lowerBound(from));
+      from = this.#bounds[at + 1];
+      for (const slot of slots) yield block.key(slot);
+    }
+  }
+
+  /** The present keys in order, unaffected by later changes. Copies one byte per key. */
+  snapshot(): Iterable<string> {
+    const runs = this.#blocks.map(runOf);
+    return {
+      *[Symbol.iterator](): Iterator<string> {
+        for (const { block, slots } of runs) for (const slot of slots) yield block.key(slot);
+      },
+    };
+  }
+
+  /** A broken invariant as text, for tests. Reads every key. */
+  check(): string | undefined {
+    let size = 0;
+    let last: string | undefined;
+    for (const [at, block] of this.#blocks.entries()) {
+      if (block.isRetired || (block.size === 0 && this.#blocks.length > 1)) return `block ${at} is unused`;
+      for (let position = 0; position < block.size; position++, size++) {
+        const key = block.key(block.slotAt(position));
+        if (last !== undefined && last >= key) return `order at ${key}`;
+        if (!this.#covers(at, key) || block.search(key) !== position) return `a search misses ${key}`;
+        last = key;
+      }
+    }
+    return size === this.#size ? undefined : `size ${this.#size}, counted ${size}`;
+  }
+
+  #covers(at: number, key: string): boolean {
+    const bounds = this.#bounds;
+    return bounds[at]! <= key && (at + 1 === bounds.length || key < bounds[at + 1]!);
+  }
+
+  /** One step towards a block that can take the absent key that was just sought. */
+  #makeSpace(key: string): void {
+    const at = this.#at;
+    const { block, slots } = runOf(this.block);
+    if (hasSpace(block, key) || 4 * block.size <= 3 * block.usedSlots) {
+      this.#replace(at, this.#pack([{ block, slots }], key));
+    } else if (at === this.#blocks.length - 1 && ~this.#found === block.size) {
+      // Keys that arrive in order fill their blocks completely. The next block will resemble this one.
+      const prefix = commonPrefix(block.key(slots[0]!), key);
+      const suffixBytes = Math.max(0, block.usedKeyBytes - block.usedSlots * prefix.length);
+      const next = new KeyBlock({ prefix, slots: block.size, suffixBytes }, this.#newValues(block.size));
+      this.#insertBlock(at + 1, next, separator(block.key(slots.at(-1)!), key));
+    } else {
+      const half = block.size >>> 1;
+      const upper = this.#pack([{ block, slots: slots.subarray(half) }]);
+      this.#replace(at, this.#pack([{ block, slots: slots.subarray(0, half) }]));
+      this.#insertBlock(at + 1, upper, separator(block.key(slots[half - 1]!), block.key(slots[half]!)));
+    }
+  }
+
+  /** A new block with the keys and values of runs, none of them empty. Its prefix also suits `comingKey`. */
+  #pack(runs: readonly Run<Values>[], comingKey?: string): KeyBlock<Values> {
+    const [first, last] = [runs[0]!, runs.at(-1)!];
+    assert(first.slots.length > 0 && last.slots.length > 0, "a packed run has keys");
+    const shared = commonPrefix(first.block.key(first.slots[0]!), last.block.key(last.slots.at(-1)!));
+    const prefix = commonPrefix(shared, comingKey ?? shared);
+    let keys = 0;
+    let bytes = 0;
+    for (const { block, slots } of runs)
+      for (let i = 0; i < slots.length; i++, keys++) bytes += block.keyLength(slots[i]!) - prefix.length;
+    const capacity = Math.min(Math.floor(keys * HEADROOM), BLOCK_KEYS_MAX);
+    const values = this.#newValues(capacity);
+    const packed = new KeyBlock({ prefix, slots: capacity, suffixBytes: Math.ceil((bytes * capacity) / keys) }, values);
+    for (const { block, slots } of runs) {
+      for (let i = 0; i < slots.length; i++) {
+        packed.pushFrom(block, slots[i]!);
+        values.pushFrom(block.values, slots[i]!);
+      }
+    }
+    return packed;
+  }
+
+  #emptyBlock(): KeyBlock<Values> {
+    return new KeyBlock({ prefix: "", slots: 0, suffixBytes: 0 }, this.#newValues(0));
+  }
+
+  #replace(at: number, block: KeyBlock<Values>): void {
+    this.#blocks[at]!.retire();
+    this.#blocks[at] = block;
+    this.#sought = undefined;
+  }
+
+  #insertBlock(at: number, block: KeyBlock<Values>, bound: string): void {
+    this.#blocks.splice(at, 0, block);
+    this.#bounds.splice(at, 0, bound);
+    this.#sought = undefined;
+  }
+
+  /** Its range goes to the previous block, or from the first block to the second. */
+  #dropBlock(at: number): void {
+    this.#blocks.splice(at, 1)[0]!.retire();
+    this.#bounds.splice(Math.max(at, 1), 1);
+    this.#sought = undefined;
+    this.#at = 0;
+  }
+}
+
+function runOf<Values>(block: KeyBlock<Values>): Run<Values> {
+  return { block, slots: block.slots() };
+}
+
+function hasSpace({ usedSlots, usedKeyBytes }: KeyBlock, key: string): boolean {
+  return usedSlots < 2 || (usedSlots < BLOCK_KEYS_MAX && usedKeyBytes + key.length <= BLOCK_KEY_BYTES_MAX);
+}
+
+function fitHalfBlock(a: KeyBlock, b: KeyBlock): boolean {
+  return a.size + b.size <= BLOCK_KEYS_MAX / 2 && a.usedKeyBytes + b.usedKeyBytes <= BLOCK_KEY_BYTES_MAX;
+}
+
+function commonPrefix(a: string, b: string): string {
+  return a.slice(0, commonLength(a.slice(0, PREFIX_BYTES_MAX), b));
+}
+
+/** The shortest string after `lower` and not after `upper`. */
+function separator(lower: string, upper: string): string {
+  // Copied: a slice would keep the whole key alive, and V8 compares slices more slowly.
+  return latin1(latin1Bytes(upper.slice(0, commonLength(lower, upper) + 1)));
+}
