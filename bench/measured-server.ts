@@ -121,7 +121,8 @@ export async function start(name: string, command: readonly string[], port: numb
   running.add(child);
   child.once("exit", () => running.delete(child));
   for (let i = 0; (await health())?.ok !== true; i++) {
-    if (i > 1000) throw new Error(`${name} did not become healthy`);
+    // etcd takes more than 20 s to start on millions of keys.
+    if (i > 10_000 || !running.has(child)) throw new Error(`${name} did not become healthy`);
     await sleep(20);
   }
   const dial = (): Promise<GrpcChannel> =>

@@ -2,7 +2,9 @@
  * The writer of write-during.ts, a process of its own (port, puts per second, bytes per value, a file): puts at a steady rate until it is told to stop, then sends the latencies in
  * milliseconds, sorted. A put that fails (etcd times some out while it defragments) counts with the time until it failed.
  * Meanwhile it syncs a block of the file now and then, to tell a stalled disk from a stalled server.
+ * With `--wait` as its last argument, it puts only after the message "start".
  */
+import { once } from "node:events";
 import { open } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { NodeClock } from "../src/io/node/clock.ts";
@@ -18,8 +20,8 @@ const latencies: number[] = [];
 const pending: Promise<void>[] = [];
 let failures = 0;
 let over = false;
-process.on("message", () => {
-  over = true;
+process.on("message", (message) => {
+  over ||= message !== "start";
 });
 process.on("disconnect", () => process.exit());
 
@@ -38,9 +40,10 @@ async function longestSyncMs(path: string): Promise<number> {
   return longestMs;
 }
 
-const syncing = longestSyncMs(process.argv[5]!);
 const channel = await GrpcChannel.dial({ clock: new NodeClock(), address: { host: "127.0.0.1", port } });
 process.send!("ready");
+if (process.argv.includes("--wait")) await once(process, "message");
+const syncing = longestSyncMs(process.argv[5]!);
 const begin = performance.now();
 for (let i = 0; !over; i++) {
   const wait = begin + (i * 1000) / rate - performance.now();

@@ -1,0 +1,129 @@
+/**
+ * One member with millions of keys, and one just after a bulk load: the latency of steady puts, memory and restart.
+ *
+ *   npm run bench -- many-keys [--keys 3000000] [--seconds 60] [--bulk-keys 200000] [--bulk-seconds 10] [--ours DIST]...
+ *
+ * Keys have 64 bytes and arrive in a scattered order. A count of 0 skips its scenario. The servers run one after the
+ * other, and each figure of ours is followed by its ratio to etcd's. The longest sync is that of another file, and
+ * tells a stalled disk from a stalled server. etcd's restart includes its wait for an election. Linux.
+ */
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { RangeRequest, RangeResponse } from "../src/proto/generated/rpc.ts";
+import { cpuSeconds, quantile } from "./figures.ts";
+import { etcdAndBuilds, fill, killAll, type Server, sleep, start, work } from "./measured-server.ts";
+import { scattered } from "./scattered.ts";
+
+const { values: options } = parseArgs({
+  options: {
+    keys: { type: "string", default: "3000000" },
+    seconds: { type: "string", default: "60" },
+    "bulk-keys": { type: "string", default: "200000" },
+    "bulk-seconds": { type: "string", default: "10" },
+    ours: { type: "string", multiple: true, default: ["dist"] },
+  },
+});
+const PORT = 23_940;
+const DATA = "data";
+const PUTS_PER_SECOND = 200;
+const PUT_BYTES = 5000;
+/** Separates the steady state from the aftermath of the load, which the second scenario measures. */
+const SETTLE_MS = 5000;
+
+type Figures = Record<string, number>;
+
+function wholeNumber(name: Exclude<keyof typeof options, "ours">): number {
+  if (!/^\d+$/.test(options[name])) throw new Error(`--${name} must be a whole number, not "${options[name]}"`);
+  return Number(options[name]);
+}
+
+function keyOf(i: number): Uint8Array {
+  return Buffer.from(`/registry/pods/namespace-${i % 100}/web-`.padEnd(64, scattered(i)));
+}
+
+async function load(server: Server, { keys, valueBytes }: { keys: number; valueBytes: number }): Promise<Figures> {
+  const value = new Uint8Array(valueBytes).fill(120);
+  const before = cpuSeconds(server);
+  await fill(server, keys, (i) => ({ key: keyOf(i), value }));
+  return { "load: CPU per key, µs": ((cpuSeconds(server) - before) * 1e6) / keys };
+}
+
+/** Puts for so long, from the moment at which `prepare` ends. */
+async function putsAfter(server: Server, seconds: number, prepare: () => Promise<Figures>): Promise<Figures> {
+  const args = [server.port, PUTS_PER_SECOND, PUT_BYTES, join(work, "synced"), "--wait"].map(String);
+  const writer = fork(join(import.meta.dirname, "steady-writer.ts"), args);
+  await once(writer, "message");
+  const prepared = await prepare();
+  writer.send("start");
+  await sleep(seconds * 1000);
+  writer.send("stop");
+  const [report] = (await once(writer, "message")) as [{ latencies: number[]; failures: number; syncMs: number }];
+  writer.disconnect();
+  if (report.failures > 0) throw new Error(`${report.failures} puts failed`);
+  return {
+    ...prepared,
+    "put p99, ms": quantile(report.latencies, 0.99),
+    "longest put, ms": report.latencies.at(-1)!,
+    "longest sync, ms": report.syncMs,
+    "anonymous memory, MiB": anonymousMiB(server),
+  };
+}
+
+function anonymousMiB({ child }: Server): number {
+  return Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, "utf8"))![1]) / 1024;
+}
+
+async function restart(command: readonly string[], keys: number): Promise<Figures> {
+  await killAll();
+  const startMs = performance.now();
+  const server = await start(DATA, command, PORT);
+  const figures = {
+    "restart, s": (performance.now() - startMs) / 1000,
+    "restart: CPU, s": cpuSeconds(server),
+    "restart: anonymous memory, MiB": anonymousMiB(server),
+  };
+  const request = RangeRequest.encode({ key: Buffer.from("/"), rangeEnd: Buffer.from("0"), countOnly: true });
+  const response = await server.channel.unary("/etcdserverpb.KV/Range", request, { timeoutMs: 60_000 });
+  const { count } = RangeResponse.decode(response);
+  if (count !== keys) throw new Error(`${count} of ${keys} keys after the restart`);
+  return figures;
+}
+
+async function compare(title: string, run: (server: Server, command: string[]) => Promise<Figures>): Promise<void> {
+  const subjects = etcdAndBuilds(options.ours);
+  const results: Figures[] = [];
+  for (const { command } of subjects) {
+    results.push(await run(await start(DATA, command, PORT), command));
+    await killAll();
+    rmSync(join(work, DATA), { recursive: true });
+  }
+  console.log(`\n| ${title} | ${subjects.map((subject) => subject.title).join(" | ")} |`);
+  for (const [name, etcd] of Object.entries(results[0]!)) {
+    const ours = results.slice(1).map((each) => `${each[name]!.toFixed(1)} (${(each[name]! / etcd).toFixed(2)})`);
+    console.log(`| ${name} | ${etcd.toFixed(1)} | ${ours.join(" | ")} |`);
+  }
+}
+
+try {
+  const [keys, seconds] = [wholeNumber("keys"), wholeNumber("seconds")];
+  const [bulkKeys, bulkSeconds] = [wholeNumber("bulk-keys"), wholeNumber("bulk-seconds")];
+  if (keys > 0)
+    await compare(`${keys} values of 500 B`, async (server, command) => {
+      const puts = await putsAfter(server, seconds, async () => {
+        const loaded = await load(server, { keys, valueBytes: 500 });
+        await sleep(SETTLE_MS);
+        return loaded;
+      });
+      return { ...puts, ...(await restart(command, keys)) };
+    });
+  if (bulkKeys > 0)
+    await compare(`after a bulk load of ${bulkKeys} values of 1 KiB`, (server) =>
+      putsAfter(server, bulkSeconds, () => load(server, { keys: bulkKeys, valueBytes: 1024 })),
+    );
+} finally {
+  await killAll();
+  rmSync(work, { recursive: true, force: true });
+}
