@@ -5,6 +5,7 @@ import { openArchive } from "../backup/open-archive.ts";
 import { timesOfRevisions } from "../backup/restore/revision-times.ts";
 import { ToolError } from "../backup/tool-environment.ts";
 import type { EtcdClient } from "../client/etcd-client.ts";
+import type { ResponseHeader } from "../proto/generated/rpc.ts";
 
 /** Revisions that the archive lacks are left out. Rejects with ToolError unless exactly one history fits the cluster. */
 export async function archivedTimes(
@@ -19,7 +20,7 @@ export async function archivedTimes(
     const times = new Map<number, number>();
     let wanted = revisions;
     // After a restore, the revisions up to the restored one are in the parent's history.
-    for (const history of ancestry(outlines, header!.clusterId)) {
+    for (const history of ancestry(outlines, header!)) {
       const branchRevision = parentOf(history)?.revision ?? 0;
       const own = wanted.filter((revision) => revision > branchRevision);
       for (const [revision, timeMs] of await timesOfRevisions(archive, history.id, own)) times.set(revision, timeMs);
@@ -32,7 +33,7 @@ export async function archivedTimes(
 }
 
 /** The cluster's current history, then those that it was restored from. */
-function ancestry(outlines: readonly Outline[], clusterId: bigint): Set<Outline> {
+function ancestry(outlines: readonly Outline[], { clusterId, revision }: ResponseHeader): Set<Outline> {
   const lineage = lineageOf(outlines);
   const current = lineage.heads.flatMap((head) => withTwins(lineage, head));
   const line = new Set(
@@ -40,6 +41,8 @@ function ancestry(outlines: readonly Outline[], clusterId: bigint): Set<Outline>
   );
   if (line.size === 0) throw new ToolError("the archive has no continuous backup of this cluster");
   if (line.size > 1) throw new ToolError("several histories of the archive may be this cluster's");
+  if ([...line].some(({ end }) => end.revision > revision))
+    throw new ToolError("the archive is ahead of this member, which may be lagging or restored");
   for (const history of line) {
     const parent = outlines.find(({ id }) => id === parentOf(history)?.history);
     if (parent !== undefined) line.add(parent);

@@ -138,7 +138,7 @@ test("history and undelete search the older snapshots of an archive", async () =
 });
 
 test("plain JSON is shown as it is stored, and --raw decodes nothing", async () => {
-  const [older, newer] = [1, 2].map((digit) => `{"z":"a&b","a":1.00000000000000000${digit}}`) as [string, string];
+  const [older, newer] = [1, 2].map((digit) => `{"z":"a & b","a":1.00000000000000000${digit}}`) as [string, string];
   for (const value of [older, newer]) await client.put("/rate", value);
   assert.ok((await etcdctl("history /rate")).includes(`-${older}\n+${newer}\n`));
   for (const line of ["history /rate -w json", "get /rate --decode", "get /rate --decode -w json --print-value-only"])

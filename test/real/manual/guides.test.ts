@@ -95,6 +95,17 @@ test("backup.md", { skip }, () => {
   assert.equal(output.match(/^greeting\nhello$/gm)?.length, 2, output);
 });
 
+test("inspect.md: revert, export and import", { skip }, () => {
+  const output = runShell(
+    serve("etcd"),
+    "etcdctl put /config/app good; etcdctl backup run file://$PWD/archive; etcdctl put /config/app bad",
+    guide("inspect", "Revert").map((block) => block.replace(/s3:.*/, () => "file://$PWD/archive")),
+    guide("inspect", "Export and import"),
+    "etcdctl get /staging/app",
+  );
+  assert.match(output, /^\/staging\/app\ngood$/m);
+});
+
 test("inspect.md", { skip }, () => {
   const put = (key: string, object: object): string =>
     `etcdctl put /registry/${key} ${shellQuote(JSON.stringify({ apiVersion: "v1", ...object }))}`;

@@ -26,8 +26,11 @@ export class StoredJson {
   readonly text: string;
 
   constructor(text: string) {
-    // JSON has these characters only between its tokens.
-    this.text = text.replace(/[\n\r\t] */g, "");
+    let isInString = false;
+    this.text = text.replace(/\\.|"|\s+/g, (token) => {
+      if (token === '"') isInString = !isInString;
+      return isInString || token === '"' ? token : "";
+    });
   }
 }
 
