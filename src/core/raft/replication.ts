@@ -1,6 +1,7 @@
 /** What a leader sends to its members: appends, snapshots and heartbeats (Raft paper, 5.3 and 7). */
 import { AssertionError, assert } from "../../base/assert.ts";
 import { payloadsSize } from "./entry-size.ts";
+import { StaleLeaderLogError } from "./lost-entries-error.ts";
 import { RaftError, SNAPSHOT_TEMPORARILY_UNAVAILABLE } from "./raft-error.ts";
 import type { RaftState } from "./raft-state.ts";
 import { type Progress, ProgressState } from "./tracker/progress.ts";
@@ -45,6 +46,10 @@ export function maybeSendAppend(raft: RaftState, progress: Progress, sendIfEmpty
 
 function maybeSendSnapshot(raft: RaftState, progress: Progress): boolean {
   const to = progress.id.toString(16);
+  // DIVERGES: etcd panics with "need non-empty snapshot". If it has a snapshot it goes on, and counts the follower as
+  // holding new entries that the follower ignores.
+  if (progress.match > raft.log.lastIndex())
+    throw new StaleLeaderLogError(to, { committed: progress.match, lastIndex: raft.log.lastIndex() });
   if (!progress.recentActive) {
     raft.logger.debug(`ignore sending snapshot to ${to} since it is not recently active`);
     return false;
