@@ -29,6 +29,8 @@ export const LONG = [
   "test/cli/etcdctl-requests.test.ts",
   "test/cli/etcdctl-snapshot-faults.test.ts",
   "test/cli/etcdctl.test.ts",
+  "test/cli/failed-connections.test.ts",
+  "test/cli/failed-starts.test.ts",
   "test/cli/operator-commands.test.ts",
   "test/cli/quotas.test.ts",
   "test/client/client-survival.test.ts",

@@ -22,6 +22,7 @@ import { inspectDataDir } from "./config/data-dir-kind.ts";
 import { readDefaultHost } from "./config/machine-host.ts";
 import { serverCommand } from "./config/server-command.ts";
 import { startFields } from "./config/start-fields.ts";
+import { failureAdvice, removalStep } from "./failure/failure-advice.ts";
 import { beginWithLargerHeap } from "./larger-heap.ts";
 import { openLogger, type ServerLogger } from "./log/zap-logger.ts";
 import { writeError, writeOut } from "./print/output.ts";
@@ -70,7 +71,7 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
     isStopping = true;
     logger.info("received signal; shutting down", { signal: signalText(signal) });
     void (async () => {
-      await server?.close().catch((error: unknown) => endAfterFailure(error, logger));
+      await server?.close().catch((error: unknown) => endAfterFailure(error, config, logger));
       logger.flushSync();
       endBySignal(signal);
     })();
@@ -97,13 +98,13 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
   const reason = await server.ended;
   if (isStopping) return;
   if (reason instanceof MemberRemovedError) {
-    warnOfRemoval(logger);
+    warnOfRemoval(config, logger);
     await server.close();
     logger.flushSync();
     process.exit(0);
   }
   await endIfDamaged(reason, config, outside);
-  endAfterFailure(reason, logger);
+  endAfterFailure(reason, config, logger);
 }
 
 /** DIVERGES: etcd's last line is "discovery failed", or a panic. */
@@ -121,12 +122,17 @@ async function endIfDamaged(
   process.exit(1);
 }
 
-function endAfterFailure(reason: unknown, logger: ServerLogger): never {
-  logger.fatal("the member failed and stops", { error: reasonOf(reason) });
+function endAfterFailure(reason: unknown, config: ServerConfig, logger: ServerLogger): never {
+  const advice = failureAdvice(reason, config);
+  logger.fatal("the member failed and stops", {
+    error: reasonOf(reason),
+    cause: advice?.cause,
+    "next-step": advice?.step,
+  });
   process.exit(1);
 }
 
-/** Says why the server did not start, in etcd's words, and ends the program. */
+/** Says why the server did not start and what to do, and ends the program. */
 function endAfterFailedStart(error: unknown, config: ServerConfig, logger: ServerLogger): never {
   const { discovery } = config;
   if (error instanceof ForeignDatabaseError) {
@@ -146,17 +152,16 @@ function endAfterFailedStart(error: unknown, config: ServerConfig, logger: Serve
     logger.flushSync();
     process.exit(1);
   }
-  if (error instanceof MemberRemovedError) {
-    warnOfRemoval(logger);
-    // etcd ends with this line and status 1, or without it and with 0, as chance has it.
-    logger.fatal("listener failed", { error: "server is stopping" });
-    process.exit(1);
-  }
-  logger.fatal("discovery failed", { error: reasonOf(error) });
+  if (error instanceof MemberRemovedError) warnOfRemoval(config, logger);
+  const advice = failureAdvice(error, config);
+  logger.fatal(advice === undefined ? "failed to start" : `failed to start: ${advice.cause}`, {
+    error: reasonOf(error),
+    "next-step": advice?.step,
+  });
   process.exit(1);
 }
 
-function warnOfRemoval(logger: ServerLogger): void {
+function warnOfRemoval(config: ServerConfig, logger: ServerLogger): void {
   logger.warn("server error", { error: new MemberRemovedError().message });
-  logger.warn("data-dir used by this member must be removed");
+  logger.warn("data-dir used by this member must be removed", { "next-step": removalStep(config) });
 }

@@ -9,6 +9,7 @@ import { HealthPages } from "../api/http/health.ts";
 import { metricsHandler, newScrapeCounters } from "../api/http/metrics.ts";
 import { installProfiles } from "../api/http/profiles.ts";
 import { HttpRouter } from "../api/http/router.ts";
+import { refuseV2Api } from "../api/http/v2-api.ts";
 import { webSocketGateway } from "../api/http/websocket.ts";
 import { parseBigJson } from "../base/text/big-json.ts";
 import { statusText } from "../core/raft/status.ts";
@@ -67,6 +68,7 @@ export function httpSurface(
     router.on("/metrics", scrape);
   }
   client.on("/version", (exchange) => answerVersion(exchange, member.state.versions()));
+  refuseV2Api(client, logger);
   const commandLine = redactArguments(process.argv);
   installDebugVars(client, {
     client_memory: () => {

@@ -37,6 +37,16 @@ export function clientConnectionsMax(descriptorLimit: number): number {
 /** An address could not be opened. The message is etcd's: what, where, why. */
 export class ListenError extends Error {
   override readonly name = "ListenError";
+  readonly #url: GoUrl | undefined;
+
+  constructor(message?: string, options?: ErrorOptions & { readonly url?: GoUrl }) {
+    super(message, options);
+    this.#url = options?.url;
+  }
+
+  get url(): GoUrl | undefined {
+    return this.#url;
+  }
 }
 
 /** An opened URL. */
@@ -73,7 +83,7 @@ export async function listenAll(
         const reserved = options.ports?.get(key);
         bound = await transport.listen(addressOf(url), secured, { alsoPlain, reusePort: options.reusePort, reserved });
       } catch (error) {
-        throw new ListenError(urlErrorText(url, error), { cause: error });
+        throw new ListenError(urlErrorText(url, error), { cause: error, url });
       }
       if (url.port !== "0") opened.set(key, bound);
     }
@@ -89,6 +99,7 @@ export function requireSeparate(grpcUrls: readonly GoUrl[], httpUrls: readonly G
     if (url.port === "0" || !grpcUrls.some((other) => addressText(other) === addressText(url))) continue;
     throw new ListenError(
       `cannot bind both --listen-client-urls and --listen-client-http-urls on the same url ${url.text}`,
+      { url },
     );
   }
 }
@@ -159,7 +170,7 @@ export async function reservePorts(
         await once(port.server, "listening");
       } catch (error) {
         closePorts(ports);
-        throw new ListenError(urlErrorText(url, error), { cause: error });
+        throw new ListenError(urlErrorText(url, error), { cause: error, url });
       }
       port.server.on("error", (error) => logger.warn("listener failed", { error: error.message }));
       ports.set(key, port);
@@ -194,7 +205,7 @@ const SOCKET_PATH_BYTES_MAX = process.platform === "linux" ? 107 : 103;
 
 function requireSocketPath(url: GoUrl): void {
   if (!url.scheme.startsWith("unix") || Buffer.byteLength(addressText(url)) <= SOCKET_PATH_BYTES_MAX) return;
-  throw new ListenError(`listen unix ${addressText(url)}: bind: invalid argument`);
+  throw new ListenError(`listen unix ${addressText(url)}: bind: invalid argument`, { url });
 }
 
 function urlErrorText(url: GoUrl, error: unknown): string {

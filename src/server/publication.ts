@@ -14,6 +14,9 @@ import type { MemberHost } from "./member-host.ts";
  * leave it no turn to apply anything.
  */
 const RETRY_MS = 50;
+const WAITING_STEP =
+  "it serves no client until it has caught up with a quorum. Start the other members. If they run, check the peer " +
+  "URLs, the firewall and the peer certificates: other warnings in this log name the failure";
 
 /** Tries until it is told; resolves to false when the member stopped before. `advertiseClientUrls`: others than the configured ones. */
 export async function publish(
@@ -45,6 +48,7 @@ export async function publish(
           ...told,
           "publish-timeout": timeout,
           error: reasonOf(error),
+          "next-step": WAITING_STEP,
         });
       }
       await sleep(clock, RETRY_MS);

@@ -47,7 +47,7 @@ const ACCEPTED_HERE: readonly string[] = [
   "client-transport-security: {allowed-cn: x}\n",
 ];
 /** Errors of etcd that name its own code or the wrong key. Ours keep only the exit status. */
-const REWORDED = /cannot unmarshal|UniqueURLs|setting up advertise-peer-urls/;
+const REWORDED = /panic|cannot unmarshal|UniqueURLs|setting up advertise-peer-urls/;
 
 for (const { case: flagCase, status, text, lines } of golden.refused) {
   const shown = [

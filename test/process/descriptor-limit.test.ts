@@ -44,5 +44,8 @@ test("a limit that leaves nothing for clients is told at the start", { skip: SKI
     cwd: tmpdir(),
   });
   assert.equal(ran.status, 1);
-  assert.match(ran.stderr, /"level":"fatal".*file descriptor limit of etcd process is too low; please set higher/);
+  assert.match(
+    ran.stderr,
+    /"level":"fatal".*file descriptor limit of etcd process is too low; please set higher.*ulimit -n/,
+  );
 });

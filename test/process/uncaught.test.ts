@@ -60,4 +60,5 @@ test("a disk that fails while the server stops is no failure of the program", { 
     [1, "fatal", "the member failed and stops", undefined],
   );
   assert.match(last.error ?? "", /datasync .*\/db: input\/output error$/);
+  assert.match(last["next-step"] ?? "", /dmesg/);
 });

@@ -108,6 +108,12 @@ export class Flag {
     }
   }
 
+  /** Whether the text means the present value, as `1m` does for `60s`. */
+  hasValue(text: string): boolean {
+    const other = new Flag(this.spec);
+    return other.assign(text) === undefined && other.valueText() === this.valueText();
+  }
+
   #assignInteger(text: string, signed: boolean, bits: 32 | 64): string | undefined {
     // etcd's flags for sizes are plain integers, in which a leading 0 means octal.
     const size = /-(bytes|size)$/.test(this.spec.name) && /\D$/.test(text) ? parseSize(text) : undefined;

@@ -5,6 +5,7 @@ import { codeOf, fileErrorText } from "../../io/node/file-error.ts";
 import { REJOIN_RECORD } from "../../server/join/rejoin-record.ts";
 import { SET_ASIDE_FOLDER } from "../../server/join/set-aside.ts";
 import { BOOTSTRAP_RECORD } from "../../storage/data-dir.ts";
+import { diskAdvice } from "../failure/system-advice.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 
 /**
@@ -20,6 +21,7 @@ export function inspectDataDir(dir: string, logger: ServerLogger): boolean {
       logger.fatal("failed to list data directory", {
         dir,
         error: `open ${dir}: ${fileErrorText(error)}`,
+        "next-step": diskAdvice(codeOf(error), { flag: "--data-dir", path: dir }).step,
       });
       return false;
     }
@@ -29,8 +31,14 @@ export function inspectDataDir(dir: string, logger: ServerLogger): boolean {
       logger.warn("found invalid file under data directory", { filename, "data-dir": dir });
   const [hasMember, hasProxy] = [names.includes("member"), names.includes("proxy")];
   if (hasProxy) {
-    if (hasMember) logger.fatal("invalid datadir; both member and proxy directories exist");
-    else logger.fatal("v2 http proxy has already been deprecated in 3.6", { "data-dir": dir, "dir-type": "proxy" });
+    const step = { "next-step": "move the directory proxy out of --data-dir. `etcd grpc-proxy` replaces the v2 proxy" };
+    if (hasMember) logger.fatal("invalid datadir; both member and proxy directories exist", step);
+    else
+      logger.fatal("v2 http proxy has already been deprecated in 3.6", {
+        "data-dir": dir,
+        "dir-type": "proxy",
+        ...step,
+      });
     return false;
   }
   if (hasMember) logger.info("server has already been initialized", { "data-dir": dir, "dir-type": "member" });

@@ -8,7 +8,7 @@ import type { FlagSet } from "../flags/flag-set.ts";
 export type EnvironmentOutcome =
   | { readonly kind: "ok" }
   | { readonly kind: "refused"; readonly reason: string }
-  /** A variable and its flag were both given: etcd logs it as fatal and ends. */
+  /** A variable and its flag have different values. DIVERGES: etcd refuses equal ones too. */
   | { readonly kind: "conflict"; readonly variable: string };
 
 const PREFIX = "ETCD";
@@ -25,6 +25,7 @@ export function setFromEnvironment(
   for (const name of flags.names()) {
     const variable = environmentName(PREFIX, name);
     const value = environment[variable];
+    if (given.has(variable) && value !== undefined && flags.hasValue(name, value)) used.add(variable);
     if (given.has(variable) || value === undefined || value === "") continue;
     used.add(variable);
     const reason = flags.set(name, value);

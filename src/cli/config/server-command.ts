@@ -155,7 +155,8 @@ function fromFlags(outside: Context, flags: FlagSet): ServerCommand {
       .warn("cannot set special environment variable", { key: "ETCD_VERSION", value: version });
   const outcome = setFromEnvironment(flags, environment, log);
   if (outcome.kind === "conflict") {
-    if (outside.isCheck) return verdict(outside, [`${outcome.variable} and its flag are both set; remove one`]);
+    if (outside.isCheck)
+      return verdict(outside, [`${outcome.variable} and its flag have different values; remove one`]);
     log.fatal(
       "conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag))",
       { "environment-variable": outcome.variable },

@@ -1,12 +1,13 @@
 /** Checks the settings of the log, with etcd's texts. Source of behaviour: etcd embed.Config setupLogging. */
 import { goQuote, goQuoteRune } from "../../base/go/go-quote.ts";
+import { closestNames } from "../../base/text/closest-names.ts";
 import type { LoggingConfig, LogLevel, LogRotationConfig } from "../../server/config.ts";
 import type { LogDraft } from "./config-draft.ts";
 
 export type LoggingResult =
   | { readonly kind: "ok"; readonly logging: LoggingConfig }
   | { readonly kind: "refused"; readonly reason: string }
-  /** etcd panics with this text. */
+  /** etcd panics. Only its exit status is kept. */
   | { readonly kind: "panic"; readonly text: string };
 
 const DEFAULT_OUTPUT = "default";
@@ -40,7 +41,7 @@ export function validateLogging(log: LogDraft): LoggingResult {
     rotation = parsed.rotation;
   }
   const level = LEVELS.get(log.level) ?? LEVELS.get(log.level.toLowerCase());
-  if (level === undefined) return { kind: "panic", text: `panic: unrecognized level: ${goQuote(log.level)}\n` };
+  if (level === undefined) return { kind: "panic", text: levelRefusal(log.level) };
   if (!["json", "console", ""].includes(log.format))
     return refuse(`unknown log format: ${log.format}, supported values json, console`);
   // There is no journal client here: what would go to systemd's journal goes to stderr, which systemd takes as well.
@@ -50,6 +51,12 @@ export function validateLogging(log: LogDraft): LoggingResult {
   const merged = named.includes("/dev/null") ? ["/dev/null"] : [...new Set(named)].sort();
   const format = log.format === "console" ? "console" : "json";
   return { kind: "ok", logging: { level, format, outputs: merged, rotation } };
+}
+
+function levelRefusal(typed: string): string {
+  const [closest] = closestNames(typed, [...LEVELS.keys()]);
+  const hint = closest ? ` Did you mean ${closest}?` : "";
+  return `invalid log-level: unrecognized level: ${goQuote(typed)}, expected one such as debug, info, warn or error.${hint}\n`;
 }
 
 const ROTATION_KINDS: Readonly<Record<string, "int" | "bool" | "string">> = {

@@ -3,6 +3,7 @@
  * several counts, `--` or the first word without a dash ends the flags.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { unreachable } from "../../base/assert.ts";
 import { nsToMs, parseGoDuration } from "../../base/go/go-duration.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
@@ -94,6 +95,15 @@ export class FlagSet {
     const reason = this.#assign(this.#definitions.get(name)!, value);
     if (reason === undefined) this.#given.add(name);
     return reason;
+  }
+
+  /** Whether the text means the value that the flag has, as `1m` does for `60s`. */
+  hasValue(name: string, text: string): boolean {
+    const definition = this.#definitions.get(name)!;
+    const other = new FlagSet([definition]);
+    if (other.set(name, text) !== undefined) return false;
+    if (definition.kind === "feature-gates") return other.gates(name).text() === this.gates(name).text();
+    return isDeepStrictEqual(other.setting(definition), this.setting(definition));
   }
 
   /** Sets one flag to a value that was read already. It does not count as given. */

@@ -142,6 +142,8 @@ export class StreamReader {
             ...ids,
             "remote-peer-cluster-id": response.header("x-etcd-cluster-id") ?? "",
             "local-member-cluster-id": idHex(local.clusterId),
+            "next-step":
+              "check the peer URLs. If one of the two formed its own cluster by mistake, start that one on an empty data directory with --join",
           });
         return new PeerResponseError(412, reason);
       }

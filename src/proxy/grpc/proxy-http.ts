@@ -10,6 +10,7 @@ import { MetricFamilies } from "../../api/http/metric-families.ts";
 import { metricsHandler, newScrapeCounters } from "../../api/http/metrics.ts";
 import { installProfiles } from "../../api/http/profiles.ts";
 import { HttpRouter } from "../../api/http/router.ts";
+import { refuseV2Api } from "../../api/http/v2-api.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { tlsServerName } from "../../base/go/go-address.ts";
@@ -62,6 +63,7 @@ export function proxyHttp(options: ProxyHttpOptions): { readonly client: HttpHan
   const families = proxyFamilies(options);
   const client = new HttpRouter();
   const metrics = new HttpRouter();
+  refuseV2Api(client);
   const scrape = metricsHandler(families, scrapes, clock);
   const fetches = new Semaphore({ activeMax: METRICS_FETCHES_MAX });
   for (const router of [client, metrics]) {

@@ -25,7 +25,7 @@ const PATHS = [
   "/v3/kv/../kv/range",
   "/v3alpha/kv/range",
   "/v3beta/kv/range",
-  "/v2/keys",
+  "/v1/keys",
   "/members",
   "/raft",
   "/favicon.ico",

@@ -164,6 +164,8 @@ function applyEnvironment(invocation: Invocation): void {
     const value = environmentVariable(variable);
     if (value === undefined || value === "") continue;
     if (flag.changed) {
+      // DIVERGES: etcdctl refuses equal values too.
+      if (flag.hasValue(value)) continue;
       tellOfVariable("fatal", variable, SHADOWED);
       throw new CommandExit(ExitCode.Error, undefined);
     }

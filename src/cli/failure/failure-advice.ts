@@ -1,0 +1,159 @@
+/**
+ * The cause and the next step for the last log line of a member that fails. Damage has its own advice, in
+ * `server/damage/next-step.ts`. DIVERGES: etcd logs nearly every failed start as "discovery failed".
+ */
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
+import { StaleLeaderLogError } from "../../core/raft/lost-entries-error.ts";
+import { FileError } from "../../io/file-system.ts";
+import { codeOf } from "../../io/node/file-error.ts";
+import { MemberRemovedError } from "../../net/peer/peer-error.ts";
+import { RecordedRemovalError } from "../../server/bootstrap/own-membership.ts";
+import type { ServerConfig } from "../../server/config.ts";
+import { ListenError } from "../../server/listeners.ts";
+import { dataDir } from "../../storage/data-dir.ts";
+import { TlsFileError } from "../../tls/followed-files.ts";
+import { TlsSettingsError } from "../../tls/tls-settings.ts";
+import { type Advice, diskAdvice, listenAdvice, quoted } from "./system-advice.ts";
+
+const JOIN = "--join=CLIENT_URL_OF_ANOTHER_MEMBER";
+
+/** Undefined for a failure that is not known here. Those of joins and backups name their step in the error. */
+export function failureAdvice(error: unknown, config: ServerConfig): Advice | undefined {
+  if (error instanceof ListenError) return listenAdvice(error, config);
+  if (error instanceof TlsFileError || error instanceof TlsSettingsError) return tlsAdvice(error, config);
+  if (error instanceof MemberRemovedError || error instanceof RecordedRemovalError)
+    return { cause: "the member was removed from its cluster", step: removalStep(config) };
+  if (error instanceof StaleLeaderLogError) return staleLeaderAdvice(error);
+  const known = refusals(config).find(({ text }) => text.test(reasonOf(error)));
+  if (known !== undefined) return known;
+  for (let cause = error; cause instanceof Error; cause = cause.cause)
+    if (cause instanceof FileError) {
+      const isWal = config.walDir !== "" && !`${cause.path}/`.startsWith(config.dataDir.replace(/\/*$/, "/"));
+      return diskAdvice(
+        cause.code,
+        isWal ? { flag: "--wal-dir", path: config.walDir } : { flag: "--data-dir", path: config.dataDir },
+      );
+    }
+  return undefined;
+}
+
+export function removalStep(config: ServerConfig): string {
+  return `to add it again, run ${moveAside(config, "removed")}, and start it with \`${JOIN}\``;
+}
+
+/** Not the data directory itself, which is often a mount point. */
+function moveAside(config: ServerConfig, suffix: string): string {
+  const { member, wal } = dataDir(config.dataDir, config.walDir);
+  const paths = config.walDir === "" ? [member] : [wal.replace(/\/+$/, ""), member];
+  return paths.map((path) => quoted("mv", path, `${path}.${suffix}`)).join(" and ");
+}
+
+function tlsAdvice(error: Error, { clientTls, peerTls }: ServerConfig): Advice {
+  if (error instanceof TlsSettingsError)
+    return {
+      cause: "the TLS settings are incomplete or conflict",
+      step: "correct the settings in the error. An https client URL needs --cert-file and --key-file, and an https peer URL --peer-cert-file and --peer-key-file",
+    };
+  const flags = Object.entries({ "--": clientTls, "--peer-": peerTls })
+    .flatMap(([prefix, files]) => [
+      { flag: `${prefix}cert-file`, path: files.certFile },
+      { flag: `${prefix}key-file`, path: files.keyFile },
+      { flag: `${prefix}trusted-ca-file`, path: files.trustedCaFile },
+    ])
+    .flatMap(({ flag, path }) => (path !== "" && error.message.includes(path) ? flag : []));
+  const need =
+    codeOf(error.cause) === "" || codeOf(error.cause).startsWith("ERR_")
+      ? "the files must be in PEM format, and a key must belong to its certificate and have no passphrase"
+      : "the path must exist, and the member's user must have access to it";
+  return { cause: "a TLS file cannot be used", step: `check ${flags.join(", ") || "the file in the error"}: ${need}` };
+}
+
+/** A majority has elected the shorter log, so either side may hold writes that the other lacks. */
+function staleLeaderAdvice({ followerId }: StaleLeaderLogError): Advice {
+  const recover = quoted(
+    "etcdutl",
+    "recover",
+    "DATA_DIR",
+    "--data-dir=NEW_DATA_DIR",
+    "--name=NAME",
+    "--initial-advertise-peer-urls=PEER_URL",
+  );
+  return {
+    cause: "the member has lost committed log entries",
+    step:
+      `this member was emptied, rolled back or restored, and member ${followerId} was not. ` +
+      `To keep that member's data and drop the writes made without it, stop all members and run on its machine ${recover}. ` +
+      "To keep this member's data instead, stop that member, start this one again, and start that member on an empty " +
+      `data directory with \`${JOIN} --join-replace\``,
+  };
+}
+
+/** These errors differ only in their texts, most of which are etcd's. A match decides nothing but the advice. */
+function refusals(config: ServerConfig): (Advice & { readonly text: RegExp })[] {
+  const own = urlTexts(config.advertisePeerUrls)
+    .map((url) => `${config.name}=${url}`)
+    .join(",");
+  return [
+    {
+      text: /locked by another process/,
+      cause: "another process uses the data directory",
+      step: `stop the member or etcdutl that uses it, or give this member its own --data-dir and --wal-dir. ${quoted("lsof", dataDir(config.dataDir, config.walDir).db)} shows the process`,
+    },
+    {
+      text: /has already been bootstrapped/,
+      cause: "the member has run before, but its data directory is empty",
+      step: `mount its volume, or correct --data-dir. If its data is lost, start it with \`${JOIN} --join-replace\``,
+    },
+    {
+      text: config.discoverySrv === "" ? /discovery cluster/ : /initial cluster/,
+      cause: "discovery failed",
+      step: "check the --discovery-* flags, and that the service or the SRV records list each member's peer URL once",
+    },
+    {
+      text: /^(couldn't find local name|--initial-(cluster|advertise-peer-urls) has|failed to resolve|error setting up initial cluster|initial cluster .* duplicate url)/,
+      cause: "--initial-cluster is wrong for this member",
+      step: `list each member in --initial-cluster as NAME=PEER_URL with a URL of its own, and this one as ${quoted(own)}. If that is not its name and URL, correct --name and --initial-advertise-peer-urls`,
+    },
+    {
+      text: /^cannot fetch cluster info/,
+      cause: "no other member in --initial-cluster responds",
+      step: "start the others, and check their peer URLs, the firewall and the peer TLS flags. Only if the cluster does not exist yet, use `--initial-cluster-state=new`",
+    },
+    {
+      text: /^error validating peerURLs/,
+      cause: "--initial-cluster differs from the cluster's member list",
+      step: `start it with \`${JOIN}\`, which adds it and needs no --initial-cluster. Or use the flags that \`etcdctl member add\` printed`,
+    },
+    {
+      text: /^incompatible with current running cluster/,
+      cause: "the cluster's version is incompatible or unknown",
+      step: "check with `etcdctl endpoint status --cluster -w table` that the others have a leader, and upgrade older ones one minor version at a time",
+    },
+    {
+      text: /found data inconsistency with peers/,
+      cause: "the member's data differs from its peers'",
+      step: `if \`etcdctl doctor\` finds that the others agree and have a quorum, run ${moveAside(config, "damaged")}, and start it with \`${JOIN} --join-replace\``,
+    },
+    {
+      text: /^auth: invalid auth/,
+      cause: "--auth-token is invalid",
+      step: "use `--auth-token=simple`, or `--auth-token=jwt,sign-method=RS256,priv-key=KEY_FILE` with a readable PEM key",
+    },
+    {
+      text: /^error parsing CompactionRetention/,
+      cause: "--auto-compaction-retention is invalid",
+      step: "give a duration such as `--auto-compaction-retention=1h`, or a number of revisions with --auto-compaction-mode=revision",
+    },
+    {
+      text: /^cannot open the audit log/,
+      cause: "the audit log cannot be opened",
+      step: "set --audit-log-path to a file in a directory that the member's user can write to",
+    },
+    {
+      text: /^cannot start the backup|--backup-url(:| cannot be checked)/,
+      cause: "the backup archive cannot be used",
+      step: "check --backup-url, its credentials and the other --backup-* flags. `etcdutl backup list BACKUP_URL` tries the archive",
+    },
+  ];
+}

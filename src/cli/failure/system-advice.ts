@@ -1,0 +1,94 @@
+/** Advice for errors of the operating system: an address that cannot be bound, or a directory that cannot be used. */
+import { dirname } from "node:path";
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import { codeOf } from "../../io/node/file-error.ts";
+import type { ServerConfig } from "../../server/config.ts";
+import type { ListenError } from "../../server/listeners.ts";
+
+export interface Advice {
+  readonly cause: string;
+  /** Commands and flags to paste are in backquotes. Words in capitals are placeholders. */
+  readonly step: string;
+}
+
+const DESCRIPTORS: Advice = {
+  cause: "the limit on open files is too low",
+  step: "raise it with `ulimit -n 65536`, or with LimitNOFILE in the systemd unit",
+};
+
+export function quoted(...words: string[]): string {
+  return `\`${shellCommand(words)}\``;
+}
+
+export function listenAdvice({ url, cause, message }: ListenError, config: ServerConfig): Advice {
+  if (message.startsWith("file descriptor limit")) return DESCRIPTORS;
+  const flags = Object.entries({
+    "--listen-peer-urls": config.listenPeerUrls,
+    "--listen-client-urls": config.listenClientUrls,
+    "--listen-client-http-urls": config.listenClientHttpUrls,
+    "--listen-metrics-urls": config.listenMetricsUrls,
+  }).flatMap(([flag, urls]) => (urls.some(({ host, path }) => host === url?.host && path === url.path) ? flag : []));
+  const flag = flags.join(" and ") || "the --listen-* flags";
+  const advice = (step: string): Advice => ({ cause: "the member cannot listen on its address", step });
+  if (flags.length > 1) return advice(`give ${flag} different addresses`);
+  if (url?.scheme.startsWith("unix"))
+    return advice(`set ${flag} to a path of at most 103 bytes, in a directory that exists and is writable`);
+  switch (codeOf(cause)) {
+    case "EADDRINUSE":
+      return advice(
+        `stop the process that ${quoted("ss", "-ltnp", `sport = :${url?.port}`)} shows, or use another port in ${flag}`,
+      );
+    case "EACCES":
+      return advice(`use a port above 1023 in ${flag}, or grant CAP_NET_BIND_SERVICE`);
+    default:
+      return advice(
+        `use a valid port and an address of this machine in ${flag}: \`ip address\` lists them. The address of a NAT or load balancer belongs only in the advertised URLs`,
+      );
+  }
+}
+
+/** `code` is an errno name. `path` is the directory that `flag` names, which may not exist yet. */
+export function diskAdvice(code: string, { flag, path }: { readonly flag: string; readonly path: string }): Advice {
+  switch (code) {
+    case "EACCES":
+    case "EPERM": {
+      const owner = String(process.getuid?.() ?? "USER");
+      // A new WAL is created beside its directory, and then renamed.
+      const parent = flag === "--wal-dir" ? `. A first start also writes to ${dirname(path)}` : "";
+      return {
+        cause: "the member has no permission for its files",
+        step: `run it as their owner, or as root run ${quoted("mkdir", "-p", path)} and ${quoted("chown", "-R", owner, path)}${parent}`,
+      };
+    }
+    case "ENOSPC":
+    case "EDQUOT":
+      return {
+        cause: "the disk is full",
+        step: `free space or inodes on the volume of ${path}, or enlarge it or its quota, and start again. Delete none of the member's files`,
+      };
+    case "EROFS":
+      return {
+        cause: "the file system is read-only",
+        step: `mount the volume of ${path} read-write, or correct ${flag}. \`dmesg\` shows whether a disk error made it read-only`,
+      };
+    case "EMFILE":
+    case "ENFILE":
+      return DESCRIPTORS;
+    case "EBUSY":
+    case "EEXIST":
+    case "EISDIR":
+    case "ELOOP":
+    case "ENAMETOOLONG":
+    case "ENOENT":
+    case "ENOTDIR":
+      return {
+        cause: `${flag} is not a usable directory`,
+        step: `check the path in the error, and set ${flag} to a directory inside a mounted volume`,
+      };
+    default:
+      return {
+        cause: "a disk operation failed",
+        step: `look for errors of the volume of ${path} with \`dmesg\`, fix it and start again. If it is lost and the others have a quorum, start on a new one with \`--join=CLIENT_URL_OF_ANOTHER_MEMBER --join-replace\``,
+      };
+  }
+}
