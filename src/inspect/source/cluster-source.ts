@@ -138,7 +138,7 @@ function selectorOf(span: KeySpan): KeySelector {
   return span.to !== undefined && equalBytes(span.to, keyAfter(span.from)) ? span.from : span;
 }
 
-function userOf({ auth, tls }: ClusterSourceOptions): string | undefined {
+export function userOf({ auth, tls }: ClusterSourceOptions): string | undefined {
   if (auth !== undefined) return auth.username;
   const [certificate] = [tls?.cert].flat();
   return certificate === undefined ? undefined : /^CN=(.*)$/m.exec(new X509Certificate(certificate).subject)?.[1];
