@@ -5,7 +5,12 @@ import { endsWithTerminal } from "./signals.ts";
 
 export const CONSOLE_FLAGS: readonly FlagSpec[] = [
   { name: "port", kind: "int", default: "0", usage: "Port of the console on 127.0.0.1 (default: any free port)" },
-  { name: "allow-writes", kind: "bool", default: "false", usage: "Let the console edit, delete and undelete keys" },
+  {
+    name: "allow-writes",
+    kind: "bool",
+    default: "false",
+    usage: "Let the console change keys, leases, users and roles",
+  },
 ];
 
 export function consoleSettings(flags: FlagSet): { port: number; allowWrites: boolean } {

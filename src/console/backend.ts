@@ -1,4 +1,5 @@
 /** What one console is connected to: a live cluster or an offline source, and perhaps a backup archive. */
+
 import { type History, listArchive } from "../backup/archive/catalog.ts";
 import { monotonicSpans, type Period } from "../backup/archive/coverage.ts";
 import { openArchive } from "../backup/open-archive.ts";
@@ -7,9 +8,11 @@ import type { ToolEnvironment } from "../backup/tool-environment.ts";
 import { EtcdClient } from "../client/etcd-client.ts";
 import { type FileSpace, fileSpace } from "../doctor/file-space.ts";
 import type { SurveyorOptions } from "../doctor/surveyor.ts";
-import { ClusterSource } from "../inspect/source/cluster-source.ts";
+import { archivedTimes } from "../inspect/archive-times.ts";
+import { ClusterSource, userOf } from "../inspect/source/cluster-source.ts";
 import { openSource } from "../inspect/source/open-source.ts";
 import type { Source } from "../inspect/source/source.ts";
+import type { OwnAccess } from "./data/lock-out.ts";
 import { MomentCache } from "./data/moment-cache.ts";
 import { Monitor, type MonitorOptions } from "./live/monitor.ts";
 import { Refusal } from "./problem.ts";
@@ -61,7 +64,12 @@ export class Backend {
     const { target, backup, allowWrites, isDemo = false } = this.#options;
     const { kind, warnings } = this.newest();
     const label = "source" in target ? target.label : target.cluster.endpoints.join(", ");
-    return { kind, label, warnings, backupUrl: backup?.url, allowWrites, isDemo };
+    return { kind, label, warnings, backupUrl: backup?.url, allowWrites, user: this.ownUser().name, isDemo };
+  }
+
+  ownUser(): Omit<OwnAccess, "roles"> {
+    const options = this.#connection?.options;
+    return { name: options && userOf(options), usesPassword: options?.auth !== undefined };
   }
 
   /** Without a quorum, reads come from one member's own data. */
@@ -96,6 +104,10 @@ export class Backend {
   async fileSpace(scannedBytes: number): Promise<FileSpace | undefined> {
     const connection = this.#connection;
     return connection && (await fileSpace(connection.client, { ...connection.options, scannedBytes }));
+  }
+
+  async timesOf(revisions: number[]): Promise<Record<number, number>> {
+    return Object.fromEntries(await archivedTimes(this.#live().client, this.#backup().url, revisions));
   }
 
   fullCheck(): Promise<Health> {

@@ -1,7 +1,9 @@
 /** Sorts failures into the states that the page shows. */
+
 import { ToolError } from "../backup/tool-environment.ts";
 import { reasonOf } from "../base/errors/failure-reason.ts";
 import { type ErrorKind, EtcdError } from "../client/errors.ts";
+import { ConflictError } from "../inspect/guarded-writes.ts";
 import type { Problem } from "./protocol.ts";
 
 /** A request that the console itself refuses. */
@@ -32,6 +34,7 @@ const KINDS: Readonly<Partial<Record<ErrorKind, Problem["kind"]>>> = {
 export function problemOf(error: unknown): Problem {
   if (error instanceof Refusal) return { kind: error.kind, message: error.message };
   if (error instanceof EtcdError) return { kind: KINDS[error.kind] ?? "failed", message: error.message };
+  if (error instanceof ConflictError) return { kind: "conflict", message: error.message };
   const hint = error instanceof ToolError && error.hint !== undefined ? `\n${error.hint}` : "";
   return { kind: "failed", message: reasonOf(error) + hint };
 }

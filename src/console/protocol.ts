@@ -17,11 +17,28 @@ export interface Params {
   id: string;
   action: string;
   revision: number;
+  /** Separated by commas. */
+  revisions: string;
   /** Selects the archive's state at this time instead of the main source. */
   timeMs: number;
   history: string;
   /** How many keys the user confirmed. */
   count: number;
+  /** The `listWeight()` of the previous pages. */
+  loaded: number;
+  ttlSeconds: number;
+  user: string;
+  role: string;
+  password: string;
+  access: string;
+  /** An old and a new name, or a permission's range: there `to` is empty for one key, and a zero byte for no end. */
+  from: string;
+  to: string;
+  allowLockOut: boolean;
+  format: string;
+  deletesNew: boolean;
+  detachesLeases: boolean;
+  raw: boolean;
   reveal: boolean;
   managedFields: boolean;
 }
@@ -33,7 +50,7 @@ type Call<Needs extends keyof Params, Takes extends keyof Params, Result, Event 
   event: Event;
 };
 type At = "revision" | "timeMs" | "history";
-type Shown = "reveal" | "managedFields";
+type Shown = "reveal" | "managedFields" | "raw";
 type Selected = "key" | "prefix" | "namespace";
 
 /** Which state to read. Empty: the newest state of the main source. */
@@ -46,11 +63,13 @@ export interface Calls {
   overview: Call<never, never, Overview>;
   fullCheck: Call<never, never, Health>;
   count: Call<never, "key" | "prefix", { count: number; revision: number }>;
-  folder: Call<"prefix", At | "cursor", Listing>;
-  search: Call<"query", At | "cursor", Listing>;
+  folder: Call<"prefix", At | "cursor" | "loaded", Listing>;
+  search: Call<"query", At | "cursor" | "loaded", Listing>;
   deleted: Call<"query", At, Capped<{ key: string; revision: number }>>;
   value: Call<"key", At | Shown, KeyDetail | null>;
   versions: Call<"key", At, Versions>;
+  /** From the archive, by revision. A call of its own, so that a slow archive does not hold up the history. */
+  versionTimes: Call<"revisions", never, Record<number, number>>;
   /** What `revision` did to a key. */
   change: Call<"key" | "revision", At | Shown, ValueDiff>;
   /** From a moment to the newest state. */
@@ -63,10 +82,25 @@ export interface Calls {
   access: Call<never, never, Access>;
   undeletePlan: Call<never, At | Selected, UndeletePreview>;
   undelete: Call<"revision" | "count", At | Selected, { restored: number }>;
-  /** `revision` is the key's modification revision, or 0 for a new key. */
-  put: Call<"key" | "value" | "revision", never, null>;
+  /** `revision` is the key's modification revision, or 0 for a new key, which may take a TTL or a lease's `id`. */
+  put: Call<"key" | "value" | "revision", "ttlSeconds" | "id", null>;
   /** `revision` is that of the count. */
   delete: Call<"revision", "key" | "prefix", null>;
+  /** The events are the file. It is not masked. */
+  export: Call<"prefix" | "format", At, { revision: number; isPartial: boolean }, { text: string }>;
+  /** The request's body is a file to import. */
+  upload: Call<never, never, { id: string; count: number; prefix: string | undefined }>;
+  importPlan: Call<"id", "from" | "to" | "detachesLeases", Preview>;
+  revertPlan: Call<never, At | "key" | "prefix" | "deletesNew", Preview>;
+  copyPlan: Call<"to" | "action", "key" | "prefix", Preview>;
+  planDiff: Call<"id" | "key", Shown, ValueDiff>;
+  applyPlan: Call<"id", never, { written: number }>;
+  changeAccess: Call<"action", "user" | "role" | "password" | "access" | "from" | "to" | "allowLockOut", null>;
+  /** Returns the ID. */
+  grantLease: Call<"ttlSeconds", never, string>;
+  /** Returns the seconds left. */
+  renewLease: Call<"id", never, number>;
+  revokeLease: Call<"id" | "count", never, null>;
   controlMember: Call<"id" | "action", never, null>;
 }
 
@@ -89,6 +123,7 @@ export interface Problem {
     | "denied"
     | "compacted"
     | "conflict"
+    | "lock-out"
     | "no-quorum"
     | "unreachable"
     | "disconnected"
@@ -109,6 +144,8 @@ export interface Session {
   warnings: readonly string[];
   backupUrl: string | undefined;
   allowWrites: boolean;
+  /** The console's own etcd user. */
+  user: string | undefined;
   isDemo: boolean;
 }
 
@@ -116,6 +153,7 @@ export interface Session {
 export interface Health {
   status: "healthy" | "warning" | "critical";
   clusterId: string | undefined;
+  leaderId?: string | undefined;
   quorum: { voters: number; needed: number; available: number; tolerance: number } | undefined;
   members: readonly Member[];
   findings: readonly Finding[];
@@ -126,6 +164,8 @@ export interface Member {
   id: string;
   name: string;
   role: "leader" | "follower" | "learner" | "leaderless" | "unreachable" | "unstarted";
+  /** It takes part in Raft, even if it is not reachable from here. Undefined if nothing shows that. */
+  isAvailable?: boolean | undefined;
   endpoint: string | undefined;
   lagEntries: number | undefined;
   state:
@@ -158,10 +198,20 @@ export interface MemberProcess {
   failure: string | undefined;
 }
 
+export interface ClusterEvent {
+  /** When the console saw it. */
+  timeMs: number;
+  type: "election" | "alarm" | "repair";
+  tone: "good" | "info" | "warn" | "bad";
+  text: string;
+}
+
 export interface Overview {
   health: Health;
   availability: "available" | "no-quorum" | "unreachable";
   samples: readonly Sample[];
+  /** Newest first. */
+  events: readonly ClusterEvent[];
   /** Only under `etcd dev`. */
   processes: readonly MemberProcess[] | undefined;
 }
@@ -212,6 +262,7 @@ export interface ValueDiff {
   after: ShownValue | undefined;
   /** There was an earlier value, but the source no longer has it. */
   isBeforeCompacted: boolean;
+  isIdentical: boolean;
 }
 
 export type DifferenceType = "added" | "changed" | "removed";
@@ -313,7 +364,7 @@ export interface Lease {
 export interface Access {
   isEnabled: boolean;
   users: readonly { name: string; roles: readonly string[] }[];
-  roles: readonly { name: string; permissions: readonly { access: string; keys: string }[] }[];
+  roles: readonly { name: string; permissions: readonly Record<"access" | "keys" | "from" | "to", string>[] }[];
 }
 
 export interface UndeletePreview extends Capped<{ key: string; action: string; reason: string | undefined }> {
@@ -323,3 +374,18 @@ export interface UndeletePreview extends Capped<{ key: string; action: string; r
   existing: number;
   warnings: readonly string[];
 }
+
+export type PlanAction = "add" | "change" | "delete" | "skip" | "refuse";
+
+/** The plan of a revert, an import or a copy. */
+export interface Preview extends Capped<{ key: string; action: PlanAction; reason: string | undefined }> {
+  id: string;
+  counts: Record<PlanAction, number>;
+  unchanged: number;
+  warnings: readonly string[];
+}
+
+export const UPLOAD_LIMIT: { readonly bytes: number; readonly message: string } = {
+  bytes: 64 << 20,
+  message: "The console takes files of up to 64 MiB. Use etcdctl import for larger ones.",
+};

@@ -1,16 +1,21 @@
 /** The console's calls. Each picks its source from the backend, which also decides whether writes are allowed. */
+
 import { rawBytes } from "../base/text/raw-text.ts";
 import { GROUP_BY } from "../inspect/grouping.ts";
 import { readKey, type ScanOptions } from "../inspect/source/scan.ts";
 import type { Source } from "../inspect/source/source.ts";
 import { spaceUsage } from "../inspect/space-usage.ts";
+import { exportKeys } from "../inspect/transfer/export.ts";
 import { planUndelete, type UndeletePlan } from "../inspect/undelete/plan.ts";
 import { type Backend, MEMBER_ACTIONS } from "./backend.ts";
 import { listLeases, readAccess } from "./data/access.ts";
+import { changeAccess, grantLease, leaseId, revokeLease } from "./data/access-writes.ts";
 import { listDeleted, listDifferences, listFolder, searchKeys } from "./data/listings.ts";
+import { Plans } from "./data/plans.ts";
 import { readChange, readValue, readVersions, valueDiff } from "./data/values.ts";
 import { countSelection, deleteSelection, previewOf, putKey, undelete, undeleteSelection } from "./data/writes.ts";
 import type { CallContext, Routes } from "./http/http-server.ts";
+import { oneOf } from "./http/params.ts";
 import { streamActivity } from "./live/activity-feed.ts";
 import { Refusal } from "./problem.ts";
 import type { Moment, ParamsOf, Progress, Space } from "./protocol.ts";
@@ -23,15 +28,9 @@ export function routesOf(backend: Backend): Routes {
   /** Runs a read on the state that its parameters select. */
   const reading =
     <P extends object, R>(read: Read<P, R>) =>
-    (params: P, { signal, emit }: CallContext<Progress>): Promise<R> => {
-      const moment: Moment = params;
-      const onProgress = (keysRead: number): void => {
-        if (keysRead % PROGRESS_KEYS === 0) emit({ keysRead });
-      };
-      return backend.at(moment, (source) =>
-        read(source, params, { signal, onProgress, revision: moment.revision || undefined }),
-      );
-    };
+    (params: P, context: CallContext<Progress>): Promise<R> =>
+      backend.at(params, (source) => read(source, params, scanOptions(params, context)));
+  const plans = new Plans(backend);
   const plan = reading<ParamsOf<"undeletePlan">, UndeletePlan>(async (source, params, options) => {
     const selection = undeleteSelection(params);
     return await planUndelete({ ...options, source, cluster: backend.cluster(), selection });
@@ -46,6 +45,7 @@ export function routesOf(backend: Backend): Routes {
     deleted: { needs: ["query"], run: reading(listDeleted) },
     value: { needs: ["key"], run: reading(readValue) },
     versions: { needs: ["key"], run: reading(readVersions) },
+    versionTimes: { needs: ["revisions"], run: ({ revisions }) => backend.timesOf(revisionsOf(revisions)) },
     change: { needs: ["key", "revision"], run: reading(readChange) },
     compare: {
       needs: ["prefix"],
@@ -84,11 +84,47 @@ export function routesOf(backend: Backend): Routes {
     },
     put: { needs: ["key", "value", "revision"], run: (params) => putKey(backend.writer(), params) },
     delete: { needs: ["revision"], run: (params) => deleteSelection(backend.writer(), params) },
+    export: {
+      needs: ["prefix", "format"],
+      run: (params, { signal, send }) =>
+        backend.at(params, async (source) => {
+          const { chunks, revision, isPartial } = await exportKeys(source, {
+            prefix: rawBytes(params.prefix),
+            format: oneOf(["json", "yaml"], params.format),
+            revision: params.revision || undefined,
+            signal,
+          });
+          for await (const text of chunks) await send({ text });
+          return { revision, isPartial };
+        }),
+    },
+    upload: { takesFile: true, run: (_, { file }) => plans.upload(file) },
+    importPlan: { needs: ["id"], run: (params, context) => plans.import(params, scanOptions({}, context)) },
+    revertPlan: { run: (params, context) => plans.revert(params, scanOptions(params, context)) },
+    copyPlan: { needs: ["to", "action"], run: (params, context) => plans.copy(params, context) },
+    planDiff: { needs: ["id", "key"], run: (params) => plans.diff(params) },
+    applyPlan: { needs: ["id"], run: ({ id }) => plans.apply(backend.writer(), id) },
+    changeAccess: { needs: ["action"], run: (params) => changeAccess(backend.writer(), params, backend.ownUser()) },
+    grantLease: { needs: ["ttlSeconds"], run: ({ ttlSeconds }) => grantLease(backend.writer(), ttlSeconds) },
+    renewLease: { needs: ["id"], run: ({ id }) => backend.writer().leases.keepAliveOnce(leaseId(id)) },
+    revokeLease: { needs: ["id", "count"], run: (params) => revokeLease(backend.writer(), params) },
     controlMember: {
       needs: ["id", "action"],
       run: ({ id, action }) => backend.controlMember(id, oneOf(MEMBER_ACTIONS, action)),
     },
   };
+}
+
+function scanOptions({ revision }: Moment, { signal, emit }: CallContext<Progress>): ScanOptions {
+  const onProgress = (keysRead: number): void => {
+    if (keysRead % PROGRESS_KEYS === 0) emit({ keysRead });
+  };
+  return { signal, onProgress, revision: revision || undefined };
+}
+
+function revisionsOf(text: string): number[] {
+  if (!/^\d{1,15}(,\d{1,15}){0,999}$/.test(text)) throw new Refusal("invalid", "revisions must be a list of numbers");
+  return text.split(",").map(Number);
 }
 
 function readSpace(source: Source, { prefix, by }: ParamsOf<"space">, options: ScanOptions): Promise<Space> {
@@ -99,11 +135,4 @@ function readSpace(source: Source, { prefix, by }: ParamsOf<"space">, options: S
     groupsMax: 200,
     largestKeysMax: 50,
   });
-}
-
-function oneOf<T extends string>(choices: readonly T[], text: string): T {
-  const choice = choices.find((each) => each === text);
-  if (choice === undefined)
-    throw new Refusal("invalid", `${JSON.stringify(text)} is not one of: ${choices.join("; ")}`);
-  return choice;
 }

@@ -133,7 +133,8 @@ test("no response has a secret until it is revealed", async () => {
     const params = { key, revision: await put(key, value), managedFields: true };
     await client.delete(key);
     for (const name of ["value", "change", "compareKey", "versions", "undeletePlan"] as const)
-      assert.doesNotMatch(JSON.stringify(await call(reader.url, name, params)), leak, `${name} ${key}`);
+      for (const raw of [false, true])
+        assert.doesNotMatch(JSON.stringify(await call(reader.url, name, { ...params, raw })), leak, `${name} ${key}`);
     assert.match(JSON.stringify(await call(reader.url, "value", { ...params, reveal: true })), leak, key);
   }
 });
@@ -165,6 +166,23 @@ test("folders and searches list every key once across pages", async () => {
     await allPages((cursor) => call(reader.url, "search", { query: "/T/", cursor })),
     keys.map((key) => ({ key })),
   );
+});
+
+test("a page of a folder is as long as the list before it", async () => {
+  await Promise.all(Array.from({ length: 500 }, (_, i) => put(`long/${i}`)));
+  assert.equal((await call(reader.url, "folder", { prefix: "long/", loaded: 400 })).children.length, 400);
+});
+
+test("plain JSON is only indented, and every value has a raw view", async () => {
+  const shown = async (value: string | Uint8Array, raw: boolean): Promise<string> =>
+    (await call(reader.url, "value", { key: "raw", revision: await put("raw", value), raw }))!.text;
+  assert.equal(await shown('{"b":1.10,"a":"&"}', false), '{\n  "b": 1.10,\n  "a": "&"\n}');
+  for (const text of ["", "\ufeff{ }\r\n", jsonValue("Pod/a")]) assert.equal(await shown(text, true), text);
+  for (const bytes of [
+    Buffer.from("k8s:enc:aescbc:v1:k:\0"),
+    protobufValue({ apiVersion: "v1", kind: "Pod" }, message({})),
+  ])
+    assert.equal(await shown(bytes, true), `# binary, in hex\n${Buffer.from(bytes).toString("hex")}`);
 });
 
 test("a version that outlived a compaction still shows, and an older one is reported as compacted", async () => {

@@ -37,7 +37,12 @@ export async function readAccess(source: Source, { signal }: Cancellable): Promi
   const access = await source.access({ signal });
   const roles = access.roles.map(({ name, permissions }) => ({
     name,
-    permissions: permissions.map((each) => ({ access: each.access, keys: rangeText(each) })),
+    permissions: permissions.map((each) => ({
+      access: each.access,
+      keys: rangeText(each),
+      from: rawText(each.keyBytes),
+      to: rawText(each.rangeEndBytes),
+    })),
   }));
   return { ...access, roles };
 }

@@ -5,11 +5,12 @@ import { type DiffSide, diffKeys } from "../../inspect/diff.ts";
 import { deletedKeys } from "../../inspect/history.ts";
 import { ALL_KEYS, coveredParts, type KeySpan, prefixSpan } from "../../inspect/source/key-span.ts";
 import { type ScanOptions, scan } from "../../inspect/source/scan.ts";
-import type { ReadOptions, Source } from "../../inspect/source/source.ts";
-import { folderOf, keyMatcher } from "../key-names.ts";
+import type { EntriesOptions, ReadOptions, Source } from "../../inspect/source/source.ts";
+import { folderOf, keyMatcher, listWeight } from "../key-names.ts";
 import type { Capped, Child, Comparison, Listing, ParamsOf, ResultOf } from "../protocol.ts";
 
-const PAGE_CHILDREN = 200;
+const PAGE_CHILDREN_MIN = 200;
+const PAGE_CHILDREN_MAX = 100_000;
 /** Stock etcd counts the rest of the range on every read, so a page of large folders ends early. */
 const PAGE_MS = 300;
 const LIST_ITEMS_MAX = 5000;
@@ -18,10 +19,14 @@ export function capped<Item>(items: readonly Item[], limit: number = LIST_ITEMS_
   return { items: items.slice(0, limit), total: items.length };
 }
 
+function pageSize(loaded = 0): number {
+  return Math.min(PAGE_CHILDREN_MAX, Math.max(PAGE_CHILDREN_MIN, loaded));
+}
+
 /** One page of a folder's children. It skips over subfolders, so the keys inside them are counted but not read. */
 export async function listFolder(
   source: Source,
-  { prefix, cursor = prefix }: ParamsOf<"folder">,
+  { prefix, cursor = prefix, loaded = 0 }: ParamsOf<"folder">,
   options: ReadOptions,
 ): Promise<Listing> {
   const deadlineMs = performance.now() + PAGE_MS;
@@ -30,23 +35,24 @@ export async function listFolder(
   const children: Child[] = [];
   let from: Uint8Array | undefined = rawBytes(cursor);
   do {
-    const keys = await firstKeys(source, coveredParts({ from }, spans), read);
-    children.push(...childrenOf(keys, prefix));
+    const limit = pageSize(loaded + listWeight(children));
+    const keys = await firstKeys(source, coveredParts({ from }, spans), { ...read, limit });
+    for (const child of childrenOf(keys, prefix)) children.push(child);
     const last = children.at(-1)!;
-    if (keys.length < PAGE_CHILDREN) from = undefined;
+    if (keys.length < limit) from = undefined;
     else if (last.count === undefined) from = keyAfter(rawBytes(last.key));
     else {
       last.count = await countKeys(source, coveredParts(prefixSpan(last.key), spans), read);
       from = prefixSpan(last.key).to;
     }
-  } while (from !== undefined && children.length < PAGE_CHILDREN && performance.now() < deadlineMs);
+  } while (from !== undefined && children.length < PAGE_CHILDREN_MIN && performance.now() < deadlineMs);
   return { children, next: from && rawText(from), revision: read.revision, isPartial };
 }
 
-async function firstKeys(source: Source, spans: readonly KeySpan[], read: ReadOptions): Promise<string[]> {
+async function firstKeys(source: Source, spans: readonly KeySpan[], read: EntriesOptions): Promise<string[]> {
   const keys: string[] = [];
-  for await (const { key } of scan(source, spans, { ...read, keysOnly: true, limit: PAGE_CHILDREN })) {
-    if (keys.push(rawText(key)) === PAGE_CHILDREN) break;
+  for await (const { key } of scan(source, spans, { ...read, keysOnly: true })) {
+    if (keys.push(rawText(key)) === read.limit) break;
   }
   return keys;
 }
@@ -69,7 +75,7 @@ async function countKeys(source: Source, spans: readonly KeySpan[], read: ReadOp
 
 export async function searchKeys(
   source: Source,
-  { query, cursor = "" }: ParamsOf<"search">,
+  { query, cursor = "", loaded }: ParamsOf<"search">,
   options: ScanOptions,
 ): Promise<Listing> {
   const { spans, isPartial, revision: newest } = await source.view(ALL_KEYS, options);
@@ -80,7 +86,7 @@ export async function searchKeys(
   for await (const entry of scan(source, rest, { ...options, revision, keysOnly: true })) {
     const key = rawText(entry.key);
     if (!matches(key)) continue;
-    if (children.length === PAGE_CHILDREN) return { children, next: key, revision, isPartial };
+    if (children.length === pageSize(loaded)) return { children, next: key, revision, isPartial };
     children.push({ key });
   }
   return { children, next: undefined, revision, isPartial };

@@ -1,16 +1,16 @@
 /** The value, versions and diffs of one key. Every value that reaches the page passes through here. */
-import { idHex } from "../../base/bytes.ts";
+import { equalBytes, idHex } from "../../base/bytes.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import { keyHistory } from "../../inspect/history.ts";
 import { isSecret, masked } from "../../inspect/masking.ts";
 import { readKey, type ScanOptions, unless } from "../../inspect/source/scan.ts";
 import type { Entry, Source } from "../../inspect/source/source.ts";
-import { valueText } from "../../inspect/value-text.ts";
-import { decodeValue, encryptionOf, isKubernetesObject } from "../../kubernetes/decode.ts";
+import { displayedValue, valueText } from "../../inspect/value-text.ts";
+import { type DecodedValue, decodeValue, encryptionOf } from "../../kubernetes/decode.ts";
 import { printableText, valueAt } from "../../kubernetes/document.ts";
-import { toJson } from "../../kubernetes/render.ts";
 import { Refusal } from "../problem.ts";
 import type { Display, KeyDetail, ParamsOf, ShownValue, ValueDiff, Versions } from "../protocol.ts";
+import { formatted } from "../syntax.ts";
 
 const VERSIONS_MAX = 200;
 
@@ -80,20 +80,30 @@ export function valueDiff(
     before: before && shownValue(before, display),
     after: after && shownValue(after, display, before),
     isBeforeCompacted: false,
+    isIdentical: before !== undefined && after !== undefined && equalBytes(before.value, after.value),
   };
 }
 
-function shownValue(entry: Entry, { reveal, managedFields }: Display, previous?: Entry): ShownValue {
+function shownValue(entry: Entry, { reveal, managedFields, raw }: Display, previous?: Entry): ShownValue {
   const decoded = decodeValue(entry.value);
   const secret = isSecret(rawText(entry.key), decoded);
-  const value = secret && !reveal ? masked(decoded, previous && decodeValue(previous.value)) : decoded;
-  const isPlainJson = value.format === "json" && !isKubernetesObject(value.object);
-  const text = isPlainJson ? toJson(value.object) : valueText(value, { showManagedFields: managedFields });
+  const plain = displayedValue(entry.value, { raw });
+  const value = secret && !reveal ? masked(plain, previous && displayedValue(previous.value, { raw })) : plain;
   return {
-    text: text.slice(0, -1),
-    language: isPlainJson ? "json" : value.format === "text" ? "text" : "yaml",
+    ...textOf(value, { managedFields, raw }),
     format: decoded.format,
     isSecret: secret,
     hasManagedFields: valueAt(value.object, "metadata", "managedFields") !== undefined,
   };
+}
+
+/** Plain JSON is only indented. Raw text is not escaped: the page marks its control characters. */
+function textOf(value: DecodedValue, { managedFields, raw }: Display): Pick<ShownValue, "text" | "language"> {
+  if (value.format === "text") {
+    if (raw) return { text: value.text, language: "text" };
+    const json = /^\s*[{[]/.test(value.text) && formatted(value.text, "json");
+    if (json && "text" in json) return { text: json.text.replaceAll("\r", ""), language: "json" };
+  }
+  const text = valueText(value, { showManagedFields: managedFields }).slice(0, -1);
+  return { text, language: value.format === "text" ? "text" : "yaml" };
 }

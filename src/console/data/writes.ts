@@ -1,4 +1,5 @@
 /** Edits, deletions and undeletes. Each is conditional on the state that the user saw. */
+
 import { rawBytes } from "../../base/text/raw-text.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import { op } from "../../client/kv/operation.ts";
@@ -9,12 +10,13 @@ import { applyUndelete } from "../../inspect/undelete/apply.ts";
 import type { UndeletePlan, Selection as UndeleteSelection } from "../../inspect/undelete/plan.ts";
 import { Refusal } from "../problem.ts";
 import type { ParamsOf, ResultOf, Selection, UndeletePreview } from "../protocol.ts";
+import { grantLease, leaseId } from "./access-writes.ts";
 import { capped } from "./listings.ts";
 import { editableText } from "./values.ts";
 
 const PLAN_ITEMS_MAX = 500;
 
-/** The key keeps its lease. */
+/** An existing key keeps its lease. If the write fails, a lease that was granted for it expires unused. */
 export async function putKey(client: EtcdClient, params: ParamsOf<"put">): Promise<null> {
   const { revision } = params;
   const key = rawBytes(params.key);
@@ -26,7 +28,8 @@ export async function putKey(client: EtcdClient, params: ParamsOf<"put">): Promi
   if ((current?.modRevision ?? 0) !== revision) throw conflict;
   if (current !== undefined && editableText(current.valueBytes) === undefined)
     throw new Refusal("forbidden", "protobuf, encrypted and other binary values cannot be edited");
-  const put = op.put(key, rawBytes(params.value), { ignoreLease: current !== undefined });
+  const lease = await newKeyLease(client, params);
+  const put = op.put(key, rawBytes(params.value), { lease, ignoreLease: current !== undefined });
   const { succeeded } = await client
     .txn()
     .if(compare.modRevision(key, "=", revision))
@@ -34,6 +37,16 @@ export async function putKey(client: EtcdClient, params: ParamsOf<"put">): Promi
     .commit();
   if (!succeeded) throw conflict;
   return null;
+}
+
+async function newKeyLease(
+  client: EtcdClient,
+  { revision, ttlSeconds, id }: ParamsOf<"put">,
+): Promise<bigint | undefined> {
+  if (ttlSeconds === undefined && id === undefined) return undefined;
+  if (revision !== 0) throw new Refusal("invalid", "only a new key takes a TTL or a lease");
+  if (ttlSeconds !== undefined && id !== undefined) throw new Refusal("invalid", "give a TTL or a lease, not both");
+  return leaseId(id ?? (await grantLease(client, ttlSeconds!)));
 }
 
 export async function countSelection(

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { ToolError } from "../../backup/tool-environment.ts";
 import { problemOf, Refusal } from "../problem.ts";
 import type { CallName, EventOf, Line, ParamsOf, Problem, ResultOf } from "../protocol.ts";
-import { readParams } from "./params.ts";
+import { readFile, readParams } from "./params.ts";
 import { requireOwnOrigin, requireToken, securityHeaders } from "./request-guard.ts";
 
 export interface CallContext<Event> {
@@ -14,10 +14,16 @@ export interface CallContext<Event> {
   readonly signal: AbortSignal;
   /** Drops the event if the page does not keep up. */
   readonly emit: (event: Event) => void;
+  /** Waits if the page does not keep up. */
+  readonly send: (event: Event) => Promise<void>;
+  /** Empty unless the route takes a file. */
+  readonly file: readonly Uint8Array[];
 }
 
 export interface Route<Name extends CallName> {
   readonly needs?: readonly (keyof ParamsOf<Name> & string)[];
+  /** The body is a file instead of parameters. */
+  readonly takesFile?: boolean;
   run(params: ParamsOf<Name>, context: CallContext<EventOf<Name>>): ResultOf<Name> | Promise<ResultOf<Name>>;
 }
 
@@ -45,6 +51,7 @@ const STATUS: Readonly<Record<Problem["kind"], number>> = {
   forbidden: 403,
   denied: 403,
   conflict: 409,
+  "lock-out": 409,
   compacted: 410,
   failed: 500,
   "no-quorum": 503,
@@ -105,7 +112,13 @@ async function runCall(request: IncomingMessage, response: ServerResponse, route
   const emit = (event: EventOf<CallName>): void => {
     if (!response.writableNeedDrain && !response.writableEnded) response.write(lineText({ event }));
   };
-  const result = await route.run(await readParams(request, route.needs ?? []), { signal: closed.signal, emit });
+  const { signal } = closed;
+  const send = async (event: EventOf<CallName>): Promise<void> => {
+    if (!response.write(lineText({ event }))) await once(response, "drain", { signal });
+  };
+  const file = route.takesFile ? await readFile(request) : [];
+  const params = route.takesFile ? {} : await readParams(request, route.needs ?? []);
+  const result = await route.run(params, { signal, emit, send, file });
   response.end(lineText({ result }));
 }
 

@@ -1,7 +1,7 @@
 /** Reads and validates the parameters of a call. */
 import type { IncomingMessage } from "node:http";
 import { Refusal } from "../problem.ts";
-import type { Params } from "../protocol.ts";
+import { type Params, UPLOAD_LIMIT } from "../protocol.ts";
 
 const BODY_BYTES_MAX = 16 << 20;
 
@@ -16,9 +16,23 @@ const TYPES: Readonly<Record<keyof Params, "string" | "number" | "boolean">> = {
   id: "string",
   action: "string",
   revision: "number",
+  revisions: "string",
   timeMs: "number",
   history: "string",
   count: "number",
+  loaded: "number",
+  ttlSeconds: "number",
+  user: "string",
+  role: "string",
+  password: "string",
+  access: "string",
+  from: "string",
+  to: "string",
+  allowLockOut: "boolean",
+  format: "string",
+  deletesNew: "boolean",
+  detachesLeases: "boolean",
+  raw: "boolean",
   reveal: "boolean",
   managedFields: "boolean",
 };
@@ -29,6 +43,12 @@ export async function readParams(request: IncomingMessage, needs: readonly strin
   const params = parseObject(Buffer.concat(await request.toArray()).toString());
   for (const name of [...needs, ...Object.keys(params)]) check(name, params[name as keyof Params]);
   return params;
+}
+
+export async function readFile(request: IncomingMessage): Promise<Uint8Array[]> {
+  if (!(Number(request.headers["content-length"]) <= UPLOAD_LIMIT.bytes))
+    throw new Refusal("invalid", UPLOAD_LIMIT.message);
+  return await request.toArray();
 }
 
 function parseObject(text: string): Params {
@@ -47,4 +67,11 @@ function check(name: string, value: unknown): void {
   if (typeof value === "number" && !(Number.isSafeInteger(value) && value >= 0))
     throw new Refusal("invalid", `${name} must be a non-negative integer`);
   if (name === "key" && value === "") throw new Refusal("invalid", "key must not be empty");
+}
+
+export function oneOf<T extends string>(choices: readonly T[], text: string): T {
+  const choice = choices.find((each) => each === text);
+  if (choice === undefined)
+    throw new Refusal("invalid", `${JSON.stringify(text)} is not one of: ${choices.join("; ")}`);
+  return choice;
 }

@@ -1,9 +1,11 @@
 /** Doctor's surveys for the overview. All open pages share them, and without a page the cluster gets no requests. */
+
 import type { Etcdctl } from "../../doctor/finding.ts";
 import { diagnose } from "../../doctor/report.ts";
 import type { Survey } from "../../doctor/survey.ts";
 import { Surveyor, type SurveyorOptions } from "../../doctor/surveyor.ts";
 import type { Health, Overview, Sample } from "../protocol.ts";
+import { EventLog } from "./event-log.ts";
 import { sampleOf } from "./samples.ts";
 
 type Status = Omit<Overview, "processes">;
@@ -21,6 +23,7 @@ const CHART_MS = 10 * 60_000;
 export class Monitor {
   readonly #surveyor: Surveyor;
   readonly #options: MonitorOptions;
+  readonly #events = new EventLog();
   #last: { readonly survey: Survey; readonly status: Status } | undefined;
   #current: Promise<Status> | undefined;
 
@@ -55,7 +58,8 @@ export class Monitor {
     const isRecent = ({ timeMs }: Sample): boolean => timeMs > survey.atMs - CHART_MS && timeMs < survey.atMs;
     const samples = this.#last?.status.samples.filter(isRecent) ?? [];
     samples.push(sampleOf({ before: this.#last?.survey ?? survey, after: survey }));
-    this.#last = { survey, status: { health, availability: availabilityOf(survey), samples } };
+    const events = this.#events.add(survey, health.leaderId);
+    this.#last = { survey, status: { health, availability: availabilityOf(survey), samples, events } };
     return this.#last.status;
   }
 }

@@ -1,7 +1,7 @@
 /** Numbers, times and names for display. */
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
-import type { Member } from "../protocol.ts";
+import type { Member, Moment } from "../protocol.ts";
 
 const NUMBER = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
 
@@ -29,6 +29,11 @@ export function dateTimeText(timeMs: number): string {
 
 export function timeText(timeMs: number): string {
   return dateTimeText(timeMs).slice(11);
+}
+
+export function momentText({ revision, timeMs }: Moment): string {
+  if (timeMs === undefined) return revision === undefined ? "the latest revision" : `revision ${revision}`;
+  return `the backup of ${dateTimeText(timeMs)}${revision === undefined ? "" : ` at revision ${revision}`}`;
 }
 
 export function durationText(seconds: number): string {

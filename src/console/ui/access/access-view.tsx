@@ -1,22 +1,33 @@
 /** Access: users and roles, and leases with their keys. */
-import { ShieldCheck, Timer, Users } from "lucide-preact";
+import { KeyRound, Plus, ShieldCheck, Trash, Users, X } from "lucide-preact";
 import type { VNode } from "preact";
 import { terminalText } from "../../../base/text/terminal-text.ts";
-import type { Access, Lease } from "../../protocol.ts";
-import { SearchBox } from "../components/controls.tsx";
-import { Badge, CapNote, Card, KeyLink, Meter, Name, Table } from "../components/layout.tsx";
-import { Empty, Loaded, Pending } from "../components/states.tsx";
-import { counted, durationText, numberText } from "../format.ts";
+import type { Access, ParamsOf } from "../../protocol.ts";
+import { DialogButton } from "../components/controls.tsx";
+import { Badge, Card, Name, type Parent, Table } from "../components/layout.tsx";
+import { Empty, Pending } from "../components/states.tsx";
+import { counted } from "../format.ts";
 import { useRead, useSession } from "../state/calls.ts";
-import { navigate, route } from "../state/route.ts";
-import { useStore } from "../state/store.ts";
+import {
+  AuthDialog,
+  ChangeDialog,
+  GrantRoleDialog,
+  NewRoleDialog,
+  NewUserDialog,
+  PasswordDialog,
+  PermissionDialog,
+} from "./access-dialogs.tsx";
+import { LeaseCard } from "./leases.tsx";
+
+type User = Access["users"][number];
 
 export function AccessView(): VNode {
   const load = useRead("access", {});
   return (
     <>
+      {load.data && <AuthCard {...load.data} />}
       {load.data ? (
-        <div class="columns stretched">
+        <div class="access">
           <UserCard {...load.data} />
           <RoleCard {...load.data} />
         </div>
@@ -30,12 +41,31 @@ export function AccessView(): VNode {
   );
 }
 
-function UserCard({ users, isEnabled }: Access): VNode {
+function AuthCard({ isEnabled }: Access): VNode {
+  const { allowWrites, user } = useSession();
+  const actions = (
+    <>
+      <Badge tone={isEnabled ? "good" : "plain"}>{isEnabled ? "Enabled" : "Disabled"}</Badge>
+      {allowWrites && (
+        <DialogButton dialog={(close) => <AuthDialog isEnabled={isEnabled} onClose={close} />}>
+          {isEnabled ? "Disable" : "Enable"}
+        </DialogButton>
+      )}
+    </>
+  );
+  const note = isEnabled ? user && `Signed in as ${terminalText(user)}` : "Every client has full access";
+  return <Card title="Authentication" note={note} actions={actions} />;
+}
+
+function UserCard({ users, roles }: Access): VNode {
+  const { allowWrites } = useSession();
+  const add = (
+    <DialogButton icon={Plus} dialog={(close) => <NewUserDialog onClose={close} />}>
+      New user
+    </DialogButton>
+  );
   return (
-    <Card
-      title="Users"
-      actions={<Badge tone={isEnabled ? "good" : "plain"}>Authentication {isEnabled ? "enabled" : "disabled"}</Badge>}
-    >
+    <Card title="Users" actions={allowWrites && add}>
       {users.length === 0 ? (
         <Empty icon={Users} title="No users" />
       ) : (
@@ -51,11 +81,8 @@ function UserCard({ users, isEnabled }: Access): VNode {
                 </strong>
               ),
             },
-            {
-              title: "Roles",
-              kind: "wide",
-              cell: ({ roles }) => terminalText(roles.join(", ")) || <span class="muted">None</span>,
-            },
+            { title: "Roles", kind: "wide", cell: (user) => <UserRoles {...user} /> },
+            allowWrites && { title: "Actions", cell: (user) => <UserActions {...user} allRoles={roles} /> },
           ]}
         />
       )}
@@ -63,9 +90,60 @@ function UserCard({ users, isEnabled }: Access): VNode {
   );
 }
 
-function RoleCard({ roles }: Access): VNode {
+function UserRoles({ name: user, roles }: User): VNode {
+  if (roles.length === 0) return <span class="muted">None</span>;
   return (
-    <Card title="Roles">
+    <div class="chips">
+      {roles.map((role) => (
+        <div key={role} class="badge plain">
+          <span class="clip" title={role}>
+            {terminalText(role)}
+          </span>
+          <RemoveButton verb="Revoke" subject={`${role} from ${user}`} change={{ action: "revokeRole", user, role }}>
+            The user loses this role's permissions at once.
+          </RemoveButton>
+        </div>
+      ))}
+    </div>
+  );
+}
+
+function UserActions({ name: user, roles, allRoles }: User & { allRoles: Access["roles"] }): VNode {
+  // The role root can be granted without having been added.
+  const others = [...new Set([...allRoles.map(({ name }) => name), "root"])].filter((role) => !roles.includes(role));
+  return (
+    <div class="row actions">
+      <DialogButton
+        icon={Plus}
+        label={`Grant a role to ${user}`}
+        disabled={others.length === 0}
+        dialog={(close) => <GrantRoleDialog user={user} roles={others} onClose={close} />}
+      >
+        Role
+      </DialogButton>
+      <DialogButton
+        icon={KeyRound}
+        label={`Change the password of ${user}`}
+        dialog={(close) => <PasswordDialog user={user} onClose={close} />}
+      >
+        Password
+      </DialogButton>
+      <RemoveButton verb="Delete" subject={`user ${user}`} change={{ action: "deleteUser", user }}>
+        Clients that sign in as this user lose their access at once.
+      </RemoveButton>
+    </div>
+  );
+}
+
+function RoleCard({ roles, users }: Access): VNode {
+  const { allowWrites } = useSession();
+  const add = (
+    <DialogButton icon={Plus} dialog={(close) => <NewRoleDialog onClose={close} />}>
+      New role
+    </DialogButton>
+  );
+  return (
+    <Card title="Roles" actions={allowWrites && add}>
       {roles.length === 0 ? (
         <Empty icon={ShieldCheck} title="No roles" />
       ) : (
@@ -82,6 +160,7 @@ function RoleCard({ roles }: Access): VNode {
               ),
             },
             { title: "Permissions", kind: "wide", cell: (role) => <Permissions {...role} /> },
+            allowWrites && { title: "Actions", cell: ({ name }) => <RoleActions role={name} users={users} /> },
           ]}
         />
       )}
@@ -94,82 +173,54 @@ function Permissions({ name, permissions }: Access["roles"][number]): VNode {
   if (permissions.length === 0) return <span class="muted">None</span>;
   return (
     <div class="lines">
-      {permissions.map(({ access, keys }) => (
+      {permissions.map(({ access, keys, from, to }) => (
         <div key={keys} class="row">
           <Name text={keys} />
           <Badge tone={access === "read" ? "plain" : "info"}>{access}</Badge>
+          <RemoveButton
+            verb="Revoke"
+            subject={`${keys} from ${name}`}
+            change={{ action: "revokePermission", role: name, from, to }}
+          >
+            Users with this role lose the permission at once.
+          </RemoveButton>
         </div>
       ))}
     </div>
   );
 }
 
-function LeaseCard(): VNode {
-  const { lease = "" } = useStore(route).query;
-  const isLive = useSession().kind === "cluster";
-  const load = useRead("leases", { query: lease });
+function RoleActions({ role, users }: { role: string; users: Access["users"] }): VNode {
   return (
-    <Card
-      title="Leases"
-      note={load.data && numberText(load.data.total)}
-      actions={<SearchBox label="Filter by lease ID" value={lease} onChange={(text) => navigate({ lease: text })} />}
-    >
-      <Loaded load={load}>
-        {(leases) =>
-          leases.total === 0 ? (
-            <Empty icon={Timer} title={lease === "" ? "No leases" : "No lease matches"} />
-          ) : (
-            <>
-              <Table
-                rows={leases.items}
-                rowKey={({ id }) => id}
-                columns={[
-                  { title: "ID", cell: ({ id }) => <code>{id}</code> },
-                  { title: "Keys", kind: "wide", cell: (each) => <LeaseKeys {...each} /> },
-                  isLive && {
-                    title: "Time left",
-                    cell: ({ detail }) =>
-                      detail && (
-                        <span class="row">
-                          <Meter fraction={detail.ttlSeconds! / detail.grantedTtlSeconds} />
-                          {durationText(detail.ttlSeconds!)}
-                        </span>
-                      ),
-                  },
-                  {
-                    title: "Granted",
-                    kind: "number",
-                    cell: ({ detail }) => detail && durationText(detail.grantedTtlSeconds),
-                  },
-                ]}
-              />
-              <CapNote of={leases} />
-            </>
-          )
-        }
-      </Loaded>
-    </Card>
+    <div class="row actions">
+      <DialogButton
+        icon={Plus}
+        label={`Grant a permission to ${role}`}
+        disabled={role === "root"}
+        dialog={(close) => <PermissionDialog role={role} onClose={close} />}
+      >
+        Permission
+      </DialogButton>
+      <RemoveButton verb="Delete" subject={`role ${role}`} change={{ action: "deleteRole", role }}>
+        This takes the role from {counted(users.filter(({ roles }) => roles.includes(role)).length, "user")}.
+      </RemoveButton>
+    </div>
   );
 }
 
-function LeaseKeys({ detail }: Lease): VNode {
-  if (!detail?.keys.total)
-    return <span class="muted">{detail ? "No keys" : "Expired, or not readable by this user"}</span>;
-  const { keys } = detail;
-  const links = (
-    <div class="lines">
-      {keys.items.map((key) => (
-        <KeyLink key={key} name={key} />
-      ))}
-    </div>
+function RemoveButton({
+  verb,
+  subject,
+  change,
+  children,
+}: Parent<{ verb: "Delete" | "Revoke"; subject: string; change: ParamsOf<"changeAccess"> }>): VNode | null {
+  if (!useSession().allowWrites) return null;
+  const dialog = (close: () => void): VNode => (
+    <ChangeDialog title={`${verb} ${subject}?`} verb={verb} change={change} isDanger onClose={close}>
+      <p>{children}</p>
+    </ChangeDialog>
   );
-  return keys.total <= 3 ? (
-    links
-  ) : (
-    <details>
-      <summary>{counted(keys.total, "key")}</summary>
-      {links}
-      <CapNote of={keys} />
-    </details>
+  return (
+    <DialogButton icon={verb === "Delete" ? Trash : X} label={terminalText(`${verb} ${subject}`)} dialog={dialog} />
   );
 }

@@ -1,4 +1,5 @@
 /** The keys that were removed, changed and added since a moment, with the diff of each. */
+
 import { GitCompare } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -9,6 +10,7 @@ import { Empty, Loaded } from "../components/states.tsx";
 import { Diff } from "../components/value-view.tsx";
 import { VirtualList } from "../components/virtual-list.tsx";
 import { numberText } from "../format.ts";
+import { RevertButton } from "../keys/revert.tsx";
 import { UndeleteButton } from "../keys/undelete.tsx";
 import { useRead } from "../state/calls.ts";
 
@@ -29,6 +31,9 @@ export function ComparisonCard({ moment }: { moment: Moment }): VNode {
         value={type}
         onChange={choose}
       />
+      <RevertButton moment={moment} selection={{ prefix }}>
+        Revert prefix
+      </RevertButton>
     </>
   );
   return (
@@ -55,7 +60,11 @@ function Differences({ keys, type, moment }: { keys: Capped<string>; type: Diffe
       <div class="pane">
         <div class="bar">
           <Name text={key} />
-          {type === "removed" && <UndeleteButton moment={moment} selection={{ key }} />}
+          {type === "removed" ? (
+            <UndeleteButton moment={moment} selection={{ key }} />
+          ) : (
+            <RevertButton moment={moment} selection={{ key }} />
+          )}
         </div>
         <Diff key={key} call="compareKey" params={{ ...moment, key }} />
       </div>

@@ -4,7 +4,7 @@ import { json } from "@codemirror/lang-json";
 import { yaml } from "@codemirror/lang-yaml";
 import { syntaxHighlighting } from "@codemirror/language";
 import { unifiedMergeView } from "@codemirror/merge";
-import { EditorState, type Extension } from "@codemirror/state";
+import { Compartment, EditorState, type Extension, Text } from "@codemirror/state";
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
 import { classHighlighter } from "@lezer/highlight";
 import type { VNode } from "preact";
@@ -15,12 +15,13 @@ interface Props extends Pick<ShownValue, "text" | "language"> {
   label: string;
   /** Shows the changes from this text. */
   original?: string | undefined;
-  /** Makes it editable. `text` is then only the initial text. */
+  /** Makes it editable. A new `text` is then an edit that the user can undo. */
   onChange?: (text: string) => void;
 }
 
 /** Wrapped YAML would misrepresent its indentation. */
 const LANGUAGES = { yaml: yaml(), json: [json(), EditorView.lineWrapping], text: EditorView.lineWrapping };
+const LANGUAGE = new Compartment();
 const BASICS: Extension = [
   EditorView.cspNonce.of(document.querySelector<HTMLElement>("[nonce]")!.nonce ?? ""),
   // By default, saving would turn CRLF into LF.
@@ -34,19 +35,31 @@ const BASICS: Extension = [
 
 export function Code({ text, language, label, original, onChange }: Props): VNode {
   const ref = useRef<HTMLDivElement>(null);
+  const editor = useRef<EditorView>(null);
   useLayoutEffect(() => {
     const extensions = [
       BASICS,
-      LANGUAGES[language],
+      LANGUAGE.of(LANGUAGES[language]),
       EditorView.contentAttributes.of({ "aria-label": label, tabindex: "0" }),
       EditorState.readOnly.of(onChange === undefined),
       EditorView.updateListener.of(({ docChanged, state }) => docChanged && onChange?.(state.sliceDoc())),
       original === undefined
         ? []
-        : unifiedMergeView({ original, mergeControls: false, collapseUnchanged: { margin: 5 } }),
+        : unifiedMergeView({
+            original: Text.of(original.split("\n")),
+            mergeControls: false,
+            collapseUnchanged: { margin: 5 },
+          }),
     ];
     const view = new EditorView({ parent: ref.current!, doc: text, extensions });
+    editor.current = view;
     return () => view.destroy();
-  }, [text, language, original]);
+  }, [onChange === undefined && text, original]);
+  useLayoutEffect(() => editor.current!.dispatch({ effects: LANGUAGE.reconfigure(LANGUAGES[language]) }), [language]);
+  useLayoutEffect(() => {
+    const view = editor.current!;
+    if (view.state.sliceDoc() !== text)
+      view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text } });
+  }, [text]);
   return <div ref={ref} class="code" />;
 }

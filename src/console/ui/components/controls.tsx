@@ -1,14 +1,16 @@
 /** Buttons, inputs and dialogs. */
+
 import { Check, Copy, type LucideIcon, Search, X } from "lucide-preact";
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { shellCommand } from "../../../base/text/shell-quote.ts";
+import { terminalLines } from "../../../base/text/terminal-text.ts";
 import type { Problem } from "../../protocol.ts";
 import { isTransient } from "../state/api.ts";
 import { Notice, type Parent } from "./layout.tsx";
 import { toast } from "./toast.tsx";
 
-const TYPING_PAUSE_MS = 300;
+export const TYPING_PAUSE_MS = 300;
 
 interface ButtonProps {
   icon?: LucideIcon;
@@ -118,13 +120,15 @@ export function SearchBox({
 interface DialogProps {
   title: string;
   isWide?: boolean;
+  /** Escape and Close ask first. */
+  isDirty?: boolean;
   problem?: Problem | undefined;
   /** The confirming button. */
   action?: ComponentChildren;
   onClose: () => void;
 }
 
-export function Dialog({ title, isWide, problem, action, onClose, children }: Parent<DialogProps>): VNode {
+export function Dialog({ title, isWide, isDirty, problem, action, onClose, children }: Parent<DialogProps>): VNode {
   const ref = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => {
     const dialog = ref.current!;
@@ -132,26 +136,72 @@ export function Dialog({ title, isWide, problem, action, onClose, children }: Pa
     // Returns the focus to the control that opened it.
     return () => dialog.close();
   }, []);
+  const [isAsking, setAsking] = useState(false);
+  const dismiss = (): void => (isDirty ? setAsking((was) => !was) : onClose());
+  useLayoutEffect(() => {
+    if (!isDirty) return undefined;
+    // Browsers let a page prevent only the first `cancel` event, so the key itself is intercepted.
+    const onKeyDown = (event: KeyboardEvent): void => {
+      if (event.key !== "Escape" || event.defaultPrevented || event.isComposing) return;
+      event.preventDefault();
+      dismiss();
+    };
+    addEventListener("keydown", onKeyDown);
+    return () => removeEventListener("keydown", onKeyDown);
+  }, [isDirty]);
+  // Wide dialogs have an editor or a plan to be read first.
+  const confirmOnEnter = (event: KeyboardEvent): void => {
+    if (isWide || event.key !== "Enter" || event.isComposing || !(event.target instanceof HTMLInputElement)) return;
+    ref.current!.querySelector<HTMLElement>(".end > .primary")?.click();
+  };
+  // A dismissed file picker sends `cancel` too.
+  const onCancel = ({ target }: Event): unknown => target === ref.current && onClose();
   return (
-    <dialog ref={ref} class={isWide ? "large" : ""} aria-label={title} onCancel={onClose}>
+    <dialog ref={ref} class={isWide ? "large" : ""} aria-label={title} onCancel={onCancel} onKeyDown={confirmOnEnter}>
       <div class="bar">
         <h2 class="grow">{title}</h2>
-        <Button icon={X} label="Close" onClick={onClose} />
+        <Button icon={X} label="Close" onClick={dismiss} />
       </div>
       <div class="stack padded">
         {problem && (
           <Notice tone="bad">
-            {isTransient(problem) ? "Not confirmed; check the keys before you try again" : "Failed"}: {problem.message}
+            {isTransient(problem) ? "Not confirmed; check the result before you try again" : "Failed"}:{" "}
+            {terminalLines(problem.message)}
           </Notice>
         )}
         {children}
       </div>
-      {action && (
+      {isAsking && (
+        <div class="bar end">
+          <strong class="grow" role="alert">
+            Discard your changes?
+          </strong>
+          <Button onClick={onClose}>Discard</Button>
+          <Button kind="primary" onClick={() => setAsking(false)}>
+            Keep editing
+          </Button>
+        </div>
+      )}
+      {action && !isAsking && (
         <div class="bar end">
           <Button onClick={onClose}>Cancel</Button>
           {action}
         </div>
       )}
     </dialog>
+  );
+}
+
+/** A button and the dialog that it opens. */
+export function DialogButton({
+  dialog,
+  ...button
+}: Parent<Omit<ButtonProps, "onClick"> & { dialog: (onClose: () => void) => VNode }>): VNode {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <Button {...button} onClick={() => setOpen(true)} />
+      {isOpen && dialog(() => setOpen(false))}
+    </>
   );
 }

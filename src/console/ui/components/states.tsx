@@ -26,6 +26,7 @@ export const PROBLEMS: Readonly<Record<Problem["kind"], { icon: LucideIcon; titl
   },
   invalid: { icon: CircleAlert, title: "Invalid request" },
   conflict: { icon: CircleAlert, title: "Conflict" },
+  "lock-out": { icon: Lock, title: "This would lock you out" },
   failed: { icon: CircleAlert, title: "Request failed" },
   "no-quorum": { icon: Unplug, title: "No quorum", advice: "Waiting for a leader…" },
   unreachable: { icon: Unplug, title: "Cluster unavailable", advice: "Reconnecting…" },

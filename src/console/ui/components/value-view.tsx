@@ -1,4 +1,5 @@
 /** The diff of a key, and the controls for how a value shows. A revealed secret is masked again when its view closes. */
+
 import { Eye, EyeOff } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -6,6 +7,7 @@ import type { Display, ParamsOf, ShownValue, ValueDiff } from "../../protocol.ts
 import { useRead } from "../state/calls.ts";
 import { Code } from "./code.tsx";
 import { Button } from "./controls.tsx";
+import type { Parent } from "./layout.tsx";
 import { Loaded } from "./states.tsx";
 
 export function DisplayControls({
@@ -17,21 +19,25 @@ export function DisplayControls({
   display: Display;
   onChange: (display: Display) => void;
 }): VNode {
-  const { reveal, managedFields } = display;
+  const { reveal, managedFields, raw = false } = display;
   return (
     <>
-      {(managedFields !== undefined || values.some((value) => value?.hasManagedFields)) && (
+      {!raw && (managedFields !== undefined || values.some((value) => value?.hasManagedFields)) && (
         <label class="row muted">
           <input
             type="checkbox"
             checked={managedFields}
-            onChange={() => onChange({ reveal, managedFields: !managedFields })}
+            onChange={() => onChange({ ...display, managedFields: !managedFields })}
           />
           Managed fields
         </label>
       )}
+      <label class="row muted">
+        <input type="checkbox" checked={raw} onChange={() => onChange({ ...display, raw: !raw })} />
+        Raw
+      </label>
       {(reveal !== undefined || values.some((value) => value?.isSecret)) && (
-        <Button icon={reveal ? EyeOff : Eye} onClick={() => onChange({ managedFields, reveal: !reveal })}>
+        <Button icon={reveal ? EyeOff : Eye} onClick={() => onChange({ ...display, reveal: !reveal })}>
           {reveal ? "Mask" : "Reveal"}
         </Button>
       )}
@@ -39,21 +45,21 @@ export function DisplayControls({
   );
 }
 
-/** Give it a `key` that changes with the parameters. */
-export function Diff<Name extends "change" | "compareKey">({
+/** Give it a `key` that changes with the parameters. Its children are further buttons. */
+export function Diff<Name extends "change" | "compareKey" | "planDiff">({
   call,
   params,
-}: {
-  call: Name;
-  params: ParamsOf<Name>;
-}): VNode {
+  caption,
+  children,
+}: Parent<{ call: Name; params: ParamsOf<Name>; caption?: string | undefined }>): VNode {
   const [display, setDisplay] = useState<Display>({});
   const load = useRead(call, { ...params, ...display });
   return (
     <div class="pane">
       <div class="bar">
-        <span class="muted grow">{load.data && captionOf(load.data)}</span>
+        <span class="muted grow">{caption ?? (load.data && captionOf(load.data, call === "planDiff"))}</span>
         <DisplayControls values={[load.data?.before, load.data?.after]} display={display} onChange={setDisplay} />
+        {children}
       </div>
       <Loaded load={load}>
         {({ before, after }: ValueDiff) => {
@@ -66,9 +72,11 @@ export function Diff<Name extends "change" | "compareKey">({
   );
 }
 
-function captionOf({ before, after, isBeforeCompacted }: ValueDiff): string {
+function captionOf({ before, after, isBeforeCompacted, isIdentical }: ValueDiff, isPlanned: boolean): string {
   if (isBeforeCompacted) return "The previous version was compacted";
-  if (after === undefined) return "Deleted; this was its value";
-  if (before === undefined) return "Created with this value";
-  return before.text === after.text ? "No visible difference" : "Changes from the earlier value";
+  if (after === undefined) return isPlanned ? "This value will be deleted" : "Deleted; this was its value";
+  if (before === undefined) return isPlanned ? "Will be created with this value" : "Created with this value";
+  if (isIdentical) return "The value is the same";
+  if (before.text === after.text) return "The difference shows only in Raw";
+  return `Changes from the ${isPlanned ? "current" : "earlier"} value`;
 }

@@ -1,4 +1,5 @@
 /** One key: its metadata, its decoded value, and its history as diffs. */
+
 import { Clock, FileX, Link, Pencil } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -11,11 +12,14 @@ import { Empty, Loaded, Pending } from "../components/states.tsx";
 import { Diff, DisplayControls } from "../components/value-view.tsx";
 import { VirtualList } from "../components/virtual-list.tsx";
 import { bytesText, dateTimeText } from "../format.ts";
-import { useRead } from "../state/calls.ts";
+import { useRead, useSession } from "../state/calls.ts";
 import { href, isPast, navigate, route } from "../state/route.ts";
 import { useStore } from "../state/store.ts";
+import { CopyOrRenameButton } from "./copy.tsx";
+import { DeleteButton } from "./delete.tsx";
+import { EditDialog } from "./edit-dialog.tsx";
+import { RevertButton } from "./revert.tsx";
 import { UndeleteButton } from "./undelete.tsx";
-import { DeleteButton, EditDialog } from "./write-dialogs.tsx";
 
 interface Props {
   name: string;
@@ -32,6 +36,9 @@ export function KeyPanel({ name, moment, canWrite }: Props & { canWrite: boolean
     <section class="pane" aria-label="Selected key">
       <div class="bar">
         <h2 class="mono grow key-title">{terminalText(name)}</h2>
+        {tab === "value" && load.data !== null && (
+          <DisplayControls values={[detail]} display={display} onChange={setDisplay} />
+        )}
         <CopyButton text={terminalText(name)} label="Copy key" />
         <CopyButton
           text={`${location.origin}/${href("keys", { key: name, ...moment })}`}
@@ -47,12 +54,13 @@ export function KeyPanel({ name, moment, canWrite }: Props & { canWrite: boolean
           onChange={(value) => navigate({ tab: value })}
         />
         <span class="grow" />
-        {tab === "value" && <DisplayControls values={[detail]} display={display} onChange={setDisplay} />}
         {canWrite && detail?.editable !== undefined && (
           <Button icon={Pencil} onClick={() => setEdited(detail)}>
             Edit
           </Button>
         )}
+        {canWrite && detail && <CopyOrRenameButton selection={{ key: name }} />}
+        {isPast(moment) && detail && <RevertButton moment={moment} selection={{ key: name }} />}
         {canWrite && detail && <DeleteButton selection={{ key: name }} />}
         {(isPast(moment) ? detail : load.data === null) && <UndeleteButton moment={moment} selection={{ key: name }} />}
       </div>
@@ -103,8 +111,13 @@ function Value({ text, language, format, bytes, version, createRevision, modRevi
 function History({ name, moment }: Props): VNode {
   const load = useRead("versions", { key: name, ...moment });
   const [chosen, choose] = useState<number>();
+  const { kind, backupUrl } = useSession();
+  const hasArchive = kind === "cluster" && backupUrl !== undefined && moment.timeMs === undefined;
+  const revisions = hasArchive && load.data?.items.map((item) => item.revision).join();
+  const times = useRead("versionTimes", revisions ? { revisions } : undefined);
   if (load.data === undefined) return <Pending load={load} />;
-  const { items, hasMore, compactRevision } = load.data;
+  const { hasMore, compactRevision } = load.data;
+  const items = load.data.items.map((item) => ({ ...item, timeMs: item.timeMs ?? times.data?.[item.revision] }));
   const limit = hasMore
     ? "For older versions, enter an earlier revision above."
     : compactRevision > 1 && `History before revision ${compactRevision} was compacted.`;
@@ -132,8 +145,15 @@ function History({ name, moment }: Props): VNode {
           )}
         </VirtualList>
         {limit && <p class="footnote">{limit}</p>}
+        {times.problem && <p class="footnote">No times: {terminalText(times.problem.message)}</p>}
       </div>
-      <Diff key={revision} call="change" params={{ ...moment, key: name, revision }} />
+      <Diff key={revision} call="change" params={{ ...moment, key: name, revision }}>
+        {(selected > 0 || isPast(moment)) && (
+          <RevertButton moment={{ ...moment, revision }} selection={{ key: name }}>
+            Revert to this
+          </RevertButton>
+        )}
+      </Diff>
     </>
   );
 }

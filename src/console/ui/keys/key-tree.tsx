@@ -1,8 +1,11 @@
 /** The lazy tree, or the results of a search. Each unread page is a row that loads when it scrolls into view. */
+
 import { ChevronDown, ChevronRight, FileText, Folder, FolderOpen, Inbox, SearchX } from "lucide-preact";
 import type { VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
-import { foldersOf } from "../../key-names.ts";
+import { compareBytes } from "../../../base/bytes.ts";
+import { rawBytes } from "../../../base/text/raw-text.ts";
+import { foldersOf, listWeight } from "../../key-names.ts";
 import type { Child, Listing, Moment, Selection } from "../../protocol.ts";
 import { Name, PartialNote } from "../components/layout.tsx";
 import { Empty, Loading, Pending, PROBLEMS } from "../components/states.tsx";
@@ -72,7 +75,7 @@ function Tree({
     const { next: cursor, children = [] } = listings.get(prefix) ?? {};
     const onLoad = (page: Listing): void =>
       setListings((old) => new Map(old).set(prefix, { ...page, children: [...children, ...page.children] }));
-    return <NextPage {...{ moment, search, prefix, cursor, onLoad }} />;
+    return <NextPage {...{ moment, search, prefix, cursor, onLoad }} loaded={listWeight(children)} />;
   };
   const root = listings.get("");
   if (root === undefined) return nextPage("");
@@ -85,7 +88,7 @@ function Tree({
         <VirtualList
           label="Keys"
           items={rows}
-          selected={selectedIndex(rows, selection)}
+          selected={selectedIndex(rows, selection, search === "" ? listings : undefined)}
           nodeOf={(row) => row}
           onOpen={onOpen}
         >
@@ -109,11 +112,14 @@ function* rowsOf(listings: Listings, toggles: Toggles, parent: string, level: nu
   if (!isComplete) yield { parent, level, isOpen: undefined };
 }
 
-/** The selected row, or else its nearest folder: scrolling there loads the next level. */
-function selectedIndex(rows: readonly Row[], { key, prefix = "" }: Selection): number {
-  return rows.findLastIndex(
-    ({ child, isOpen }) => child && (isOpen === undefined ? child.key === key : (key ?? prefix).startsWith(child.key)),
-  );
+/** The selected row, or else the unread page or the nearest folder that holds it: scrolling there loads more. */
+function selectedIndex(rows: readonly Row[], { key, prefix = "" }: Selection, folders: Listings | undefined): number {
+  const target = key ?? prefix;
+  return rows.findLastIndex(({ parent, child, isOpen }) => {
+    if (child !== undefined) return isOpen === undefined ? child.key === key : target.startsWith(child.key);
+    const next = folders?.get(parent)?.next;
+    return next !== undefined && target.startsWith(parent) && compareBytes(rawBytes(next), rawBytes(target)) <= 0;
+  });
 }
 
 function ChildRow({ parent, child, isOpen }: Row & { child: Child }): VNode {
@@ -141,9 +147,15 @@ function NextPage({
   search,
   prefix,
   cursor,
+  loaded,
   onLoad,
-}: Omit<Props, "selection"> & { prefix: string; cursor: string | undefined; onLoad: (page: Listing) => void }): VNode {
-  const load = useRead(search === "" ? "folder" : "search", { ...moment, prefix, query: search, cursor });
+}: Omit<Props, "selection"> & {
+  prefix: string;
+  cursor: string | undefined;
+  loaded: number;
+  onLoad: (page: Listing) => void;
+}): VNode {
+  const load = useRead(search === "" ? "folder" : "search", { ...moment, prefix, query: search, cursor, loaded });
   useLayoutEffect(() => load.data && onLoad(load.data), [load.data]);
   if (prefix === "" && cursor === undefined) return <Pending load={load} />;
   return load.problem ? (

@@ -1,8 +1,10 @@
 /** Keys: the tree or the deleted keys on the left, and the selection on the right. */
+
 import { Folder, KeyRound, Plus, Trash } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { terminalText } from "../../../base/text/terminal-text.ts";
+import { foldersOf } from "../../key-names.ts";
 import type { Moment } from "../../protocol.ts";
 import { Button, Choice, SearchBox } from "../components/controls.tsx";
 import { CapNote, Name, Notice } from "../components/layout.tsx";
@@ -12,10 +14,15 @@ import { dateTimeText } from "../format.ts";
 import { useRead, useSession } from "../state/calls.ts";
 import { href, isPast, momentOf, navigate, route } from "../state/route.ts";
 import { useStore } from "../state/store.ts";
+import { CopyOrRenameButton } from "./copy.tsx";
+import { DeleteButton } from "./delete.tsx";
+import { EditDialog } from "./edit-dialog.tsx";
+import { ExportButton } from "./export.tsx";
+import { ImportButton } from "./import.tsx";
 import { KeyPanel } from "./key-panel.tsx";
 import { KeyTree } from "./key-tree.tsx";
+import { RevertButton } from "./revert.tsx";
 import { UndeleteButton } from "./undelete.tsx";
-import { DeleteButton, EditDialog } from "./write-dialogs.tsx";
 
 export function KeysView(): VNode {
   const { query } = useStore(route);
@@ -26,7 +33,7 @@ export function KeysView(): VNode {
   const isFlat = show === "deleted" || search !== "";
   return (
     <>
-      <div class="toolbar">
+      <div class="toolbar keys">
         <SearchBox label="Search all keys" value={search} onChange={(text) => navigate({ search: text })} />
         <Choice
           label="Keys to list"
@@ -49,6 +56,8 @@ export function KeysView(): VNode {
             }
           />
         </label>
+        <ExportButton moment={moment} prefix={prefix ?? foldersOf(key ?? "").at(-1) ?? ""} />
+        {!isPast(moment) && <ImportButton />}
         {canWrite && (
           <Button icon={Plus} kind="primary" onClick={() => setCreating(true)}>
             New key
@@ -150,6 +159,8 @@ function FolderPanel({
           </a>
         )}
         <UndeleteButton moment={moment} selection={{ prefix }} />
+        {isPast(moment) && <RevertButton moment={moment} selection={{ prefix }} />}
+        {canWrite && <CopyOrRenameButton selection={{ prefix }} />}
         {canWrite && <DeleteButton selection={{ prefix }} />}
       </div>
     </Empty>

@@ -16,9 +16,11 @@ interface Row {
   process?: MemberProcess | undefined;
 }
 
+const OUT_OF_REACH = "not reachable from here";
 const TONES: Readonly<Record<string, Tone>> = {
   leader: "info",
   follower: "plain",
+  [OUT_OF_REACH]: "plain",
   learner: "warn",
   unstarted: "warn",
   starting: "warn",
@@ -67,7 +69,11 @@ export function Members(overview: Overview): VNode {
               title: "Role",
               cell: (row) => (
                 <span class="row">
-                  <Badge tone={TONES[roleOf(row)] ?? "bad"}>{roleOf(row)}</Badge>
+                  {rolesOf(row, health.leaderId).map((role) => (
+                    <Badge key={role} tone={TONES[role] ?? "bad"}>
+                      {role}
+                    </Badge>
+                  ))}
                   {isDamaged(row) && <Badge tone="bad">damaged</Badge>}
                 </span>
               ),
@@ -108,9 +114,11 @@ export function Members(overview: Overview): VNode {
   );
 }
 
-function roleOf({ member, process }: Row): string {
-  if (process === undefined) return member!.role;
-  return process.state === "running" ? (member?.role ?? "starting") : process.state;
+function rolesOf({ member, process }: Row, leaderId: string | undefined): string[] {
+  if (process !== undefined && process.state !== "running") return [process.state];
+  if (member?.role !== "unreachable") return [member?.role ?? "starting"];
+  if (member.isAvailable !== false) return member.id === leaderId ? ["leader", OUT_OF_REACH] : [OUT_OF_REACH];
+  return [leaderId === undefined ? "unreachable" : "down"];
 }
 
 function Controls({ name, state, run }: MemberProcess & { run: (action: string) => void }): VNode {

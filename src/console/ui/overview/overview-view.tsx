@@ -1,4 +1,5 @@
 /** Overview: the cluster's health at a glance, or the facts of an offline source. */
+
 import { HardDrive } from "lucide-preact";
 import type { VNode } from "preact";
 import type { Overview, Session } from "../../protocol.ts";
@@ -8,6 +9,7 @@ import { bytesText, counted, memberName, numberText, percentText } from "../form
 import { type Load, useRead, useSession } from "../state/calls.ts";
 import { href } from "../state/route.ts";
 import { Charts, quotaOf } from "./charts.tsx";
+import { Events } from "./events.tsx";
 import { Findings } from "./findings.tsx";
 import { Members } from "./members.tsx";
 
@@ -40,6 +42,7 @@ export function OverviewView({ overview }: { overview: Load<Overview> }): VNode 
           <Members {...data} />
           <Findings health={data.health} />
           <Charts {...data} />
+          <Events {...data} />
         </>
       )}
     </Loaded>
@@ -47,9 +50,9 @@ export function OverviewView({ overview }: { overview: Load<Overview> }): VNode 
 }
 
 function Summary(overview: Overview): VNode {
-  const { members, quorum, findings } = overview.health;
+  const { members, quorum, findings, leaderId } = overview.health;
   const { tone, text } = verdictOf(overview);
-  const leader = members.find(({ role }) => role === "leader");
+  const leader = members.find(({ id }) => id === leaderId);
   const sizeBytes = Math.max(0, ...members.map(({ state }) => state?.sizeBytes ?? 0));
   const quotaBytes = quotaOf(members);
   return (
@@ -61,14 +64,22 @@ function Summary(overview: Overview): VNode {
         label="Leader"
         value={leader ? memberName(leader) : overview.availability === "no-quorum" ? "None" : "Unknown"}
       >
-        {leader?.state ? `Revision ${leader.state.revision}` : "No leader responds"}
+        {leader?.state
+          ? `Revision ${leader.state.revision}`
+          : leader
+            ? "Not reachable from here"
+            : "No leader responds"}
       </Stat>
       <Stat
         label="Can still take"
         value={quorum ? counted(Math.max(0, quorum.tolerance), "failure") : "Unknown"}
         tone={quorum && quorum.tolerance < 1 && quorum.voters > 1 ? "bad" : "plain"}
       >
-        {quorum ? `${quorum.available} of ${counted(quorum.voters, "voter")} serving` : "No member list"}
+        {quorum
+          ? `${quorum.available} of ${counted(quorum.voters, "voter")} serving`
+          : members.some(({ role }) => role === "unreachable")
+            ? "Not visible from here"
+            : "No member list"}
       </Stat>
       <Stat label="Database" value={sizeBytes > 0 ? bytesText(sizeBytes) : "Unknown"}>
         {quotaBytes

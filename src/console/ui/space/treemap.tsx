@@ -1,7 +1,9 @@
 /** A treemap of groups. Keyboards and screen readers use the table below it, which has the same links. */
+
 import { hierarchy, treemap } from "d3-hierarchy";
 import type { VNode } from "preact";
 import { terminalText } from "../../../base/text/terminal-text.ts";
+import { sharedFolder } from "../../key-names.ts";
 import type { Usage } from "../../protocol.ts";
 import { useWidth } from "../components/use-width.ts";
 import { bytesText, counted } from "../format.ts";
@@ -27,6 +29,7 @@ export function weightOf({ bytes, historyBytes }: Usage): number {
 export function Treemap({ groups }: { groups: readonly Group[] }): VNode {
   const [ref, width] = useWidth();
   const families = [...new Set(groups.map(({ family }) => family))];
+  const prefix = sharedFolder(groups.filter(({ link }) => link !== undefined).map(({ label }) => label));
   const children = families.map((name) => ({
     children: groups.filter(({ family }) => family === name).map((group) => ({ group })),
   }));
@@ -38,6 +41,7 @@ export function Treemap({ groups }: { groups: readonly Group[] }): VNode {
     <div ref={ref} class="treemap" style={{ height: `${HEIGHT_PX}px` }} aria-hidden="true">
       {tiles.map(({ data, value = 0, x0, x1, y0, y1 }) => {
         const { name, label, family, link, keys } = data.group!;
+        const short = (label.startsWith(prefix) && label.slice(prefix.length)) || label;
         const size = `${bytesText(value)} · ${counted(keys, "key")}`;
         const style = { left: `${x0}px`, top: `${y0}px`, width: `${x1 - x0}px`, height: `${y1 - y0}px` };
         return (
@@ -49,7 +53,11 @@ export function Treemap({ groups }: { groups: readonly Group[] }): VNode {
             tabIndex={-1}
             title={`${terminalText(label)}\n${size}`}
           >
-            {x1 - x0 > 64 && y1 - y0 > 30 && <strong class="clip">{terminalText(label)}</strong>}
+            {x1 - x0 > 64 && y1 - y0 > 30 && (
+              <strong class="name clip">
+                <bdi dir="ltr">{terminalText(short)}</bdi>
+              </strong>
+            )}
             {x1 - x0 > 64 && y1 - y0 > 50 && <span class="clip">{size}</span>}
           </a>
         );

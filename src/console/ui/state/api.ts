@@ -5,6 +5,8 @@ export type Outcome<T> = { readonly result: T } | { readonly problem: Problem };
 
 interface CallOptions<Name extends CallName> {
   readonly signal?: AbortSignal;
+  /** Sent instead of the parameters. */
+  readonly file?: Blob;
   readonly onEvent?: (event: EventOf<Name>) => void;
 }
 
@@ -12,13 +14,13 @@ interface CallOptions<Name extends CallName> {
 export async function call<Name extends CallName>(
   name: Name,
   params: ParamsOf<Name>,
-  { signal, onEvent }: CallOptions<Name> = {},
+  { signal, file, onEvent }: CallOptions<Name> = {},
 ): Promise<Outcome<ResultOf<Name>>> {
   try {
     const response = await fetch(`/api/${name}`, {
       method: "POST",
       headers: { authorization: `Bearer ${localStorage.getItem("token")}`, "content-type": "application/json" },
-      body: JSON.stringify(params),
+      body: file ?? JSON.stringify(params),
       signal: signal ?? null,
     });
     for await (const text of lines(response)) {

@@ -1,7 +1,9 @@
 /** Hooks for calls: reads that follow their parameters and reconnect, and writes that run once. */
+
 import { type Context, createContext } from "preact";
 import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import type { CallName, EventOf, ParamsOf, Problem, ResultOf, Session } from "../../protocol.ts";
+import { toast } from "../components/toast.tsx";
 import { call, isTransient } from "./api.ts";
 import { Store, useStore } from "./store.ts";
 
@@ -14,6 +16,8 @@ export interface Load<T> {
 
 interface ReadOptions<Name extends CallName> {
   readonly pollMs?: number;
+  /** For parameters that change with each keystroke. */
+  readonly delayMs?: number;
   readonly onEvent?: (event: EventOf<Name>) => void;
 }
 
@@ -62,7 +66,8 @@ export function useRead<Name extends CallName>(
       const pauseMs = retries ? RETRY_MS : latest.current.pollMs;
       if (pauseMs !== undefined) setTimeout(read, pauseMs);
     };
-    void read();
+    if (options.delayMs === undefined) void read();
+    else setTimeout(read, options.delayMs);
     return () => controller.abort();
   }, [id, refreshCount]);
   return state.id === id ? state : {};
@@ -77,11 +82,14 @@ export interface Write<Name extends CallName> {
 /** A write is never retried. The page refreshes after it, so that a conflict shows the new state too. */
 export function useWrite<Name extends CallName>(name: Name, onDone?: (result: ResultOf<Name>) => void): Write<Name> {
   const [state, setState] = useState<Omit<Write<Name>, "run">>({ isBusy: false });
+  const [closed] = useState(() => new AbortController());
+  useEffect(() => () => closed.abort(), []);
   const write = async (params: ParamsOf<Name>): Promise<void> => {
     setState({ isBusy: true });
     const outcome = await call(name, params);
     setState({ isBusy: false, problem: "problem" in outcome ? outcome.problem : undefined });
     if ("result" in outcome) onDone?.(outcome.result);
+    else if (closed.signal.aborted) toast(`Not confirmed: ${outcome.problem.message}`);
     refresh();
   };
   return { ...state, run: (params) => void write(params) };

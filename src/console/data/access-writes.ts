@@ -1,0 +1,82 @@
+/** Changes of users, roles, permissions and leases. Each is one request to the cluster, so none is left half done. */
+import { compareBytes, idHex } from "../../base/bytes.ts";
+import { rawBytes } from "../../base/text/raw-text.ts";
+import type { AuthClient } from "../../client/admin/auth-client.ts";
+import type { EtcdClient } from "../../client/etcd-client.ts";
+import type { KeySelector } from "../../client/kv/key-range.ts";
+import { unless } from "../../inspect/source/scan.ts";
+import { oneOf } from "../http/params.ts";
+import { Refusal } from "../problem.ts";
+import type { ParamsOf } from "../protocol.ts";
+import { lockOutWarning, type OwnAccess } from "./lock-out.ts";
+
+type Change = ParamsOf<"changeAccess">;
+
+export async function changeAccess({ auth }: EtcdClient, change: Change, own: Omit<OwnAccess, "roles">): Promise<null> {
+  if (!change.allowLockOut) {
+    const roles = own.name === undefined ? undefined : await unless("UserNotFound", auth.rolesOfUser(own.name));
+    const warning = lockOutWarning(change, { ...own, roles });
+    if (warning !== undefined) throw new Refusal("lock-out", warning);
+  }
+  await send(auth, change);
+  return null;
+}
+
+function send(auth: AuthClient, change: Change): Promise<void> {
+  const given = (name: "user" | "role" | "password" | "access"): string => {
+    if (!change[name]) throw new Refusal("invalid", `${name} must not be empty`);
+    return change[name];
+  };
+  const actions: Record<string, () => Promise<void>> = {
+    enable: () => auth.enable(),
+    disable: () => auth.disable(),
+    addUser: () => auth.addUser(given("user"), change.password === undefined ? undefined : given("password")),
+    deleteUser: () => auth.deleteUser(given("user")),
+    changePassword: () => auth.changePassword(given("user"), given("password")),
+    grantRole: () => auth.grantRole(given("user"), given("role")),
+    revokeRole: () => auth.revokeRole(given("user"), given("role")),
+    addRole: () => auth.addRole(given("role")),
+    deleteRole: () => auth.deleteRole(given("role")),
+    grantPermission: () =>
+      auth.grantPermission(given("role"), oneOf(["read", "write", "readwrite"], given("access")), grantedKeys(change)),
+    revokePermission: () => auth.revokePermission(given("role"), keysOf(change)),
+  };
+  return actions[oneOf(Object.keys(actions), change.action)]!();
+}
+
+function keysOf({ from = "", to }: Change): KeySelector {
+  return to ? { from: rawBytes(from), to: rawBytes(to) } : rawBytes(from);
+}
+
+function grantedKeys(change: Change): KeySelector {
+  const { from, to } = change;
+  if (!from) throw new Refusal("invalid", "a permission needs a key");
+  if (to && to !== "\0" && compareBytes(rawBytes(from), rawBytes(to)) >= 0)
+    throw new Refusal("invalid", "the end of the range must sort after its start");
+  return keysOf(change);
+}
+
+/** The console does not keep it alive. */
+export async function grantLease(client: EtcdClient, ttlSeconds: number): Promise<string> {
+  if (ttlSeconds < 1) throw new Refusal("invalid", "a TTL must be at least 1 second");
+  const lease = await client.lease(ttlSeconds);
+  lease.release();
+  return idHex(lease.id);
+}
+
+/** etcd has no conditional revocation, so the keys are counted right before it. */
+export async function revokeLease({ leases }: EtcdClient, { id, count }: ParamsOf<"revokeLease">): Promise<null> {
+  const { keys, grantedTtlSeconds } = await leases.timeToLive(leaseId(id), { keys: true });
+  if (grantedTtlSeconds === 0) throw new Refusal("conflict", "the lease has expired or was revoked already");
+  if (keys.length !== count)
+    throw new Refusal("conflict", "the lease's keys changed after they were counted; it was not revoked");
+  await leases.revoke(leaseId(id));
+  return null;
+}
+
+export function leaseId(text: string): bigint {
+  const [, sign, digits] = /^(-?)([\da-f]{1,16})$/i.exec(text.trim()) ?? [];
+  const id = BigInt.asIntN(64, BigInt(`0x${digits ?? 0}`) * (sign ? -1n : 1n));
+  if (id === 0n) throw new Refusal("invalid", "a lease ID has 1 to 16 hexadecimal digits, and is not 0");
+  return id;
+}

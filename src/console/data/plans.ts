@@ -1,0 +1,141 @@
+/** Plans of reverts, imports and copies. A plan stays here under an ID, so the page can confirm only what it showed. */
+import { isDeepStrictEqual } from "node:util";
+import { rawBytes, rawText } from "../../base/text/raw-text.ts";
+import type { EtcdClient } from "../../client/etcd-client.ts";
+import { applyCopy, planCopy } from "../../inspect/copy.ts";
+import { applyRevert } from "../../inspect/revert/apply.ts";
+import { planRevert, type RevertPlan } from "../../inspect/revert/plan.ts";
+import { keySpan, prefixSpan } from "../../inspect/source/key-span.ts";
+import type { ScanOptions } from "../../inspect/source/scan.ts";
+import type { Entry } from "../../inspect/source/source.ts";
+import { applyImport, planImport } from "../../inspect/transfer/import.ts";
+import { ImportFile } from "../../inspect/transfer/import-file.ts";
+import type { Backend } from "../backend.ts";
+import { oneOf } from "../http/params.ts";
+import { Refusal } from "../problem.ts";
+import type { ParamsOf, PlanAction, Preview, ResultOf, ValueDiff } from "../protocol.ts";
+import { Recent } from "./recent.ts";
+import { valueDiff } from "./values.ts";
+
+interface Item extends Record<"before" | "after", Entry | undefined> {
+  readonly action: PlanAction;
+  readonly reason?: string | undefined;
+  readonly key: Uint8Array;
+}
+
+/** It takes no signal: a closed tab must not leave a plan half written. */
+type Apply = (client: EtcdClient) => Promise<ResultOf<"applyPlan">>;
+
+/** For each action, so that routine items never hide a refusal or a deletion. */
+const LISTED_MAX = 1000;
+
+class PlanItems {
+  readonly counts: Preview["counts"] = { refuse: 0, delete: 0, change: 0, add: 0, skip: 0 };
+  readonly listed: Item[] = [];
+
+  constructor(items: readonly Item[] = []) {
+    for (const item of items) this.add(item);
+  }
+
+  add(item: Item): void {
+    if (this.counts[item.action]++ < LISTED_MAX) this.listed.push(item);
+  }
+}
+
+export class Plans {
+  readonly #uploads = new Recent<readonly Uint8Array[]>("file");
+  readonly #plans = new Recent<{ listed: readonly Item[]; apply: Apply }>("plan");
+  readonly #backend: Backend;
+
+  constructor(backend: Backend) {
+    this.#backend = backend;
+  }
+
+  async revert(params: ParamsOf<"revertPlan">, options: ScanOptions): Promise<Preview> {
+    const { key, prefix = "", deletesNew } = params;
+    const span = key === undefined ? prefixSpan(prefix) : keySpan(rawBytes(key));
+    const plan = (more: ScanOptions & { unchangedSince?: number }): Promise<RevertPlan> =>
+      this.#backend.at(params, (source) =>
+        planRevert({ ...more, source, cluster: this.#backend.cluster(), span, deletesNew }),
+      );
+    const { items, revision, clusterRevision, unchanged, warnings } = await plan(options);
+    const shown = new PlanItems(items);
+    return this.#keep(shown, { unchanged, warnings }, async (client) => {
+      // The checks of Kubernetes objects depend on other keys, so they run again.
+      const fresh = await plan({ revision, unchangedSince: clusterRevision });
+      if (!isDeepStrictEqual(new PlanItems(fresh.items).counts, shown.counts)) throw outdated();
+      return await applyRevert(client, fresh);
+    });
+  }
+
+  async import(params: ParamsOf<"importPlan">, options: ScanOptions): Promise<Preview> {
+    const { id, from, to, detachesLeases } = params;
+    const chunks = this.#uploads.get(id);
+    const leases = detachesLeases ? "detach" : "skip";
+    const prefixes = {
+      fromPrefix: from === undefined ? from : rawBytes(from),
+      toPrefix: to === undefined ? to : rawBytes(to),
+    };
+    const shown = new PlanItems();
+    const { clusterRevision, counts, warnings } = await withFile(chunks, prefixes, (file) =>
+      planImport(this.#backend.cluster().client, file, { ...options, leases, visit: (item) => shown.add(item) }),
+    );
+    return this.#keep(shown, { unchanged: counts.unchanged, warnings }, (client) =>
+      withFile(chunks, prefixes, async (file) => {
+        const fresh = await planImport(client, file, { leases, unchangedSince: clusterRevision });
+        if (!isDeepStrictEqual(fresh.counts, counts)) throw outdated();
+        return await applyImport(client, fresh);
+      }),
+    );
+  }
+
+  /** Checks the whole file. */
+  upload(chunks: readonly Uint8Array[]): Promise<ResultOf<"upload">> {
+    return withFile(chunks, {}, async ({ count, prefix }) => ({
+      id: this.#uploads.add(chunks),
+      count,
+      prefix: prefix && rawText(prefix),
+    }));
+  }
+
+  async copy({ key, prefix = "", to, action }: ParamsOf<"copyPlan">, options: ScanOptions): Promise<Preview> {
+    const isRename = oneOf(["copy", "rename"], action) === "rename";
+    const names = { from: rawBytes(key ?? prefix), to: rawBytes(to), isPrefix: key === undefined };
+    const plan = await planCopy(this.#backend.cluster(), { ...names, isRename }, options);
+    return this.#keep(new PlanItems(plan.items), { unchanged: 0, warnings: plan.warnings }, (client) =>
+      applyCopy(client, plan),
+    );
+  }
+
+  diff(params: ParamsOf<"planDiff">): ValueDiff {
+    const item = this.#plans.get(params.id).listed.find(({ key }) => rawText(key) === params.key);
+    if (item === undefined) throw new Refusal("invalid", "the plan does not list this key");
+    return valueDiff(item, params);
+  }
+
+  apply(client: EtcdClient, id: string): ReturnType<Apply> {
+    return this.#plans.get(id).apply(client);
+  }
+
+  #keep({ counts, listed }: PlanItems, summary: Pick<Preview, "unchanged" | "warnings">, apply: Apply): Preview {
+    const items = Object.keys(counts)
+      .flatMap((wanted) => listed.filter(({ action }) => action === wanted))
+      .map(({ key, action, reason }) => ({ key: rawText(key), action, reason }));
+    const total = Object.values(counts).reduce((sum, count) => sum + count);
+    return { ...summary, id: this.#plans.add({ listed, apply }), counts, items, total };
+  }
+}
+
+/** A key that was deleted since has no revision to compare, but it changes the counts. */
+function outdated(): Refusal {
+  return new Refusal("conflict", "the cluster changed after the plan was made; nothing was written");
+}
+
+async function withFile<T>(
+  chunks: readonly Uint8Array[],
+  options: Parameters<typeof ImportFile.read>[1],
+  use: (file: ImportFile) => Promise<T>,
+): Promise<T> {
+  const file = await ImportFile.read(chunks, options);
+  return await use(file).finally(() => file.close());
+}

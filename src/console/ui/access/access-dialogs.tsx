@@ -1,0 +1,182 @@
+/** The dialogs that change users, roles and permissions. */
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { prefixRangeEnd } from "../../../base/bytes.ts";
+import { rawBytes, rawText } from "../../../base/text/raw-text.ts";
+import { terminalText } from "../../../base/text/terminal-text.ts";
+import type { ParamsOf } from "../../protocol.ts";
+import { Button, Choice, Dialog } from "../components/controls.tsx";
+import { Checkbox, Field } from "../components/fields.tsx";
+import { Notice, type Parent } from "../components/layout.tsx";
+import { toast } from "../components/toast.tsx";
+import { useWrite } from "../state/calls.ts";
+
+type Closable<Props = unknown> = Props & { onClose: () => void };
+
+interface ChangeProps {
+  title: string;
+  verb: string;
+  /** False while the form is incomplete. */
+  change: ParamsOf<"changeAccess"> | false;
+  isDanger?: boolean;
+}
+
+/** The server holds back a change that would lock out the console, until the user has accepted its warning. */
+export function ChangeDialog({
+  title,
+  verb,
+  change,
+  isDanger,
+  onClose,
+  children,
+}: Parent<Closable<ChangeProps>>): VNode {
+  const [allowLockOut, setAllowLockOut] = useState(false);
+  const { problem, isBusy, run } = useWrite("changeAccess", () => {
+    onClose();
+    toast("Access changed");
+  });
+  const locksOut = problem?.kind === "lock-out";
+  const confirm = (
+    <Button
+      kind={isDanger || locksOut ? "danger" : "primary"}
+      disabled={!change || isBusy || (locksOut && !allowLockOut)}
+      onClick={() => change && run({ ...change, allowLockOut })}
+    >
+      {verb}
+    </Button>
+  );
+  return (
+    <Dialog title={terminalText(title)} problem={locksOut ? undefined : problem} action={confirm} onClose={onClose}>
+      {children}
+      {locksOut && (
+        <>
+          <Notice tone="bad">
+            <strong>This would lock you out.</strong> {terminalText(problem.message)} Nothing has changed yet.
+          </Notice>
+          <Checkbox label="I have another way to sign in" value={allowLockOut} onChange={setAllowLockOut} />
+        </>
+      )}
+    </Dialog>
+  );
+}
+
+export function AuthDialog(props: Closable<{ isEnabled: boolean }>): VNode {
+  // A refresh must not turn an open dialog into its opposite.
+  const [isEnabled] = useState(props.isEnabled);
+  const verb = `${isEnabled ? "Disable" : "Enable"} authentication`;
+  const change = { action: isEnabled ? "disable" : "enable" };
+  return (
+    <ChangeDialog title={`${verb}?`} verb={verb} change={change} isDanger onClose={props.onClose}>
+      {isEnabled ? (
+        <p>Every client that can connect will be able to read and change all keys, users and roles.</p>
+      ) : (
+        <>
+          <p>
+            Clients without a user will be refused. The user <code>root</code> must exist and have the role{" "}
+            <code>root</code>.
+          </p>
+          <Notice tone="warn">
+            etcd checks credentials only from then on. A wrong password locks out this console, and so does a
+            certificate if the members lack <code>--client-cert-auth</code>.
+          </Notice>
+        </>
+      )}
+    </ChangeDialog>
+  );
+}
+
+/** The password is empty until both fields agree. */
+function usePassword(): [password: string, fields: VNode] {
+  const [password, setPassword] = useState("");
+  const [repeated, setRepeated] = useState("");
+  const problem = !password.startsWith(repeated) && "The passwords differ.";
+  const fields = (
+    <>
+      <Field label="Password" isPassword autofocus value={password} onChange={setPassword} />
+      <Field label="Repeat password" isPassword value={repeated} problem={problem} onChange={setRepeated} />
+    </>
+  );
+  return [password === repeated ? password : "", fields];
+}
+
+export function NewUserDialog({ onClose }: Closable): VNode {
+  const [user, setUser] = useState("");
+  const [hasNone, setHasNone] = useState(false);
+  const [password, fields] = usePassword();
+  const isComplete = user !== "" && (hasNone || password !== "");
+  const change = isComplete && { action: "addUser", user, password: hasNone ? undefined : password };
+  return (
+    <ChangeDialog title="New user" verb="Add user" change={change} onClose={onClose}>
+      <Field label="Name" autofocus value={user} onChange={setUser} />
+      <Checkbox label="No password: signs in with a client certificate" value={hasNone} onChange={setHasNone} />
+      {!hasNone && fields}
+    </ChangeDialog>
+  );
+}
+
+export function PasswordDialog({ user, onClose }: Closable<{ user: string }>): VNode {
+  const [password, fields] = usePassword();
+  const change = password !== "" && { action: "changePassword", user, password };
+  return (
+    <ChangeDialog title={`Password of ${user}`} verb="Change password" change={change} onClose={onClose}>
+      {fields}
+      <p class="muted">etcd ignores this for a user who was added without a password.</p>
+    </ChangeDialog>
+  );
+}
+
+export function GrantRoleDialog({ user, roles, onClose }: Closable<{ user: string; roles: readonly string[] }>): VNode {
+  const [role, setRole] = useState("");
+  const change = role !== "" && { action: "grantRole", user, role };
+  return (
+    <ChangeDialog title={`New role for ${user}`} verb="Grant role" change={change} onClose={onClose}>
+      <select aria-label="Role" autofocus value={role} onChange={(event) => setRole(event.currentTarget.value)}>
+        <option value="">Choose a role</option>
+        {roles.map((name) => (
+          <option key={name} value={name}>
+            {terminalText(name)}
+          </option>
+        ))}
+      </select>
+      {role === "root" && <Notice tone="warn">This role may read and change all keys, users and roles.</Notice>}
+    </ChangeDialog>
+  );
+}
+
+export function NewRoleDialog({ onClose }: Closable): VNode {
+  const [role, setRole] = useState("");
+  return (
+    <ChangeDialog
+      title="New role"
+      verb="Add role"
+      change={role !== "" && { action: "addRole", role }}
+      onClose={onClose}
+    >
+      <Field label="Name" autofocus value={role} onChange={setRole} />
+    </ChangeDialog>
+  );
+}
+
+const ACCESS = { read: "Read", write: "Write", readwrite: "Read and write" };
+const SCOPES = { prefix: "Prefix", key: "Key", range: "Range", all: "All keys" };
+
+export function PermissionDialog({ role, onClose }: Closable<{ role: string }>): VNode {
+  const [access, setAccess] = useState<keyof typeof ACCESS>("read");
+  const [scope, setScope] = useState<keyof typeof SCOPES>("prefix");
+  const [start, setStart] = useState("");
+  const [end, setEnd] = useState("");
+  const from = scope === "all" ? "\0" : start;
+  const to = { prefix: rawText(prefixRangeEnd(rawBytes(start))), key: "", range: end || "\0", all: "\0" }[scope];
+  const change = from !== "" && { action: "grantPermission", role, access, from, to };
+  return (
+    <ChangeDialog title={`New permission for ${role}`} verb="Grant permission" change={change} onClose={onClose}>
+      <Choice label="Access" options={ACCESS} value={access} onChange={setAccess} />
+      <Choice label="Scope" options={SCOPES} value={scope} onChange={setScope} />
+      {scope !== "all" && (
+        <Field label={scope === "range" ? "From" : SCOPES[scope]} autofocus value={start} onChange={setStart} />
+      )}
+      {scope === "range" && <Field label="Up to, not including" placeholder="no end" value={end} onChange={setEnd} />}
+      <p class="muted">It replaces any permission of this role for the same keys.</p>
+    </ChangeDialog>
+  );
+}
