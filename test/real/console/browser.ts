@@ -83,6 +83,15 @@ export class ConsolePage {
     }
   }
 
+  /** Clicks a dialog's button, and waits until the dialog has closed. */
+  async confirm(name: string): Promise<void> {
+    const dialog = this.page.getByRole("dialog");
+    await dialog.getByRole("button", { name, exact: true }).click();
+    await dialog.waitFor({ state: "detached" }).catch(async (cause) => {
+      throw new Error(`still open: ${await dialog.textContent()}`, { cause });
+    });
+  }
+
   async copied(button: string): Promise<string> {
     await this.button(button).click();
     await this.button(button).locator(".lucide-check").waitFor();

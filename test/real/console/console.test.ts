@@ -1,4 +1,5 @@
 /** The console of the installed package in Chromium, with axe-core on every view. */
+
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,11 +7,13 @@ import { after, before, describe, test } from "node:test";
 import type { Browser } from "playwright-core";
 import { spawnConsole } from "../../support/console-process.ts";
 import { SKIP_WITHOUT_PROGRAM } from "../../support/server-program.ts";
-import { absent, missing, repository, temporaryFolder } from "../reference.ts";
+import { absent, missing, reference, repository, temporaryFolder } from "../reference.ts";
 import { CHROMIUM, ConsolePage, launchBrowser } from "./browser.ts";
 import { devCluster } from "./dev-cluster.ts";
+import { everyDay } from "./every-day.ts";
 import { kubernetesSnapshot } from "./kubernetes-snapshot.ts";
 import { oddData } from "./odd-data.ts";
+import { portForward } from "./port-forward.ts";
 import { restrictedUser } from "./restricted-user.ts";
 import type { Scenario } from "./scenario.ts";
 
@@ -58,6 +61,11 @@ describe("the installed console", { skip: SKIP_WITHOUT_PROGRAM || absent(CHROMIU
 
   test("on three members while the leader dies", () => play(devCluster));
   test("with markup and binary bytes in keys, values and names", () => play(oddData));
+  test("through a port-forward, with a forked archive", () => play(portForward));
+  test("reverts, exports, imports and manages access", () => play(everyDay));
+  test("reverts, exports, imports and manages access on stock etcd", { skip: missing("etcd") }, () =>
+    play((scenario) => everyDay(scenario, reference("etcd"))),
+  );
   test("on stock etcd with mutual TLS and a restricted user", { skip: missing("etcd-3.6") }, () =>
     play(restrictedUser),
   );

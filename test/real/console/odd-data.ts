@@ -93,13 +93,18 @@ async function keyboardAndLinks(ui: ConsolePage, client: EtcdClient): Promise<vo
   await ui.page.goto(link);
   await ui.sees("00ff1b", "Value");
 
-  await Promise.all(Array.from({ length: 300 }, (_, i) => client.put(`many/${1000 + i}`, "")));
+  await Promise.all(Array.from({ length: 1000 }, (_, i) => client.put(`many/${1000 + i}`, "")));
   await ui.go("keys?prefix=many/");
   await ui.button("Refresh").click();
   await ui.sees("1000", "Keys");
   await ui.labelled("Keys").press("End");
   await ui.sees("1200", "Keys");
   assert.ok((await ui.page.getByRole("treeitem").count()) < 60);
+  await ui.go("keys?key=many/1900");
+  await ui.page.reload();
+  await ui.page.getByRole("treeitem", { name: "1900", selected: true }).waitFor();
+  // Its neighbours are rendered only if it is in view.
+  await ui.sees("1899", "Keys");
 }
 
 async function edit(ui: ConsolePage, client: EtcdClient): Promise<void> {
