@@ -1,7 +1,7 @@
 /**
  * A week of continuous backup at 30 ms a request: its objects, the commands that list it, cost, loss and takeover.
  *
- *   npm run bench -- backup-week [--writes 100] [--segment-bytes 50000] [--seconds 90]
+ *   npm run bench -- backup-week [--writes 100] [--segment-bytes 50000] [--seconds 80]
  *
  * The week is synthetic: 604,800 segment names, grouped by the members' own merge planner. Cost, loss and takeover are
  * measured on three real members from their second minute on. They list less later, and merge every five minutes.
@@ -37,7 +37,7 @@ const { values: options } = parseArgs({
   options: {
     writes: { type: "string", default: "100" },
     "segment-bytes": { type: "string", default: "50000" },
-    seconds: { type: "string", default: "90" },
+    seconds: { type: "string", default: "80" },
   },
 });
 const WEEK_SECONDS = 604_800;

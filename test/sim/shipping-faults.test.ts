@@ -96,7 +96,7 @@ async function restoreMeanwhile(shipping: ShippingCluster, unmerged: UnmergedTwi
 
 for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
   test(`under merging, retention, takeovers and store faults a restore to any moment equals the model (seed ${seed})`, async (t) => {
-    const config = { walSegmentBytes: 32 << 10, backupRetentionMs: seed % 2 === 1 ? 30_000 : 0 };
+    const config = { walSegmentBytes: 32 << 10, backupRetentionMs: seed % 2 === 1 ? 8000 : 0 };
     const objects = new UnmergedTwin();
     const shipping = await ShippingCluster.start({ seed, members: 3, tuning: TUNING, config, objects });
     const { cluster } = shipping;
