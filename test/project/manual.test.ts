@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { parse } from "yaml";
 import { codeBlocks } from "../support/manual.ts";
 import { repository } from "../support/repository.ts";
 
@@ -57,4 +58,18 @@ test("the monitoring guide names only metrics of the generated reference", () =>
   const names = read("docs/guide/monitoring.md").match(/`(etcd|nodejs|process)_\w+`/g)!;
   const unknown = names.filter((name) => !reference.includes(name));
   assert.deepEqual(unknown, []);
+});
+
+test("every alert links to the section of the runbook that names it, and the runbook names no others", () => {
+  const page = "docs/guide/runbook.md";
+  const anchors = anchorsOf(page);
+  const sections = read(page).split(/^#+ /m).slice(1);
+  const entries = sections.flatMap((text, at) =>
+    (text.match(/(?<=`)Etcd[A-Z]\w+(?=`)/g) ?? []).map((alert) => `${alert} ${page}#${anchors[at]}`),
+  );
+  const { groups } = parse(read("contrib/prometheus-rules.yaml")) as {
+    groups: { rules: { alert: string; annotations: { runbook?: string } }[] }[];
+  };
+  const links = groups.flatMap(({ rules }) => rules.map(({ alert, annotations }) => `${alert} ${annotations.runbook}`));
+  assert.deepEqual(links.sort(), entries.sort());
 });

@@ -1,0 +1,118 @@
+/** Runs the runbook, a cluster's restore and the migration on three members. Only placeholders are replaced. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { shellQuote } from "../../../src/base/text/shell-quote.ts";
+import { missing, reference } from "../reference.ts";
+import { guide, runShell, skip } from "./shell.ts";
+
+/** The members a, b and c at the manual's addresses, and shell functions that take a member's name. */
+const CLUSTER = `
+  declare -A host=([a]=10.0.0.1 [b]=10.0.0.2 [c]=10.0.0.3) pid
+  for m in a b c; do ip address add \${host[$m]}/32 dev lo; done
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=etcd -keyout tls.key -out tls.crt \\
+    -addext subjectAltName=IP:10.0.0.1,IP:10.0.0.2,IP:10.0.0.3
+  export ETCD_{,PEER_}{CERT,TRUSTED_CA}_FILE=tls.crt ETCD_{,PEER_}KEY_FILE=tls.key
+  export ETCDCTL_{CACERT,CERT}=tls.crt ETCDCTL_KEY=tls.key ETCDCTL_DIAL_TIMEOUT=20s
+  export ETCDCTL_ENDPOINTS=https://10.0.0.1:2379,https://10.0.0.2:2379,https://10.0.0.3:2379
+  flags() {
+    echo --name $1 --listen-metrics-urls http://\${host[$1]}:2381 \\
+      --{listen,advertise}-client-urls=https://\${host[$1]}:2379 \\
+      --{listen,initial-advertise}-peer-urls=https://\${host[$1]}:2380 \\
+      --initial-cluster a=https://10.0.0.1:2380,b=https://10.0.0.2:2380,c=https://10.0.0.3:2380
+  }
+  start() { "$2" $(flags $1) "\${@:3}" >> $1.log 2>&1 & pid[$1]=$!; }
+  stop() { for m; do kill \${pid[$m]}; wait \${pid[$m]} || true; done; }
+  retry() { until "$@"; do sleep 0.3; done; }
+  ready() {
+    for m; do
+      until curl -fs \${host[$m]}:2381/readyz; do kill -0 \${pid[$m]} || { tail -n 3 $m.log; exit 1; }; sleep 0.2; done
+    done
+  }
+  at() { ETCDCTL_ENDPOINTS=https://\${host[$1]}:2379 etcdctl "\${@:2}"; }
+  id_of() { at b member list | grep -F \${host[$1]}: | cut -d, -f1; }
+`;
+const startAll = (command: string): string => `for m in a b c; do start $m ${command}; done; ready a b c`;
+const greetings = (output: string): number | undefined => output.match(/^greeting\nhello$/gm)?.length;
+
+test("runbook.md frees space, and replaces a member in both ways", { skip: skip || missing("etcd") }, () => {
+  const [rejoin, byHand] = guide("runbook", "One member is lost");
+  const [remove, add, start, promote] = byHand!.split("\n");
+  const output = runShell(
+    CLUSTER,
+    startAll("etcd"),
+    "etcdctl put greeting hello",
+    // Exit code 4 is a warning, such as for the slow disk of a busy machine.
+    `${guide("runbook", "Runbook")[0]!.trim()} || test $? = 4`,
+    `curl -fsS --cacert tls.crt --cert tls.crt --key tls.key https://10.0.0.1:2379/v3/maintenance/alarm \\
+      -d "$(printf '{"action":"ACTIVATE","alarm":"NOSPACE","memberID":"%u"}' 0x$(id_of a))"`,
+    "at a put refused 1 || true",
+    guide("runbook", "The database has reached its quota")[0]!.replace("REVISION", "2"),
+    "etcdctl put accepted 1",
+    "stop a; mv a.etcd lost-1",
+    rejoin!.replace("etcd ...", "start a etcd"),
+    "ready a; at a get greeting; stop a; mv a.etcd lost-2",
+    "ETCDCTL_ENDPOINTS=https://10.0.0.2:2379",
+    `retry ${remove!.replace("ID", "$(id_of a)")}`,
+    `retry ${add!.replace("NAME", "a").replace("ADDRESS", "10.0.0.1")} > added`,
+    "eval $(grep ^ETCD_INITIAL_CLUSTER= added)",
+    start!
+      .replace("etcd ...", `start a ${shellQuote(reference("etcd")!)}`)
+      .replace("AS_PRINTED", "$ETCD_INITIAL_CLUSTER"),
+    `retry ${promote!.replace("NEW_ID", "$(id_of a)")}`,
+    "ready a; at a get greeting",
+  );
+  assert.match(output, /database space exceeded/);
+  assert.equal(greetings(output), 2, output);
+});
+
+test("snapshots.md restores three members, and runbook.md an archive", { skip }, () => {
+  const [snapshot] = guide("snapshots", "Restore");
+  const [archive] = guide("runbook", "Restoring a backup");
+  const output = runShell(
+    CLUSTER,
+    "start a etcd --initial-cluster a=https://10.0.0.1:2380; ready a",
+    "at a put greeting hello; at a snapshot save backup.db; at a backup run file://$PWD/archive",
+    `before=$(etcdutl backup list file://$PWD/archive | awk '$1 == "snapshot" { print $2 }')`,
+    "at a put greeting mistake; at a backup run file://$PWD/archive; stop a",
+    ["a", "b", "c"].map((name, at) =>
+      snapshot!.replace("NEW --name a", `new-${name} --name ${name}`).replace("10.0.0.1", `10.0.0.${at + 1}`),
+    ),
+    startAll("etcd --data-dir new-$m"),
+    "at c get greeting; kill -9 $(jobs -p); wait",
+    archive!.replaceAll("URL", "file://$PWD/archive").replace("TIME", "$before"),
+    "start a etcd --data-dir NEW; ready a; at a get greeting",
+  );
+  assert.equal(greetings(output), 2, output);
+});
+
+test("migration.md leads from etcd 3.6 and back", { skip: skip || missing("etcd-3.6") }, () => {
+  const old = shellQuote(reference("etcd-3.6")!);
+  const [handOver, check] = guide("migration", "Migrating");
+  const replace = (name: string, program: string): string => `stop ${name}; start ${name} ${program}; ready a b c`;
+  const compare = check!.replace("REVISION", "2");
+  const awaitStorage = (version: string): string =>
+    `until etcdctl endpoint status -w json | jq -e 'all(.Status.storageVersion == "${version}")'; do sleep 0.5; done`;
+  const output = runShell(
+    CLUSTER,
+    "export ETCDCTL_COMMAND_TIMEOUT=30s",
+    startAll(old),
+    awaitStorage("3.6.0"),
+    "etcdctl put greeting hello",
+    `(ETCDCTL_ENDPOINTS=https://10.0.0.1:2379\n${guide("migration", "Before you start")[0]})`,
+    replace("a", "etcd"),
+    replace("b", "etcd"),
+    compare,
+    handOver!.replace("ID", "$(id_of a)"),
+    replace("c", "etcd"),
+    awaitStorage("3.7.0"),
+    "etcdctl get greeting",
+    guide("migration", "Going back to 3.6"),
+    awaitStorage("3.6.0"),
+    ["c", "b", "a"].map((name) => replace(name, old)),
+    compare,
+    "etcdctl get greeting",
+  );
+  const hashes = output.match(/(?<=:2379, )\d+(?=, 2\b)/g);
+  assert.deepEqual(hashes, Array(9).fill(hashes?.[0]), output);
+  assert.equal(greetings(output), 2, output);
+});
