@@ -33,6 +33,8 @@ const ADVICE_BY_CODE: ReadonlyMap<string, string> = new Map([
   ["InvalidAccessKeyId", "check AWS_ACCESS_KEY_ID and the URL's endpoint option"],
   ["SignatureDoesNotMatch", "check AWS_SECRET_ACCESS_KEY"],
   ["ExpiredToken", "renew the credentials"],
+  // The SDK could not parse the response.
+  ["Error", "check the URL's endpoint option, and any proxy in between"],
   ["RequestTimeTooSkewed", "correct this machine's clock"],
   ["AuthorizationHeaderMalformed", "check the URL's region option"],
 ]);
