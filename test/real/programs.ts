@@ -102,6 +102,7 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
       "minio-server=2025.01.20.14.49.07",
     ],
   },
+  stores: { from: "conda-forge", folder: cache("stores"), packages: ["seaweedfs=4.18", "rclone=1.73.3"] },
   system: {
     from: "debian",
     programs: {
@@ -135,7 +136,12 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
 /** Sets the variables through which this process and its children find the programs. */
 export function exposePrograms(): void {
   const { env } = process;
-  const path = [cache("python/bin"), cache("kubernetes/bin"), ...(env["PATH"] ?? "").split(delimiter)];
+  const path = [
+    cache("python/bin"),
+    cache("kubernetes/bin"),
+    cache("stores/bin"),
+    ...(env["PATH"] ?? "").split(delimiter),
+  ];
   env["PATH"] = [...new Set(path)].join(delimiter);
   env["ETCD_TS_ETCD3"] ??= cache("etcd3");
   env["ETCD_TS_NODES"] ??= otherNodes().join(delimiter);
