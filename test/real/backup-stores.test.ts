@@ -74,8 +74,10 @@ for (const [name, program, start] of [
     assert.ok(merged !== undefined);
     await assert.rejects(backup("restore", url, `--output=${folder}/db`), /encrypted/);
     assert.match(await backup("verify", url, "--replay", identity), /^OK: .* replay/m);
-    const inside = Math.max(1, merged.revision - 3);
-    const rewound = await backup("restore", url, identity, `--output=${folder}/db`, `--to-revision=${inside}`);
+    const { bases } = await new Archive(store).bases(history);
+    const inside = Math.max(bases[0]!.revision, merged.revision - 3);
+    const target = [`--history=${history}`, `--to-revision=${inside}`];
+    const rewound = await backup("restore", url, identity, `--output=${folder}/db`, ...target);
     assert.match(rewound, new RegExp(`revision ${inside}\\)`));
 
     await backup("restore", url, identity, `--data-dir=${folder}/data`);
