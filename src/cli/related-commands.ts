@@ -13,6 +13,7 @@ export const RELATED_TO_ETCDCTL: Related = {
     ...OUTPUT_HINTS,
     ...["ca-file", "trusted-ca-file"].map((name) => [name, "did you mean `--cacert`?"] as const),
     ["dry-run", "undelete, revert and import only show a plan unless you add `--yes`."],
+    ["to-time", "did you mean `--at`?"],
     ["peers", "did you mean `--endpoints`?"],
     ["recursive", "did you mean `--prefix`?"],
     [
@@ -30,6 +31,7 @@ export const RELATED_TO_ETCDUTL: Related = {
   ].map((path) => `etcdctl ${path}`),
   flagHints: new Map([
     ...OUTPUT_HINTS,
+    ["at", "`backup restore` takes the moment as `--to-time`."],
     ...["endpoints", "cluster", "cacert", "cert", "key", "user"].map(
       (name) => [name, `etcdutl works on files and needs no --${name}. For a running member use etcdctl.`] as const,
     ),

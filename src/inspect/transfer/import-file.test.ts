@@ -87,6 +87,8 @@ test("an error names its line", async () => {
     [JSONL + A, /line 7: .*follows the end/],
     [JSONL.replace('"version":1', '"version":2'), /line 1: .*version "2"/],
     [YAML.replace("'AP8='", "a: b"), /line 8: invalid YAML/],
+    ['{"key":"b","value":"",}', /line 1: .*trailing comma/],
+    ["- key: 'a'\n\tvalue: b", /line 2: .*tab as indentation/],
     ["apiVersion: v1", /line 1: expected/],
     ['{"header":{},"kvs":[{"key":"YQ=="}]}', /line 1: .*--keys-only/],
     ['{"header":{},"kvs":[{"key":"/abc","format":"text","value":"abcd"}]}', /line 1: .*--decode/],

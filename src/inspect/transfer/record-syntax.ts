@@ -32,6 +32,15 @@ export async function* rawRecords(chunks: Chunks): AsyncIterable<Iterable<RawRec
   if (splitter !== undefined) yield splitter.end();
 }
 
+const TYPING_MISTAKES: readonly [RegExp, string][] = [
+  [/^```/m, "a Markdown fence"],
+  [/^(\/\/|\/\*)/, "a comment, which JSON does not allow"],
+  [/,\s*\}$/, "a trailing comma"],
+  [/^ *-.*\n *\t/s, "a tab as indentation"],
+  [/\u00a0/, "a no-break space"],
+  [/[\u201c\u201d]/, "typographic quotes"],
+];
+
 /** The text of a record that has begun. */
 class Pending {
   readonly line: number;
@@ -48,6 +57,12 @@ class Pending {
 
   error(reason: string, offset: number = 0): Error {
     return lineError(this.line + lineFeeds(this.text.slice(0, offset)), terminalText(reason));
+  }
+
+  /** Adds a likely cause, which parsers do not name. */
+  syntaxError(reason: string, offset: number = 0): Error {
+    const cause = TYPING_MISTAKES.find(([pattern]) => pattern.test(this.text))?.[1];
+    return this.error(cause === undefined ? reason : `${reason}; the record has ${cause}`, offset);
   }
 }
 
@@ -143,7 +158,7 @@ class JsonSplitter implements Splitter {
       return;
     }
     const parsed = parseBigJson(record.text);
-    if (!parsed.ok) throw record.error(`invalid JSON: ${parsed.reason}`, parsed.offset);
+    if (!parsed.ok) throw record.syntaxError(`invalid JSON: ${parsed.reason}`, parsed.offset);
     const fields = parsed.value as ParsedJsonObject;
     if (Object.keys(fields).length < this.#fieldCount) throw record.error("a field is given twice");
     yield { line: record.line, fields, isInResponse: this.#response !== undefined };
@@ -189,7 +204,7 @@ class YamlSplitter implements Splitter {
       this.#record = line;
     } else if (/^(---|\.\.\.|%YAML \S+)\s+(#|$)/.test(line.text)) yield* this.end();
     else if (this.#record !== undefined) this.#record.add(line.text);
-    else if (!/^\s*(#|$)/.test(line.text)) throw line.error(NOT_A_RECORD);
+    else if (!/^\s*(#|$)/.test(line.text)) throw line.syntaxError(NOT_A_RECORD);
   }
 }
 
@@ -198,7 +213,7 @@ function parseYaml(record: Pending): ParsedJson {
   const document = parseDocument(record.text, { schema: "failsafe", prettyErrors: false, logLevel: "error" });
   const [problem] = [...document.errors, ...document.warnings];
   if (problem !== undefined)
-    throw record.error(`invalid YAML: ${problem.message}`, Math.min(problem.pos[0], record.text.length - 1));
+    throw record.syntaxError(`invalid YAML: ${problem.message}`, Math.min(problem.pos[0], record.text.length - 1));
   try {
     return document.toJS() as ParsedJson;
   } catch (error) {

@@ -19,6 +19,7 @@ export function outputFormat({ command, flags }: Invocation): string {
     throw new CommandExit(ExitCode.BadFeature, `unsupported output format; use one of: ${formats.join(", ")}`);
   // Connecting creates one of etcd's printers, and none of them has YAML.
   if (format === "yaml" && flags.changed("write-out")) flags.set("write-out", "simple");
+  if (format === "yaml" && process.env.ETCDCTL_WRITE_OUT === format) process.env.ETCDCTL_WRITE_OUT = "simple";
   return format;
 }
 
