@@ -213,6 +213,7 @@ test("completion offers the formats that a command takes", async () => {
 });
 
 test("bad arguments are named", async () => {
+  assert.match(await etcdctl(`revert / --prefix --from ${SNAPSHOT} --salvage --delete-new`, 128), /has lost/);
   assert.match(await etcdctl("du --from=", 128), /--from is empty/);
   assert.match(await etcdctl("du --at 2026-01-01T00:00:00Z", 128), /needs --from/);
   assert.match(await etcdctl(`du --from ${ETCDCTL}`, 1), /invalid database/);

@@ -59,7 +59,7 @@ export async function withClient<T>(
   }
 }
 
-function unreachableHint(error: unknown, options: FlagClientOptions): string | undefined {
+export function unreachableHint(error: unknown, options: FlagClientOptions): string | undefined {
   if (!(error instanceof EtcdError)) return undefined;
   if (error.kind !== "NotConnected") return unreachableHint(error.cause, options);
   const endpoint = options.endpoints.find((each) => error.message.includes(each)) ?? options.endpoints[0]!;

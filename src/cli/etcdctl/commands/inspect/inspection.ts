@@ -2,7 +2,7 @@
 import { momentText, parseMoment } from "../../../../backup/moment.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { EtcdError } from "../../../../client/errors.ts";
-import { EtcdClient, type EtcdClientOptions } from "../../../../client/etcd-client.ts";
+import { EtcdClient } from "../../../../client/etcd-client.ts";
 import { type FileSpace, fileSpace } from "../../../../doctor/file-space.ts";
 import { ClusterSource } from "../../../../inspect/source/cluster-source.ts";
 import type { OpenOptions } from "../../../../inspect/source/open-source.ts";
@@ -16,7 +16,7 @@ import { processSurroundings } from "../../../etcdutl/process-surroundings.ts";
 import { wantsSalvage } from "../../../etcdutl/salvage-flags.ts";
 import { toolExit } from "../../../etcdutl/tool-exit.ts";
 import { writeError, writeOut } from "../../../print/output.ts";
-import { clientOptions } from "../../connection/flag-client.ts";
+import { clientOptions, type FlagClientOptions, unreachableHint } from "../../connection/flag-client.ts";
 import { badArgs, clock } from "../../connection/session.ts";
 import { Progress } from "../../terminal/progress.ts";
 
@@ -37,7 +37,7 @@ export class Inspection {
   readonly #progress = new Progress(clock);
   readonly #opened: { close(): Promise<void> }[] = [];
   #cluster: ClusterSource | undefined;
-  #clientOptions: EtcdClientOptions | undefined;
+  #clientOptions: FlagClientOptions | undefined;
 
   private constructor(invocation: Invocation) {
     this.#invocation = invocation;
@@ -49,7 +49,7 @@ export class Inspection {
     try {
       await work(inspection);
     } catch (error) {
-      throw exitFor(error);
+      throw exitFor(error, inspection.#clientOptions);
     } finally {
       inspection.#progress.end();
       for (const opened of inspection.#opened) await opened.close();
@@ -136,8 +136,9 @@ async function salvageOptions(flags: Invocation["flags"], locationFlag: string):
   return { entryCheck, reportPath: isSecond ? `${path}.${locationFlag}` : path };
 }
 
-function exitFor(error: unknown): unknown {
+function exitFor(error: unknown, options: FlagClientOptions | undefined): unknown {
   if (!(error instanceof EtcdError)) return toolExit(error, SILENT_LOGGER);
   const cause = error.cause instanceof EtcdError ? `: ${error.cause.message}` : "";
-  return new CommandExit(ExitCode.Error, terminalText(error.message + cause), HINTS[error.kind]);
+  const hint = (options && unreachableHint(error, options)) ?? HINTS[error.kind];
+  return new CommandExit(ExitCode.Error, terminalText(error.message + cause), hint);
 }

@@ -21,6 +21,8 @@ export async function runRevert(invocation: Invocation): Promise<void> {
   const revision = revisionFlag(flags);
   if (revision === undefined && !flags.changed("at") && !flags.changed("from"))
     throw badArgs("revert needs an earlier state: give --rev, which `etcdctl history KEY` lists, or --from");
+  if (flags.bool("delete-new") && flags.bool("salvage"))
+    throw badArgs("--delete-new cannot be used with --salvage: it would delete the keys that the source has lost");
   await Inspection.run(invocation, async (inspection) => {
     const source = await inspection.source({ revision });
     const cluster = await inspection.cluster();
