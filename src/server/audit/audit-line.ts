@@ -1,10 +1,9 @@
 /** Decides which calls the audit log records, and formats their lines (docs/guide/audit-log.md). */
+import { isUtf8 } from "node:buffer";
 import type { FinishedCall, KeyAccess } from "../../api/observer/finished-call.ts";
-import { latin1Bytes, utf8TextStrict } from "../../base/bytes.ts";
 import { type EtcdErrorName, etcdError } from "../../base/errors/etcd-error.ts";
 import { GRPC_CODE_NAMES } from "../../base/errors/grpc-code.ts";
 import { shortened } from "../../io/logger.ts";
-import { base64 } from "../../proto/base64.ts";
 
 export interface AuditFilter {
   readonly reads: boolean;
@@ -75,9 +74,9 @@ function keyJson({ op, key, rangeEnd }: KeyAccess): string {
 
 function bytesField(name: string, key: string): string {
   if (key.length <= KEY_BYTES_MAX && PLAIN.test(key)) return `"${name}":"${key}"`;
-  const bytes = latin1Bytes(key.slice(0, KEY_BYTES_MAX));
-  const text = utf8TextStrict(bytes);
-  return text === undefined ? `"${name}_base64":"${base64(bytes)}"` : `"${name}":${safeJson(text)}`;
+  const bytes = Buffer.from(key.slice(0, KEY_BYTES_MAX), "latin1");
+  // A strict decoder throws for each binary key, which took a fifth of a put's time (bench/audit-log.ts).
+  return isUtf8(bytes) ? `"${name}":${safeJson(bytes.toString())}` : `"${name}_base64":"${bytes.toString("base64")}"`;
 }
 
 function quoted(text: string): string {
