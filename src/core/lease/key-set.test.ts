@@ -4,7 +4,7 @@ import test from "node:test";
 import { SeededRandom } from "../../../test/sim/random.ts";
 import fc from "../../../test/support/fast-check.ts";
 import { KEY_SHAPES } from "../../../test/support/key-shapes.ts";
-import { KeyLeases } from "../mvcc/key-leases.ts";
+import { KeyLeases } from "./key-leases.ts";
 import { KeySet } from "./key-set.ts";
 
 function compare(random: SeededRandom, keyOf: (i: number) => string, keys: number): void {
@@ -35,7 +35,7 @@ function compare(random: SeededRandom, keyOf: (i: number) => string, keys: numbe
     while (step());
     const after = [...twin.keys()].sort();
     assert.deepEqual([[...set], set.size], [after, after.length]);
-    assert.deepEqual(new Map(leases.entries()), twin);
+    for (const [key, lease] of twin) assert.equal(leases.get(key), lease);
     assert.deepEqual([...snapshot], before);
     assert.deepEqual(
       walked.filter((key) => staying.has(key)),

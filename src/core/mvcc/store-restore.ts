@@ -12,9 +12,11 @@
 import { NOT_LIVE, ResourceUsage } from "../space/resource-usage.ts";
 import type { CompactionJob } from "./compaction.ts";
 import { readCompactionMarks } from "./compaction-marks.ts";
+import type { KeyEntry } from "./key-entry.ts";
 import { KeyIndex } from "./key-index.ts";
-import { KeyLeases } from "./key-leases.ts";
+import { FROM_KEY } from "./ordered-keys.ts";
 import { isTombstoneKey, mainOf } from "./revision-key.ts";
+import { RevisionLeases } from "./revision-leases.ts";
 import { Store, type StoreParts } from "./store.ts";
 import type { StoredEntry } from "./stored-entry.ts";
 import { StoredRevisions } from "./stored-revisions.ts";
@@ -37,8 +39,7 @@ export class StoreRestore {
   readonly #usage: ResourceUsage;
   readonly #revisions: StoredRevisions = new StoredRevisions();
   readonly #index: KeyIndex = new KeyIndex();
-  /** The lease of each key's last entry. The leases themselves are loaded after the keys. */
-  readonly #leases: KeyLeases = new KeyLeases();
+  readonly #leases: RevisionLeases = new RevisionLeases();
 
   constructor(parts: StoreParts) {
     this.#parts = parts;
@@ -55,7 +56,6 @@ export class StoreRestore {
     const entry = index.get(key);
     const isTombstone = isTombstoneKey(stored.keyMemory, stored.keyStart, stored.keyEnd);
     const kvBytes = stored.valueEnd - stored.valueStart;
-    const lease = isTombstone ? 0n : kv.lease;
     const previousBytes = entry?.isLive === true ? entry.newestBytes : NOT_LIVE;
     if (isTombstone) this.#usage.tombstone(key, kvBytes, previousBytes);
     else this.#usage.restore(key, kvBytes, previousBytes);
@@ -66,8 +66,7 @@ export class StoreRestore {
       // A second tombstone in a row changes nothing, as in etcd.
       index.tombstone(entry, main, sub);
     } else index.put(entry, main, sub, kvBytes);
-    if (lease !== 0n) this.#leases.set(key, lease);
-    else if (entry !== undefined) this.#leases.delete(key);
+    if (!isTombstone) this.#leases.add(main, sub, kv.lease);
     return true;
   }
 
@@ -85,10 +84,13 @@ export class StoreRestore {
 
   *#attachLeases(keysPerSlice: number): Generator<void, OrphanedKey[], void> {
     const orphans: OrphanedKey[] = [];
-    let seen = 0;
-    for (const [key, lease] of this.#leases.entries()) {
-      if (!this.#parts.leases.attach(lease, key)) orphans.push({ key, lease });
-      if (++seen % keysPerSlice === 0) yield;
+    const attach = (entry: KeyEntry): void => {
+      const lease = entry.isLive ? this.#leases.get(entry.modMain, entry.modSub) : 0n;
+      if (lease !== 0n && !this.#parts.leases.attach(lease, entry.key)) orphans.push({ key: entry.key, lease });
+    };
+    for (let next = this.#leases.isEmpty ? undefined : ""; next !== undefined; ) {
+      next = this.#index.scan(next, FROM_KEY, keysPerSlice, attach);
+      if (next !== undefined) yield;
     }
     return orphans;
   }

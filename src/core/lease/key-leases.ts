@@ -1,6 +1,6 @@
 /** A map from keys to the IDs of their leases, outside V8's heap (ADR 0010). */
-import { BLOCK_KEYS_MAX } from "./key-block.ts";
-import { type BlockValues, KeyTable } from "./key-table.ts";
+import { BLOCK_KEYS_MAX } from "../mvcc/key-block.ts";
+import { type BlockValues, KeyTable } from "../mvcc/key-table.ts";
 
 export class KeyLeases {
   readonly #table: KeyTable<LeaseIds> = new KeyTable((capacity) => new LeaseIds(capacity));
@@ -20,12 +20,6 @@ export class KeyLeases {
 
   delete(key: string): void {
     if (this.#table.size > 0) this.#table.delete(key);
-  }
-
-  /** In key order. The map must not change meanwhile. */
-  *entries(): Generator<[key: string, lease: bigint], void, void> {
-    for (const block of this.#table.blocks)
-      for (const slot of block.slots()) yield [block.key(slot), block.values.get(slot)];
   }
 }
 
