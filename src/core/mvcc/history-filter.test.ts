@@ -47,3 +47,12 @@ test("few keys are mistaken for those that have changed, also if all begin or en
     assert.ok(mistaken >= 0 && mistaken < count / 40, `${mistaken} of ${pattern}`);
   }
 });
+
+test("a changed key is noted wherever its block's prefix ends", () => {
+  const index = new KeyIndex();
+  const keys = Array.from({ length: 1000 }, (_, i) => `${"p".repeat(100)}${i}`.padEnd(200 + (i % 300), "abcdefg"));
+  for (const [sub, key] of keys.entries()) index.createDeleted(key, 2, sub);
+  const filter = new HistoryFilter(100_000);
+  for (const key of keys) filter.note(index.get(key)!);
+  for (const key of keys) assert.equal(filter.isSolePut(revisionKey(2, 0), parsed(key)), false);
+});

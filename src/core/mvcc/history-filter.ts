@@ -6,7 +6,7 @@
  * A wrong answer could keep garbage and change a hash, but never deletes.
  */
 import type { KeyEntry } from "./key-entry.ts";
-import { hashOfKey, hashOfStoredKey } from "./key-hash.ts";
+import { HASHED_BYTES_MAX, hashOfKey, hashOfStoredKey } from "./key-hash.ts";
 import type { KeyValueReader } from "./key-value.ts";
 import { isTombstoneKey, mainOf } from "./revision-key.ts";
 
@@ -24,9 +24,9 @@ export class HistoryFilter {
   }
 
   /** Before the entry is compacted. */
-  note(entry: Pick<KeyEntry, "key" | "hasHistory">): void {
+  note(entry: KeyEntry): void {
     if (!entry.hasHistory) return;
-    const bit = hashOfKey(entry.key) >>> this.#shift;
+    const bit = hashOfKey(entry.block.keyTail(entry.slot, HASHED_BYTES_MAX)) >>> this.#shift;
     this.#bits[bit >>> 3]! |= 1 << (bit & 7);
   }
 

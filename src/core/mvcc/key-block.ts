@@ -94,6 +94,12 @@ export class KeyBlock<Values = unknown> {
     return joinKey(this.#bytes, this.prefixLength, this.#offsets[slot]!, this.#offsets[slot + 1]!);
   }
 
+  /** The end of a key, at least `length` bytes if it has so many. A whole key may have megabytes. */
+  keyTail(slot: number, length: number): string {
+    const end = this.#offsets[slot + 1]!;
+    return end - this.#offsets[slot]! < length ? this.key(slot) : joinKey(this.#bytes, 0, end - length, end);
+  }
+
   writeKey(slot: number, into: Uint8Array, at: number): void {
     const start = this.#offsets[slot]!;
     readRange(into, at, this.#bytes, 0, this.prefixLength);

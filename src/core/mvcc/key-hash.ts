@@ -2,7 +2,7 @@
 import type { KeyValueReader } from "./key-value.ts";
 
 /** Of a longer key only the end counts. */
-const HASHED_BYTES_MAX = 256;
+export const HASHED_BYTES_MAX = 256;
 const FNV_OFFSET = 0x811c9dc5 | 0;
 const FNV_PRIME = 0x01000193;
 
