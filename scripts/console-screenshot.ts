@@ -11,7 +11,7 @@ const CHART_MS = 45_000;
 const browser = await launchBrowser();
 const dev = await spawnConsole([SERVER_PROGRAM, "dev", "--demo", "--allow-writes", "--base-port=12379"]);
 try {
-  const page = await browser.newPage({ viewport: { width: 1360, height: 892 }, deviceScaleFactor: 1.5 });
+  const page = await browser.newPage({ viewport: { width: 1360, height: 950 }, deviceScaleFactor: 1.5 });
   await page.goto(dev.url);
   await delay(CHART_MS);
   await page.screenshot({ path: join(repository, "docs/images/console.png") });

@@ -90,7 +90,7 @@ test("a copy keeps the originals, fits large values into requests, and refuses K
 });
 
 test("a key with a TTL expires, and a lease is revoked only with the keys that were counted", async () => {
-  await call(url, "put", { key: "brief", value: "", revision: 0, ttlSeconds: 2 });
+  await call(url, "put", { key: "brief", value: "", revision: 0, ttlSeconds: 5 });
   const id = await call(url, "grantLease", { ttlSeconds: 600 });
   await call(url, "put", { key: "leased", value: "", revision: 0, id });
   await assert.rejects(call(url, "revokeLease", { id, count: 0 }), { kind: "conflict" });

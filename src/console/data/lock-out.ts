@@ -18,7 +18,7 @@ export function lockOutWarning({ action, user, role }: ParamsOf<"changeAccess">,
   const who = `This console signs in as ${own.name}`;
   const isRoot = own.roles?.includes("root");
   if (action === "enable") {
-    if (own.name === undefined) return "This console has no credentials. You will have to restart it with --user.";
+    if (own.name === undefined) return "This console has no credentials. You will need etcdctl console --user.";
     if (own.roles === undefined) return `${who}, and there is no such user.`;
     return isRoot ? undefined : `${who}, who lacks the role root and could not undo this.`;
   }

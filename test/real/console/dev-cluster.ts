@@ -70,6 +70,8 @@ async function browse(ui: ConsolePage): Promise<void> {
   await ui.audit("keys-value");
 
   await ui.view("Space");
+  await ui.labelled("Usage").getByText("pods/", { exact: true }).waitFor();
+  await ui.audit("space-prefix");
   await ui.labelled("Largest groups").getByRole("link", { name: "/registry/pods/" }).click();
   await ui.sees("shop/", "Usage");
   await ui.view("Space");

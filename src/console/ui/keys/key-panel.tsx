@@ -36,9 +36,6 @@ export function KeyPanel({ name, moment, canWrite }: Props & { canWrite: boolean
     <section class="pane" aria-label="Selected key">
       <div class="bar">
         <h2 class="mono grow key-title">{terminalText(name)}</h2>
-        {tab === "value" && load.data !== null && (
-          <DisplayControls values={[detail]} display={display} onChange={setDisplay} />
-        )}
         <CopyButton text={terminalText(name)} label="Copy key" />
         <CopyButton
           text={`${location.origin}/${href("keys", { key: name, ...moment })}`}
@@ -53,16 +50,22 @@ export function KeyPanel({ name, moment, canWrite }: Props & { canWrite: boolean
           value={tab}
           onChange={(value) => navigate({ tab: value })}
         />
-        <span class="grow" />
-        {canWrite && detail?.editable !== undefined && (
-          <Button icon={Pencil} onClick={() => setEdited(detail)}>
-            Edit
-          </Button>
+        {tab === "value" && load.data !== null && (
+          <DisplayControls values={[detail]} display={display} onChange={setDisplay} />
         )}
-        {canWrite && detail && <CopyOrRenameButton selection={{ key: name }} />}
-        {isPast(moment) && detail && <RevertButton moment={moment} selection={{ key: name }} />}
-        {canWrite && detail && <DeleteButton selection={{ key: name }} />}
-        {(isPast(moment) ? detail : load.data === null) && <UndeleteButton moment={moment} selection={{ key: name }} />}
+        <div class="row key-actions">
+          {canWrite && detail?.editable !== undefined && (
+            <Button icon={Pencil} onClick={() => setEdited(detail)}>
+              Edit
+            </Button>
+          )}
+          {canWrite && detail && <CopyOrRenameButton selection={{ key: name }} />}
+          {isPast(moment) && detail && <RevertButton moment={moment} selection={{ key: name }} />}
+          {canWrite && detail && <DeleteButton selection={{ key: name }} />}
+          {(isPast(moment) ? detail : load.data === null) && (
+            <UndeleteButton moment={moment} selection={{ key: name }} />
+          )}
+        </div>
       </div>
       {tab === "history" ? (
         <History name={name} moment={moment} />

@@ -89,6 +89,8 @@ export function useWrite<Name extends CallName>(name: Name, onDone?: (result: Re
     const outcome = await call(name, params);
     setState({ isBusy: false, problem: "problem" in outcome ? outcome.problem : undefined });
     if ("result" in outcome) onDone?.(outcome.result);
+    // The refresh may remove the dialog along with its key or lease.
+    else if (outcome.problem.kind === "conflict") toast(`Failed: ${outcome.problem.message}`);
     else if (closed.signal.aborted) toast(`Not confirmed: ${outcome.problem.message}`);
     refresh();
   };
