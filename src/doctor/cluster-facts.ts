@@ -33,6 +33,10 @@ export function metricsOf({ endpoint }: RespondingMember): Metrics | undefined {
   return endpoint.metrics.ok ? endpoint.metrics.value : undefined;
 }
 
+export function isStockEtcd(member: RespondingMember): boolean {
+  return metricsOf(member)?.has("go_info") === true;
+}
+
 /** The damage that a member has found on its disk, from its status or else from its metrics. */
 export function damageOf(member: RespondingMember): string[] {
   const reported = member.state.errors.filter((text) => text.startsWith(DAMAGED_PREFIX));
@@ -43,6 +47,7 @@ export function damageOf(member: RespondingMember): string[] {
 
 /** Whether `from` reports a peer connection to `to`; undefined without its metrics. */
 export function isConnected(from: RespondingMember, to: MemberSurvey): boolean | undefined {
+  if (to.isHeardByLeader === false) return false;
   const metrics = metricsOf(from);
   return metrics && (metricValue(metrics, "etcd_network_active_peers", { Remote: to.id }) ?? 0) > 0;
 }
@@ -68,8 +73,11 @@ export function leaderIdOf(survey: Survey): string | undefined {
 export function isAvailable(survey: Survey, member: MemberSurvey): boolean {
   if (isResponding(member)) return isServing(member);
   if (member.endpoint === undefined || isHung(member.endpoint)) return false;
-  return responding(survey).some(
-    (peer) => isServing(peer) && (isConnected(peer, member) ?? peer.state.leaderId === member.id),
+  const serving = responding(survey).filter(isServing);
+  // A stock follower keeps its connection to a frozen member after the leader has lost it.
+  const isLost = serving.some((peer) => peer.state.isLeader && isConnected(peer, member) === false);
+  return serving.some(
+    (peer) => !(isLost && isStockEtcd(peer)) && (isConnected(peer, member) ?? peer.state.leaderId === member.id),
   );
 }
 
@@ -77,6 +85,13 @@ export function isAvailable(survey: Survey, member: MemberSurvey): boolean {
 export function isAvailabilityUnknown(survey: Survey, member: MemberSurvey): boolean {
   if (!survey.isForwarded || isResponding(member) || isUnstarted(member) || isAvailable(survey, member)) return false;
   return responding(survey).every((peer) => metricsOf(peer) === undefined);
+}
+
+/** It counts as available only because stock etcd has a connection to it, which also holds for a frozen member. */
+export function mayBeFrozen(survey: Survey, member: MemberSurvey): boolean {
+  if (isResponding(member) || member.isHeardByLeader || member.id === leaderIdOf(survey)) return false;
+  const witnesses = responding(survey).filter((peer) => isConnected(peer, member));
+  return isAvailable(survey, member) && witnesses.every(isStockEtcd);
 }
 
 /** Why a member that did not respond was not checked. */

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { wrappedCommand } from "../base/text/wrapped-text.ts";
 import { StatusResponse } from "../proto/generated/rpc.ts";
+import { withLeaderContact } from "./leader-contact.ts";
 import { stateFromStatus } from "./member-state.ts";
 import { parseMetrics } from "./metrics.ts";
 import { reportText } from "./printer.ts";
@@ -191,4 +192,26 @@ test("a shell reads a wrapped command as the original words", { skip: process.pl
   const words = ["", "a b", `--name=${"it's $HOME; ".repeat(30)}`, "x".repeat(300), "last"];
   const printed = execFileSync("sh", ["-c", wrappedCommand(["printf", "%s|", ...words], "    ")], { encoding: "utf8" });
   assert.equal(printed, `${words.join("|")}|`);
+});
+
+test("a peer that stock etcd reports as active is confirmed only by its traffic to the leader", async () => {
+  const stock = (bytes: number, isLeader = 1): string =>
+    `go_info 1\netcd_server_is_leader ${isLeader}\netcd_network_peer_received_bytes_total{From="3"} ${bytes}`;
+  const hidden = (id: string): MemberSurvey => {
+    const { endpoint, ...rest } = member(id);
+    return { ...rest, state: undefined, endpoint: { ...endpoint!, state: undefined, port: closed(endpoint!.url) } };
+  };
+  const outcome = async (leader: MemberSurvey, later: string): Promise<unknown[]> => {
+    const members = [leader, member("2", stock(0, 0)), hidden("3")];
+    const [a, b, c] = await withLeaderContact(members, async () => ({ ok: true, value: parseMetrics(later) }), 0);
+    const { quorum, checks } = report(a!, b, c);
+    return [quorum?.available, checks.find(({ name }) => name === "quorum")?.status];
+  };
+  const leader = member("1", stock(10));
+  assert.deepEqual(await outcome(leader, stock(20)), [3, "passed"]);
+  assert.deepEqual(await outcome(leader, stock(10)), [2, "failed"]);
+  assert.deepEqual(await outcome(leader, stock(10, 0)), [3, "incomplete"]);
+  const metrics = { ok: true, value: parseMetrics("") } as const;
+  assert.deepEqual(await outcome({ ...leader, endpoint: { ...leader.endpoint!, metrics } }, ""), [2, "failed"]);
+  assert.deepEqual(await outcome(hidden("1"), ""), [3, "incomplete"]);
 });

@@ -86,6 +86,8 @@ export interface MemberSurvey extends ListedMember {
   readonly peerPorts: readonly PortSurvey[];
   /** Entries that were committed when the survey began, and that the member has not applied. */
   readonly lagEntries?: number | undefined;
+  /** Whether it responded to heartbeats during the survey; undefined if that was not observed. */
+  readonly isHeardByLeader?: boolean | undefined;
   readonly hash?: Probe<KeyHash> | undefined;
 }
 

@@ -8,6 +8,7 @@ import { DAMAGED_PREFIX } from "../base/errors/damage-refusal.ts";
 import { asEtcdError, type ErrorKind } from "../client/errors.ts";
 import { EtcdClient, type EtcdClientOptions } from "../client/etcd-client.ts";
 import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
+import { withLeaderContact } from "./leader-contact.ts";
 import { membershipOf, stateFromMetrics, stateFromStatus } from "./member-state.ts";
 import type { Metrics } from "./metrics.ts";
 import { ownCertificates, type ProbeOptions, probePort, scrapeMetrics } from "./socket-probes.ts";
@@ -42,6 +43,8 @@ interface Round extends SurveyOptions {
 }
 
 const CATCH_UP_MS = 500;
+/** Several heartbeat intervals, also in a cluster that is tuned for a slow network. */
+const SILENCE_MS_MIN = 2000;
 const DENIALS: readonly ErrorKind[] = ["PermissionDenied", "UserEmpty", "AuthFailed", "InvalidAuthToken"];
 
 /** Keeps its connections and logins between surveys, until {@link close}. */
@@ -66,7 +69,7 @@ export class Surveyor {
     for (const pending of round.endpoints.values()) visited.push(await pending);
     const membership = membershipOf(visited);
     const committedIndex = Math.max(...membership.members.map(({ endpoint }) => endpoint?.state?.committedIndex ?? 0));
-    const members = await Promise.all(
+    const probed = await Promise.all(
       membership.members.map(async ({ endpoint, ...listed }) => ({
         ...listed,
         state: endpoint?.state,
@@ -75,7 +78,12 @@ export class Surveyor {
         lagEntries: endpoint && (await this.#lag(endpoint, committedIndex)),
       })),
     );
-    const { auth, tls } = this.#options;
+    const { auth, tls, dialTimeoutMs } = this.#options;
+    const members = await withLeaderContact(
+      probed,
+      (url) => this.metrics(url),
+      Math.max(dialTimeoutMs, SILENCE_MS_MIN),
+    );
     const access = { hasLogin: auth !== undefined, skipsVerification: tls?.rejectUnauthorized === false };
     const isForwarded =
       membership.hasMemberList && !members.some((member) => this.#respondsAsAdvertised(member, visited));

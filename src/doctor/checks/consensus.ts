@@ -4,6 +4,7 @@ import {
   isAvailable,
   isServing,
   isUnstarted,
+  mayBeFrozen,
   nameOf,
   namesOf,
   peerCertificateStep,
@@ -28,6 +29,10 @@ export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
       summary: `member ${nameOf(member)} cannot serve requests, although the cluster has a quorum`,
       evidence: [outage(member)],
       remedy: [statusStep(survey, etcdctl, "Check its network path to the peer URLs, and its peer certificates.")],
+    };
+  for (const member of survey.members.filter((each) => !each.isLearner && mayBeFrozen(survey, each)))
+    yield {
+      skipped: `a stock etcd follower cannot tell whether ${nameOf(member)} is frozen; run doctor on the leader`,
     };
   const quorum = quorumOf(survey);
   if (quorum === undefined)
