@@ -89,6 +89,10 @@ test("an error names its line", async () => {
     [YAML.replace("'AP8='", "a: b"), /line 8: invalid YAML/],
     ['{"key":"b","value":"",}', /line 1: .*trailing comma/],
     ["- key: 'a'\n\tvalue: b", /line 2: .*tab as indentation/],
+    ...["", "#ff0000", "&x9", "&x y", "!"].map((text): [string, RegExp] => [
+      `- key: a\n  value: ${text}\n`,
+      /line 2: .*in quotes/,
+    ]),
     ["apiVersion: v1", /line 1: expected/],
     ['{"header":{},"kvs":[{"key":"YQ=="}]}', /line 1: .*--keys-only/],
     ['{"header":{},"kvs":[{"key":"/abc","format":"text","value":"abcd"}]}', /line 1: .*--decode/],

@@ -1,5 +1,5 @@
 /** Cuts JSON or YAML into records and parses each alone, so that memory does not grow with the file. */
-import { parseDocument } from "yaml";
+import { parseDocument, visit } from "yaml";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { isJsonObject, type ParsedJson, type ParsedJsonObject, parseBigJson } from "../../base/text/big-json.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
@@ -214,6 +214,13 @@ function parseYaml(record: Pending): ParsedJson {
   const [problem] = [...document.errors, ...document.warnings];
   if (problem !== undefined)
     throw record.syntaxError(`invalid YAML: ${problem.message}`, Math.min(problem.pos[0], record.text.length - 1));
+  visit(document, {
+    Scalar(_, { anchor, type, value, range }): void {
+      // A password such as `&x9` or `#x9` would be written as an empty value, and its diff is masked.
+      if (anchor !== undefined || (type === "PLAIN" && value === ""))
+        throw record.error("put text in quotes if it is empty or starts with & or #", range?.[0]);
+    },
+  });
   try {
     return document.toJS() as ParsedJson;
   } catch (error) {
