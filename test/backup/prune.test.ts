@@ -15,7 +15,7 @@ import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { MemoryStore } from "./memory-store.ts";
-import { HISTORY as FIRST, filesIn, scratchFolder, writeBase, writeLog } from "./sample-archive.ts";
+import { HISTORY as FIRST, filesIn, pointAt, scratchFolder, writeBase, writeLog } from "./sample-archive.ts";
 
 const SECOND = "20270101T150000Z-c2-log-00000002";
 const THIRD = "20270101T160000Z-c3-log-00000003";
@@ -49,9 +49,12 @@ async function line(t: TestContext, changes?: readonly Partial<Claim>[]) {
   return { folder, store, prune, left: () => readdirSync(`${folder}/format-1`) };
 }
 
-async function prepare(store: ObjectStore): Promise<() => Promise<unknown>> {
+async function prepare(store: ObjectStore, nowMs = 0): Promise<() => Promise<unknown>> {
   const archive = new Archive(store);
-  const pruning = await preparePruning(archive, await listArchive(archive), { cutoffMs: Number.POSITIVE_INFINITY });
+  const pruning = await preparePruning(archive, await listArchive(archive), {
+    nowMs,
+    cutoffMs: Number.POSITIVE_INFINITY,
+  });
   return () => carryOutPruning(processSurroundings().environment, archive, pruning, () => undefined);
 }
 
@@ -94,6 +97,15 @@ test("the current cluster's snapshots stay, and so does a rejected history that 
   await addBase(store, SECOND, { ...POINT, index: 10 });
   assert.match((await prune("--yes")).stdout, /may still run[\s\S]*other kind of backup/);
   assert.deepEqual(left(), [SECOND, THIRD, snapshots]);
+});
+
+test("a log stays until its cluster has missed two heartbeats", async () => {
+  const store = new MemoryStore();
+  await writeLine(store);
+  await (await prepare(store, pointAt(4).timeMs + 119_000))();
+  assert.deepEqual(await store.folders("format-1/"), [FIRST, SECOND, THIRD]);
+  await (await prepare(store, pointAt(4).timeMs + 120_000))();
+  assert.deepEqual(await store.folders("format-1/"), [THIRD]);
 });
 
 test("an old cluster that returns after the plan stops the removal", async () => {

@@ -87,7 +87,7 @@ for (const [name, program, start] of [
       assert.deepEqual((await client.range({ prefix: "/" })).kvs, kvs);
       await archived(url, 1e9);
     }
-    assert.match(await backup("prune", url, "--yes"), new RegExp(`^remove +${history}`, "m"));
+    assert.match(await backup("prune", url, "--yes", `--history=${history}`), new RegExp(`^remove +${history}`, "m"));
     assert.equal((await store.folders(ROOT)).includes(history), false);
     await backup("verify", url);
   });

@@ -4,7 +4,11 @@ import { comparePositions } from "../archive/object-names.ts";
 import { type Lineage, lineageOf } from "../lineage/lineage.ts";
 import type { Outline } from "../lineage/outline.ts";
 
+/** Two heartbeats. Until its next one, an idle cluster looks like a stopped one. */
+const SILENCE_MS_MIN = 120_000;
+
 export interface PruneRules {
+  readonly nowMs: number;
   /** Histories that end after this time stay. */
   readonly cutoffMs: number;
   /** Only this history may go. Naming it settles doubts about whether it is superseded. */
@@ -42,7 +46,7 @@ function keep(reason: string): Omit<Verdict, "id"> {
 function judge(
   { outlines, heads, links }: Lineage,
   outline: Outline,
-  { cutoffMs, only }: PruneRules,
+  { nowMs, cutoffMs, only }: PruneRules,
 ): Omit<Verdict, "id"> {
   const { id, end } = outline;
   const head = outlines.find((each) => each.id === heads[0])!;
@@ -59,6 +63,8 @@ function judge(
   const claim = certain.findLast((each) => comparePositions(end, each.end) <= 0);
   if (claim === undefined)
     return keep("its cluster may still run; stop that, then name it with --history to remove it");
+  if (outline.tip !== undefined && Math.abs(nowMs - end.timeMs) < SILENCE_MS_MIN)
+    return keep("its cluster may only be idle; try again in two minutes, or name it with --history to remove it");
   return {
     action: "remove",
     reason: `${claim.relation === "rejected" ? "set aside for" : "continued by"} ${claim.claimant}`,

@@ -23,14 +23,15 @@ export async function prune({ environment, stdout }: CommandSurroundings, invoca
   if (ageMs < 0) throw new ToolError("--older-than must not be negative", ExitCode.BadArgs);
   // An unset shell variable must not widen the removal.
   if (flags.changed("history") && only === undefined) throw new ToolError("--history is empty", ExitCode.BadArgs);
-  const cutoffMs = ageMs === 0 ? Number.POSITIVE_INFINITY : clock.wallNow() - ageMs;
+  const nowMs = clock.wallNow();
+  const cutoffMs = ageMs === 0 ? Number.POSITIVE_INFINITY : nowMs - ageMs;
   await withArchive(url, flags, async (archive) => {
     const catalog = await withProgress(clock, (show) => listArchive(archive, show));
     const heads = headsOf(catalog);
     const choose = (id: string): string[] => ["etcdutl", "backup", "choose", url, `--history=${id}`];
     if (heads.length > 1)
       throw new HistoryChoiceError(`nothing was removed: ${SEVERAL_LINES}`, catalog, heads).withCommands(choose);
-    const pruning = await preparePruning(archive, catalog, { cutoffMs, only });
+    const pruning = await preparePruning(archive, catalog, { nowMs, cutoffMs, only });
     const histories = pruning.verdicts.map((verdict) => {
       const history = catalog.histories.find(({ id }) => id === verdict.id);
       return { ...verdict, bytes: history?.bytes, end: history?.end };
