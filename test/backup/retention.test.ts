@@ -2,10 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Archive } from "../../src/backup/archive/archive.ts";
+import { ReplayedDatabase } from "../../src/backup/replay/replayed-database.ts";
 import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { expireSnapshots, type SnapshotPolicy } from "../../src/backup/writer/snapshot-retention.ts";
+import { uploadSnapshot } from "../../src/backup/writer/snapshot-upload.ts";
 import { utf8 } from "../../src/base/bytes.ts";
+import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
 import { MemoryStore } from "./memory-store.ts";
+import { scratchFolder } from "./sample-archive.ts";
 
 const HISTORY = "20270101T140000Z-c1-snapshots-00000001";
 const HOUR_MS = 3_600_000;
@@ -48,4 +52,21 @@ test("a count keeps the newest snapshots, never fewer after a clock jump, and ad
   assert.deepEqual(await kept(hours, { keep: 2, retentionMs: 3 * HOUR_MS }), [3, 4, 5, 6]);
   assert.deepEqual(await kept(hours, { keep: 5, retentionMs: HOUR_MS }), [2, 3, 4, 5, 6]);
   assert.deepEqual(await kept(hours, { keep: 2, retentionMs: 0 }), hours);
+});
+
+test("the snapshot of an idle cluster is the one that stays, also after the clock went back", async (t) => {
+  const { environment } = processSurroundings();
+  const path = `${scratchFolder(t)}/db`;
+  await (await ReplayedDatabase.open(environment, path)).close();
+  const store = new MemoryStore();
+  const [archive, writer] = [new Archive(store), new StoreWriter(store)];
+  for (const hour of [0, 700, 2, 3]) {
+    const snapshot = { path, timeMs: START_MS + hour * HOUR_MS, clusterId: 1n, memberId: 1n, etcdVersion: "3.7.1" };
+    const { history, base } = await uploadSnapshot(environment, writer, snapshot, () => undefined);
+    await expireSnapshots({ archive, writer, history }, { keep: 1, retentionMs: undefined }, base.timeMs);
+    assert.deepEqual(
+      (await archive.bases(history)).bases.map(({ key }) => key),
+      [base.key],
+    );
+  }
 });

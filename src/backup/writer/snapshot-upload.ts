@@ -68,8 +68,10 @@ async function inspect(
       index: loadConsistentIndex(bolt.reader).index,
       revision: Math.max(1, revision, scheduled, finished),
     };
-    const history =
-      (await continuedHistory(writer, clusterId, point, bolt.reader)) ?? (await newHistory(writer, clusterId, point));
+    const continued = await continuedHistory(writer, clusterId, point, bolt.reader);
+    // Names sort by index and then by time. One before the last could count as expired as soon as it is written.
+    if (continued?.last.index === point.index) point.timeMs = Math.max(timeMs, continued.last.timeMs + 1);
+    const history = continued?.history ?? (await newHistory(writer, clusterId, point));
     return { point, samples: takeSamples(bolt.reader, point.revision), history };
   });
 }
@@ -80,11 +82,12 @@ async function continuedHistory(
   clusterId: bigint,
   point: Point,
   database: BackendReader,
-): Promise<string | undefined> {
+): Promise<{ history: string; last: BaseManifest } | undefined> {
   const newest = (await writer.histories(clusterId, "snapshots")).at(-1);
-  const last = newest === undefined ? undefined : await writer.newestBase(newest);
+  if (newest === undefined) return undefined;
+  const last = await writer.newestBase(newest);
   if (last === undefined || !isAhead(point, last)) return undefined;
-  return last.samples !== undefined && contradicts(database, last.samples) ? undefined : newest;
+  return last.samples !== undefined && contradicts(database, last.samples) ? undefined : { history: newest, last };
 }
 
 async function newHistory(writer: ArchiveWriter, clusterId: bigint, point: Point): Promise<string> {
