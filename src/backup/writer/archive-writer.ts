@@ -8,6 +8,7 @@ import { assert } from "../../base/assert.ts";
 import type { KeyValueHash } from "../../core/mvcc/hash.ts";
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import { Archive, orObjectError } from "../archive/archive.ts";
+import { Coverage } from "../archive/coverage.ts";
 import {
   type BaseManifest,
   ObjectError,
@@ -56,6 +57,8 @@ export interface ArchiveWriter {
   /** The last segment in key order; with `after`, only if it sorts after that one. */
   newestSegment(history: string, after?: SegmentName): Promise<SegmentName | undefined>;
   newestBase(history: string): Promise<BaseManifest | undefined>;
+  /** The last hole that a lost object has left in the log after this base. */
+  lastLoss(history: string, base: Position): Promise<{ index: number; problem: string } | undefined>;
   /** The running time that the segment at this position records, or else the newest base; 0 if neither does. */
   runMsAt(history: string, position: Position): Promise<number>;
   /** Whether the segment at this position or the newest base is encrypted. */
@@ -114,6 +117,19 @@ export class StoreWriter implements ArchiveWriter {
   async newestBase(history: string): Promise<BaseManifest | undefined> {
     const { files } = await this.#archive.baseFiles(history);
     return await this.#archive.firstGoodBase(files.filter(({ key }) => key.endsWith(".manifest")).reverse(), files);
+  }
+
+  async lastLoss(history: string, base: Position): Promise<{ index: number; problem: string } | undefined> {
+    const coverage = new Coverage();
+    for await (const segment of this.#archive.segments(history, base)) {
+      coverage.add(segment);
+      await this.#yieldTurn();
+    }
+    if (coverage.losses([base], base.index).length === 0) return undefined;
+    // Another shipper may have added a base and applied retention meanwhile.
+    const { bases, floor } = await this.#archive.bases(history);
+    const firstIndex = Math.max(base.index, floor.index);
+    return coverage.losses(bases, firstIndex).findLast(({ index }) => index > firstIndex);
   }
 
   async runMsAt(history: string, position: Position): Promise<number> {

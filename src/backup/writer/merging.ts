@@ -26,6 +26,8 @@ export interface MergeResult {
   readonly removedSegments: number;
   /** Damaged objects. They stay as they are. */
   readonly problems: readonly string[];
+  /** The last entry in a damaged object, or 0. */
+  readonly damagedIndex: number;
   readonly next: Position;
   readonly hasMore: boolean;
 }
@@ -36,6 +38,7 @@ export class MergePass {
   readonly #yieldTurn: () => Promise<void>;
   readonly #problems: string[] = [];
   #removedSegments = 0;
+  #damagedIndex = 0;
 
   /** `yieldTurn` lets uploads go between the operations of a synchronous store. */
   constructor(archive: Archive, request: MergeRequest, yieldTurn: () => Promise<void>) {
@@ -60,7 +63,13 @@ export class MergePass {
       await Promise.allSettled(removals);
       await Promise.all(removals);
     }
-    return { removedSegments: this.#removedSegments, problems: this.#problems, next: plan.next ?? from, hasMore };
+    return {
+      removedSegments: this.#removedSegments,
+      problems: this.#problems,
+      damagedIndex: this.#damagedIndex,
+      next: plan.next ?? from,
+      hasMore,
+    };
   }
 
   async #list(from: Position): Promise<{ names: StoredSegment[]; hasMore: boolean }> {
@@ -78,11 +87,12 @@ export class MergePass {
   /** Merges the intact stretches of a group, and returns the segments that may now be removed. */
   async #copy(group: readonly StoredSegment[]): Promise<StoredSegment[]> {
     const stretches: SealedSegment[][] = [[]];
-    for await (const part of prefetched(group, (stored) => orObjectError(this.#readIntact(stored)))) {
+    const read = async (stored: StoredSegment) => ({ stored, part: await orObjectError(this.#readIntact(stored)) });
+    for await (const { stored, part } of prefetched(group, read)) {
       // Another member merges here, or retention has come this far.
       if (part instanceof VanishedError) return [];
       if (part instanceof ObjectError) {
-        this.#problems.push(part.message);
+        this.#noteDamage(stored, part);
         stretches.push([]);
       } else stretches.at(-1)!.push(part);
       await this.#yieldTurn();
@@ -91,6 +101,11 @@ export class MergePass {
     for (const parts of stretches)
       if (parts.length > 1) copied.push(...(await this.#heldBy(await this.#put(parts.splice(0)), group)));
     return copied;
+  }
+
+  #noteDamage({ index }: StoredSegment, { message }: ObjectError): void {
+    this.#problems.push(message);
+    this.#damagedIndex = Math.max(this.#damagedIndex, index);
   }
 
   async #readIntact(stored: StoredSegment): Promise<SealedSegment> {
@@ -113,7 +128,7 @@ export class MergePass {
   async #heldBy(merged: StoredSegment, candidates: readonly StoredSegment[]): Promise<StoredSegment[]> {
     const parts = await orObjectError(this.#archive.read(merged).then((bytes) => unsealSegments(merged, bytes)));
     if (parts instanceof ObjectError) {
-      if (!(await this.#archive.hasExpired(this.#request.history, merged))) this.#problems.push(parts.message);
+      if (!(await this.#archive.hasExpired(this.#request.history, merged))) this.#noteDamage(merged, parts);
       return [];
     }
     const keys = new Set(parts.map(({ key }) => key));

@@ -23,6 +23,7 @@ export async function startWorkerWriter(settings: WriterSettings): Promise<Archi
     putNote: (...args) => thread.call("putNote", args),
     newestSegment: (...args) => thread.call("newestSegment", args),
     newestBase: (...args) => thread.call("newestBase", args),
+    lastLoss: (...args) => thread.call("lastLoss", args),
     runMsAt: (...args) => thread.call("runMsAt", args),
     isEncryptedAt: (...args) => thread.call("isEncryptedAt", args),
     putSegment: (...args) => thread.call("putSegment", args),

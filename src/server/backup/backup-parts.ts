@@ -20,6 +20,7 @@ type Task =
   | "ship the log"
   | "upload a base"
   | "merge segments"
+  | "check the log"
   | "remove expired objects"
   | "compare the histories"
   | "record the origin";

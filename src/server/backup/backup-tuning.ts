@@ -10,6 +10,7 @@ export interface BackupTuning {
   readonly heartbeatMs: number;
   /** Searches for other histories, and checks that the newest base still exists, wait for multiples of it. */
   readonly surveyMs: number;
+  /** Also between searches for lost segments. */
   readonly retentionCheckMs: number;
   /** How long a stopping member tries to ship its last entries. */
   readonly stopMs: number;

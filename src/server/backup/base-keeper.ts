@@ -29,6 +29,9 @@ export class BaseKeeper {
   #retryIntervals = 1;
   #retryMs = Number.NEGATIVE_INFINITY;
   #expiryMs = Number.NEGATIVE_INFINITY;
+  #logCheckMs = Number.NEGATIVE_INFINITY;
+  /** By history, the last entry that is known to be in a lost or damaged object. */
+  readonly #damagedIndexes: Map<string, number> = new Map();
 
   constructor(parts: BackupParts, runningTime: RunningTime, onBase: () => void) {
     this.#parts = parts;
@@ -44,7 +47,16 @@ export class BaseKeeper {
   /** Whether a base leads to `index` through the unbroken log that `tip` belongs to. */
   leadsTo(tip: Tip, index: number): boolean {
     const base = this.#baseOf(tip);
-    return base !== undefined && (tip.isRestorable || base.index <= index);
+    return base !== undefined && !this.#isCutOff(tip, base) && (tip.isRestorable || base.index <= index);
+  }
+
+  /** No replay gets past this entry, so later states need a base that includes it. */
+  noteDamage(history: string, index: number): void {
+    this.#damagedIndexes.set(history, Math.max(index, this.#damagedIndexes.get(history) ?? 0));
+  }
+
+  #isCutOff({ history }: Tip, base: BaseManifest): boolean {
+    return base.index < (this.#damagedIndexes.get(history) ?? 0);
   }
 
   #baseOf({ history, startIndex }: Tip): BaseManifest | undefined {
@@ -66,6 +78,7 @@ export class BaseKeeper {
     const nowMs = this.#parts.member.clock.now();
     if (this.#upload === undefined && nowMs >= this.#retryMs && this.#isDue(tip)) this.#upload = this.#attemptBase(tip);
     if (nowMs >= this.#expiryMs) void this.#expire(tip.history);
+    if (nowMs >= this.#logCheckMs) void this.#checkLog(tip);
   }
 
   #isDue(tip: Tip): boolean {
@@ -74,6 +87,7 @@ export class BaseKeeper {
     if (base === undefined) return true;
     // A base from a corrupt member would in time replace the good ones.
     if (member.state.alarms.isRaised(AlarmType.CORRUPT)) return false;
+    if (this.#isCutOff(tip, base)) return true;
     // A base from a clock that was ahead would otherwise never grow old.
     const ageMs = Math.max(tip.timeMs - base.timeMs, this.#runningTime.ms - (base.runMs ?? 0));
     const isOld = ageMs >= Math.min(tuning.baseMs, member.config.backupRetentionMs || tuning.baseMs);
@@ -138,6 +152,23 @@ export class BaseKeeper {
       this.#pinned = undefined;
       snapshot.close();
     }
+  }
+
+  async #checkLog(tip: Tip): Promise<void> {
+    const { member, writer, failures, tuning } = this.#parts;
+    const base = this.#baseOf(tip);
+    this.#logCheckMs = Number.POSITIVE_INFINITY;
+    if (base !== undefined)
+      await failures.attempt("check the log", async () => {
+        const loss = await writer.lastLoss(tip.history, base).catch((error: unknown) => {
+          // A stop closes the archive.
+          if (!member.isStopping) throw error;
+        });
+        if (loss === undefined) return;
+        this.noteDamage(tip.history, loss.index);
+        throw new Error(loss.problem);
+      });
+    this.#logCheckMs = member.clock.now() + tuning.retentionCheckMs;
   }
 
   async #expire(history: string): Promise<void> {

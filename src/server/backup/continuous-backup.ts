@@ -67,7 +67,6 @@ export class ContinuousBackup implements Job {
       failures: new FailureLog(member),
     };
     this.#tracker = new HistoryTracker(this.#parts);
-    this.#merges = new MergeKeeper(this.#parts);
     this.#recipients = new RecipientCheck(this.#parts);
     this.#lineage = new LineageKeeper(this.#parts, this.#tracker, fileSystem);
     this.#runningTime = new RunningTime(this.#parts);
@@ -75,6 +74,7 @@ export class ContinuousBackup implements Job {
       this.#lineage.checkSoon();
       this.#tick();
     });
+    this.#merges = new MergeKeeper(this.#parts, this.#bases);
     this.#segments = new SegmentShipper(this.#parts, {
       tracker: this.#tracker,
       bases: this.#bases,

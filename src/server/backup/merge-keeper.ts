@@ -1,16 +1,19 @@
 /** Lets the shipper merge old segments in the background: after a takeover, and whenever it has shipped enough. */
 import type { Position } from "../../backup/archive/object-names.ts";
 import type { BackupParts } from "./backup-parts.ts";
+import type { BaseKeeper } from "./base-keeper.ts";
 
 export class MergeKeeper {
   readonly #parts: BackupParts;
+  readonly #bases: BaseKeeper;
   #progress: { readonly history: string; readonly next: Position } | undefined;
   /** To ship before the next pass. */
   #segmentsLeft = 0;
   #isRunning = false;
 
-  constructor(parts: BackupParts) {
+  constructor(parts: BackupParts, bases: BaseKeeper) {
     this.#parts = parts;
+    this.#bases = bases;
   }
 
   /** The previous shipper may have left a merge unfinished. */
@@ -40,7 +43,8 @@ export class MergeKeeper {
         if (!member.isStopping) throw error;
       });
       if (result === undefined) return;
-      const { removedSegments, problems, next, hasMore } = result;
+      const { removedSegments, problems, damagedIndex, next, hasMore } = result;
+      this.#bases.noteDamage(history, damagedIndex);
       this.#progress = { history, next };
       if (hasMore) this.#segmentsLeft = 0;
       if (removedSegments > 0) member.logger.info("merged backup segments", { history, segments: removedSegments });
