@@ -12,7 +12,9 @@ const PUBLIC_FIELD = /^(apiVersion|kind|type|immutable|metadata\.(?!annotations$
 /** A Kubernetes object is judged by its kind. Any other value, such as a damaged Secret, is judged by its key. */
 export function isSecret(key: string, { format, object }: DecodedValue): boolean {
   if (format === "encrypted") return false;
-  return textAt(object, "kind") === "Secret" || (!isKubernetesObject(object) && SECRET_KEY.test(key));
+  // A kubeconfig has an apiVersion and a kind too, but no metadata.
+  const isApiObject = isKubernetesObject(object) && valueAt(object, "metadata") !== undefined;
+  return textAt(object, "kind") === "Secret" || (!isApiObject && SECRET_KEY.test(key));
 }
 
 /** With the previous version, masks say which values changed, so that a diff still shows them. */
