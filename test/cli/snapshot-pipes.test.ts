@@ -44,4 +44,12 @@ test("snapshots in a shell", { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
     assert.equal(filesIn(`${cwd}/archive`, /\.gz$/).length, 1);
     assert.equal((await shell('ctl get a --keys-only --from "$PWD/archive"')).stdout.trim(), "a");
   });
+
+  await t.test("the count alone removes no snapshot of which the cluster holds nothing", async () => {
+    await client.delete({ prefix: "" });
+    await client.compact((await client.put("other", "data")).header.revision, { physical: true });
+    const { stderr } = await shell('for i in 1 2; do ctl backup run "$PWD/archive" --keep=1; done');
+    assert.match(stderr, /holds nothing of its snapshot at revision 4/);
+    assert.equal(filesIn(`${cwd}/archive`, /\.gz$/).length, 3);
+  });
 });

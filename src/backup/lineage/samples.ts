@@ -10,7 +10,7 @@ import { type BackendReader, Bucket } from "../../core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
 import { isTombstoneKey, mainOf, revisionKey } from "../../core/mvcc/revision-key.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
-import { type Sample, type Samples, sha256 } from "../archive/envelope.ts";
+import { type BaseManifest, type Sample, type Samples, sha256 } from "../archive/envelope.ts";
 
 const SAMPLES_MAX = 32;
 
@@ -43,6 +43,12 @@ function sampleOf(id: Uint8Array, stored: Uint8Array): Sample {
 export function withoutContents({ compactRevision, oldest, newest }: Samples): Samples {
   const strip = ({ id, shape }: Sample): Sample => ({ id, shape });
   return { compactRevision, oldest: oldest.map(strip), newest: newest.map(strip) };
+}
+
+/** Whether a later snapshot has none of an earlier one's revisions, so that the samples prove nothing. */
+export function sharesNoRevision(earlier: BaseManifest, later: Samples | undefined): boolean {
+  if (later === undefined || earlier.samples?.oldest.length === 0) return false;
+  return later.oldest.every(({ id }) => mainOf(Buffer.from(id, "hex")) > earlier.revision);
 }
 
 /** Whether the database cannot be a later state of the one that the samples were taken from. */
