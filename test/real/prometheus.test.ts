@@ -49,7 +49,8 @@ test("a member that stands still while others write raises an alert, but not whe
     alert_rule_test: [{ eval_time: "14m", alertname: "EtcdMemberBehind", exp_alerts: expected }],
   });
   const summary = "m2 applies 0% of the writes that another member applies: its disk or network is slow or hangs.";
-  const stuck = { exp_labels: { severity: "warning", job: "etcd", instance: "m2" }, exp_annotations: { summary } };
+  const annotations = { summary, runbook: "docs/guide/runbook.md#everything-is-slow" };
+  const stuck = { exp_labels: { severity: "warning", job: "etcd", instance: "m2" }, exp_annotations: annotations };
   const path = join(folder.path, "rules-test.yaml");
   writeFileSync(
     path,
