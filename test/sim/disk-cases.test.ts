@@ -383,6 +383,18 @@ test("a start removes old files at once: they may be what fills the disk", async
   assert.ok((await snapshots()) <= 3, "two, and one that this start may have added");
 });
 
+test("WAL segments beyond the limit do not wait for the periodic purge", async () => {
+  const config = { snapshotCount: 5, maxWals: 3, walSegmentBytes: 16_384, purgeMs: 3_600_000 };
+  const { cluster, leader } = await clusterOf(1, 1, config);
+  for (let i = 0; i < 100; i++) {
+    await put(cluster, leader, "key", "v".repeat(2000));
+    await cluster.run(50);
+  }
+  await cluster.run(2000);
+  const names = await cluster.await(leader.disk.list("/data/member/wal"), 1000, "the list");
+  assert.equal(names.filter((name) => name.endsWith(".wal")).length, 3);
+});
+
 test("a member whose log fails while it stops closes its database all the same", async () => {
   const { cluster, leader } = await clusterOf(1, 1);
   await put(cluster, leader, "key", "value");

@@ -95,6 +95,31 @@ for (const [limit, left] of [
       { maxSnapshots: limit, maxWals: limit },
     ));
 
+for (const [maxWals, afterSnapshot, afterCut] of [
+  [0, 10, 11],
+  [4, 4, 4],
+] as const)
+  test(`with --max-wals of ${maxWals}, the frequent purge acts only on a snapshot or a new segment`, (t) =>
+    withFiles(
+      async (files, wal, disk) => {
+        const segmentsAfterPurge = async () => {
+          await files.purgeSegments();
+          return (await fileCounts(disk))[1];
+        };
+        await fillSegments(wal, disk);
+        assert.equal(await segmentsAfterPurge(), 10, "a start needs all of them");
+        await files.save(snapshotAt(10));
+        assert.equal(await segmentsAfterPurge(), afterSnapshot);
+        await wal.save({ term: 1, vote: 1n, commit: 11 }, [{ ...entryAt(11), data: new Uint8Array(3000) }]);
+        assert.equal(await segmentsAfterPurge(), afterCut);
+        const list = t.mock.method(disk, "list");
+        await files.purgeSegments();
+        assert.equal(list.mock.callCount(), 0);
+        await wal.close();
+      },
+      { maxSnapshots: 1, maxWals },
+    ));
+
 test("no segment goes for an own snapshot whose record has not reached the log", () =>
   withFiles(async (files, wal, disk) => {
     await fillSegments(wal, disk);

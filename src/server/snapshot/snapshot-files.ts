@@ -4,7 +4,7 @@
  */
 import type { Entry, HardState, Snapshot } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
-import type { FileSystem } from "../../io/file-system.ts";
+import type { File, FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { DataDir } from "../../storage/data-dir.ts";
 import { Snapshotter } from "../../storage/snap/snapshotter.ts";
@@ -30,6 +30,8 @@ export class SnapshotFiles {
   readonly #room: RoomWait;
   /** The file of a received snapshot; never rejects. */
   #saving: Promise<void>;
+  /** The WAL's tail at the last {@link purgeSegments}; undefined if segments were released since. */
+  #purgedTail: File | undefined;
 
   constructor(options: {
     fileSystem: FileSystem;
@@ -61,6 +63,7 @@ export class SnapshotFiles {
     this.#recordedIndex = 0;
     this.#room = new RoomWait(options.clock, options.logger, "a received snapshot");
     this.#saving = Promise.resolve();
+    this.#purgedTail = undefined;
     this.databases = new ReceivedDatabases({
       ...options,
       snapshotter: this.#snapshotter,
@@ -77,7 +80,7 @@ export class SnapshotFiles {
     // One of the leader was installed meanwhile.
     if (index < this.#recordedIndex) return;
     await this.#record(snapshot);
-    await this.#wal.releaseTo(index);
+    await this.#releaseSegments(index);
     await this.#snapshotter.releaseDatabases((found) => found < index);
   }
 
@@ -104,7 +107,12 @@ export class SnapshotFiles {
     if (hardState !== undefined && entries.length > 0) await this.#wal.save({ ...hardState, commit: index }, []);
     await this.#wal.save(hardState, entries);
     await this.#wal.sync();
+    await this.#releaseSegments(index);
+  }
+
+  async #releaseSegments(index: number): Promise<void> {
     await this.#wal.releaseTo(index);
+    this.#purgedTail = undefined;
   }
 
   /** Before the log is closed, and when nobody sends anything any more: no file is written when this resolves. */
@@ -122,6 +130,17 @@ export class SnapshotFiles {
     if (maxSnapshots > 0) await this.#snapshotter.purge(maxSnapshots);
     await this.#snapshotter.releaseDatabases((found) => found < appliedIndex);
     if (maxWals > 0) await this.#wal.purge(maxWals);
+  }
+
+  /**
+   * Removes segments beyond the limit if one was added or released since the last call, and otherwise does no I/O.
+   * DIVERGES: etcd purges only every 30 s. Heavy writes leave gigabytes in that time, whose deletion stalls the WAL.
+   */
+  async purgeSegments(): Promise<void> {
+    const { maxWals } = this.#limits;
+    if (maxWals <= 0 || this.#purgedTail === this.#wal.tailFile) return;
+    this.#purgedTail = this.#wal.tailFile;
+    await this.#wal.purge(maxWals);
   }
 
   /**

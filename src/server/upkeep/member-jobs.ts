@@ -7,6 +7,8 @@ import { type Job, periodicJob, timerJob } from "./job.ts";
 import { LEASE_TICK_MS, LeaseExpiry } from "./lease-expiry.ts";
 import type { VersionKeeper } from "./version-keeper.ts";
 
+const SEGMENT_PURGE_MS = 1000;
+
 export function memberJobs(
   member: MemberHost,
   versions: VersionKeeper,
@@ -16,10 +18,12 @@ export function memberJobs(
   const leases = new LeaseExpiry(member);
   // At once, as in etcd: old files may be what fills the disk.
   const purging = { periodMs: config.purgeMs, runsAtStart: true, failureMessage: "failed to purge old files" };
+  const segmentPurging = { periodMs: SEGMENT_PURGE_MS, failureMessage: purging.failureMessage };
   return [
     timerJob(clock, { periodMs: LEASE_TICK_MS }, () => leases.tick()),
     timerJob(clock, { periodMs: DATA_DIR_LOOK_MS, runsAtStart: true }, () => void checkDataDir()),
     periodicJob(member, purging, () => member.snapshotFiles.purge(member.appliedIndex)),
+    periodicJob(member, segmentPurging, () => member.snapshotFiles.purgeSegments()),
     timerJob(clock, { periodMs: MONITOR_VERSION_INTERVAL_MS }, () => versions.monitor()),
     config.downgradeCheckTimeMs > 0
       ? timerJob(clock, { periodMs: config.downgradeCheckTimeMs }, () => versions.checkDowngrade())
