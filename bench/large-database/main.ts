@@ -8,8 +8,7 @@
  * Each server is backed up with its own etcdctl. Needs root, control groups of version 1, and free disk space of 2.5
  * times the database.
  */
-import { execFile, fork } from "node:child_process";
-import { once } from "node:events";
+import { execFile } from "node:child_process";
 import { rmSync, statfsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs, promisify } from "node:util";
@@ -18,6 +17,7 @@ import { StatusResponse } from "../../src/proto/generated/rpc.ts";
 import { type MemoryGroup, memoryGroup } from "../../test/support/control-group.ts";
 import { quantile } from "../figures.ts";
 import { fill, killAll, REAL_ETCD, type Server, sleep, start, work } from "../measured-server.ts";
+import { writeDuring } from "../write-during.ts";
 import { listKeys, objectOf, RESOURCES, relist } from "./objects.ts";
 
 const { values: options } = parseArgs({
@@ -46,32 +46,28 @@ const SUBJECTS: Readonly<Record<string, Programs>> = {
   etcd: { etcd: [REAL_ETCD], etcdctl: [`${REAL_ETCD}ctl`] },
 };
 
-/** Starts the puts and the keys-only lists. The result stops them and describes their latencies. */
-async function startTraffic(server: Server): Promise<() => Promise<string>> {
-  const args = [server.port, 200, 5000, join(work, "synced")].map(String);
-  const writer = fork(join(import.meta.dirname, "../steady-writer.ts"), args);
-  await once(writer, "message");
+/** Runs a step beside the puts and the keys-only lists, and adds their latencies to its description. */
+async function withTraffic(server: Server, step: () => Promise<string>): Promise<string> {
   const lists: Promise<number>[] = [];
   const listNext = (): void => {
     const startMs = performance.now();
     const timed = listKeys(server, lists.length % RESOURCES, perResource).then(() => performance.now() - startMs);
     lists.push(timed.catch(() => Number.NaN));
   };
-  listNext();
-  const timer = setInterval(listNext, 60_000 / RESOURCES);
-  return async () => {
-    clearInterval(timer);
-    writer.send("stop");
-    const [puts] = (await once(writer, "message")) as [{ latencies: number[]; failures: number; syncMs: number }];
-    writer.disconnect();
-    const listsMs = (await Promise.all(lists)).filter((ms) => !Number.isNaN(ms));
-    const [p99, longest] = [0.99, 1].map((share) => Math.round(quantile(puts.latencies, share)));
-    return [
-      `puts: p99 ${p99} ms, longest ${longest} ms, ${puts.failures} of ${puts.latencies.length} failed`,
-      `lists: longest ${Math.round(Math.max(0, ...listsMs))} ms, ${lists.length - listsMs.length} failed`,
-      `longest sync of another file ${Math.round(puts.syncMs)} ms`,
-    ].join("; ");
-  };
+  let description = "";
+  const puts = await writeDuring(server, { putsPerSecond: 200, valueBytes: 5000 }, async () => {
+    listNext();
+    const timer = setInterval(listNext, 60_000 / RESOURCES);
+    description = await step().finally(() => clearInterval(timer));
+  });
+  const listsMs = (await Promise.all(lists)).filter((ms) => !Number.isNaN(ms));
+  const [p99, longest] = [0.99, 1].map((share) => Math.round(quantile(puts.latencies, share)));
+  return [
+    description,
+    `puts: p99 ${p99} ms, longest ${longest} ms, ${puts.failures} of ${puts.latencies.length} failed`,
+    `lists: longest ${Math.round(Math.max(0, ...listsMs))} ms, ${lists.length - listsMs.length} failed`,
+    `longest sync of another file ${Math.round(puts.syncMs)} ms`,
+  ].join("; ");
 }
 
 /** Describes the duration, the memory and the failure, if any. */
@@ -98,7 +94,7 @@ function stepsWithTraffic({ etcdctl }: Programs): Record<string, (server: Server
   return {
     "steady writes": () => sleep(Number(options.seconds) * 1000),
     "update of one resource": (server) => fill(server, perResource, (i) => objectOf(i * RESOURCES + 1), 20),
-    "relist of one resource": (server) => relist(server, 0, perResource),
+    "relist of one resource": (server) => relist(server, 0, { objects: perResource, version: 1 }),
     compaction: async ({ channel }) => {
       const status = await channel.unary("/etcdserverpb.Maintenance/Status", new Uint8Array(), { timeoutMs: 60_000 });
       await run("compact", "--physical", String(StatusResponse.decode(status).header!.revision));
@@ -120,13 +116,12 @@ async function runSteps(programs: Programs, group: MemoryGroup): Promise<void> {
   for (const [name, step] of Object.entries(stepsWithTraffic(programs))) {
     const end = server.child.signalCode ?? server.child.exitCode;
     if (end !== null) console.log(`the member ended with ${end}; start: ${await measure(group, restart)}`);
-    const stopTraffic = await startTraffic(server);
-    console.log(`${name}: ${await measure(group, () => step(server))}; ${await stopTraffic()}`);
+    console.log(`${name}: ${await withTraffic(server, () => measure(group, () => step(server)))}`);
   }
   console.log(`restart after a kill: ${await measure(group, restart)}`);
   const verify = async (): Promise<void> => {
     for (let resource = 0; resource < RESOURCES; resource++) await listKeys(server, resource, perResource);
-    await relist(server, 1, perResource);
+    await relist(server, 1, { objects: perResource, version: 2 });
   };
   console.log(`check of all counts and the updated values: ${await measure(group, verify)}`);
 }

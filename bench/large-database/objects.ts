@@ -30,19 +30,24 @@ export async function listKeys(server: Server, resource: number, expected: numbe
   assert.equal(kvs.length, expected, `keys of resource ${resource}`);
 }
 
-export async function relist(server: Server, resource: number, expected: number): Promise<void> {
+export async function relist(
+  server: Server,
+  resource: number,
+  expected: { objects: number; version: number },
+): Promise<void> {
   let page = await list(server, resource, { limit: PAGE_KEYS });
   const { revision } = page.header!;
   let count = 0;
   for (;;) {
-    for (const { key, value } of page.kvs) {
+    for (const { key, value, version } of page.kvs) {
       const i = Number(Buffer.from(key).toString().split("-").at(-1));
       assert.equal(Buffer.compare(value, objectOf(i).value), 0, `value of object ${i}`);
+      assert.equal(version, expected.version, `version of object ${i}`);
     }
     count += page.kvs.length;
     if (!page.more) break;
     const key = Buffer.concat([page.kvs.at(-1)!.key, Buffer.of(0)]);
     page = await list(server, resource, { key, revision, limit: PAGE_KEYS });
   }
-  assert.equal(count, expected, `objects of resource ${resource}`);
+  assert.equal(count, expected.objects, `objects of resource ${resource}`);
 }
