@@ -41,9 +41,21 @@ interface Programs {
   readonly etcdctl: readonly string[];
 }
 
+/**
+ * etcd does not adapt to its container. By default it keeps thousands of the load's large transactions in memory, and
+ * lets as much garbage accumulate, until it is killed.
+ */
+const FITTED_ETCD: readonly string[] = [
+  "env",
+  `GOMEMLIMIT=${Math.floor(0.75 * Number(options.megabytes))}MiB`,
+  REAL_ETCD,
+  "--snapshot-count=1000",
+  "--snapshot-catchup-entries=500",
+];
+
 const SUBJECTS: Readonly<Record<string, Programs>> = {
   "etcd-ts": { etcd: [process.execPath, "dist/cli/etcd.js"], etcdctl: [process.execPath, "dist/cli/etcdctl.js"] },
-  etcd: { etcd: [REAL_ETCD], etcdctl: [`${REAL_ETCD}ctl`] },
+  etcd: { etcd: FITTED_ETCD, etcdctl: [`${REAL_ETCD}ctl`] },
 };
 
 /** Runs a step beside the puts and the keys-only lists, and adds their latencies to its description. */
@@ -112,7 +124,10 @@ async function runSteps(programs: Programs, group: MemoryGroup): Promise<void> {
     await killAll();
     server = await startMember();
   };
-  console.log(`load: ${await measure(group, () => fill(server, perResource * RESOURCES, objectOf, 20))}`);
+  const load = await measure(group, () => fill(server, perResource * RESOURCES, objectOf, 20));
+  console.log(`load: ${load}`);
+  // Figures for a part of the data would not be comparable.
+  if (load.startsWith("FAILED")) return;
   for (const [name, step] of Object.entries(stepsWithTraffic(programs))) {
     const end = server.child.signalCode ?? server.child.exitCode;
     if (end !== null) console.log(`the member ended with ${end}; start: ${await measure(group, restart)}`);
