@@ -30,6 +30,7 @@ const { values: options } = parseArgs({
 });
 const PORT = 23_950;
 const DATA = "data";
+const STATUS = "/etcdserverpb.Maintenance/Status";
 /** What an object takes in the file, with the unused ends of pages. */
 const OBJECT_FILE_BYTES = 6000;
 const STEP_MS_MAX = 3_600_000;
@@ -108,12 +109,23 @@ function stepsWithTraffic({ etcdctl }: Programs): Record<string, (server: Server
     "update of one resource": (server) => fill(server, perResource, (i) => objectOf(i * RESOURCES + 1), 20),
     "relist of one resource": (server) => relist(server, 0, { objects: perResource, version: 1 }),
     compaction: async ({ channel }) => {
-      const status = await channel.unary("/etcdserverpb.Maintenance/Status", new Uint8Array(), { timeoutMs: 60_000 });
+      const status = await channel.unary(STATUS, new Uint8Array(), { timeoutMs: 60_000 });
       await run("compact", "--physical", String(StatusResponse.decode(status).header!.revision));
     },
     defragmentation: () => run("defrag"),
     snapshot: () => run("snapshot", "save", join(work, DATA, "snapshot.db")),
   };
+}
+
+/** The signal or exit code of a member that has ended, or null. A large process exits well after its sockets close. */
+async function endOf({ child, channel }: Server): Promise<string | number | null> {
+  const end = (): string | number | null => child.signalCode ?? child.exitCode;
+  try {
+    await channel.unary(STATUS, new Uint8Array(), { timeoutMs: 60_000 });
+  } catch {
+    for (let seconds = 0; seconds < 60 && end() === null; seconds++) await sleep(1000);
+  }
+  return end();
 }
 
 async function runSteps(programs: Programs, group: MemoryGroup): Promise<void> {
@@ -129,7 +141,7 @@ async function runSteps(programs: Programs, group: MemoryGroup): Promise<void> {
   // Figures for a part of the data would not be comparable.
   if (load.startsWith("FAILED")) return;
   for (const [name, step] of Object.entries(stepsWithTraffic(programs))) {
-    const end = server.child.signalCode ?? server.child.exitCode;
+    const end = await endOf(server);
     if (end !== null) console.log(`the member ended with ${end}; start: ${await measure(group, restart)}`);
     console.log(`${name}: ${await withTraffic(server, () => measure(group, () => step(server)))}`);
   }
