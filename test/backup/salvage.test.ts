@@ -188,6 +188,33 @@ test("sources that conflict without a majority stop the recovery, with commands 
   for (const command of commands) assert.match((await etcdutl(...command.split(" "))).stdout, /To go ahead/);
 });
 
+test("members that restarted empty do not outvote the only copy of the data", async (t) => {
+  const cluster = await LocalCluster.start(3, { walSegmentBytes: 1 << 20 });
+  t.after(() => cluster.close());
+  await fill(cluster.members[0]!.clientUrl, 0, 10);
+  for (const at of [0, 1, 2]) await cluster.stopMember(at);
+  const dirs = cluster.members.map(({ dataDir }) => dataDir);
+  for (const dataDir of dirs.slice(1)) rmSync(dataDir, { recursive: true });
+  await Promise.all([cluster.startMember(1), cluster.startMember(2)]);
+  for (const at of [1, 2]) await fill(cluster.members[at]!.clientUrl, at, at + 1, "other");
+  for (const at of [1, 2]) await cluster.stopMember(at);
+  const { code, stderr } = await recover(...dirs);
+  assert.equal(code, 1);
+  const choices = stderr.match(/(?<=\n {2}etcdutl )recover .*/g)!.map((command) => command.split(" "));
+  const sets = choices.map((words) => dirs.filter((dataDir) => words.includes(dataDir)));
+  assert.deepEqual(sets, [dirs.slice(0, 1), dirs.slice(1)]);
+  const { keys, text } = await recover(...sets[0]!);
+  assert.equal(keys!.size, 10);
+  assert.match(text, /If the cluster had one, add --backup-url/);
+});
+
+test("the plan names a backup that it has not read", async () => {
+  const backupUrl = `file://${fresh()}`;
+  const dataDir = await write(fresh(), 0, 5, { backupUrl });
+  assert.match((await recover(dataDir)).text, /Newer writes in the backup .* Add --backup-url/);
+  assert.doesNotMatch((await recover(dataDir, `--backup-url=${backupUrl}`)).text, /Newer writes in/);
+});
+
 test("a majority outvotes a changed value that no checksum shows", async (t) => {
   const cluster = await LocalCluster.start(3, { walSegmentBytes: 1 << 20 });
   t.after(() => cluster.close());

@@ -2,6 +2,9 @@
  * Compares the sources of a recovery. Two logs conflict if an index has different entries that Raft would never allow
  * in one cluster, as after an empty restart with the same cluster ID. Two databases conflict if their keys differ at a
  * common revision, as after damage that no checksum shows.
+ *
+ * A majority decides only between databases that one log has produced. Otherwise it may be the members that restarted
+ * empty, and the odd one out the only copy of the data.
  */
 import { createHash } from "node:crypto";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -30,19 +33,19 @@ export interface Witness {
 }
 
 export interface Agreement {
-  /** Those that conflict with a majority. */
+  /** Those whose keys differ from a majority's, although they share its log. */
   readonly outvoted: readonly Witness[];
   /** For the plan. */
   readonly findings: readonly string[];
 }
 
-/** The sources conflict, and no majority decides. */
+/** The sources conflict, and the operator must choose. */
 export class ConflictError extends ToolError {
   /** Sets of sources without a conflict. */
   readonly groups: readonly (readonly Pick<Witness, "name">[])[];
 
   constructor(conflicts: readonly string[], groups: readonly (readonly Pick<Witness, "name">[])[]) {
-    super(`the sources conflict, and no majority of them agrees: ${conflicts.join("; ")}`);
+    super(`the sources conflict, and nothing shows which are right: ${conflicts.join("; ")}`);
     this.groups = groups;
   }
 }
@@ -51,6 +54,8 @@ interface Comparison {
   readonly pair: readonly [Witness, Witness];
   readonly conflict: string | undefined;
   readonly isCompared: boolean;
+  /** The logs have a request in common, and no conflict. */
+  readonly isOneLog: boolean;
 }
 
 /** Throws ConflictError. */
@@ -63,7 +68,12 @@ export async function compareSources(environment: Environment, witnesses: readon
       const keys = typeof logs === "string" ? false : await hashes.compare(a.databasePath, b.databasePath);
       const reason = [logs, keys].find((result) => typeof result === "string");
       const conflict = reason === undefined ? undefined : `${a.name} and ${b.name} have ${reason}`;
-      comparisons.push({ pair: [a, b], conflict, isCompared: logs !== false || keys !== false });
+      comparisons.push({
+        pair: [a, b],
+        conflict,
+        isCompared: logs !== false || keys !== false,
+        isOneLog: logs === true,
+      });
     }
   return decide(witnesses, comparisons);
 }
@@ -76,7 +86,8 @@ function decide(witnesses: readonly Witness[], comparisons: readonly Comparison[
   const supporters = (a: Witness): Witness[] =>
     witnesses.filter((b) => a === b || (between(a, b)!.isCompared && !conflict(a, b)));
   const majority = witnesses.filter((a) => votes(supporters(a)) * 2 > votes(witnesses));
-  const outvoted = witnesses.filter((a) => !majority.includes(a) && majority.some((b) => conflict(a, b)));
+  const isOutvoted = (a: Witness): boolean => majority.some((b) => conflict(a, b) && between(a, b)!.isOneLog);
+  const outvoted = witnesses.filter((a) => !majority.includes(a) && isOutvoted(a));
   const kept = witnesses.filter((a) => !outvoted.includes(a));
   const conflicts = comparisons.flatMap((each) => each.conflict ?? []);
   if (kept.some((a) => kept.some((b) => conflict(a, b)))) {

@@ -59,6 +59,13 @@ function risks({ archive, chosen, directories, absentVoters, isComplete }: Recov
         "Add every directory that is still readable.",
     ...(archive?.warnings ?? []).map((warning) => `In the backup archive: ${warning}`),
   ];
+  const history = directories.find((each) => each.history !== undefined)?.history;
+  if (archive === undefined && (history !== undefined || !isComplete))
+    items.push(
+      history === undefined
+        ? "Newer writes in a backup. If the cluster had one, add --backup-url."
+        : `Newer writes in the backup that these directories name (history ${history}). Add --backup-url to compare.`,
+    );
   for (const { dataDir, logProblem, corruptIds, identity, entries, last, loss } of directories) {
     const from = entries.length === 0 ? "" : ` after entry ${last.index}`;
     if (chosen.loss !== undefined && loss === undefined)
