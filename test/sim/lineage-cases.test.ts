@@ -161,6 +161,24 @@ for (const days of [365, -365])
     assert.equal((await listArchive(world.archive)).histories[0]!.clockSteps.length, 1);
   });
 
+for (const days of [365, -365])
+  test(`a time that a clock skipped when it was off by ${days} days is refused`, async () => {
+    const world = new LineageWorld(1);
+    await world.start();
+    await world.write();
+    await world.world.run(2500);
+    world.setClock(days * DAY_MS);
+    await world.write();
+    await world.world.run(2500);
+    world.setClock(0);
+    await world.world.run(1000);
+    const last = await world.write();
+    await world.stop();
+    const timeMs = last.timeMs + Math.sign(days) * DAY_MS;
+    await assert.rejects(world.plan({ timeMs }), /cannot be restored[^]*the clock went back/);
+    assert.deepEqual(await planned(world), exactly(last));
+  });
+
 test("a time that the clock showed twice is refused, with the revisions to choose from", async () => {
   const world = new LineageWorld(1);
   await world.start(undefined, { backupRetentionMs: 0 });

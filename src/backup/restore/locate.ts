@@ -30,17 +30,34 @@ const SILENCE_MS_MAX = 5 * 60_000;
 export async function locations(archive: Archive, history: History, goal: Goal): Promise<Location[]> {
   const found: Location[] = [];
   const covers = ({ from, to }: Period): boolean => from[goal.axis] <= goal.value && goal.value <= to[goal.axis];
-  for (const period of history.periods) {
-    const spans = goal.axis === "timeMs" ? monotonicSpans(period, history.clockSteps) : [period];
+  const periods = history.periods.map((period) => ({
+    period,
+    spans: goal.axis === "timeMs" ? monotonicSpans(period, history.clockSteps) : [period],
+  }));
+  const allSpans = periods.flatMap(({ spans }) => spans);
+  for (const { period, spans } of periods) {
     for (const [i, span] of spans.entries()) {
-      if (covers(span)) found.push({ history, period, ...(await locate(archive, history, span, goal)) });
+      const add = (location: Omit<Location, "history" | "period">): void => {
+        if (location.evidence === "witnessed" || !isContradicted(allSpans, span, goal))
+          found.push({ history, period, ...location });
+      };
+      if (covers(span)) add(await locate(archive, history, span, goal));
       // The clock may have been behind from here until after the goal.
       else if (span.to.timeMs < goal.value && spans.slice(i + 1).some(covers))
-        found.push({ history, period, point: span.to, evidence: "jump", warnings: [jumpWarning(span.to, goal)] });
+        add({ point: span.to, evidence: "jump", warnings: [jumpWarning(span.to, goal)] });
     }
     if (goal.axis !== "timeMs" && found.length > 0) break;
   }
   return found;
+}
+
+/**
+ * Whether a later span ends before the time, or an earlier one begins after it. A wrong clock has then skipped the time
+ * in this span, and the state at that place may be days away from the wanted one.
+ */
+function isContradicted(spans: readonly Period[], span: Period, { value }: Goal): boolean {
+  const at = spans.indexOf(span);
+  return spans.some(({ from, to }, i) => (i > at && to.timeMs < value) || (i < at && from.timeMs > value));
 }
 
 /** A base at the wanted revision may already hold later changes to leases and users. */

@@ -218,6 +218,8 @@ function refusal(what: string, histories: readonly History[], { axis, value }: G
   const hints = Object.entries(nearest).flatMap(([side, point]) =>
     point ? `nearest ${side}: ${pointText(point)}` : [],
   );
+  if (axis === "timeMs" && histories.some(({ clockSteps }) => clockSteps.length > 0))
+    hints.push("the clock went back at times that `etcdutl backup list` shows; --to-revision is exact");
   return new ToolError(
     [`${what} cannot be restored`, ...histories.flatMap(({ problems }) => problems), ...hints].join("\n  "),
   );
