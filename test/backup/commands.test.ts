@@ -97,6 +97,34 @@ test("members get one cluster ID exactly if they restore the same state, even wh
   assert.notEqual((await restore(3)).id, first.id);
 });
 
+test("a repeated restore gets another cluster ID: by itself for one member, and by its token for several", async (t) => {
+  const folder = scratchFolder(t);
+  await writeBase(new StoreWriter(new DirectoryStore(`${folder}/archive`)), 1);
+  let attempts = 0;
+  const restore = async (...flags: string[]) => {
+    const dataDir = `${folder}/${attempts++}`;
+    const { stdout } = await etcdutl(
+      "backup",
+      "restore",
+      `file://${folder}/archive`,
+      `--data-dir=${dataDir}`,
+      ...flags,
+    );
+    const { fileSystem } = processSurroundings().environment;
+    const wal = await readWal(fileSystem, `${dataDir}/member/wal`, { index: 0, term: 0 });
+    assert.ok(wal.ok);
+    return { id: Metadata.decode(wal.contents.metadata).clusterID, stdout };
+  };
+  assert.notEqual((await restore()).id, (await restore()).id);
+  const token = "--initial-cluster-token=second";
+  assert.equal((await restore(token)).id, (await restore(token)).id);
+  const pair = "--initial-cluster=default=http://localhost:2380,other=http://localhost:2381";
+  const [first, second] = [await restore(pair), await restore(pair, token)];
+  assert.notEqual(first.id, second.id);
+  assert.match(first.stdout, /with a new --initial-cluster-token/);
+  assert.match(second.stdout, /Restore the other members with .* --initial-cluster-token=second\n/);
+});
+
 test("a malformed URL or recipient stops the start, and the error repeats no secret", async (t) => {
   const backupUrl = `file://${scratchFolder(t)}`;
   const s3 = "s3://b?endpoint=http://127.0.0.1:1";

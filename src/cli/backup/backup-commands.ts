@@ -17,7 +17,9 @@ const RESTORE_CHANGES: Readonly<Record<string, Partial<FlagSpec>>> = {
       "How much to raise the revision; 0 keeps it (default for a data directory: to a billion above the archive's highest)",
   },
   "mark-compacted": { usage: "Has no effect: a raised revision is always marked compacted" },
-  "initial-cluster-token": { usage: "Combined with the restored state to give the new cluster ID" },
+  "initial-cluster-token": {
+    usage: "Combined with the restored state to give the new cluster ID (random for a cluster of one, unless given)",
+  },
   "skip-hash-check": { usage: "Has no effect: checksums are always checked" },
 };
 

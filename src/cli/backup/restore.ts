@@ -1,4 +1,5 @@
 /** `etcdutl backup restore`. */
+import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { isatty } from "node:tty";
 import type { Archive } from "../../backup/archive/archive.ts";
@@ -21,6 +22,10 @@ import { copyToStdout, TERMINAL_REFUSAL } from "../print/binary-output.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
 import { withHistoryCommands } from "./history-commands.ts";
+
+const REPEATED_RESTORE_ADVICE =
+  "If this state was restored and started before, restore all members again with a new --initial-cluster-token. " +
+  "Otherwise the cluster accepts a member of that attempt, which holds different data.";
 
 interface Request {
   readonly environment: ToolEnvironment;
@@ -116,6 +121,8 @@ async function toDataDir({ environment, archive, flags, target, onProgress }: Re
   const plan = await listAndPlan(archive, target, onProgress);
   const members = cleanUrlList(flags.text("initial-cluster"));
   const revisionBump = givenNumber(flags, "bump-revision") ?? defaultRevisionBump(plan);
+  const hasPeers = members.some((member) => !member.startsWith(`${name}=`));
+  const hasToken = flags.changed("initial-cluster-token");
   // The info lines of `snapshot restore` would bury the result.
   const logger = { ...SILENT_LOGGER, warn: environment.logger.warn.bind(environment.logger) };
   const reached = await restoreMember({ ...environment, logger }, archive, plan, {
@@ -124,16 +131,20 @@ async function toDataDir({ environment, archive, flags, target, onProgress }: Re
     walDir,
     peerURLs: cleanUrlList(flags.text("initial-advertise-peer-urls")),
     initialCluster: members.join(","),
-    initialClusterToken: flags.text("initial-cluster-token"),
+    // A lone member has nobody to agree with, so each attempt can reject the members of an earlier one.
+    initialClusterToken: hasPeers || hasToken ? flags.text("initial-cluster-token") : randomUUID(),
     revisionBump,
     onProgress,
   });
   const start = [`--name=${name}`, `--data-dir=${dataDir}`, ...(walDir === "" ? [] : [`--wal-dir=${walDir}`])];
   const nextSteps = [`Start etcd with ${shellCommand(start)}`];
-  if (members.some((member) => !member.startsWith(`${name}=`))) {
+  if (hasPeers) {
     const stop = target.revision === undefined ? `--to-index=${reached.index}` : `--to-revision=${target.revision}`;
+    const same = [`--history=${reached.history}`, stop, `--bump-revision=${revisionBump}`];
+    if (hasToken) same.push(`--initial-cluster-token=${flags.text("initial-cluster-token")}`);
     nextSteps.unshift(
-      `Restore the other members with --history=${reached.history} ${stop} --bump-revision=${revisionBump}`,
+      `Restore the other members with ${shellCommand(same)}`,
+      ...(hasToken ? [] : [REPEATED_RESTORE_ADVICE]),
     );
   }
   return { ...reached, path: dataDir, revisionBump, nextSteps };
