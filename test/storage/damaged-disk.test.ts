@@ -1,7 +1,17 @@
 /** Real members on real files: how damage shows, where clients go, `etcdutl verify`, and the commands of the last line. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { closeSync, cpSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  cpSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
@@ -203,4 +213,39 @@ test("another cluster's snapshot was copied over the database: the named command
   const { code, stderr } = await etcdutl(...command!.replace("SNAPSHOT_FILE", other.backup).split(" "));
   assert.equal(code, 0, stderr);
   assert.equal(await member.valueAfterStart(`${member.dataDir}.new`), VALUE);
+});
+
+test("a restored member refuses its old --wal-dir, and each way out serves the snapshot's data", {
+  timeout,
+}, async (t) => {
+  const { backup, cluster, config, dataDir } = await stoppedMember(t);
+  const walDir = `${dataDir}-wal`;
+  renameSync(join(dataDir, "member/wal"), walDir);
+  const withClient = async (paths: { dataDir: string; walDir: string }, value?: string) => {
+    await cluster.startMember(0, paths);
+    const client = new EtcdClient({ endpoints: cluster.members[0]!.clientUrl });
+    if (value !== undefined) await client.put("key", value);
+    const found = await client.get("key");
+    await client.close();
+    await cluster.stopMember(0);
+    return found?.value;
+  };
+  await withClient({ dataDir, walDir }, "mistake");
+
+  const peer = config.advertisePeerUrls[0]!.text;
+  const member = [`--name=${config.name}`, `--initial-advertise-peer-urls=${peer}`];
+  const restored = `${dataDir}-restored`;
+  const same = [`--initial-cluster=${config.name}=${peer}`, `--initial-cluster-token=${config.initialClusterToken}`];
+  await etcdutl("snapshot", "restore", backup, `--data-dir=${restored}`, ...member, ...same);
+  await assert.rejects(cluster.startMember(0, { dataDir: restored, walDir }), /is from before the restore/);
+  cpSync(join(restored, "member/wal"), `${walDir}-copied`, { recursive: true });
+  for (let starts = 0; starts < 2; starts++)
+    assert.equal(await withClient({ dataDir: restored, walDir: `${walDir}-copied` }), VALUE);
+
+  const step = foreignDatabaseStep({ ...config, walDir });
+  const [, command] = /`etcdutl (snapshot restore [^`]+)`/.exec(step)!;
+  assert.equal((await etcdutl(...command!.replace("SNAPSHOT_FILE", backup).split(" "))).code, 0);
+  await assert.rejects(cluster.startMember(0, { dataDir: `${dataDir}.new`, walDir }), ForeignDatabaseError);
+  assert.ok(step.endsWith(`--wal-dir=${walDir}.new`), step);
+  assert.equal(await withClient({ dataDir: `${dataDir}.new`, walDir: `${walDir}.new` }), VALUE);
 });

@@ -54,6 +54,9 @@ function rescueSteps(member: RespondingMember, etcdctl: Etcdctl): Step[] {
         ...["etcdutl", "snapshot", "restore", "rescue.db", "--data-dir=NEW_DATA_DIR"],
         ...identityFlags(member),
         `--initial-cluster=${cluster.join(",")}`,
+        // The member's ID follows from its present token, so this is another one.
+        `--initial-cluster-token=restored-${member.id}`,
+        ...["--bump-revision=1000000000", "--mark-compacted"],
       ],
     },
     {

@@ -14,6 +14,7 @@ import { BoltDamagedError, BoltLockedError } from "../../storage/bolt/errors.ts"
 import { OfflineBolt, type OfflineOptions } from "../../storage/bolt/offline.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { type DataDir, dataDir } from "../../storage/data-dir.ts";
+import { newestSnapshotEntry } from "../../storage/wal/newest-snapshot.ts";
 import { walExists } from "../../storage/wal/wal-reader.ts";
 import { damagedAtStart } from "../damage/start-damage.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
@@ -109,6 +110,27 @@ export async function requireNoHiddenLog(fileSystem: FileSystem, dirs: DataDir, 
   if (database.consistent.index > 0 && (await walExists(fileSystem, usual)))
     throw new BootstrapError(
       `wal: ${dirs.wal}: no segment file, but ${usual} has a log: if it was just restored, move its files there`,
+    );
+}
+
+/**
+ * Throws BootstrapError if the database comes straight from a restore, and --wal-dir names another log than the one
+ * that the restore wrote. DIVERGES: etcd applies that log to the restored data, which undoes the restore.
+ */
+export async function requireRestoredLog(
+  { fileSystem, dirs }: Pick<MemberEnvironment, "fileSystem" | "dirs">,
+  { consistent }: OpenDatabase,
+  snapshotIndex: number,
+): Promise<void> {
+  // A restore leaves the database and a snapshot record at the same entry of term 1.
+  if (consistent.term !== 1 || consistent.index === snapshotIndex) return;
+  const usual = dataDir(dirs.root, "").wal;
+  if (usual === dirs.wal || !(await walExists(fileSystem, usual))) return;
+  const found = await newestSnapshotEntry(fileSystem, usual, consistent);
+  if (found.ok && found.snapshot?.index === consistent.index)
+    throw new BootstrapError(
+      `wal: ${dirs.wal} is from before the restore of ${dirs.root}, and would undo it: ` +
+        `move its files aside, and put those of ${usual} there`,
     );
 }
 

@@ -14,6 +14,7 @@ import {
   defragmentAtStart,
   requireDatabase,
   requireNoHiddenLog,
+  requireRestoredLog,
 } from "./database-file.ts";
 import { dataLost, traceOfEarlierRun } from "./earlier-run.ts";
 
@@ -40,7 +41,8 @@ export async function openDataDir(
   try {
     await removeUnfinished(fileSystem, dirs);
     await defragmentAtStart(database, config.bootstrapDefragThresholdMegabytes, logger);
-    if (!haveWal) await requireNoHiddenLog(fileSystem, dirs, database);
+    if (haveWal) await requireRestoredLog(environment, database, snapshot?.index ?? 0);
+    else await requireNoHiddenLog(fileSystem, dirs, database);
     const start = snapshot && (await replayStart(environment, snapshot, database));
     checkDatabase(database, haveWal, start, dirs);
     if (trace !== undefined) throw dataLost(dirs, trace);

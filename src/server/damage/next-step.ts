@@ -1,4 +1,5 @@
 /** What the operator of a member that damage has stopped can do, as commands for its last log line. */
+import { randomUUID } from "node:crypto";
 import { DamageError, damageOf } from "../../base/errors/damage-error.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { LostEntriesError } from "../../core/raft/lost-entries-error.ts";
@@ -41,24 +42,33 @@ export async function nextStep(damage: DamageError, config: Settings, fileSystem
     damage.part === "wal" ? "" : `, or restore a backup with ${quoted(rebuildCommand("restore", config))}`;
   return (
     `if the other members have a quorum, run ${moves}, and ${rejoin}. ` +
-    `If this is the only member, recover what is intact with ${quoted(rebuildCommand("recover", config))}${restore}`
+    `If this is the only member, recover what is intact with ${quoted(rebuildCommand("recover", config))}${restore}. ` +
+    `Then ${startOnRebuilt(config)}`
   );
 }
 
 /** For a ForeignDatabaseError. */
 export function foreignDatabaseStep(config: Settings): string {
   const restore = quoted(rebuildCommand("restore", { ...config, backupUrl: "" }));
+  const oldLog = config.walDir === "" ? "" : ", and a restored member cannot use its old --wal-dir";
   return (
-    "copying a snapshot over the database does not restore it. Put this member's own database back, " +
-    `or run ${restore} and start the member on that directory`
+    `copying a snapshot over the database does not restore it${oldLog}. Put this member's own database back, ` +
+    `or run ${restore} and ${startOnRebuilt(config)}`
   );
+}
+
+const renewed = (path: string): string => `${path.replace(/\/+$/, "")}.new`;
+
+function startOnRebuilt({ walDir }: Settings): string {
+  return `start the member on that directory${walDir === "" ? "" : `, with ${shellCommand([`--wal-dir=${renewed(walDir)}`])}`}`;
 }
 
 function rebuildCommand(way: "recover" | "restore", config: Settings): string[] {
   const { root } = dataDir(config.dataDir, config.walDir);
   const peerUrls = config.advertisePeerUrls.map(({ text }) => text);
   const target = [
-    `--data-dir=${root.replace(/\/+$/, "")}.new`,
+    `--data-dir=${renewed(root)}`,
+    ...(config.walDir === "" ? [] : [`--wal-dir=${renewed(config.walDir)}`]),
     `--name=${config.name}`,
     `--initial-advertise-peer-urls=${peerUrls.join(",")}`,
   ];
@@ -68,7 +78,14 @@ function rebuildCommand(way: "recover" | "restore", config: Settings): string[] 
     const backup = archive === undefined ? [] : [`--backup-url=${archive}`];
     return ["etcdutl", "recover", root, ...walDir, ...backup, ...target];
   }
-  const source = archive === undefined ? ["snapshot", "restore", "SNAPSHOT_FILE"] : ["backup", "restore", archive];
+  // With new IDs the old WAL is refused, and with a raised revision watchers reload. `backup restore` does both itself.
+  const renewal = [
+    `--initial-cluster-token=restored-${randomUUID()}`,
+    "--bump-revision=1000000000",
+    "--mark-compacted",
+  ];
+  const source =
+    archive === undefined ? ["snapshot", "restore", "SNAPSHOT_FILE", ...renewal] : ["backup", "restore", archive];
   const cluster = peerUrls.map((url) => `${config.name}=${url}`).join(",");
   return ["etcdutl", ...source, ...target, `--initial-cluster=${cluster}`];
 }
