@@ -233,7 +233,7 @@ function clearSpaceAlarms({ logger }: ToolEnvironment, backend: BoltBackend): vo
   for (const { memberID, alarm } of alarms.get(AlarmType.NOSPACE)) alarms.deactivate(memberID, alarm);
   logger.warn(
     `cleared the snapshot's NOSPACE alarm. It returns unless --quota-backend-bytes is above ${humanBytes(backend.sizeBytes)}; ` +
-      "in that case run etcdctl compaction, etcdctl defrag and etcdctl alarm disarm",
+      "in that case run etcdctl compaction --physical, etcdctl defrag and etcdctl alarm disarm",
   );
 }
 

@@ -29,8 +29,8 @@ const ERROR_RULES: Rules = [
   [
     /database space exceeded/,
     "the database file has reached --quota-backend-bytes or filled its disk, and deleting keys does not shrink it. Run " +
-      "`etcdctl compaction REVISION` (`etcdctl endpoint status -w json` shows the revision), `etcdctl defrag --cluster`, " +
-      "then `etcdctl alarm disarm`.",
+      "`etcdctl compaction --physical REVISION` (`etcdctl endpoint status -w json` shows the revision), " +
+      "`etcdctl defrag --cluster`, then `etcdctl alarm disarm`.",
   ],
   [/context deadline exceeded|etcdserver: request timed out/, `the member did not finish in time. ${NO_RESPONSE}`],
   [
