@@ -175,7 +175,7 @@ for (const days of [365, -365])
     const last = await world.write();
     await world.stop();
     const timeMs = last.timeMs + Math.sign(days) * DAY_MS;
-    await assert.rejects(world.plan({ timeMs }), /cannot be restored[^]*the clock went back/);
+    await assert.rejects(world.plan({ timeMs }), /cannot be restored.*the clock went back/s);
     assert.deepEqual(await planned(world), exactly(last));
   });
 
