@@ -12,6 +12,7 @@ import { type FetchedSnapshot, uploadSnapshot } from "../../backup/writer/snapsh
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
+import { reading } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import type { StatusResponse } from "../../client/admin/maintenance-client.ts";
@@ -108,7 +109,7 @@ async function saveOnce(schedule: Schedule): Promise<void> {
   if (lineage.heads.some((id) => !withTwins(lineage, history).includes(id)))
     stderr(
       "Warning: this cluster does not continue the other data in the backup, and may have lost its own. " +
-        `Compare them with: ${shellCommand(["etcdutl", "backup", "list", schedule.url])}\n`,
+        `Compare them with: ${shellCommand(reading`etcdutl backup list ${schedule.url}`)}\n`,
     );
   // The snapshot is safe, so a failure here must not cause another one a minute later.
   const { problems } = await expireSnapshots({ archive, writer, history }, policy, base.timeMs).catch(
