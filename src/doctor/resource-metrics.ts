@@ -34,3 +34,8 @@ export function resourceSpaces(metrics: Metrics): ResourceSpace[] | undefined {
 export function storedBytes({ liveBytes, historyBytes }: ResourceSpace): number {
   return liveBytes + historyBytes;
 }
+
+/** The resource's prefix as a command's argument. None for `(other)`, and for a name in which bytes are escaped. */
+export function prefixArgument(name: string): string[] {
+  return /^[(-]|\\/.test(name) ? [] : [name];
+}

@@ -1,4 +1,5 @@
 /** A survey: everything that was observed of a cluster, as data. `surveyor.ts` takes it; `checks/` judge it. */
+import type { ResourceContents } from "./key-groups.ts";
 import type { Metrics } from "./metrics.ts";
 
 export interface Failure {
@@ -106,6 +107,8 @@ export interface Survey {
   readonly ownCertificates?: readonly Certificate[];
   /** How the survey connected. A printed command may need the same. */
   readonly access?: { readonly hasLogin: boolean; readonly skipsVerification: boolean };
+  /** Of the resources that the quota guard refuses, by name. */
+  readonly contents?: ReadonlyMap<string, Probe<ResourceContents>> | undefined;
   /** Added by a caller that has listed a backup archive. It takes the place of the members' backup metrics. */
   readonly archive?: ArchiveSurvey | undefined;
 }

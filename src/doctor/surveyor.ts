@@ -8,9 +8,12 @@ import { DAMAGED_PREFIX } from "../base/errors/damage-refusal.ts";
 import { asEtcdError, type ErrorKind } from "../client/errors.ts";
 import { EtcdClient, type EtcdClientOptions } from "../client/etcd-client.ts";
 import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
+import type { ResourceContents } from "./key-groups.ts";
 import { withLeaderContact } from "./leader-contact.ts";
 import { membershipOf, stateFromMetrics, stateFromStatus } from "./member-state.ts";
 import type { Metrics } from "./metrics.ts";
+import { readContents } from "./resource-contents.ts";
+import { prefixArgument, resourceSpaces } from "./resource-metrics.ts";
 import { ownCertificates, type ProbeOptions, probePort, scrapeMetrics } from "./socket-probes.ts";
 import {
   type EndpointSurvey,
@@ -34,6 +37,8 @@ export interface SurveyOptions {
   readonly skipHashes?: boolean;
   /** A member logs a warning if its peer port does not accept the client certificate. */
   readonly skipPeerPorts?: boolean;
+  /** The contents of a refused resource take a list of its keys, and some of its values. */
+  readonly skipContents?: boolean;
 }
 
 /** The probes of one survey. Each URL is probed once. */
@@ -94,6 +99,7 @@ export class Surveyor {
       members,
       access,
       isForwarded,
+      contents: options.skipContents === true ? undefined : await this.#refusedContents(members),
       ownCertificates: ownCertificates(this.#options),
     };
     return options.skipHashes === true ? survey : { ...survey, members: await this.#withHashes(members) };
@@ -171,6 +177,17 @@ export class Surveyor {
     if (metrics.ok) return stateFromMetrics(metrics.value)?.appliedIndex;
     const status = await this.#call(url, (client) => client.maintenance.status());
     return status.ok ? status.value.raftAppliedIndex : undefined;
+  }
+
+  async #refusedContents(members: readonly MemberSurvey[]): Promise<Survey["contents"]> {
+    const contents = new Map<string, Probe<ResourceContents>>();
+    for (const { endpoint } of members.filter(isResponding)) {
+      const resources = endpoint.metrics.ok ? (resourceSpaces(endpoint.metrics.value) ?? []) : [];
+      for (const prefix of resources.flatMap(({ name, isRefused }) => (isRefused ? prefixArgument(name) : [])))
+        if (contents.get(prefix)?.ok !== true)
+          contents.set(prefix, await this.#call(endpoint.url, (client) => readContents(client, prefix)));
+    }
+    return contents;
   }
 
   /** Hashes the newest revision that all up-to-date voters have. Learners do not serve the call. */

@@ -53,7 +53,7 @@ export class Monitor {
   }
 
   async #poll(): Promise<Status> {
-    const survey = await this.#surveyor.survey({ skipHashes: true, skipPeerPorts: true });
+    const survey = await this.#surveyor.survey({ skipHashes: true, skipPeerPorts: true, skipContents: true });
     const health = diagnose(survey, this.#options.etcdctl);
     const isRecent = ({ timeMs }: Sample): boolean => timeMs > survey.atMs - CHART_MS && timeMs < survey.atMs;
     const samples = this.#last?.status.samples.filter(isRecent) ?? [];

@@ -29,18 +29,18 @@ function resource(name: string, liveBytes: number, historyBytes: number, isRefus
 const commands = ({ remedy }: Finding): string[] =>
   remedy.flatMap(({ command }) => command?.slice(0, 3).join(" ") ?? []);
 
-test("a restriction names the culprit as kubectl does, and asks for no compaction", () => {
+test("a restriction names no Kubernetes resource from its key alone, and asks for no compaction", () => {
   const restricted = (...args: Parameters<typeof resource>): Finding[] =>
     findings(1e8, "etcd_ts_quota_restricted 1", resource(...args), resource("/registry/pods/", 1e7, 0));
   const [live, ...others] = restricted("/registry/minions/", 9e7, 0, true);
   assert.deepEqual([live!.code, live!.severity, others], ["quota-restricted", "critical", []]);
   assert.match(live!.evidence[0]!, /^\/registry\/minions\/ holds 90% of the data: 90 MB live in 7 keys/);
-  assert.deepEqual(commands(live!), ["etcdctl du /registry/minions/", "kubectl delete nodes", "kubectl patch nodes"]);
+  assert.deepEqual(commands(live!), ["etcdctl du /registry/minions/"]);
   assert.deepEqual(commands(restricted("/registry/minions/", 1e6, 9e7, true)[0]!), []);
   assert.deepEqual(commands(restricted("/registry/--all/", 9e7, 0, true)[0]!), ["etcdctl du /registry/--all/"]);
 });
 
-test("a resource that is blamed for its size alone gets no delete command", () => {
+test("a resource that is blamed for its size alone is not called the cause", () => {
   const [finding] = findings(
     1e8,
     "etcd_ts_quota_restricted 1",
@@ -49,12 +49,7 @@ test("a resource that is blamed for its size alone gets no delete command", () =
     'etcd_ts_quota_blamed_by_size{resource="/registry/secrets/"} 1',
   );
   assert.match(finding!.remedy[0]!.text, /^\/registry\/secrets\/ is blamed for its size alone/);
-  assert.deepEqual(commands(finding!), [
-    "etcdctl du",
-    "etcdctl du /registry/a.io/widgets/",
-    "kubectl delete widgets.a.io",
-    "kubectl patch widgets.a.io",
-  ]);
+  assert.deepEqual(commands(finding!), ["etcdctl du", "etcdctl du /registry/a.io/widgets/"]);
 });
 
 test("under NOSPACE and a restriction, both findings begin by clearing the alarm", () => {

@@ -4,14 +4,14 @@ import { parseObjectKey } from "../../kubernetes/object-key.ts";
 import { metricsOf, namesOf, responding, workingEndpoint } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Step } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
-import { type ResourceSpace, resourceSpaces, storedBytes } from "../resource-metrics.ts";
+import { prefixArgument, type ResourceSpace, resourceSpaces, storedBytes } from "../resource-metrics.ts";
 import type { RespondingMember, Survey } from "../survey.ts";
+import { culpritSteps, groupEvidence } from "./culprit-steps.ts";
 
 /** As the alert rules. */
 const FORECAST_SECONDS_MIN = 6 * 3600;
 const PREFIX_QUOTA_SHARE_MAX = 0.9;
 const RESOURCES_SHOWN = 3;
-const NO_FINALIZERS = '{"metadata":{"finalizers":null}}';
 
 const metric = (member: RespondingMember, name: string): number =>
   metricValue(metricsOf(member) ?? new Map(), name) ?? 0;
@@ -50,11 +50,13 @@ export function restriction(survey: Survey, etcdctl: Etcdctl): Finding | undefin
   const members = restricting(survey);
   if (members.length === 0) return undefined;
   const refused = members.flatMap(resourcesOf).filter(({ isRefused }) => isRefused);
-  const culprits = refused.filter(({ name }, i) => refused.findIndex((each) => each.name === name) === i);
+  const grown = members.flatMap(grownNames);
+  const culprits = refused
+    .filter(({ name }, i) => refused.findIndex((each) => each.name === name) === i)
+    .map((each) => ({ ...each, hasGrown: grown.includes(each.name), contents: survey.contents?.get(each.name) }));
   const all = resourcesOf(members[0]!);
   const names = culprits.map(({ name }) => name);
   if (names.length === 0 || all.some(({ name }) => parseObjectKey(`${name}NAME`) !== undefined)) names.push("events");
-  const grown = members.flatMap(grownNames);
   const disarm = disarmFirstStep(survey, etcdctl);
   const reserveText = (member: RespondingMember): string => {
     const { sizeBytes, quotaBytes = 0 } = member.state;
@@ -66,14 +68,14 @@ export function restriction(survey: Survey, etcdctl: Etcdctl): Finding | undefin
     severity: "critical",
     summary: `the quota is reached: writes to ${names.join(" and ")} are refused`,
     evidence: [
-      ...(culprits.length > 0 ? culprits.map((resource) => resourceText(resource, all)) : largestResources(members)),
+      ...(culprits.length > 0
+        ? culprits.flatMap((each) => [resourceText(each, all), ...groupEvidence(each)])
+        : largestResources(members)),
       ...members.map(reserveText),
     ],
     remedy: [
       ...(disarm === undefined ? [] : [disarm]),
-      ...culprits.flatMap((resource) =>
-        (grown.includes(resource.name) ? cureSteps : sizeOnlySteps)(resource, etcdctl(workingEndpoint(survey))),
-      ),
+      ...culprits.flatMap((culprit) => culpritSteps(culprit, etcdctl(workingEndpoint(survey)))),
       {
         text:
           "Then wait. Once the history is older than --rescue-compaction-retention (5 minutes by default), the members " +
@@ -141,44 +143,4 @@ function resourceText(resource: ResourceSpace, all: readonly ResourceSpace[]): s
   const growth = perMinute > 0 ? `, growing by ${humanBytes(perMinute)} a minute` : "";
   const live = `${humanBytes(liveBytes)} live in ${keys} ${keys === 1 ? "key" : "keys"}`;
   return `${name} holds ${percent}% of the data: ${live}, ${humanBytes(historyBytes)} history${growth}`;
-}
-
-/** None for `(other)`, and for a name in which bytes are escaped. */
-function prefixArgument(name: string): string[] {
-  return /^[(-]|\\/.test(name) ? [] : [name];
-}
-
-/** Size is no evidence of a fault, so no command here deletes anything. */
-function sizeOnlySteps({ name }: ResourceSpace, etcdctl: readonly string[]): Step[] {
-  return [
-    {
-      text:
-        `${name} is blamed for its size alone: no member has seen it grow, so it may not be the cause. ` +
-        "Find the data that does not belong, stop its writer, and delete only that:",
-      command: [...etcdctl, "du"],
-    },
-  ];
-}
-
-function cureSteps({ name, liveBytes, historyBytes }: ResourceSpace, etcdctl: readonly string[]): Step[] {
-  if (historyBytes > liveBytes)
-    return [{ text: `If a client keeps rewriting ${name}, stop it. Its history is dropped without further steps.` }];
-  const survey = {
-    text: `Stop the client that fills ${name}. See where its keys are:`,
-    command: [...etcdctl, "du", ...prefixArgument(name)],
-  };
-  const kind = parseObjectKey(`${name}NAME`)?.resource;
-  if (kind === undefined || !/^[a-z0-9][a-z0-9.-]*$/.test(kind))
-    return [survey, { text: "Delete the keys that can go." }];
-  return [
-    survey,
-    {
-      text: "Delete the objects that can go, or their namespace or CRD. Repeat the command if it is refused partway:",
-      command: ["kubectl", "delete", kind, "--namespace=NAMESPACE", "--all", "--wait=false"],
-    },
-    {
-      text: "If no controller is left to remove their finalizers, remove them from each object:",
-      command: ["kubectl", "patch", kind, "NAME", "--namespace=NAMESPACE", "--type=merge", `--patch=${NO_FINALIZERS}`],
-    },
-  ];
 }

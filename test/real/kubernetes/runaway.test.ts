@@ -109,12 +109,12 @@ test("a resource that grows, and then one object that churns, stop nothing else"
     assert.equal(send("create", [event]), "");
   };
 
-  await t.test("objects with finalizers are created without end, and deleted as doctor says", async () => {
+  await t.test("objects with finalizers are created without end, listed by doctor, and deleted", async () => {
     const batch = (round: number) => Array.from({ length: BATCH }, (_, i) => widget(`w-${round}-${i}`, round));
     runAway((round) => send("create", batch(round)));
     const report = doctor();
     assert.match(report, /quota is reached: writes to \/registry\/example\.com\/widgets\//);
-    assert.match(report, /kubectl delete widgets\.example\.com --namespace=NAMESPACE --all/);
+    assert.match(report, /kubectl get widgets\.example\.com --namespace=default\n/);
     await assertClusterWorks("beside-growth");
     assert.doesNotMatch(cluster.members.map((member) => cluster.log(member)).join(), /all resources are admitted/);
     plane.must(["delete", "widget", "w-0-0", "--wait=false"]);

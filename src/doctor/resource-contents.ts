@@ -1,0 +1,27 @@
+/** Reads what a refused resource holds. The cluster is in trouble, so this lists keys and reads only a few values. */
+import { rawBytes, rawText } from "../base/text/raw-text.ts";
+import type { EtcdClient } from "../client/etcd-client.ts";
+import { confirmedObject } from "../kubernetes/confirmed-object.ts";
+import { keyGroups, type ResourceContents, type SampledKey } from "./key-groups.ts";
+
+const KEYS_MAX = 200_000;
+const SAMPLES_MAX = 200;
+const CONCURRENT_READS = 10;
+/** Its multiples spread evenly, and fall in step with no pattern of the keys. */
+const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
+
+export async function readContents(client: EtcdClient, prefix: string): Promise<ResourceContents> {
+  const keys: string[] = [];
+  const listing = { keysOnly: true, serializable: true, limit: KEYS_MAX, pageSize: 10_000 };
+  for await (const { keyBytes } of client.entries({ prefix }, listing)) keys.push(rawText(keyBytes));
+  const spread = (_: unknown, i: number): string => keys[Math.floor(((i * GOLDEN_RATIO) % 1) * keys.length)]!;
+  const chosen = keys.length <= SAMPLES_MAX ? [...keys] : [...new Set(Array.from({ length: SAMPLES_MAX }, spread))];
+  const samples: SampledKey[] = [];
+  const sample = async (key: string): Promise<void> => {
+    const value = (await client.get(rawBytes(key), { serializable: true }))?.valueBytes;
+    if (value === undefined) return;
+    samples.push({ key, bytes: key.length + value.length, object: confirmedObject(key, value) });
+  };
+  while (chosen.length > 0) await Promise.all(chosen.splice(0, CONCURRENT_READS).map(sample));
+  return { groups: keyGroups(prefix, keys, samples), listedKeys: keys.length, isPartial: keys.length === KEYS_MAX };
+}
