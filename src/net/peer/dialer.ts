@@ -38,6 +38,8 @@ export interface DialResponse {
   body(bytesMax: number): Promise<Uint8Array>;
   /** Hands over each chunk as it arrives (it belongs to the receiver), then says once that it ended: with an error unless the body was complete. */
   stream(onChunk: (chunk: Uint8Array) => void, onEnd: (error: DialError | undefined) => void): void;
+  /** A third way, unless the request `isStream`: the body arrives as fast as it is pulled. Fails with DialError. */
+  chunks?(): AsyncIterable<Uint8Array>;
 }
 
 export interface PeerDialer {

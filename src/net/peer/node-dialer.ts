@@ -253,6 +253,14 @@ class NodeResponse implements DialResponse {
     return gatheredBody(this, bytesMax, () => this.#message.destroy());
   }
 
+  async *chunks(): AsyncGenerator<Uint8Array> {
+    try {
+      yield* this.#message;
+    } catch (cause) {
+      throw new DialError(this.#abortReason() ?? "the connection was lost", { cause });
+    }
+  }
+
   stream(onChunk: (chunk: Uint8Array) => void, onEnd: (error: DialError | undefined) => void): void {
     const message = this.#message;
     let failure: Error | undefined;

@@ -145,6 +145,7 @@ export class PeerNetwork {
   }
 
   removePeer(id: bigint): void {
+    this.#raft.copies.abort(id);
     const peer = this.#peers.get(id);
     const fields = {
       "local-member-id": idHex(this.#options.local.memberId),

@@ -17,6 +17,8 @@ export interface PeerServer {
   tokenClaim?(): string;
   /** Stores the database of the snapshot at that index, durably; resolves to its bytes. Keeps nothing when the chunks fail. */
   saveDatabase(index: number, chunks: AsyncIterable<Uint8Array>): Promise<number>;
+  /** For a member that repairs its own. Rejects if this one's is known to be damaged. */
+  openDatabase(): Promise<DatabaseCopy>;
   versions(): DataVersions;
   /** On the leader. `token`: the asking user's, undefined without one. Rejects with EtcdError. */
   promoteMember(id: bigint, token: string | undefined): Promise<readonly Member[]>;
@@ -33,6 +35,15 @@ export interface PeerServer {
   leaseTimeToLive(id: bigint, keys: boolean): Promise<LeaseTime>;
   /** Renews those that need not be waited for: a TTL or NOT_RENEWED for each. Rejects with EtcdError: TimeoutWaitAppliedIndex, NotPrimaryLessor. */
   renewLeases(ids: readonly bigint[]): Promise<readonly number[]>;
+}
+
+export interface DatabaseCopy {
+  /** Without the checksum. */
+  readonly sizeBytes: number;
+  /** The last is the SHA-256 of the others. If a page is damaged, they fail before it. */
+  readonly chunks: AsyncIterable<Uint8Array>;
+  /** Releases the pinned transaction. May be called more than once. */
+  close(): void;
 }
 
 /** What `/version` says beside the version of the program. */

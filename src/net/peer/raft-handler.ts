@@ -1,5 +1,6 @@
 /**
- * The endpoints that carry raft: `/raft`, `/raft/stream/...`, `/raft/snapshot`, `/raft/probing` (etcd rafthttp/http.go and the probing package).
+ * The endpoints that carry raft: `/raft`, `/raft/stream/...`, `/raft/snapshot`, `/raft/probing` (etcd rafthttp/http.go and the probing package),
+ * and our own `/raft/database`.
  * Whatever arrives is refused with etcd's words and status, and costs no more memory than what was sent.
  */
 import { idHex } from "../../base/bytes.ts";
@@ -7,8 +8,10 @@ import { decodePeerMessage, MESSAGE_BYTES_MAX } from "../../codec/raft-stream/pe
 import { parseIdHex } from "../../core/membership/member.ts";
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import { yieldTurn } from "../../io/clock.ts";
+import { shortened } from "../../io/logger.ts";
 import { httpError, isMethod } from "../transport/http/http-answer.ts";
 import { type HttpExchange, wholeBody } from "../transport/http/http-exchange.ts";
+import { DATABASE_BYTES_HEADER, DATABASE_PATH, DATABASE_REFUSED, DatabaseCopies } from "./database-copies.ts";
 import { answerDelivery } from "./delivery.ts";
 import { clusterHeader, refuseIncompatible, senderOf } from "./peer-headers.ts";
 import { SNAPSHOT_PATH } from "./snapshot-body.ts";
@@ -33,15 +36,18 @@ export interface RaftHandlerParts extends SnapshotReceiverParts {
 export class RaftHandler {
   readonly #parts: RaftHandlerParts;
   readonly #snapshots: SnapshotReceiver;
+  readonly copies: DatabaseCopies;
 
   constructor(parts: RaftHandlerParts) {
     this.#parts = parts;
     this.#snapshots = new SnapshotReceiver(parts);
+    this.copies = new DatabaseCopies(parts);
   }
 
-  /** Ends the snapshots that are being received. */
+  /** Ends the snapshots that are being received, and the copies that are being sent. */
   stop(): void {
     this.#snapshots.stop();
+    this.copies.stop();
   }
 
   /** False when the path is none of these. */
@@ -49,6 +55,7 @@ export class RaftHandler {
     const { path } = exchange;
     if (path === "/raft") await this.#message(exchange);
     else if (path === SNAPSHOT_PATH) await this.#snapshot(exchange);
+    else if (path === DATABASE_PATH) await this.#database(exchange);
     else if (path === "/raft/probing") this.#probing(exchange);
     else if (path.startsWith("/raft/stream/")) await this.#stream(exchange);
     else return false;
@@ -102,8 +109,7 @@ export class RaftHandler {
 
   async #stream(exchange: HttpExchange): Promise<void> {
     if (!isMethod(exchange, "GET")) return;
-    const { logger, local, server } = this.#parts;
-    const headers = { "x-server-version": SERVER_VERSION_TEXT, ...clusterHeader(local) };
+    const headers = { "x-server-version": SERVER_VERSION_TEXT, ...clusterHeader(this.#parts.local) };
     if (!this.#isCompatible(exchange, headers)) return;
     const [, kindPath, idText] = /^(\/raft\/stream\/[^/]+)\/([^/]+)$/.exec(exchange.path) ?? [];
     const kind = [MSGAPP_STREAM, MESSAGE_STREAM].find((each) => each.path === kindPath);
@@ -111,6 +117,21 @@ export class RaftHandler {
       httpError(exchange, 404, "invalid path", headers);
       return;
     }
+    const from = this.#admittedMember(exchange, idText, headers);
+    if (from !== undefined) await this.#open(from, kind, exchange, headers);
+  }
+
+  async #database(exchange: HttpExchange): Promise<void> {
+    if (!isMethod(exchange, "GET")) return;
+    const headers = { [DATABASE_BYTES_HEADER]: DATABASE_REFUSED, ...clusterHeader(this.#parts.local) };
+    if (!this.#isCompatible(exchange, headers)) return;
+    const from = this.#admittedMember(exchange, shortened(exchange.header("x-server-from") ?? ""), headers);
+    if (from !== undefined) await this.copies.send(from, exchange, headers);
+  }
+
+  /** The sender, if it is a member and means this one; else the refusal was answered. */
+  #admittedMember(exchange: HttpExchange, idText: string, headers: Record<string, string>): bigint | undefined {
+    const { logger, local, server } = this.#parts;
     const fields = {
       "local-member-id": idHex(local.memberId),
       "remote-peer-id-stream-handler": idHex(local.memberId),
@@ -121,12 +142,12 @@ export class RaftHandler {
     if (from === undefined) {
       logger.warn("failed to parse path into ID", { ...fields, path: idText });
       httpError(exchange, 404, "invalid from", headers);
-      return;
+      return undefined;
     }
     if (server.isRemoved(from)) {
       logger.warn("rejected stream from remote peer because it was removed", fields);
       httpError(exchange, 410, "removed member", headers);
-      return;
+      return undefined;
     }
     // DIVERGES: etcd says this only of senders that it knows. A member that was replaced before its first entry knows none, and nobody tells it of its removal.
     const to = exchange.header("x-raft-to") ?? "";
@@ -138,13 +159,13 @@ export class RaftHandler {
       if (urls !== "") this.#parts.addRemote(from, urls.split(","));
       if (!isForOther) logger.warn("failed to find remote peer in cluster", fields);
       httpError(exchange, 404, "error sender not found", headers);
-      return;
+      return undefined;
     }
     if (isForOther) {
       httpError(exchange, 412, "to field mismatch", headers);
-      return;
+      return undefined;
     }
-    await this.#open(from, kind, exchange, headers);
+    return from;
   }
 
   async #open(id: bigint, kind: StreamKind, exchange: HttpExchange, headers: Record<string, string>): Promise<void> {

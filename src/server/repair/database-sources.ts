@@ -90,20 +90,11 @@ async function requireUndisputed(
     throw new RepairRefusal(`its hash at revision ${own.hashRevision} differs from another voter's`);
 }
 
-async function download(environment: RepairEnvironment, owner: Owner, { clientURLs }: Member): Promise<void> {
-  let failure: unknown = new RepairRefusal("it has no client URL");
-  for (const endpoint of clientURLs) {
-    try {
-      return await environment.withPeerDatabase(endpoint, async (database) => {
-        if (database.clusterId !== owner.clusterId) throw new RepairRefusal(`${endpoint} leads to another cluster`);
-        await makeRoom(environment, database.sizeBytes);
-        await writeStaged(environment, withoutChecksum(database.chunks()));
-      });
-    } catch (error) {
-      failure = error;
-    }
-  }
-  throw failure;
+function download(environment: RepairEnvironment, owner: Owner, source: Member): Promise<void> {
+  return environment.withPeerDatabase(source, owner, async (database) => {
+    await makeRoom(environment, database.sizeBytes);
+    await writeStaged(environment, withoutChecksum(database.chunks()));
+  });
 }
 
 /** Index and term repeat after a restore or an empty restart. The anchor shows that the archive holds this very log. */

@@ -1,13 +1,21 @@
 /** Everything outside its process that a repair uses. Real: `node-repair.ts`. Simulated: `test/sim/repair`. */
 import type { ArchivedDatabase, ArchiveQuery } from "../../backup/repair/archived-database.ts";
+import type { Member } from "../../core/membership/member.ts";
 import type { DataDir } from "../../storage/data-dir.ts";
 import type { JoinEnvironment } from "../join/join-environment.ts";
 import type { PeerRequests } from "../peer-transport.ts";
 
-export interface PeerDatabase {
+export type DatabaseSource = Pick<Member, "id" | "peerURLs" | "clientURLs">;
+
+/** The member that is being repaired. */
+export interface DatabaseOwner {
+  readonly memberId: bigint;
   readonly clusterId: bigint;
+}
+
+export interface PeerDatabase {
   readonly sizeBytes: number;
-  /** etcd's Snapshot call, with the SHA-256 at its end. A chunk is valid until the next one is requested. */
+  /** The database, with its SHA-256 at its end. A chunk is valid until the next one is requested. */
   chunks(): AsyncIterable<Uint8Array>;
 }
 
@@ -25,8 +33,15 @@ export interface RepairEnvironment extends JoinEnvironment {
   /** Aborted when the server is closed. */
   readonly closed: Pick<AbortSignal, "throwIfAborted">;
   readonly hashKv: PeerRequests["hashKv"];
-  /** Calls `use` with a connection to this client URL. */
-  withPeerDatabase<T>(endpoint: string, use: (database: PeerDatabase) => Promise<T>): Promise<T>;
+  /**
+   * Calls `use` with the database of `source`, which is of the owner's cluster: from its peer port, or from the client
+   * port of etcd or an earlier release. After a failure it may call `use` again, for another URL.
+   */
+  withPeerDatabase<T>(
+    source: DatabaseSource,
+    owner: DatabaseOwner,
+    use: (database: PeerDatabase) => Promise<T>,
+  ): Promise<T>;
   /** Undefined without --backup-url. */
   readonly backup: RepairArchive | undefined;
 }

@@ -6,6 +6,7 @@ import { MemberRemovedError } from "../../net/peer/peer-error.ts";
 import type { PeerServer } from "../../net/peer/peer-server.ts";
 import { LeaseTimeToLiveRequest } from "../../proto/generated/rpc.ts";
 import type { RunningMember } from "../running-member.ts";
+import { openDatabaseCopy } from "../snapshot/database-copy.ts";
 
 /** `running`: known by the time that anybody can ask. */
 export function peerServer(running: () => RunningMember): PeerServer {
@@ -17,6 +18,7 @@ export function peerServer(running: () => RunningMember): PeerServer {
     members: () => running().member.state.cluster.members(),
     tokenClaim: () => tokenClaim(running().member.config),
     saveDatabase: (index, chunks) => running().member.snapshotFiles.databases.receive(index, chunks),
+    openDatabase: () => openDatabaseCopy(running().member),
     versions: () => running().member.state.versions(),
     // DIVERGES: with authentication on, etcd wants an administrator's token here. One who is known by a certificate has none, and a follower could not pass
     // his request on. The token would protect nothing either: whoever is let in at this port can propose anything.

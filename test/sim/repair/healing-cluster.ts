@@ -112,13 +112,7 @@ export class HealingCluster extends RepairCluster {
       archive: undefined,
       backup: undefined,
       hashKv: (...args) => requests.hashKv(...args),
-      withPeerDatabase: async (endpoint, use) => {
-        const { clusterId, bytes } = await this.joins.snapshot(node, endpoint);
-        async function* chunks(): AsyncGenerator<Uint8Array> {
-          yield bytes;
-        }
-        return use({ clusterId, sizeBytes: bytes.length, chunks });
-      },
+      withPeerDatabase: async (source, owner, use) => use(await this.joins.database(node, source, owner)),
     };
   }
 

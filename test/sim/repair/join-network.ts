@@ -4,7 +4,9 @@ import type { PeerState } from "../../../src/core/membership/bootstrap-step.ts";
 import { tokenClaim } from "../../../src/core/membership/cluster-recognition.ts";
 import { createMember, memberId } from "../../../src/core/membership/member.ts";
 import type { ClusterAdmin, EmptyMember, JoinPeers } from "../../../src/server/join/join-environment.ts";
+import type { DatabaseOwner, DatabaseSource, PeerDatabase } from "../../../src/server/repair/repair-environment.ts";
 import type { RunningMember } from "../../../src/server/running-member.ts";
+import { openDatabaseCopy } from "../../../src/server/snapshot/database-copy.ts";
 import type { SimulatedCluster } from "../cluster.ts";
 import type { SimulatedNode } from "../node.ts";
 import type { ProcessClock } from "../process-clock.ts";
@@ -71,14 +73,21 @@ export class JoinNetwork {
     };
   }
 
-  /** etcd's Snapshot call, in one piece. */
-  snapshot(node: SimulatedNode, endpoint: string): Promise<{ clusterId: bigint; bytes: Uint8Array }> {
-    return this.#request(node, node.name, endpoint, async ({ running }) => {
-      if (!running?.member.isPublished) throw new Error("not serving");
-      const snapshot = await running.maintenance.snapshot();
-      const pieces: Uint8Array[] = [];
-      for await (const piece of snapshot.pieces) pieces.push(piece.slice());
-      return { clusterId: running.member.clusterId, bytes: Buffer.concat([...pieces, snapshot.digest()]) };
+  /** The database from the source's peer port, in one chunk. */
+  database(node: SimulatedNode, source: DatabaseSource, owner: DatabaseOwner): Promise<PeerDatabase> {
+    return this.#request(node, node.name, source.peerURLs[0]!, async ({ running }) => {
+      if (running === undefined) throw new Error("connection refused");
+      const { member } = running;
+      if (member.clusterId !== owner.clusterId) throw new Error("cluster ID mismatch");
+      if (member.state.cluster.member(owner.memberId) === undefined) throw new Error("error sender not found");
+      if (member.memberId !== source.id) throw new Error("to field mismatch");
+      const copy = await openDatabaseCopy(member);
+      const received: Uint8Array[] = [];
+      for await (const chunk of copy.chunks) received.push(chunk.slice());
+      async function* chunks(): AsyncGenerator<Uint8Array> {
+        yield Buffer.concat(received);
+      }
+      return { sizeBytes: copy.sizeBytes, chunks };
     });
   }
 

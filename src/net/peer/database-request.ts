@@ -1,0 +1,67 @@
+/** Asks a member for its database: the receiving end of `database-copies.ts`. */
+import { idHex, utf8Text } from "../../base/bytes.ts";
+import type { Member } from "../../core/membership/member.ts";
+import type { Clock } from "../../io/clock.ts";
+import { DATABASE_BYTES_HEADER, DATABASE_PATH, DATABASE_STALL_MS } from "./database-copies.ts";
+import { DialError, type PeerDialer } from "./dialer.ts";
+import { type LocalPeer, requestHeaders } from "./peer-headers.ts";
+import { watchedChunks } from "./stall-watch.ts";
+
+const REFUSAL_BYTES_MAX = 4096;
+
+export interface DatabaseRequest {
+  /** Closing it ends the transfer. */
+  readonly dialer: PeerDialer;
+  readonly clock: Clock;
+  readonly local: LocalPeer;
+  readonly source: Pick<Member, "id" | "peerURLs">;
+  /** For the head of the response. */
+  readonly timeoutMs: number;
+}
+
+export interface ArrivingDatabase {
+  /** Without the checksum. */
+  readonly sizeBytes: number;
+  /** With the SHA-256 at the end, which the caller verifies. */
+  chunks(): AsyncIterable<Uint8Array>;
+}
+
+/**
+ * From the first peer URL that gives it. Undefined if the member, or a proxy before it, knows no such request. Rejects
+ * with DialError if it refuses or cannot be reached.
+ */
+export async function requestDatabase(request: DatabaseRequest): Promise<ArrivingDatabase | undefined> {
+  let failure = new DialError("it has no peer URL");
+  for (const url of request.source.peerURLs) {
+    try {
+      return await requestAt(url, request);
+    } catch (error) {
+      if (!(error instanceof DialError)) throw error;
+      failure = error;
+    }
+  }
+  throw failure;
+}
+
+async function requestAt(url: string, request: DatabaseRequest): Promise<ArrivingDatabase | undefined> {
+  const { dialer, clock, local, source, timeoutMs } = request;
+  const headers = { ...requestHeaders(local), "X-Raft-To": idHex(source.id) };
+  const dialed = dialer.dial({ method: "GET", url: url + DATABASE_PATH, headers, body: undefined });
+  const timer = clock.setTimer(timeoutMs, () => dialed.abort("request timed out"));
+  try {
+    const response = await dialed.response;
+    const size = response.header(DATABASE_BYTES_HEADER);
+    const body = response.chunks?.();
+    if (size === undefined || body === undefined) {
+      dialed.abort("the request is unknown");
+      return undefined;
+    }
+    if (response.status !== 200 || !/^[0-9]{1,15}$/.test(size))
+      throw new DialError(`it refuses its database: ${utf8Text(await response.body(REFUSAL_BYTES_MAX)).trimEnd()}`);
+    const onStall = (): void => dialed.abort("the transfer of the database has stalled");
+    const chunks = watchedChunks(body, { clock, limitMs: DATABASE_STALL_MS, onStall });
+    return { sizeBytes: Number(size), chunks: () => chunks };
+  } finally {
+    timer.cancel();
+  }
+}
