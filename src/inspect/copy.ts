@@ -9,6 +9,7 @@ import { op } from "../client/kv/operation.ts";
 import { compare } from "../client/kv/transaction.ts";
 import { decodeValue, isKubernetesObject } from "../kubernetes/decode.ts";
 import { ConflictError } from "./guarded-writes.ts";
+import { separatorWarning } from "./prefix-move.ts";
 import { coveredParts, type KeySpan, keySpan, prefixSpan } from "./source/key-span.ts";
 import type { Cancellable, Entry, ReadOptions, Source } from "./source/source.ts";
 
@@ -59,7 +60,7 @@ export async function planCopy(cluster: Source, options: CopyOptions, { signal }
     const sides = { before: existing.get(latin1(key)), after };
     return { key, ...sides, ...verdict(sides, isRename) };
   });
-  const warnings: string[] = [];
+  const warnings = items.flatMap(({ after }) => separatorWarning({ from, to, key: after.key }) ?? []).slice(0, 1);
   if (items.some(({ after }) => after.lease !== 0n)) warnings.push("Keys with a lease keep it, and expire with it.");
   const { length } = batches(items);
   if (length > 1) warnings.push(`This takes ${length} transactions, so clients can see it half done.`);

@@ -99,6 +99,28 @@ test("the current cluster's snapshots stay, and so does a rejected history that 
   assert.deepEqual(left(), [SECOND, THIRD, snapshots]);
 });
 
+test("the plan names the writes of which it removes the only copy", async (t) => {
+  const rejected = await line(t, [{}, { relation: "rejected" }]);
+  assert.match((await rejected.prune()).stdout, /set aside for .*\n +Warning: .*only copy of its own writes/);
+  const guessed = await line(t, [{ isUncertain: true }]);
+  assert.match((await guessed.prune("--history=c1")).stdout, /Warning: .*may remove the only copy/);
+  for (const lost of [0, 2]) {
+    const { store, prune } = await line(t);
+    const writer = new StoreWriter(store);
+    const { end } = (await writer.outlines()).at(-1)!;
+    const restored = "20270101T170000Z-c4-log-00000004";
+    await writer.putNote(restored, "0000000003-00000000.note", {
+      kind: "origin",
+      sequence: 3,
+      claims: [{ history: THIRD, end, relation: "ancestor", lapsesOn: "object" }],
+      parent: { history: THIRD, index: end.index - lost, revision: end.revision - lost },
+    });
+    await addBase(store, restored);
+    const warnings = (await prune()).stdout.match(/only copy.*/g);
+    assert.deepEqual(warnings, lost === 0 ? null : ["only copy of revisions 8 to 9"]);
+  }
+});
+
 test("a log stays until its cluster has missed two heartbeats", async () => {
   const store = new MemoryStore();
   await writeLine(store);

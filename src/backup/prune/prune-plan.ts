@@ -1,7 +1,7 @@
 /** Decides which histories of an archive can be removed, and in which order. Pure. */
 import { assert } from "../../base/assert.ts";
 import { comparePositions } from "../archive/object-names.ts";
-import { type Lineage, lineageOf } from "../lineage/lineage.ts";
+import { type Lineage, lineageOf, lineOf, parentOf, withTwins } from "../lineage/lineage.ts";
 import type { Outline } from "../lineage/outline.ts";
 
 /** Two heartbeats. Until its next one, an idle cluster looks like a stopped one. */
@@ -19,6 +19,8 @@ export interface Verdict {
   readonly id: string;
   readonly action: "remove" | "keep";
   readonly reason: string;
+  /** Of a removal: the writes that are lost with it. */
+  readonly warning?: string | undefined;
 }
 
 /** Removals come first. After each of them, in order, the archive still has the same single head. */
@@ -32,11 +34,35 @@ export function planPrune(lineage: Lineage, rules: PruneRules): Verdict[] {
   for (;;) {
     const next = [...verdicts.keys()].find(canGo);
     if (next === undefined) break;
-    removals.push(verdicts.get(next)!);
+    removals.push({ ...verdicts.get(next)!, warning: lossOf(lineage, next) });
     verdicts.delete(next);
   }
   const link = keep("it links an earlier history to the newest state");
   return [...removals, ...[...verdicts.values()].map((each) => (each.action === "keep" ? each : { ...each, ...link }))];
+}
+
+/** Names the writes of a history that the newest state does not descend from. */
+function lossOf(lineage: Lineage, { id, end }: Outline): string | undefined {
+  const line = lineOf(lineage, lineage.heads[0]!);
+  const own = withTwins(lineage, id);
+  const restoredAt = lineage.outlines
+    .filter((each) => line.includes(each.id))
+    .flatMap((each) => parentOf(each) ?? [])
+    .flatMap(({ history, revision }) => (own.includes(history) ? revision : []));
+  if (restoredAt.length > 0) {
+    const revision = Math.max(...restoredAt);
+    return revision < end.revision
+      ? `it was restored at revision ${revision}, so this removes the only copy of revisions ${revision + 1} to ${end.revision}`
+      : undefined;
+  }
+  if (!line.includes(id))
+    return "the newest history does not continue it, so this removes the only copy of its own writes";
+  const isContinued = lineage.links.some(
+    ({ history, isInForce, isUncertain }) => history === id && isInForce && !isUncertain,
+  );
+  return isContinued
+    ? undefined
+    : "nothing proves that another history has its writes, so this may remove the only copy";
 }
 
 function keep(reason: string): Omit<Verdict, "id"> {

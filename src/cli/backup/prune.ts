@@ -37,9 +37,10 @@ export async function prune({ environment, stdout }: CommandSurroundings, invoca
       const history = catalog.histories.find(({ id }) => id === verdict.id);
       return { ...verdict, bytes: history?.bytes, end: history?.end };
     });
-    const lines = histories.flatMap(({ id, action, reason, bytes = 0, end }) => [
+    const lines = histories.flatMap(({ id, action, reason, warning, bytes = 0, end }) => [
       `${action.padEnd(8)}${id}${end === undefined ? "" : `, ${humanBytes(bytes)}, until ${pointText(end)}`}`,
       `${"".padEnd(8)}${reason}`,
+      ...(warning === undefined ? [] : [`${"".padEnd(8)}Warning: ${warning}`]),
     ]);
     let removed = { objects: 0, bytes: 0 };
     if (pruning.removals.length === 0) lines.push("There is nothing to remove.");

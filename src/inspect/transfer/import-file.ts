@@ -1,9 +1,11 @@
 /** An import file that was read to its end and checked. It is read once, so a pipe works, and later edits have no effect. */
+
 import { createHash } from "node:crypto";
 import { compareBytes, concatBytes, EMPTY_BYTES, sharedPrefixLength } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
+import { separatorWarning } from "../prefix-move.ts";
 import type { ScanOptions } from "../source/scan.ts";
 import { type Chunks, lineError } from "./file-text.ts";
 import { RecordSpool } from "./record-spool.ts";
@@ -25,6 +27,7 @@ export class ImportFile {
   readonly #spool = new RecordSpool();
   #lastKey = EMPTY_BYTES;
   #isSorted = true;
+  #moveWarning: string | undefined;
 
   private constructor() {}
 
@@ -49,8 +52,13 @@ export class ImportFile {
     return this.#reader.prefix;
   }
 
+  /** The highest revision of its cluster that the file names; 0 if it names none. */
+  get revision(): number {
+    return this.#reader.revision;
+  }
+
   get warnings(): readonly string[] {
-    return [...this.#reader.warnings];
+    return [...this.#reader.warnings, ...(this.#moveWarning === undefined ? [] : [this.#moveWarning])];
   }
 
   /** In the file's order, with the new prefix. Each batch fits a transaction. */
@@ -83,7 +91,9 @@ export class ImportFile {
     const { line, key, value, isLeased } = record;
     if (sharedPrefixLength(key, fromPrefix) < fromPrefix.length)
       throw lineError(line, `${terminalText(key)} does not start with ${terminalText(fromPrefix)}`);
-    return { line, key: concatBytes([toPrefix, key.subarray(fromPrefix.length)]), value, isLeased };
+    const moved = concatBytes([toPrefix, key.subarray(fromPrefix.length)]);
+    this.#moveWarning ??= separatorWarning({ from: fromPrefix, to: toPrefix, key });
+    return { line, key: moved, value, isLeased };
   }
 
   #checked(record: KeyRecord): KeyRecord {

@@ -127,3 +127,30 @@ test("an export of a damaged source is not imported", async () => {
   const damaged = Object.assign(new ClusterSource(client), { damage: "wrong checksum" });
   await assert.rejects(plan(await exported("/config/", "json", damaged)), /damaged.*wrong checksum/);
 });
+
+test("the plan warns if the new prefix loses or doubles a slash", async () => {
+  const warnings = async (from: string, to: string): Promise<string> =>
+    (await plan(record("/config/app", "1"), { fromPrefix: utf8(from), toPrefix: utf8(to) })).warnings.join();
+  assert.match(await warnings("/config/", "/staging"), /^\/config\/app becomes \/stagingapp, /);
+  assert.match(await warnings("/config", "/staging/"), /^\/config\/app becomes \/staging\/\/app, /);
+  assert.match(await warnings("", "/staging/"), /becomes \/staging\/\/config\/app, /);
+  for (const [from, to] of [
+    ["/config/", "/staging/"],
+    ["/config", "/staging"],
+    ["/config/", ""],
+    ["", "/staging"],
+  ])
+    assert.equal(await warnings(from!, to!), "");
+});
+
+test("the plan warns if Kubernetes objects get lower resource versions", async () => {
+  const pod = record("/registry/pods/a/b", '{"apiVersion":"v1","kind":"Pod","metadata":{"name":"b","uid":"u"}}');
+  const warnings = async (revision: number, key = pod): Promise<string> => {
+    const header = JSON.stringify({ format: "etcd-ts-export", version: 1, revision, prefix: "/" });
+    return (await plan(`${header}\n${key}{"end":true,"count":1}\n`)).warnings.join();
+  };
+  assert.match(await warnings(900_000), /resource versions go down: the file is from revision 900000/);
+  assert.match((await plan(pod)).warnings.join(), /resource versions may go down/);
+  assert.doesNotMatch(await warnings(1), /resource versions/);
+  assert.equal(await warnings(900_000, record("/plain", "1")), "");
+});

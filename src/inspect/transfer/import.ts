@@ -76,7 +76,7 @@ export async function planImport(
   }
   const { add, change, skip } = tally.counts;
   const counts = { add, change, skip, unchanged: file.count - add - change - skip };
-  const warnings = [...file.warnings, ...tally.warnings()];
+  const warnings = [...file.warnings, ...tally.warnings({ fileRevision: file.revision, clusterRevision })];
   return { file, leases, clusterRevision, counts, largestWrite: tally.largestWrite, warnings };
 }
 
@@ -154,7 +154,7 @@ class Tally {
     this.#hasObjects = uid !== "" || encryption !== undefined;
   }
 
-  warnings(): string[] {
+  warnings({ fileRevision, clusterRevision }: Record<"fileRevision" | "clusterRevision", number>): string[] {
     const { skip } = this.counts;
     const warnings: [boolean, string][] = [
       [skip > 0, `${skip} key(s) had a lease and are skipped; --leases=detach writes them without it`],
@@ -163,6 +163,13 @@ class Tally {
       [
         this.#hasObjects,
         "Kubernetes objects are written without admission control and without the checks of undelete and revert",
+      ],
+      [
+        this.#hasObjects && (fileRevision === 0 || fileRevision > clusterRevision),
+        (fileRevision === 0
+          ? "if the objects are from another cluster, their resource versions may go down"
+          : `resource versions go down: the file is from revision ${fileRevision}, and the cluster is at ${clusterRevision}`) +
+          ". Restart the API servers, controllers and kubelets that knew the objects, or they keep stale caches",
       ],
     ];
     return warnings.filter(([applies]) => applies).map(([, text]) => text);

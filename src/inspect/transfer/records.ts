@@ -33,6 +33,8 @@ export class RecordReader {
   count = 0;
   /** Of an export, once its header is read. */
   prefix: Uint8Array | undefined;
+  /** The highest revision of its cluster that the file names; 0 if it names none. */
+  revision = 0;
   readonly warnings: Set<string> = new Set();
   #lastLine = 0;
   #isEnded = false;
@@ -81,6 +83,7 @@ export class RecordReader {
         `the export has version "${shown(fields["version"])}", and this release reads version ${EXPORT_VERSION}`,
       );
     this.prefix = bytesField(record, "prefix");
+    this.revision = Number(shown(fields["revision"])) || 0;
     if (shown(fields["partial"]) === "true") this.warnings.add("the export has only the keys that its user could read");
   }
 
@@ -99,6 +102,7 @@ export class RecordReader {
     requireKnownFields(record, KV_FIELDS);
     // Go leaves out an empty value.
     const value = "value" in fields ? base64Field(record, "value") : EMPTY_BYTES;
+    this.revision = Math.max(this.revision, Number(shown(fields["mod_revision"])) || 0);
     this.#kvs.count++;
     this.#kvs.hasValue ||= "value" in fields;
     return { line, key: base64Field(record, "key"), value, isLeased: isLeased(record) };

@@ -3,7 +3,7 @@ import { decodeValue } from "../../kubernetes/decode.ts";
 import { type Document, valueAt, without } from "../../kubernetes/document.ts";
 import { inServedVersion } from "../../kubernetes/served-version.ts";
 import type { UndeletePlan } from "./plan.ts";
-import { ADMISSION_WARNING, type PlanItem } from "./rules.ts";
+import { ADMISSION_WARNING, ALLOCATION_WARNING, type PlanItem } from "./rules.ts";
 
 export interface Manifests {
   readonly objects: readonly Document[];
@@ -55,7 +55,7 @@ export function manifestsOf(plan: UndeletePlan): Manifests {
       });
     else if (!owners.some(({ uid, isController }) => isController && uids.has(uid))) objects.push(manifestOf(item));
   }
-  const warnings = plan.warnings.filter((warning) => warning !== ADMISSION_WARNING);
+  const warnings = plan.warnings.filter((warning) => warning !== ADMISSION_WARNING && warning !== ALLOCATION_WARNING);
   for (const { object } of items.filter(({ hasTakenAllocation }) => hasTakenAllocation))
     warnings.push(`${object.key} gets a new cluster IP and new node ports, because one of them is taken`);
   return { objects: objects.filter((object) => !isGenerated(object)), failures, warnings };

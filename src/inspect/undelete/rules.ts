@@ -47,6 +47,10 @@ const OWNER_DEPTH_MAX = 100;
 const UNKNOWN_CLUSTER: LiveState = { objects: new Map(), services: [], encryptions: new Set() };
 export const ADMISSION_WARNING = "writing to etcd keeps the objects' UIDs but bypasses admission control";
 
+export const ALLOCATION_WARNING: string =
+  "the Services' node ports and cluster IPs are not reserved until the API server's next repair, within 3 minutes; " +
+  "create no Service until then, or it may get the same ones";
+
 const refuse = (reason: string): Verdict => ({ action: "refuse", reason });
 
 /** One item for each absent key, in the order of writing. Without `live`, only values are checked. */
@@ -181,10 +185,15 @@ class Judge {
 
 /** What writing these keys does not bring back, and what could not be checked. */
 export function warningsFor(items: readonly PlanItem[]): string[] {
-  const objects = items.filter(({ action, object }) => action === "restore" && object.path).map(({ object }) => object);
+  const restored = items.filter(({ action, object }) => action === "restore" && object.path);
+  const objects = restored.map(({ object }) => object);
   const has = (resource: RegExp): boolean => objects.some(({ path }) => resource.test(path!.resource));
   const warnings: [boolean, string][] = [
     [objects.length > 0, ADMISSION_WARNING],
+    [
+      restored.some(({ object, hasTakenAllocation }) => object.allocations.length > 0 && !hasTakenAllocation),
+      ALLOCATION_WARNING,
+    ],
     [has(/^persistentvolume(claim)?s$/), "volumes that were deleted do not return, nor does their data"],
     [
       has(/^ingresses$/) || objects.some((each) => each.isLoadBalancer),

@@ -195,3 +195,17 @@ test("another --etcd-prefix is detected, and an encrypted namespace needs a revi
   await assert.rejects(plan({ namespace: "shop" }), /is encrypted/);
   assert.deepEqual(actions(await plan({ namespace: "shop" }, revision)), ["restore /tenant/namespaces/shop"]);
 });
+
+test("writing a Service back warns that its node port is not reserved; its export and a headless one do not", async () => {
+  const services = {
+    "services/specs/shop/web": service({ ports: [{ nodePort: 30080 }] }),
+    "services/specs/shop/headless": service({ clusterIP: "None" }),
+  };
+  const revision = await put(services);
+  await remove(services);
+  const planned = (name: string): Promise<UndeletePlan> =>
+    plan({ key: utf8(`/registry/services/specs/shop/${name}`) }, revision);
+  assert.match((await planned("web")).warnings.join(), /node ports .* not reserved/);
+  assert.deepEqual(manifestsOf(await planned("web")).warnings, []);
+  assert.doesNotMatch((await planned("headless")).warnings.join(), /node port/);
+});
