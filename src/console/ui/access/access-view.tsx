@@ -4,7 +4,7 @@ import type { VNode } from "preact";
 import { terminalText } from "../../../base/text/terminal-text.ts";
 import type { Access, ParamsOf } from "../../protocol.ts";
 import { DialogButton } from "../components/controls.tsx";
-import { Badge, Card, Name, type Parent, Table } from "../components/layout.tsx";
+import { Badge, Card, type Parent, Table } from "../components/layout.tsx";
 import { Empty, Pending } from "../components/states.tsx";
 import { counted } from "../format.ts";
 import { useRead, useSession } from "../state/calls.ts";
@@ -75,11 +75,7 @@ function UserCard({ users, roles }: Access): VNode {
           columns={[
             {
               title: "User",
-              cell: ({ name }) => (
-                <strong class="clip member" title={name}>
-                  {terminalText(name)}
-                </strong>
-              ),
+              cell: ({ name }) => <strong class="whole account">{terminalText(name)}</strong>,
             },
             { title: "Roles", kind: "wide", cell: (user) => <UserRoles {...user} /> },
             allowWrites && { title: "Actions", cell: (user) => <UserActions {...user} allRoles={roles} /> },
@@ -96,9 +92,7 @@ function UserRoles({ name: user, roles }: User): VNode {
     <div class="chips">
       {roles.map((role) => (
         <div key={role} class="badge plain">
-          <span class="clip" title={role}>
-            {terminalText(role)}
-          </span>
+          <span class="whole">{terminalText(role)}</span>
           <RemoveButton verb="Revoke" subject={`${role} from ${user}`} change={{ action: "revokeRole", user, role }}>
             The user loses this role's permissions at once.
           </RemoveButton>
@@ -153,11 +147,7 @@ function RoleCard({ roles, users }: Access): VNode {
           columns={[
             {
               title: "Role",
-              cell: ({ name }) => (
-                <strong class="clip member" title={name}>
-                  {terminalText(name)}
-                </strong>
-              ),
+              cell: ({ name }) => <strong class="whole account">{terminalText(name)}</strong>,
             },
             { title: "Permissions", kind: "wide", cell: (role) => <Permissions {...role} /> },
             allowWrites && { title: "Actions", cell: ({ name }) => <RoleActions role={name} users={users} /> },
@@ -175,7 +165,7 @@ function Permissions({ name, permissions }: Access["roles"][number]): VNode {
     <div class="lines">
       {permissions.map(({ access, keys, from, to }) => (
         <div key={keys} class="row">
-          <Name text={keys} />
+          <span class="mono whole grow">{terminalText(keys)}</span>
           <Badge tone={access === "read" ? "plain" : "info"}>{access}</Badge>
           <RemoveButton
             verb="Revoke"
