@@ -91,6 +91,8 @@ export interface ServerConfig extends Partial<OwnSettings> {
   readonly preVote: boolean;
   readonly autoCompaction: AutoCompactionConfig;
   readonly maxLearners: number;
+  /** With `write-only-skip-check` or `write-only-drop-data` among them, a start may drop keys of the v2 API. */
+  readonly v2Deprecation?: readonly string[];
 
   // security
   readonly clientTls: TlsConfig;

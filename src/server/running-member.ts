@@ -30,6 +30,7 @@ import { maintenanceJobs } from "./upkeep/auto-maintenance.ts";
 import { DataDirWatch } from "./upkeep/data-dir-watch.ts";
 import { BlameFile } from "./upkeep/space/blame-file.ts";
 import { QuotaAlarm } from "./upkeep/space/quota-alarm.ts";
+import { checkV2Keys } from "./v2-check.ts";
 
 export interface RunningMember extends MemberServices, WithSecondOpinionPolicy {
   readonly member: Member;
@@ -87,6 +88,7 @@ export async function runMember(
   let backup: PreparedBackup | undefined;
   let audit: AuditLog | undefined;
   try {
+    if (isRestarted) await checkV2Keys(environment, database.backend, raft.storage);
     if (config.auditLogPath !== "") {
       audit = new AuditLog(config, machine);
       await audit.open();

@@ -66,6 +66,7 @@ function draftFromValues(values: ReadonlyMap<string, DocumentValue>, flags: Flag
   const discovers = draft.discoverySrv !== "" || draft.discovery.endpoints.length > 0;
   draft.initialCluster = initialClusterOf(flags);
   if (discovers && draft.initialCluster === initialCluster) draft.initialCluster = "";
+  draft.v2Deprecation = String(draft.v2Deprecation).split(",").filter(Boolean);
   if (draft.initialClusterState === "") draft.initialClusterState = "new";
   if (draft.selfSignedCertValidity === 0) draft.selfSignedCertValidity = 1;
   // No flags say these.

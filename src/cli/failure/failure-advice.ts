@@ -136,6 +136,11 @@ function refusals(config: ServerConfig): (Advice & { readonly text: RegExp })[] 
       step: `if \`etcdctl doctor\` finds that the others agree and have a quorum, run ${moveAside(config, "damaged")}, and start it with \`${JOIN} --join-replace\``,
     },
     {
+      text: /^detected disallowed custom content in v2store/,
+      cause: "the data directory has keys of the v2 API",
+      step: "start the previous etcd on it with --enable-v2, copy the keys that you need to v3, and delete them. To drop them instead, add `--v2-deprecation=write-only-drop-data`",
+    },
+    {
       text: /^auth: invalid auth/,
       cause: "--auth-token is invalid",
       step: "use `--auth-token=simple`, or `--auth-token=jwt,sign-method=RS256,priv-key=KEY_FILE` with a readable PEM key",

@@ -3,7 +3,7 @@ import { messageToJson } from "../json.ts";
 import { type FieldInfo, type Fields, type Init, type JsonObject, type MessageCodec } from "../message-codec.ts";
 import { Reader } from "../reader.ts";
 import { allocate } from "../slab.ts";
-import { putBig, putText, sizeOfBig, sizeOfText } from "../writer.ts";
+import { putBig, putInt64, putText, sizeOfBig, sizeOfInt64, sizeOfText } from "../writer.ts";
 
 /** The message `etcdserverpb.Metadata`. */
 export interface Metadata {
@@ -97,10 +97,14 @@ export interface V2Request {
   method: string;
   path: string;
   value: string;
+  dir: boolean;
+  prevValue: string;
+  prevIndex: number;
+  recursive: boolean;
 }
 
 function zeroV2Request(): V2Request {
-  return { id: 0n, method: "", path: "", value: "" };
+  return { id: 0n, method: "", path: "", value: "", dir: false, prevValue: "", prevIndex: 0, recursive: false };
 }
 
 export function sizeOfV2Request(m: V2Request | Init<V2Request>): number {
@@ -113,11 +117,27 @@ export function sizeOfV2Request(m: V2Request | Init<V2Request>): number {
   if (v3) n += 1 + sizeOfText(v3);
   const v4 = m.value;
   if (v4) n += 1 + sizeOfText(v4);
+  const v5 = m.dir;
+  if (v5) n += 2;
+  const v6 = m.prevValue;
+  if (v6) n += 1 + sizeOfText(v6);
+  const v7 = m.prevIndex;
+  if (v7) n += 1 + sizeOfInt64(v7);
+  const v12 = m.recursive;
+  if (v12) n += 2;
   return n;
 }
 
 /** Writes the message so that it ends before `at`; returns where it starts. */
 export function putV2Request(m: V2Request | Init<V2Request>, b: Uint8Array, at: number): number {
+  const v12 = m.recursive;
+  if (v12) { b[--at] = 1; b[--at] = 96; }
+  const v7 = m.prevIndex;
+  if (v7) { at = putInt64(b, at, v7); b[--at] = 56; }
+  const v6 = m.prevValue;
+  if (v6) { at = putText(b, at, v6); b[--at] = 50; }
+  const v5 = m.dir;
+  if (v5) { b[--at] = 1; b[--at] = 40; }
   const v4 = m.value;
   if (v4) { at = putText(b, at, v4); b[--at] = 34; }
   const v3 = m.path;
@@ -147,6 +167,18 @@ export function readV2Request(r: Reader, into?: V2Request): V2Request {
       case 34:
         m.value = r.text();
         break;
+      case 40:
+        m.dir = r.bool();
+        break;
+      case 50:
+        m.prevValue = r.text();
+        break;
+      case 56:
+        m.prevIndex = r.uint64();
+        break;
+      case 96:
+        m.recursive = r.bool();
+        break;
       default:
         r.skip(tag);
     }
@@ -159,6 +191,10 @@ const fieldsOfV2Request: readonly FieldInfo[] = [
   { number: 2, name: "method", jsonName: "method", property: "method", kind: "string", repeated: false, big: false, oneof: undefined, enum: undefined, message: undefined },
   { number: 3, name: "path", jsonName: "path", property: "path", kind: "string", repeated: false, big: false, oneof: undefined, enum: undefined, message: undefined },
   { number: 4, name: "value", jsonName: "value", property: "value", kind: "string", repeated: false, big: false, oneof: undefined, enum: undefined, message: undefined },
+  { number: 5, name: "dir", jsonName: "dir", property: "dir", kind: "bool", repeated: false, big: false, oneof: undefined, enum: undefined, message: undefined },
+  { number: 6, name: "prevValue", jsonName: "prevValue", property: "prevValue", kind: "string", repeated: false, big: false, oneof: undefined, enum: undefined, message: undefined },
+  { number: 7, name: "prevIndex", jsonName: "prevIndex", property: "prevIndex", kind: "uint64", repeated: false, big: false, oneof: undefined, enum: undefined, message: undefined },
+  { number: 12, name: "recursive", jsonName: "recursive", property: "recursive", kind: "bool", repeated: false, big: false, oneof: undefined, enum: undefined, message: undefined },
 ];
 
 export const V2Request: MessageCodec<V2Request> = {
@@ -171,6 +207,10 @@ export const V2Request: MessageCodec<V2Request> = {
       method: init.method ?? "",
       path: init.path ?? "",
       value: init.value ?? "",
+      dir: init.dir ?? false,
+      prevValue: init.prevValue ?? "",
+      prevIndex: init.prevIndex ?? 0,
+      recursive: init.recursive ?? false,
     };
   },
   encode(message: V2Request | Init<V2Request>): Uint8Array {

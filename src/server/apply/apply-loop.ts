@@ -7,6 +7,7 @@
  * - Whoever waits for a configuration change hears of it after raft knows that it is applied, else the next one would be refused.
  * - While the database is behind, nothing is applied until it has caught up: writers wait, and memory stays bounded.
  */
+
 import { assert } from "../../base/assert.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { ApplyResult, EntryContext } from "../../core/apply/applier.ts";
@@ -14,6 +15,7 @@ import { loadConsistentIndex, saveConsistentIndex } from "../../core/apply/consi
 import { RaftRequestReader } from "../../core/apply/raft-request.ts";
 import { translateV2Request } from "../../core/apply/v2-request.ts";
 import { dropResponse } from "../../core/kv/encoded-pieces.ts";
+import { countV2Keys } from "../../core/membership/v2-keys.ts";
 import type { CompactionJob } from "../../core/mvcc/compaction.ts";
 import type { WatchEvent } from "../../core/mvcc/watch-event.ts";
 import { type ConfState, type Entry, EntryType } from "../../core/raft/types.ts";
@@ -92,6 +94,7 @@ export class ApplyLoop {
   #claimed: ClaimedEntries | undefined;
   /** The log holds requests of etcd 2, at which etcd 3.7 panics: a snapshot is to pass them. */
   #sawV2: boolean;
+  #hasWarnedOfV2: boolean;
   /** When the last request was done. */
   #appliedMs: number;
   /** When the first turn began of an entry that takes several. */
@@ -129,6 +132,7 @@ export class ApplyLoop {
     this.#consistentIndex = options.consistentIndex;
     this.#claimed = options.claimed;
     this.#sawV2 = false;
+    this.#hasWarnedOfV2 = false;
     this.#appliedMs = 0;
     this.#begunMs = undefined;
     this.#pause = undefined;
@@ -259,13 +263,22 @@ export class ApplyLoop {
     return this.#reader.idPrefix === this.#requestPrefix && this.#pending.has(this.#reader.idSuffix);
   }
 
+  #warnOfV2Write(entry: Entry): void {
+    if (this.#hasWarnedOfV2 || countV2Keys(undefined, [entry]) === 0) return;
+    this.#hasWarnedOfV2 = true;
+    this.#logger.warn("the log has writes to keys of the v2 API, which this member ignores", { index: entry.index });
+  }
+
   /** The reader has read the entry. False: there is more to do for it. */
   #applyRequest(entry: Entry): boolean {
     const request = this.#reader;
     let payload = entry.data;
     if (request.isV2) {
       const translated = translateV2Request(request, payload);
-      if (translated === undefined) return true;
+      if (translated === undefined) {
+        this.#warnOfV2Write(entry);
+        return true;
+      }
       payload = translated;
       request.read(payload);
     }

@@ -5,8 +5,10 @@
  * The order matters: the old database writes no more before the new one is opened in its place, and every part that held the old state goes on
  * with the new one before anybody hears of the new index.
  */
+
 import { assert } from "../../base/assert.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
+import { countV2Keys } from "../../core/membership/v2-keys.ts";
 import type { Snapshot } from "../../core/raft/types.ts";
 import type { ApplyEffects, ApplyLoop } from "../apply/apply-loop.ts";
 import { connectMembers } from "../apply/membership-effects.ts";
@@ -14,6 +16,7 @@ import type { StoreEvents } from "../apply/store-events.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { MemberState } from "../member-state.ts";
 import type { MemberLog } from "../raft/member-log.ts";
+import { warnOfV2Keys } from "../v2-check.ts";
 import type { SnapshotKeeper } from "./snapshot-keeper.ts";
 
 interface InstallerParts {
@@ -85,6 +88,7 @@ async function installSnapshot(member: MemberHost, snapshot: Snapshot, parts: In
     "incoming-leader-snapshot-index": index,
   });
   assert(index > member.appliedIndex, "a snapshot is newer than what is applied");
+  warnOfV2Keys(logger, countV2Keys(snapshot.data, []));
   await before.backend.retire();
   const state = await parts.reopen(snapshot);
   member.header.raftTerm = term;

@@ -175,7 +175,7 @@ export const CLUSTERING_OPTIONS: EtcdOptions = {
     default: "periodic",
     help: "Unit of the retention: 'periodic' for a time (hours without a unit), 'revision' for a number of revisions.",
   },
-  "program.v2Deprecation": {
+  v2Deprecation: {
     name: "v2-deprecation",
     kind: "enums",
     default: "",
@@ -183,6 +183,6 @@ export const CLUSTERING_OPTIONS: EtcdOptions = {
     values: ["write-only", "write-only-skip-check", "write-only-drop-data", "gone"],
     deprecated:
       "--v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is enforced, ignoring user input.",
-    help: "Ignored; deprecated, gone in v3.8. One of write-only, write-only-skip-check, write-only-drop-data, gone.",
+    help: "What a start does with keys of the v2 API: write-only and gone refuse, write-only-skip-check and write-only-drop-data drop them with a warning.",
   },
 };

@@ -1,0 +1,79 @@
+/**
+ * The keys that clients wrote through the v2 API of etcd 3.5 or older. They are only in the data of Raft snapshots
+ * (`v2-snapshot.ts` has the format) and in the log, so the next snapshot of this server drops them.
+ * Source of behaviour: etcd 3.6 membership.IsMetaStoreOnly and storage.AssertNoV2StoreContent.
+ */
+import { utf8Text } from "../../base/bytes.ts";
+import type { Version } from "../../base/text/semver.ts";
+import { V2Request } from "../../proto/generated/etcdserver.ts";
+import { decodeIfValid } from "../../proto/proto-error.ts";
+import { type Entry, EntryType } from "../raft/types.ts";
+
+/** The first byte of a v2 request, bare (its ID) or in an InternalRaftRequest. */
+const BARE_TAG = 0x08;
+const WRAPPED_TAG = 0x12;
+
+/**
+ * Counts the keys, v2 users and v2 roles in a snapshot's data, after the entries that follow it. Conditions and TTLs
+ * are not evaluated, so the count can be too high, but not too low.
+ */
+export function countV2Keys(snapshotData: Uint8Array | undefined, entries: readonly Entry[]): number {
+  const paths = new Set(leavesOf(rootOf(snapshotData)));
+  for (const entry of entries) {
+    const request = requestOf(entry);
+    if (request === undefined) continue;
+    const { method, path, dir, recursive, prevValue, prevIndex } = request;
+    if (method === "PUT" && !dir) paths.add(path);
+    else if (method === "POST" && !dir) paths.add(`${path}/entry ${entry.index}`);
+    else if (method === "DELETE" && prevValue === "" && prevIndex === 0) {
+      if (paths.delete(path) || !recursive) continue;
+      for (const each of paths) if (each.startsWith(`${path}/`)) paths.delete(each);
+    }
+  }
+  // /0 is the membership, /1 has the keys, and /2 the users and roles beside the switch for authentication.
+  return [...paths].filter((path) => /^\/(1|2\/users|2\/roles)\//.test(path)).length;
+}
+
+/** Whether the values of --v2-deprecation allow a start that drops v2 keys. */
+// DIVERGES: etcd 3.6 accepts only write-only-skip-check, and 3.7 does not look at the snapshot.
+export function allowsDroppingV2Keys(stages: readonly string[]): boolean {
+  return stages.includes("write-only-skip-check") || stages.includes("write-only-drop-data");
+}
+
+/** From 3.6 on no member can serve the keys, so a refusal would save nothing. */
+export function v2KeysAction(
+  count: number,
+  stages: readonly string[],
+  clusterVersion: Version | undefined,
+): "start" | "warn" | "refuse" {
+  if (count === 0) return "start";
+  return allowsDroppingV2Keys(stages) || (clusterVersion?.minor ?? 0) >= 6 ? "warn" : "refuse";
+}
+
+interface StoredNode {
+  readonly Path?: string;
+  /** Null for a key. */
+  readonly Children?: Readonly<Record<string, StoredNode>> | null;
+}
+
+function rootOf(data: Uint8Array | undefined): StoredNode | undefined {
+  if (data === undefined) return undefined;
+  try {
+    return (JSON.parse(utf8Text(data)) as { readonly Root?: StoredNode } | null)?.Root;
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
+
+function leavesOf(node: StoredNode | undefined): string[] {
+  return node?.Children ? Object.values(node.Children).flatMap(leavesOf) : [node?.Path ?? ""];
+}
+
+function requestOf({ type, data }: Entry): V2Request | undefined {
+  if (type !== EntryType.EntryNormal) return undefined;
+  if (data[0] === BARE_TAG) return decodeIfValid(V2Request, data);
+  if (data[0] !== WRAPPED_TAG) return undefined;
+  const lengthEnd = data.findIndex((byte, at) => at > 0 && byte < 0x80);
+  return decodeIfValid(V2Request, data.subarray(lengthEnd + 1));
+}
