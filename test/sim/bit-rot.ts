@@ -1,5 +1,5 @@
 /** Bits that turn over on the disk of a member, and writes that it gets wrong. */
-import { decodeMeta, META_BYTES } from "../../src/codec/bolt/meta.ts";
+import { decodeMeta, META_BYTES, SEALED_META_BYTES } from "../../src/codec/bolt/meta.ts";
 import { FileError } from "../../src/io/file-system.ts";
 import type { SimulatedDisk } from "./disk.ts";
 import type { SeededRandom } from "./random.ts";
@@ -29,10 +29,9 @@ export function damageMetaPage(disk: SimulatedDisk, random: SeededRandom): boole
 /** As if bbolt had written the database last: changes to its pages then pass for that program's. */
 export function dropChecksums(disk: SimulatedDisk): void {
   const bytes = databaseBytes(disk);
-  for (const at of [0, PAGE_BYTES]) {
-    const result = decodeMeta(bytes.subarray(at));
-    if (result.ok && result.meta.rootChecksum !== undefined) disk.flipBit(DATABASE, at + META_BYTES, 0);
-  }
+  for (const page of [0, PAGE_BYTES])
+    for (const [i, byte] of [...bytes.subarray(page + META_BYTES, page + SEALED_META_BYTES)].entries())
+      for (let bit = 0; bit < 8; bit++) if ((byte >> bit) & 1) disk.flipBit(DATABASE, page + META_BYTES + i, bit);
 }
 
 export const LIES = ["flips", "zeroes", "loses", "misplaces"] as const;

@@ -50,12 +50,24 @@ export interface Meta {
   /** High-water mark: pages in the file, used or free. */
   readonly pageCount: number;
   readonly txid: number;
-  /** Undefined without a valid seal: nothing is known about the checksums of the pages then. */
+  /** Undefined if the seal does not prove it. A reader then asks `storage/bolt/seal-recovery.ts`. */
   readonly rootChecksum?: number | undefined;
 }
 
+/**
+ * - `absent`: zeros, as bbolt leaves them.
+ * - `damaged`: wrong, but its magic or its CRC shows that it was a seal.
+ * - `garbled`: anything else, which may have been a seal or zeros.
+ */
+export type SealState = "valid" | "absent" | "damaged" | "garbled";
+
+export interface DecodedMeta {
+  readonly meta: Meta;
+  readonly seal: SealState;
+}
+
 export type MetaResult =
-  | { readonly ok: true; readonly meta: Meta }
+  | ({ readonly ok: true } & DecodedMeta)
   | { readonly ok: false; readonly reason: string; readonly magicIsRight: boolean };
 
 /** Reads the meta page at the start of `bytes` (at least {@link META_BYTES} long), and its seal if that is there too. */
@@ -82,14 +94,19 @@ export function decodeMeta(bytes: Uint8Array): MetaResult {
     return bad(`freelist page ${freelist} is not below the page count ${pageCount}`, true);
   if (!Number.isSafeInteger(txid)) return bad(`txid ${txid} is out of range`, true);
   const meta = { pageSize, root, sequence: u64At(words, 10), freelist: none ? undefined : freelist, pageCount, txid };
-  const rootChecksum = decodeSeal(bytes);
-  return { ok: true, meta: rootChecksum === undefined ? meta : { ...meta, rootChecksum } };
+  const { seal, rootChecksum } = decodeSeal(bytes);
+  return { ok: true, meta: rootChecksum === undefined ? meta : { ...meta, rootChecksum }, seal };
 }
 
-function decodeSeal(bytes: Uint8Array): number | undefined {
-  if (bytes.length < SEALED_META_BYTES) return undefined;
-  const words = new Uint32Array(new Uint8Array(bytes.subarray(0, SEALED_META_BYTES)).buffer);
-  return words[20] === SEAL_MAGIC && words[22] === sealChecksum(bytes) ? words[21] : undefined;
+function decodeSeal(bytes: Uint8Array): { seal: SealState; rootChecksum?: number } {
+  if (bytes.length < SEALED_META_BYTES) return { seal: "absent" };
+  const copy = new Uint8Array(bytes.subarray(0, SEALED_META_BYTES));
+  const words = new Uint32Array(copy.buffer);
+  if (words.subarray(20).every((word) => word === 0)) return { seal: "absent" };
+  const hasMagic = words[20] === SEAL_MAGIC;
+  words[20] = SEAL_MAGIC;
+  if (words[22] === sealChecksum(copy)) return { seal: hasMagic ? "valid" : "damaged", rootChecksum: words[21]! };
+  return { seal: hasMagic ? "damaged" : "garbled" };
 }
 
 function sealChecksum(bytes: Uint8Array): number {

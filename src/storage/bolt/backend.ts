@@ -94,9 +94,14 @@ export class BoltBackend implements Backend {
           path,
           ...bolt.damagedMeta,
         });
+      if (bolt.hadDamagedSeal)
+        options.logger.warn("the seal of a meta page is damaged: the checksums of the pages count without it", {
+          path,
+        });
       const missing = Object.values(Bucket).filter((bucket) => !bolt.state.buckets.has(bucket));
       if (missing.length > 0) await bolt.commit(new Map(missing.map((bucket) => [bucket, { keys: [], values: [] }])));
-      else if (bolt.damagedMeta !== undefined) await bolt.commit(new Map(), { bothMetaPages: true });
+      else if (bolt.damagedMeta !== undefined || bolt.hadDamagedSeal)
+        await bolt.commit(new Map(), { bothMetaPages: true });
       return new BoltBackend(bolt, options);
     } catch (error) {
       await closeAfterFailure(file);

@@ -116,7 +116,7 @@ export class BoltFile {
    */
   static async open(file: File, options: BoltFileOptions, visit?: EntryVisitor): Promise<BoltFile> {
     const fileBytes = await file.size();
-    const { meta, damage } = await readMeta(file, fileBytes);
+    const { meta, damage, hasDoubtfulSeal = false } = await readMeta(file, fileBytes);
     const cache =
       typeof options.cache === "number"
         ? new PageCache({ clock: options.clock, cacheBytes: options.cache, pageSize: meta.pageSize })
@@ -124,17 +124,26 @@ export class BoltFile {
     assert(cache.pageSize === meta.pageSize, "files that share a cache have one page size");
     cache.expect(meta.pageCount);
     const pager = new Pager(file, cache, meta.pageCount);
+    pager.verifier.isCoverageInDoubt = hasDoubtfulSeal;
     const { free, buckets } = await walkColdFile(pager, options.clock, meta, visit);
     return new BoltFile({
       file,
       pager,
       clock: options.clock,
       free,
-      state: { meta, buckets },
+      state: {
+        meta: hasDoubtfulSeal && !pager.verifier.isCovered ? { ...meta, rootChecksum: undefined } : meta,
+        buckets,
+      },
       fileBytes,
       sync: options.unsafeNoFsync !== true,
       damagedMeta: damage,
     });
+  }
+
+  /** The seal of the newest meta page was damaged when the file was opened. The pages were verified without it. */
+  get hadDamagedSeal(): boolean {
+    return this.pager.verifier.isCoverageInDoubt;
   }
 
   /** The newest durable transaction. */

@@ -2,7 +2,7 @@
 import { utf8Text } from "../../base/bytes.ts";
 import { decodeBucketValue } from "../../codec/bolt/bucket-value.ts";
 import { PAGE_HEADER_BYTES } from "../../codec/bolt/layout.ts";
-import { decodeMeta, type Meta, SEALED_META_BYTES } from "../../codec/bolt/meta.ts";
+import { type DecodedMeta, decodeMeta, type Meta, SEALED_META_BYTES } from "../../codec/bolt/meta.ts";
 import { type NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
 import { StoredEntry } from "../../core/mvcc/stored-entry.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -11,6 +11,7 @@ import { FilePrefetch } from "./cache/file-prefetch.ts";
 import type { Pager } from "./cache/pager.ts";
 import { BoltDamagedError, BoltUnsupportedError } from "./errors.ts";
 import { FreePages } from "./freelist/free-pages.ts";
+import { isSealInDoubt, withRecoveredSeal } from "./seal-recovery.ts";
 import type { BucketState } from "./tree/bucket-state.ts";
 import { TreeWalk, type WalkVisitor } from "./tree/tree-walk.ts";
 
@@ -22,6 +23,8 @@ export interface FoundMeta {
   readonly meta: Meta;
   /** What is wrong with the other meta page: had it been newer, this is the transaction before. */
   readonly damage: { readonly offset: number; readonly reason: string } | undefined;
+  /** Its seal is damaged, or may be: `meta.rootChecksum` is a recovered one (`seal-recovery.ts`). */
+  readonly hasDoubtfulSeal?: true;
 }
 
 /** Which transaction a file holds. Rejects with {@link BoltDamagedError} when no meta page tells. */
@@ -30,31 +33,38 @@ export async function readMeta(file: File, fileBytes: number): Promise<FoundMeta
   if (fileBytes === 0) throw damaged("the file is empty");
   const first = await readMetaAt(file, 0);
   const reasons: string[] = first.ok ? [] : [`meta page 0: ${first.reason}`];
-  let found: FoundMeta | undefined;
+  let found: { newest: DecodedMeta; other?: DecodedMeta; damage?: FoundMeta["damage"] } | undefined;
   if (first.ok) {
     const { meta } = first;
     const second = await readMetaAt(file, meta.pageSize);
-    if (!second.ok) found = { meta, damage: { offset: meta.pageSize, reason: second.reason } };
+    if (!second.ok) found = { newest: first, damage: { offset: meta.pageSize, reason: second.reason } };
     else if (second.meta.pageSize !== meta.pageSize)
-      found = { meta, damage: { offset: meta.pageSize, reason: "another page size" } };
-    else found = { meta: second.meta.txid > meta.txid ? second.meta : meta, damage: undefined };
+      found = { newest: first, damage: { offset: meta.pageSize, reason: "another page size" } };
+    else found = second.meta.txid > meta.txid ? { newest: second, other: first } : { newest: first, other: second };
   } else {
     // Where the second one is depends on the page size, which the first one would tell.
     for (let pageSize = 1024; pageSize <= 65536 && found === undefined; pageSize *= 2) {
       const second = await readMetaAt(file, pageSize);
       if (second.ok && second.meta.pageSize === pageSize)
-        found = { meta: second.meta, damage: { offset: 0, reason: first.reason } };
+        found = { newest: second, damage: { offset: 0, reason: first.reason } };
       else if (!second.ok && second.magicIsRight) reasons.push(`meta page at offset ${pageSize}: ${second.reason}`);
     }
   }
   if (found === undefined) throw damaged(`not a bbolt database: ${reasons.join("; ")}`);
-  const { pageCount, pageSize } = found.meta;
+  const { newest, other, damage } = found;
+  const { pageCount, pageSize } = newest.meta;
   const bytes = pageCount * pageSize;
   if (fileBytes < bytes)
     throw damaged(
       `the file is cut: it has ${fileBytes} bytes, its meta page counts ${pageCount} pages (${bytes} bytes)`,
     );
-  return found;
+  if (!isSealInDoubt(newest, other)) return { meta: newest.meta, damage };
+  const meta = withRecoveredSeal(newest, (at, length) => {
+    const page = new Uint8Array(length);
+    return file.readSync(page, at) === length ? page : undefined;
+  });
+  const isForeign = meta.rootChecksum === undefined && newest.seal === "absent";
+  return isForeign ? { meta, damage } : { meta, damage, hasDoubtfulSeal: true };
 }
 
 async function readMetaAt(file: File, offset: number): Promise<ReturnType<typeof decodeMeta>> {

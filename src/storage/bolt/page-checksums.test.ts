@@ -10,6 +10,7 @@ import { META_BYTES, SEALED_META_BYTES } from "../../codec/bolt/meta.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { BoltBackend } from "./backend.ts";
 import { BoltDamagedError } from "./errors.ts";
+import { SalvageReader } from "./salvage-reader.ts";
 import { scrubDatabase } from "./scrub.ts";
 
 const PAGE_BYTES = 1024;
@@ -191,28 +192,93 @@ test("a file that another program changed is not covered, takes writes, and is c
   }
 });
 
-test("a seal that is damaged, or left from another transaction, means no checksums and no damage", async () => {
-  const disk = await filled();
-  const backend = await BoltBackend.open(options(disk));
-  const newest = (backend.file.state.meta.txid % 2) * PAGE_BYTES;
-  await backend.close();
-  const images = Array.from({ length: SEALED_META_BYTES - META_BYTES }, (_, i) => {
-    const image = disk.contents(PATH).slice();
-    image[newest + META_BYTES + i]! ^= 0x10;
-    return image;
-  });
-  const older = PAGE_BYTES - newest;
-  images.push(
-    disk
-      .contents(PATH)
-      .slice()
-      .copyWithin(newest + META_BYTES, older + META_BYTES, older + 512),
-  );
-  for (const image of images) {
-    const opened = await BoltBackend.open(options(diskWith(image)));
-    assert.deepEqual([opened.hasChecksums, countOf(opened)], [false, 1500]);
-    await opened.close();
+type SealDamage = (image: Uint8Array, seal: number, otherSeal: number) => unknown;
+const SEAL_BYTES = SEALED_META_BYTES - META_BYTES;
+const flipping =
+  (at: number): SealDamage =>
+  (image, seal) =>
+    (image[seal + at]! ^= 0x10);
+const garbling: SealDamage = (image, seal) => image.fill(0xa5, seal, seal + SEAL_BYTES);
+const zeroing: SealDamage = (image, seal) => image.fill(0, seal, seal + SEAL_BYTES);
+const both =
+  (newest: SealDamage, older: SealDamage): SealDamage =>
+  (image, seal, other) => [newest(image, seal, other), older(image, other, seal)];
+const SEAL_DAMAGE: Record<string, SealDamage> = {
+  ...Object.fromEntries(Array.from({ length: SEAL_BYTES }, (_, at) => [`a bit of byte ${at}`, flipping(at)])),
+  garbage: garbling,
+  zeros: zeroing,
+  "the other page's seal": (image, seal, other) => image.copyWithin(seal, other, other + SEAL_BYTES),
+  "a bit in both": both(flipping(5), flipping(9)),
+  "garbage in both": both(garbling, garbling),
+  "zeros beside garbage": both(zeroing, garbling),
+  "garbage beside zeros": both(garbling, zeroing),
+  "garbage beside an invalid page": both(garbling, (image, seal) => image.fill(0, seal - META_BYTES, seal)),
+};
+
+/** A copy with the damage in the seal of its newest meta page. */
+function withSealDamage(image: Uint8Array, damage: SealDamage): Uint8Array {
+  const copy = image.slice();
+  const newest = (salvageOf(image).metas[0]!.txid % 2) * PAGE_BYTES;
+  damage(copy, newest + META_BYTES, PAGE_BYTES - newest + META_BYTES);
+  return copy;
+}
+
+function salvageOf(image: Uint8Array): SalvageReader {
+  const readSync = (into: Uint8Array, at: number): number => {
+    const part = image.subarray(at, at + into.length);
+    into.set(part);
+    return part.length;
+  };
+  return new SalvageReader({ path: PATH, readSync }, image.length);
+}
+
+test("a damaged seal costs no transaction, turns no verification off, and is written anew", async () => {
+  const intact = (await filled()).contents(PATH).slice();
+  const [newest] = salvageOf(intact).metas;
+  for (const [name, damage] of Object.entries(SEAL_DAMAGE)) {
+    const image = withSealDamage(intact, damage);
+    const salvage = salvageOf(image);
+    assert.deepEqual([salvage.hasChecksums, salvage.metas[0]], [true, newest], name);
+    const disk = diskWith(image.slice());
+    for (const hadDamagedSeal of [true, false]) {
+      const opened = await BoltBackend.open(options(disk));
+      assert.deepEqual(
+        [opened.hasChecksums, opened.file.hadDamagedSeal, countOf(opened)],
+        [true, hadDamagedSeal, 1500],
+      );
+      await scrub(opened);
+      await opened.close();
+    }
+    for (const at of [Buffer.from(image).indexOf(MARK), (newest!.root + 1) * PAGE_BYTES - 1]) {
+      const twice = image.slice();
+      twice[at]! ^= 1;
+      await assert.rejects(BoltBackend.open(options(diskWith(twice))), BoltDamagedError, name);
+    }
   }
+});
+
+test("a damaged seal is not taken for bbolt's zeros when the root page has lost its checksum too", async () => {
+  const intact = (await filled()).contents(PATH).slice();
+  const end = (salvageOf(intact).metas[0]!.root + 1) * PAGE_BYTES;
+  for (const at of [0, 4, 8]) {
+    const image = withSealDamage(intact, flipping(at)).fill(0, end - 4, end);
+    await assert.rejects(BoltBackend.open(options(diskWith(image))), BoltDamagedError);
+  }
+});
+
+test("stray bits in the place of the seal do not stop a file that is not covered, whoever wrote its root", async () => {
+  const foreign = withoutChecksums((await filled()).contents(PATH).slice());
+  const end = (salvageOf(foreign).metas[0]!.root + 1) * PAGE_BYTES;
+  const disk = diskWith(foreign.fill(0, end - 4, end).slice());
+  const backend = await BoltBackend.open(options(disk));
+  put(backend, 0, 10, "later ");
+  await backend.close();
+  for (const image of [foreign, disk.contents(PATH)])
+    for (const damage of [flipping(0), flipping(7), garbling, both(zeroing, garbling)]) {
+      const opened = await BoltBackend.open(options(diskWith(withSealDamage(image, damage))));
+      assert.deepEqual([opened.hasChecksums, countOf(opened)], [false, 1500]);
+      await opened.close();
+    }
 });
 
 test("snapshots, scrubs and abandoned walks beside commits that reuse pages find no damage", async () => {

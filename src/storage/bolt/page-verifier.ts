@@ -30,6 +30,8 @@ type PageSource = Pick<File, "path" | "readSync">;
 
 export class PageVerifier {
   listener: DamageListener | undefined;
+  /** Set before {@link learn} if the root's checksum is not from a valid seal: the tree may hold pages of another program. */
+  isCoverageInDoubt: boolean;
   readonly #file: PageSource;
   readonly #pageSize: number;
   #bounds: NodeBounds;
@@ -42,6 +44,7 @@ export class PageVerifier {
 
   constructor(file: PageSource, size: { readonly pageSize: number; readonly pageCount: number }) {
     this.listener = undefined;
+    this.isCoverageInDoubt = false;
     this.#file = file;
     this.#pageSize = size.pageSize;
     this.#bounds = { pageCount: size.pageCount, inline: false };
@@ -62,6 +65,11 @@ export class PageVerifier {
     const checksums = new Uint32Array(pageCount + (pageCount >> 1));
     checksums.set(this.#checksums);
     this.#checksums = checksums;
+  }
+
+  /** Known after {@link learn}. */
+  get isCovered(): boolean {
+    return this.#isCovered;
   }
 
   /** The first damage that was found in the file. */
@@ -150,7 +158,10 @@ export class PageVerifier {
     const malformed = checkNodePage(page, this.#bounds);
     if (malformed !== undefined) return malformed;
     const expected = this.checksumOf(page.id);
-    if (expected === NO_CHECKSUM && !this.#isCovered) return undefined;
+    if (expected === NO_CHECKSUM) {
+      if (this.#isLearning && this.isCoverageInDoubt) this.#isCovered = false;
+      if (!this.#isCovered) return undefined;
+    }
     const found = pageChecksum(page, crc32c);
     if (found !== expected) return mismatchText(page, { found, expected });
     if (this.#isLearning && hasLinks(page)) this.#learnLinks(page);

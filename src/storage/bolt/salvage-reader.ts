@@ -10,11 +10,19 @@ import { type BucketValue, decodeBucketValue } from "../../codec/bolt/bucket-val
 import { flagsOf, PAGE_ID_LIMIT, PageFlag, u64At, wordsOf } from "../../codec/bolt/layout.ts";
 import { decodeMeta, type Meta, SEALED_META_BYTES } from "../../codec/bolt/meta.ts";
 import { checkNodePage, NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
-import { CHECKSUM_BYTES, hasLinks, linkedPage, linkWord, pageChecksum } from "../../codec/bolt/page-checksum.ts";
+import {
+  dataEndOf,
+  hasLinks,
+  linkedPage,
+  linkWord,
+  pageChecksum,
+  storedChecksum,
+} from "../../codec/bolt/page-checksum.ts";
 import type { File } from "../../io/file-system.ts";
 import { isUnreadable } from "../../io/uncached.ts";
 import { crc32c } from "../crc32c.ts";
 import { BoltDamagedError } from "./errors.ts";
+import { isSealInDoubt, withRecoveredSeal } from "./seal-recovery.ts";
 
 const PAGE_SIZES = [4096, 1024, 2048, 8192, 16384, 32768, 65536];
 const PROBED_PAGES = 256;
@@ -62,16 +70,20 @@ export class SalvageReader {
 
   constructor(file: Pick<File, "path" | "readSync">, fileBytes: number) {
     this.#file = file;
-    this.metas = [0, ...PAGE_SIZES]
+    const decoded = [0, ...PAGE_SIZES]
       .flatMap((at) => {
         const result = decodeMeta(this.#bytes(at, SEALED_META_BYTES) ?? new Uint8Array(0));
-        return result.ok && (at === 0 || at === result.meta.pageSize) ? [result.meta] : [];
+        return result.ok && (at === 0 || at === result.meta.pageSize) ? [result] : [];
       })
-      .sort((a, b) => b.txid - a.txid);
+      .sort((a, b) => b.meta.txid - a.meta.txid);
+    const doubts = decoded.map((each, i) => isSealInDoubt(each, decoded[1 - i]));
+    this.metas = decoded.map((each, i) =>
+      doubts[i] ? withRecoveredSeal(each, (at, length) => this.#bytes(at, length)) : each.meta,
+    );
     const [meta] = this.metas;
     this.#pageSize = meta?.pageSize ?? this.#probePageSize();
     this.#pageCount = Math.floor(fileBytes / this.#pageSize);
-    this.hasChecksums = meta === undefined ? this.#isMostlySealed() : meta.rootChecksum !== undefined;
+    this.hasChecksums = meta?.rootChecksum !== undefined || (doubts[0] !== false && this.#isMostlySealed());
   }
 
   /** The leaves of a tree, and its holes. A leaf that `accepts` refuses is a hole too. */
@@ -94,7 +106,7 @@ export class SalvageReader {
         if (page.count > 0) parts.push(this.#leaf(page));
       } else
         for (let i = 0; i < page.count; i++)
-          visit(page.child(i), checksum === undefined ? undefined : page.words[linkWord(page, i)], {
+          visit(page.child(i), checksum === undefined ? undefined : linkOf(page, i), {
             from: page.key(i),
             to: i + 1 < page.count ? page.key(i + 1) : range.to,
           });
@@ -141,7 +153,7 @@ export class SalvageReader {
   #hasOwnOverflow(page: NodePage): boolean {
     for (let at = this.#pageSize, id = page.id + 1; at < page.length; at += this.#pageSize, id++) {
       if (this.#failed.has(id) || isHeader(page.words, at, id)) return false;
-      const data = page.bytes.subarray(at, Math.min(at + this.#pageSize, dataEnd(page)));
+      const data = page.bytes.subarray(at, Math.min(at + this.#pageSize, dataEndOf(page)));
       if (data.length >= 16 && data.every((byte) => byte === 0)) return false;
     }
     return true;
@@ -206,7 +218,7 @@ export function bucketsIn(page: NodePage, hasChecksums: boolean): Map<string, Tr
   for (let i = 0; i < page.count; i++) {
     const result = page.isBucket(i) ? decodeBucketValue(page.value(i), PAGE_ID_LIMIT) : undefined;
     if (result?.ok !== true) return undefined;
-    const checksum = hasChecksums ? page.words[linkWord(page, i)] : undefined;
+    const checksum = hasChecksums ? linkOf(page, i) : undefined;
     buckets.set(utf8Text(page.key(i)), { ...result.bucket, checksum });
   }
   return buckets;
@@ -228,13 +240,13 @@ function isOrdered(page: NodePage, { from, to }: Hole): boolean {
   return to === undefined || page.compareKey(page.count - 1, to) < 0;
 }
 
-function dataEnd(page: NodePage): number {
-  return page.count === 0 ? 0 : page.keyStart(page.count - 1) + page.dataSize(page.count - 1);
+function sealOf(page: NodePage): Seal {
+  const stored = storedChecksum(page);
+  if (stored === undefined) return "none";
+  return stored === pageChecksum(page, crc32c) ? "right" : "wrong";
 }
 
-/** bbolt leaves zeros at the end of a page, and a full leaf has no space for a checksum. */
-function sealOf(page: NodePage): Seal {
-  const stored = page.words[(page.length >>> 2) - 1];
-  if (stored === 0 || dataEnd(page) > page.length - CHECKSUM_BYTES) return "none";
-  return stored === pageChecksum(page, crc32c) ? "right" : "wrong";
+/** Undefined for a child that another program wrote. */
+function linkOf(page: NodePage, index: number): number | undefined {
+  return page.words[linkWord(page, index)] || undefined;
 }

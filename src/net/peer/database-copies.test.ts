@@ -1,0 +1,104 @@
+/** Both ends of `GET /raft/database`, over loopback. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { SimulatedClock } from "../../../test/sim/clock.ts";
+import { CLUSTER_ID, startPeerNode } from "../../../test/support/peer-node.ts";
+import { settlement } from "../../base/settlement.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import { httpError } from "../transport/http/http-answer.ts";
+import { type HttpExchange, wholeBody } from "../transport/http/http-exchange.ts";
+import { DATABASE_STALL_MS, DatabaseCopies } from "./database-copies.ts";
+import { type DatabaseRequest, requestDatabase } from "./database-request.ts";
+import { DialError } from "./dialer.ts";
+import type { DatabaseCopy } from "./peer-server.ts";
+
+const CHUNK = new Uint8Array(256 * 1024).fill(7);
+
+/** Member 1 serves so many chunks, and member 2 asks. */
+async function members(t: TestContext, chunkCount: number, failure?: Error) {
+  const [source, receiver] = [await startPeerNode(1n), await startPeerNode(2n)];
+  t.after(() => Promise.all([source.close(), receiver.close()]));
+  source.network.addPeer(2n, [receiver.url]);
+  const closings: Promise<void>[] = [];
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    for (let i = 0; i < chunkCount; i++) yield CHUNK;
+    if (failure !== undefined) throw failure;
+  }
+  const opening = t.mock.method(source.server, "openDatabase", async (): Promise<DatabaseCopy> => {
+    const { promise, resolve } = settlement<void>();
+    closings.push(promise);
+    return { sizeBytes: 1234, chunks: chunks(), close: resolve };
+  });
+  const local = { memberId: 2n, clusterId: CLUSTER_ID, peerUrls: [] };
+  const base = { dialer: receiver.dialer, clock: new NodeClock(), timeoutMs: 30_000 };
+  const ask = (change: Partial<DatabaseRequest> = {}) =>
+    requestDatabase({ ...base, local, source: { id: 1n, peerURLs: [source.url] }, ...change });
+  return { source, local, ask, closings, opening };
+}
+
+test("a member gets the whole database, and the transaction is released", async (t) => {
+  const { ask, closings } = await members(t, 8);
+  const database = (await ask())!;
+  assert.equal(database.sizeBytes, 1234);
+  assert.ok(Buffer.alloc(8 * CHUNK.length, 7).equals(await wholeBody(database.chunks(), 1 << 30)));
+  await closings[0];
+});
+
+test("the database is refused to whoever a Raft stream is refused to, and by a damaged member", async (t) => {
+  const { ask, source, local, closings, opening } = await members(t, 1);
+  await assert.rejects(ask({ local: { ...local, clusterId: 9n } }), /cluster ID mismatch/);
+  await assert.rejects(ask({ local: { ...local, memberId: 3n } }), /sender not found/);
+  await assert.rejects(ask({ source: { id: 3n, peerURLs: [source.url] } }), /to field mismatch/);
+  opening.mock.restore();
+  source.server.refusal = new Error("page 7 is damaged");
+  await assert.rejects(ask(), /it refuses its database: page 7 is damaged/);
+  source.server.removed.add(2n);
+  await assert.rejects(ask(), /removed member/);
+  assert.equal(closings.length, 0);
+});
+
+test("a member that does not know the request is told from one that refuses it", async (t) => {
+  const { ask, source } = await members(t, 1);
+  Object.assign(source.network, { handler: (exchange: HttpExchange) => httpError(exchange, 404, "not found") });
+  assert.equal(await ask(), undefined);
+});
+
+test("a transfer that meets damage does not end like a whole one", async (t) => {
+  const { ask } = await members(t, 8, new Error("page 7 is damaged"));
+  await assert.rejects(async () => wholeBody((await ask())!.chunks(), 1 << 30), DialError);
+});
+
+test("a transfer waits for its receiver, and ends with that member's next request or its removal", async (t) => {
+  const { ask, source, closings } = await members(t, Number.POSITIVE_INFINITY);
+  const first = (await ask())!;
+  await ask();
+  await closings[0];
+  await assert.rejects(wholeBody(first.chunks(), 1 << 30), DialError);
+  source.network.removePeer(2n);
+  await closings[1];
+});
+
+test("a transfer whose receiver takes nothing is ended", async () => {
+  const clock = new SimulatedClock();
+  const [writing, written] = [settlement<void>(), settlement<void>()];
+  let isClosed = false;
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    yield CHUNK;
+  }
+  const openDatabase = async () => ({ sizeBytes: 1, chunks: chunks(), close: () => (isClosed = true) });
+  const exchange = {
+    start: () => undefined,
+    write: () => {
+      writing.resolve();
+      return written.promise;
+    },
+    abort: () => written.reject(new Error("aborted")),
+  };
+  const copies = new DatabaseCopies({ server: { openDatabase }, clock, logger: SILENT_LOGGER });
+  const sending = copies.send(2n, exchange as unknown as HttpExchange, {});
+  await writing.promise;
+  await clock.run(DATABASE_STALL_MS + 1);
+  await sending;
+  assert.ok(isClosed);
+});
