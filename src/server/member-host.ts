@@ -47,6 +47,8 @@ export interface MemberHost {
   readonly leader: bigint;
   readonly isLeader: boolean;
   readonly appliedIndex: number;
+  /** It has not applied all that its WAL held at the start: nothing is to be proposed from that state. */
+  readonly isReplaying: boolean;
   readonly confState: ConfState;
   readonly node: RawNode;
   readonly isStopping: boolean;

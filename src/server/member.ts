@@ -160,6 +160,7 @@ export class Member implements MemberHost {
       state: this.#state,
       applied: { index, term, confState: storage.initialState().confState },
       consistentIndex: database.consistent.index,
+      ownLogEnd: { index: storage.lastIndex(), term: Number(storage.term(storage.lastIndex())) },
       claimed: new ClaimedEntries({
         databasePath: parts.dirs.db,
         consistent: database.consistent,
@@ -214,6 +215,10 @@ export class Member implements MemberHost {
 
   get appliedIndex(): number {
     return this.#loop.appliedIndex;
+  }
+
+  get isReplaying(): boolean {
+    return this.#loop.isReplaying;
   }
 
   /** As of the applied index. */

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { ApplyResult, EntryContext } from "../../core/apply/applier.ts";
 import { loadConsistentIndex, saveConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { encodeRaftRequest, RequestField } from "../../core/apply/raft-request.ts";
@@ -87,6 +88,31 @@ test("an entry that sets a lower cluster version has a snapshot follow it: older
   const effects: Partial<ApplyEffects> = { snapshotForced: () => void forced++ };
   loopWith(new HandClock(), effects, ({ index }) => ({ forceSnapshot: index === 2 })).apply(threeEntries(), () => {});
   assert.equal(forced, 1);
+});
+
+test("the entries of its own WAL issue no token and raise no alarm; later ones, and those that replace them, do", () => {
+  const login = encodeRaftRequest(RequestField.Authenticate, new Uint8Array(0), 1n);
+  const [grant] = threeEntries();
+  for (const [ownEnd, laterTerm] of [
+    [2, 1],
+    [9, 2],
+  ] as const) {
+    const seen: string[] = [];
+    const apply = ({ index }: EntryContext): Partial<ApplyResult> => {
+      seen.push(index % 2 === 1 ? `token ${index}` : `write ${index}`);
+      return index % 2 === 1 ? {} : { error: etcdError("NoSpace") };
+    };
+    const effects = { raiseNoSpace: () => void seen.push("alarm") };
+    const loop = loopWith(new HandClock(), effects, apply, undefined, { ownLogEnd: { index: ownEnd, term: 1 } });
+    const pair = (index: number, term: number): Entry[] => [
+      { ...newEntry(login), index, term },
+      { ...grant!, index: index + 1, term },
+    ];
+    assert.equal(loop.isReplaying, true);
+    loop.apply([...pair(1, 1), ...pair(3, laterTerm)], () => undefined);
+    assert.deepEqual(seen, ["write 2", "token 3", "write 4", "alarm"]);
+    assert.deepEqual([loop.isReplaying, loop.appliedIndex], [false, 4]);
+  }
 });
 
 test("while the database is behind nothing is applied", () => {
@@ -254,7 +280,7 @@ function loopWith(
     }),
   };
   const cluster = { refuse() {}, apply() {} };
-  const state = { applier, backend, cluster, header: { raftTerm: 1 }, memberId: 1n };
+  const state = { applier, backend, cluster, alarms: { isRaised: () => false }, header: { raftTerm: 1 }, memberId: 1n };
   return new ApplyLoop({
     clock,
     logger: SILENT_LOGGER,

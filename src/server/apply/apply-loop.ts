@@ -3,6 +3,7 @@
  *
  * Invariants:
  * - Entries at or below the consistent index were applied before the restart, or by the sender of the database: only raft's bookkeeping sees them.
+ * - Entries that the log held at the start are replayed: they change the state, but issue no token, raise no alarm and answer nobody.
  * - A slice ends with the consistent index in the same batch of the backend as the effects of its entries.
  * - Whoever waits for a configuration change hears of it after raft knows that it is applied, else the next one would be refused.
  * - While the database is behind, nothing is applied until it has caught up: writers wait, and memory stays bounded.
@@ -12,7 +13,7 @@ import { assert } from "../../base/assert.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { ApplyResult, EntryContext } from "../../core/apply/applier.ts";
 import { loadConsistentIndex, saveConsistentIndex } from "../../core/apply/consistent-index.ts";
-import { RaftRequestReader } from "../../core/apply/raft-request.ts";
+import { RaftRequestReader, RequestField } from "../../core/apply/raft-request.ts";
 import { translateV2Request } from "../../core/apply/v2-request.ts";
 import { dropResponse } from "../../core/kv/encoded-pieces.ts";
 import { countV2Keys } from "../../core/membership/v2-keys.ts";
@@ -67,6 +68,8 @@ export interface AppliedPosition {
   readonly confState: ConfState;
 }
 
+type LogPosition = Pick<Entry, "index" | "term">;
+
 interface Job {
   readonly entries: readonly Entry[];
   readonly done: () => void;
@@ -85,6 +88,7 @@ export class ApplyLoop {
   readonly #reader: RaftRequestReader;
   readonly #context: EntryContext;
   readonly #jobs: Job[];
+  readonly #ownLogEnd: LogPosition;
   #state: MemberState;
   #confChanges: ConfChanges;
   #appliedIndex: number;
@@ -113,6 +117,8 @@ export class ApplyLoop {
     applied: AppliedPosition;
     consistentIndex: number;
     claimed?: ClaimedEntries;
+    /** The last entry of the WAL at the start. Its commit index would not do: that is written only with the next entry. */
+    ownLogEnd?: LogPosition;
     /** See `MemberConfig`. */
     writeStepsMs: number;
   }) {
@@ -125,6 +131,7 @@ export class ApplyLoop {
     this.#reader = new RaftRequestReader();
     this.#context = { index: 0, nowMs: 0 };
     this.#jobs = [];
+    this.#ownLogEnd = options.ownLogEnd ?? { index: 0, term: 0 };
     this.#state = options.state;
     this.#confChanges = new ConfChanges(options.state, options.applied.confState, options.effects);
     this.#appliedIndex = options.applied.index;
@@ -142,6 +149,16 @@ export class ApplyLoop {
 
   get appliedIndex(): number {
     return this.#appliedIndex;
+  }
+
+  /** The state may still be older than one that this member has served before. */
+  get isReplaying(): boolean {
+    return this.#isReplayed(this.#appliedIndex + 1, this.#appliedTerm);
+  }
+
+  /** An entry of a later term has replaced the one that the log held. */
+  #isReplayed(index: number, term: number): boolean {
+    return index <= this.#ownLogEnd.index && term <= this.#ownLogEnd.term;
   }
 
   get confState(): ConfState {
@@ -282,7 +299,10 @@ export class ApplyLoop {
       payload = translated;
       request.read(payload);
     }
-    const suffix = request.idPrefix === this.#requestPrefix ? request.idSuffix : -1;
+    const isReplayed = this.#isReplayed(entry.index, entry.term);
+    // A login changes no state. DIVERGES: etcd issues its token again, however old (docs/reference/compat/security.md).
+    if (isReplayed && request.field === RequestField.Authenticate) return true;
+    const suffix = !isReplayed && request.idPrefix === this.#requestPrefix ? request.idSuffix : -1;
     const wanted = suffix >= 0 && this.#pending.isWanted(suffix);
     const beginMs = this.#clock.now();
     this.#context.index = entry.index;
@@ -308,7 +328,7 @@ export class ApplyLoop {
     }
     const { response, error, compaction } = result;
     if (slot === undefined || error !== undefined) dropResponse(response);
-    if (error?.kind === "NoSpace" && !this.#state.alarms.isRaised(AlarmType.NOSPACE)) {
+    if (error?.kind === "NoSpace" && !isReplayed && !this.#state.alarms.isRaised(AlarmType.NOSPACE)) {
       this.#effects.raiseNoSpace(() => slot?.request.settle(undefined, error));
       return true;
     }

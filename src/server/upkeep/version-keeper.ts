@@ -41,8 +41,8 @@ export class VersionKeeper {
 
   /** Every --downgrade-check-time: the leader ends a downgrade once every member runs the release it leads to. */
   checkDowngrade(): void {
-    const { isStopping, isLeader, logger, state } = this.#member;
-    if (isStopping || !isLeader || !state.cluster.downgradeInfo.enabled) return;
+    const { isStopping, isLeader, isReplaying, logger, state } = this.#member;
+    if (isStopping || !isLeader || isReplaying || !state.cluster.downgradeInfo.enabled) return;
     this.#endDowngrade().catch((error: unknown) => {
       if (!this.#member.isStopping) logger.warn("failed to cancel downgrade", { error: String(error) });
     });
@@ -87,8 +87,8 @@ export class VersionKeeper {
   }
 
   async #updateClusterVersion(): Promise<void> {
-    const { isLeader, logger, proposer } = this.#member;
-    if (!isLeader) return;
+    const { isLeader, isReplaying, logger, proposer } = this.#member;
+    if (!isLeader || isReplaying) return;
     const versions = await this.#memberVersions();
     for (const [id, at] of versions)
       if (versionLessThan(SERVER_VERSION, parseVersion(at?.server ?? "") ?? SERVER_VERSION))

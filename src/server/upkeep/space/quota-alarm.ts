@@ -15,6 +15,7 @@ const PROPOSAL_MS_MAX = 15_000;
 interface AlarmedMember {
   readonly memberId: bigint;
   readonly state: { readonly alarms: AlarmStore };
+  readonly isReplaying?: boolean;
   linearizableRead(): Promise<void>;
 }
 
@@ -71,7 +72,8 @@ export class QuotaAlarm {
   /** Call whenever entries were applied. */
   observe(): void {
     const claim = this.#claim;
-    if (claim === undefined) return;
+    // A replay may pass through earlier alarms, whose end is not that of this claim.
+    if (claim === undefined || this.#member.isReplaying === true) return;
     const store = this.#member.state.alarms;
     const alarm = store.get(AlarmType.NOSPACE).find(({ memberID }) => memberID === this.#member.memberId);
     if (alarm !== undefined && claim.seen?.store !== store) claim.seen = { store, alarm };
