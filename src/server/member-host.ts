@@ -44,6 +44,7 @@ export interface MemberHost {
   readonly onAuthChange: Set<() => void>;
   readonly state: MemberState;
   readonly damage: MemberDamage;
+  readonly voterDisks: { readonly hasAlternative: boolean; unfitSuccessors(): bigint[] };
   readonly leader: bigint;
   readonly isLeader: boolean;
   readonly appliedIndex: number;

@@ -31,6 +31,7 @@ import { correctMembers } from "./bootstrap/correct-members.ts";
 import { installReceivedDatabase } from "./bootstrap/database-file.ts";
 import { MemberDamage } from "./damage/member-damage.ts";
 import { scrubberJob } from "./damage/scrubber.ts";
+import { VoterDisks } from "./damage/voter-disks.ts";
 import type { MemberConfig } from "./member-config.ts";
 import type { MemberHost } from "./member-host.ts";
 import type { MemberParts } from "./member-parts.ts";
@@ -74,6 +75,7 @@ export class Member implements MemberHost {
   readonly compactions: CompactionRunner;
   readonly defragmentation: Defragmentation;
   readonly damage: MemberDamage;
+  readonly voterDisks: VoterDisks;
   readonly upkeep: Upkeep;
   readonly peers: PeerTransport;
   /** Called for every change of the leader, and every slice of applied entries. */
@@ -117,6 +119,7 @@ export class Member implements MemberHost {
     this.onAuthChange = new Set();
     this.onEntriesApplied = undefined;
     this.damage = new MemberDamage(this);
+    this.voterDisks = new VoterDisks(this, network.requests);
     this.isRemoved = false;
     this.quotaAlarm = undefined;
     this.#ready = settlement();
@@ -183,7 +186,7 @@ export class Member implements MemberHost {
     this.defragmentation = new Defragmentation(this);
     this.upkeep = new Upkeep(logger);
     this.upkeep.add(...memberJobs(this, versions, () => parts.dataDirWatch.look(raft.wal, this.state.backend)));
-    this.upkeep.add(scrubberJob(this, raft.wal));
+    this.upkeep.add(scrubberJob(this, raft.wal), this.voterDisks);
     this.peers = network.connect(this);
   }
 

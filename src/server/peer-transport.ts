@@ -6,7 +6,7 @@ import type { LeaseTime } from "../core/lease/lease-time.ts";
 import type { Member } from "../core/membership/member.ts";
 import type { Message } from "../core/raft/types.ts";
 import type { MemberVersions } from "../core/version/version-monitor.ts";
-import type { HashKv } from "../net/peer/peer-server.ts";
+import type { DiskState, HashKv } from "../net/peer/peer-server.ts";
 
 export interface PeerTransport {
   /** Sends or drops; never blocks. Messages to members it does not know are dropped. */
@@ -54,6 +54,8 @@ export interface PeerRequests {
   promoteMember(peerUrls: readonly string[], id: bigint, token?: string): Promise<readonly Member[]>;
   /** What `/version` says; undefined when nobody answers. */
   versions(peerUrls: readonly string[]): Promise<MemberVersions | undefined>;
+  /** Undefined when that very member does not say, as etcd and earlier releases do not. */
+  diskState(peerUrls: readonly string[], asked: { clusterId: bigint; memberId: bigint }): Promise<DiskState | undefined>;
   /** The hash of a member's key space at a revision. Rejects with EtcdError (Compacted, FutureRev, ClusterIDMismatch) or any other error. */
   hashKv(peerUrls: readonly string[], clusterId: bigint, revision: number): Promise<HashKv>;
 }
@@ -64,5 +66,6 @@ export const NO_PEER_REQUESTS: PeerRequests = {
   leaseTimeToLive: () => Promise.reject(new Error("no peers")),
   promoteMember: () => Promise.reject(new Error("no peers")),
   versions: () => Promise.resolve(undefined),
+  diskState: () => Promise.resolve(undefined),
   hashKv: () => Promise.reject(new Error("no peers")),
 };

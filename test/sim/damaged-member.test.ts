@@ -1,9 +1,11 @@
 /** What a member does when its scrubber finds damage, and how a database without checksums gets them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { withoutChecksum } from "../../src/backup/replay/snapshot-checksum.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { WRITE_ELSEWHERE } from "../../src/base/errors/damage-refusal.ts";
 import { GrpcCode } from "../../src/base/errors/grpc-code.ts";
+import { wholeBody } from "../../src/net/transport/http/http-exchange.ts";
 import {
   AlarmType,
   KVService,
@@ -13,6 +15,7 @@ import {
   WatchService,
 } from "../../src/proto/generated/rpc.ts";
 import type { MemberConfig } from "../../src/server/member-config.ts";
+import { openDatabaseCopy } from "../../src/server/snapshot/database-copy.ts";
 import { DATABASE, damageText, dropChecksums } from "./bit-rot.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -56,6 +59,52 @@ test("a leader with a damaged database hands over and sends its clients away, un
   assert.equal(member.damage.current, undefined);
   assert.ok(Buffer.from((await unaryCall(cluster, leader, KVService.range.path, READ)).sent[0]!).includes(TEXT));
   assert.equal(logged(cluster, "no longer in use").length, 1);
+});
+
+test("damaged voters serve what is intact, and keep their leader, for as long as no intact voter is up", async () => {
+  const { cluster, leader } = await withValue(3);
+  const [second, third] = cluster.nodes.filter((node) => node !== leader) as [SimulatedNode, SimulatedNode];
+  const serves = async (node: SimulatedNode): Promise<boolean> =>
+    (await unaryCall(cluster, node, KVService.put.path, WRITE)).error === undefined &&
+    (await unaryCall(cluster, node, KVService.range.path, READ)).error === undefined;
+  const damage = async (node: SimulatedNode): Promise<void> => {
+    assert.ok(damageText(node.disk, TEXT) > 0);
+    assert.ok(await cluster.runUntil(() => memberOf(node).damage.current !== undefined, 5000));
+    await cluster.run(1500);
+  };
+  await damage(second);
+  await damage(leader);
+  assert.deepEqual([cluster.leader, logged(cluster, "handing the leadership over").length], [third, 1]);
+  assert.deepEqual([await serves(leader), await serves(second)], [false, false]);
+  cluster.network.isolate(third);
+  await cluster.run(8000);
+  assert.deepEqual([await serves(leader), await serves(second)], [true, true]);
+  const sentAway = beginCall(second, WatchService.watch.path);
+  cluster.network.rejoin(third);
+  assert.ok(await cluster.runUntil(() => cluster.leader === third, 10_000));
+  assert.deepEqual([sentAway.error?.code, await serves(second)], [GrpcCode.Unavailable, false]);
+  const kept = beginCall(third, WatchService.watch.path);
+  await damage(third);
+  assert.deepEqual([await serves(leader), await serves(second), await serves(third)], [true, true, true]);
+  assert.deepEqual([cluster.leader, kept.error], [third, undefined]);
+  memberOf(third).damage.outvote(1);
+  assert.ok(await cluster.runUntil(() => cluster.leader !== undefined && cluster.leader !== third, 3000));
+  assert.deepEqual([await serves(second), await serves(third)], [true, false]);
+});
+
+test("a member gives its database to a peer, unless it is damaged; once outvoted it gives its keys to nobody", async () => {
+  const { cluster, leader, member } = await withValue(1, { scrubIntervalMs: 0, corruptCheckTimeMs: 0 });
+  const copy = async (): Promise<Uint8Array> =>
+    wholeBody(withoutChecksum((await openDatabaseCopy(member)).chunks), 1 << 30);
+  assert.ok(Buffer.from(await cluster.await(copy(), 1000, "a copy")).includes(TEXT));
+  assert.ok(damageText(leader.disk, TEXT) > 0);
+  await assert.rejects(cluster.await(copy(), 1000, "a copy"), /checksum is/);
+  await cluster.await(member.defragmentation.run(), 5000, "a defragmentation");
+  member.damage.outvote(2);
+  await assert.rejects(copy(), /differs from that of a majority/);
+  for (const { path } of [KVService.range, MaintenanceService.snapshot])
+    assert.match((await unaryCall(cluster, leader, path, READ)).error!.message, /differs from that of a majority/);
+  assert.equal(member.state.backend.openReaders, 0);
 });
 
 test("the only member reports damage, and serves what is intact", async () => {

@@ -46,6 +46,12 @@ export class SimulatedRequests implements PeerRequests {
     });
   }
 
+  diskState(peerUrls: readonly string[], asked: { memberId: bigint }): ReturnType<PeerRequests["diskState"]> {
+    return this.#ask(peerUrls, async (peer, { memberId }) =>
+      memberId === asked.memberId ? peer.diskState() : undefined,
+    ).catch(() => undefined);
+  }
+
   async versions(peerUrls: readonly string[]): Promise<Awaited<ReturnType<PeerRequests["versions"]>>> {
     try {
       const { cluster = "not_decided" } = await this.#ask(peerUrls, async (peer) => peer.versions());

@@ -5,17 +5,33 @@ import { stateFromStatus } from "../member-state.ts";
 import { failure, type MemberSurvey } from "../survey.ts";
 import { checkDamage } from "./damage.ts";
 
-test("the last step for a damaged only member needs neither a snapshot nor a backup", () => {
-  const errors = ["etcdserver: this member's disk is damaged: db: page 4"];
-  const state = stateFromStatus(StatusResponse.create({ errors }));
-  const [url, refused] = ["http://m:2379", failure("refused", "connection refused")];
+function surveyed(name: string, disk: "damaged" | "intact" | "down"): MemberSurvey {
+  const errors = disk === "damaged" ? ["etcdserver: this member's disk is damaged: db: page 4"] : [];
+  const state = disk === "down" ? undefined : stateFromStatus(StatusResponse.create({ errors }));
+  const [url, refused] = [`http://${name}:2379`, failure("refused", "connection refused")];
   const port = { url, isTls: false, isOpen: true, certificates: refused };
-  const member: MemberSurvey = {
-    ...{ id: "1", name: "m", isLearner: false, peerUrls: ["http://m:2380"], clientUrls: [url], state, peerPorts: [] },
+  return {
+    ...{ id: name, name, isLearner: false, peerUrls: [`http://${name}:2380`], clientUrls: [url], state, peerPorts: [] },
     endpoint: { url, state, statusFailure: undefined, readFailure: undefined, list: refused, metrics: refused, port },
   };
-  const survey = { atMs: 0, clusterId: "0", endpoints: [], hasMemberList: true, members: [member] };
-  const [finding] = checkDamage(survey, () => ["etcdctl"]);
+}
+
+function findingsOf(...members: MemberSurvey[]) {
+  return [...checkDamage({ atMs: 0, clusterId: "0", endpoints: [], hasMemberList: true, members }, () => ["etcdctl"])];
+}
+
+test("a damaged member is to be replaced only while an intact voter responds", () => {
+  const textWith = (third: Parameters<typeof surveyed>[1]): string =>
+    JSON.stringify(findingsOf(surveyed("a", "damaged"), surveyed("b", "damaged"), surveyed("c", third))[0]);
+  assert.match(textWith("intact"), /--join=http:\/\/c:2379/);
+  assert.doesNotMatch(textWith("intact"), /keep serving/);
+  assert.match(textWith("damaged"), /all voters are damaged, so they keep serving what is intact/);
+  assert.match(textWith("down"), /keep serving what is intact.*do not respond: c/);
+  for (const third of ["damaged", "down"] as const) assert.doesNotMatch(textWith(third), /--join/);
+});
+
+test("the last step for a damaged only member needs neither a snapshot nor a backup", () => {
+  const [finding] = findingsOf(surveyed("m", "damaged"));
   assert.ok(finding !== undefined && "remedy" in finding, "there is a finding");
   const { text, command } = finding.remedy.at(-1)!;
   assert.match(text, /--salvage/);

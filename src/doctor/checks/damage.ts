@@ -1,7 +1,7 @@
 /** Members that have found damage on their own disk. */
 import { damageOf, identityFlags, metricsOf, nameOf, replaceStep, responding } from "../cluster-facts.ts";
 import type { Etcdctl, Results, Step } from "../finding.ts";
-import type { RespondingMember, Survey } from "../survey.ts";
+import type { MemberSurvey, RespondingMember, Survey } from "../survey.ts";
 
 export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of responding(survey)) {
@@ -18,15 +18,21 @@ export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
       };
     if (evidence.length === 0) continue;
     const isAlone = survey.hasMemberList && survey.members.every((other) => other === member || other.isLearner);
+    const others = survey.members.filter((other) => other !== member && !other.isLearner);
+    const intact = responding(survey).filter((other) => others.includes(other) && damageOf(other).length === 0);
+    const isLastResort = survey.hasMemberList && !isAlone && intact.length === 0;
+    const silent = others.filter((other) => !responding(survey).some((each) => each === other));
     yield {
       code: "disk-damaged",
       severity: "critical",
       memberId: member.id,
       summary: `the disk of member ${nameOf(member)} is damaged`,
-      evidence: [...evidence, ...repairs],
+      evidence: [...evidence, ...repairs, ...(isLastResort ? [lastResortText(silent)] : [])],
       remedy: isAlone
         ? rescueSteps(member, etcdctl)
-        : [replaceStep(survey, member, "Check its disk. While the others have a quorum, stop it, and")],
+        : isLastResort
+          ? lastResortSteps(member, silent, etcdctl)
+          : [replaceStep(survey, member, "Check its disk. While the others have a quorum, stop it, and")],
     };
   }
 }
@@ -34,6 +40,31 @@ export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
 function repairsOf(member: RespondingMember): string[] {
   const samples = metricsOf(member)?.get("etcd_ts_disk_recent_repairs") ?? [];
   return samples.filter(({ value }) => value > 0).map(({ labels, value }) => `repairs by ${labels.method}: ${value}`);
+}
+
+function lastResortText(silent: readonly MemberSurvey[]): string {
+  return silent.length === 0
+    ? "all voters are damaged, so they keep serving what is intact, unless their hash is outvoted"
+    : "no intact voter responds; until one is up, damaged members keep serving what is intact, unless their hash is outvoted";
+}
+
+/** A replacement would have only damaged members to copy from. */
+function lastResortSteps(member: RespondingMember, silent: readonly MemberSurvey[], etcdctl: Etcdctl): Step[] {
+  const own = etcdctl(member.endpoint.url);
+  const names = silent.map(nameOf).join(", ");
+  return [
+    { text: "Do not stop or replace it: it may not start again, and one intact database is enough to repair the others." },
+    ...(silent.length === 0 ? [] : [{ text: `Bring back the voters that do not respond: ${names}.` }]),
+    { text: "Rewrite its database, which works while the damaged pages are cached:", command: [...own, "defrag"] },
+    {
+      text: "Save its data, which works if its database is intact:",
+      command: [...own, "snapshot", "save", "rescue.db"],
+    },
+    {
+      text: "If no voter becomes intact, stop all members, and print a plan for recovery from their directories. Add --salvage if it asks for that, which lists what is lost:",
+      command: ["etcdutl", "recover", "DATA_DIR", "OTHER_DATA_DIRS", "--data-dir=NEW_DATA_DIR", ...identityFlags(member)],
+    },
+  ];
 }
 
 function rescueSteps(member: RespondingMember, etcdctl: Etcdctl): Step[] {

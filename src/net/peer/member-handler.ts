@@ -1,6 +1,6 @@
 /**
  * What peers ask a member about itself and its cluster: `/members`, `/members/promote/<id>`, `/members/hashkv`, `/downgrade/enabled`, `/version`
- * (etcd server/etcdserver/api/etcdhttp/peer.go, corrupt.go, server.go).
+ * (etcd server/etcdserver/api/etcdhttp/peer.go, corrupt.go, server.go), and our own `/members/disk`.
  */
 
 import { idHex, utf8Text } from "../../base/bytes.ts";
@@ -22,6 +22,8 @@ const JSON_TYPE = { "content-type": "application/json" };
 /** A `GET /members` with this header gets the member's token claim in it. etcd neither sends nor reads it. */
 export const TOKEN_CLAIM_HEADER = "x-etcd-ts-token";
 
+export const DISK_STATE_PATH = "/members/disk";
+
 /** Texts that etcd's peers look for in an answer. */
 export const HASH_COMPACTED_TEXT = "mvcc: required revision has been compacted";
 export const HASH_FUTURE_TEXT = "mvcc: required revision is a future revision";
@@ -40,6 +42,7 @@ export async function serveMembers(exchange: HttpExchange, parts: MemberParts): 
   const { path } = exchange;
   if (path === "/members") answerMembers(exchange, parts);
   else if (path === "/version") answerVersion(exchange, parts.server.versions());
+  else if (path === DISK_STATE_PATH) answerDiskState(exchange, parts);
   else if (path === "/members/hashkv") await answerHashKv(exchange, parts);
   else if (path === "/downgrade/enabled") await answerDowngradeEnabled(exchange, parts);
   else if (path.startsWith(PROMOTE_PREFIX)) await promote(exchange, parts);
@@ -56,6 +59,12 @@ function answerMembers(exchange: HttpExchange, { local, server }: MemberParts): 
     ...(claim === undefined ? {} : { [TOKEN_CLAIM_HEADER]: claim }),
   };
   exchange.respond(200, headers, `${membersText(server.members())}\n`);
+}
+
+function answerDiskState(exchange: HttpExchange, { local, server }: MemberParts): void {
+  if (!isMethod(exchange, "GET")) return;
+  const body = JSON.stringify({ member: idHex(local.memberId), disk: server.diskState() });
+  exchange.respond(200, { ...clusterHeader(local), ...JSON_TYPE, "cache-control": "no-store" }, body);
 }
 
 async function promote(exchange: HttpExchange, { local, server, logger }: MemberParts): Promise<void> {

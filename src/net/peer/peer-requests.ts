@@ -19,6 +19,7 @@ import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../../proto/gener
 import { DialError, type DialRequest, type PeerDialer } from "./dialer.ts";
 import { LEASE_NOT_FOUND_TEXT } from "./lease-handler.ts";
 import {
+  DISK_STATE_PATH,
   HASH_COMPACTED_TEXT,
   HASH_FUTURE_TEXT,
   PROMOTE_NOT_FOUND_TEXT,
@@ -26,7 +27,8 @@ import {
   PROMOTE_NOT_READY_TEXT,
 } from "./member-handler.ts";
 import { PeerResponseError } from "./peer-error.ts";
-import type { HashKv } from "./peer-server.ts";
+import type { LocalPeer } from "./peer-headers.ts";
+import { DISK_STATES, type DiskState, type HashKv } from "./peer-server.ts";
 import { UrlOrder } from "./url-order.ts";
 
 export interface PeerRequestsOptions {
@@ -106,6 +108,18 @@ export class PeerRequests {
         if (typeof server === "string" && typeof cluster === "string") return { server, cluster };
       }
       if (answer !== undefined) this.#options.logger.warn("failed to unmarshal response", { address });
+    }
+    return undefined;
+  }
+
+  /** Undefined when that very member does not say, as etcd and earlier releases do not. */
+  async diskState(urls: readonly string[], asked: Pick<LocalPeer, "clusterId" | "memberId">): Promise<DiskState | undefined> {
+    for (const url of this.#urls.sorted(urls)) {
+      const answer = await this.#get(url + DISK_STATE_PATH, undefined);
+      if (answer?.header("x-etcd-cluster-id") !== idHex(asked.clusterId)) continue;
+      const json = parseJson(answer.body);
+      if (json !== undefined && isJsonObject(json) && json.member === idHex(asked.memberId))
+        return DISK_STATES.find((state) => state === json.disk);
     }
     return undefined;
   }

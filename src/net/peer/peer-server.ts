@@ -19,6 +19,7 @@ export interface PeerServer {
   saveDatabase(index: number, chunks: AsyncIterable<Uint8Array>): Promise<number>;
   /** For a member that repairs its own. Rejects if this one's is known to be damaged. */
   openDatabase(): Promise<DatabaseCopy>;
+  diskState(): DiskState;
   versions(): DataVersions;
   /** On the leader. `token`: the asking user's, undefined without one. Rejects with EtcdError. */
   promoteMember(id: bigint, token: string | undefined): Promise<readonly Member[]>;
@@ -36,6 +37,10 @@ export interface PeerServer {
   /** Renews those that need not be waited for: a TTL or NOT_RENEWED for each. Rejects with EtcdError: TimeoutWaitAppliedIndex, NotPrimaryLessor. */
   renewLeases(ids: readonly bigint[]): Promise<readonly number[]>;
 }
+
+/** `outvoted`: its pages are intact, but its hash differs from that of a majority. */
+export const DISK_STATES = ["intact", "damaged", "outvoted"] as const;
+export type DiskState = (typeof DISK_STATES)[number];
 
 export interface DatabaseCopy {
   /** Without the checksum. */

@@ -9,10 +9,18 @@ const STILL_SERVED = /^\/etcdserverpb\.(Maintenance\/|Cluster\/|Auth\/Authentica
 /** Clients repeat these after any Unavailable, so the error can name the damage. */
 const REPEATED = /^\/(etcdserverpb\.(KV\/Range|Watch\/|Lease\/Lease(KeepAlive|TimeToLive|Leases))|grpc\.health\.)/;
 
-/** Undefined if the call may go on. The only voter has nobody to send clients to, and serves what is intact. */
-export function refuseOnDamage(member: MemberHost, method: string): EtcdError | undefined {
+const SNAPSHOT = "/etcdserverpb.Maintenance/Snapshot";
+
+/**
+ * Undefined if the call may go on. A member that has no intact voter to send clients to serves what is intact, unless
+ * it is outvoted.
+ */
+export function refuseOnDamage(member: Pick<MemberHost, "damage" | "voterDisks">, method: string): EtcdError | undefined {
   const damage = member.damage.current;
-  if (damage === undefined || STILL_SERVED.test(method)) return undefined;
-  if (member.state.cluster.votingMembers().every(({ id }) => id === member.memberId)) return undefined;
+  if (damage === undefined) return undefined;
+  const { isOutvoted } = member.damage;
+  // Not Unavailable, after which the client would repeat it here.
+  if (isOutvoted && method === SNAPSHOT) return textError(GrpcCode.FailedPrecondition, damageRefusal(damage).message);
+  if (STILL_SERVED.test(method) || !(isOutvoted || member.voterDisks.hasAlternative)) return undefined;
   return REPEATED.test(method) ? damageRefusal(damage) : textError(GrpcCode.Unavailable, WRITE_ELSEWHERE);
 }

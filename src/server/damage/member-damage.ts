@@ -41,6 +41,11 @@ export class MemberDamage {
     return backend.damage ?? this.#outvoted.get(backend);
   }
 
+  /** No checksum tells which of its keys are wrong. */
+  get isOutvoted(): boolean {
+    return this.#outvoted.has(this.#member.state.backend);
+  }
+
   /** The database holds wrong data under valid checksums. */
   outvote(revision: number): void {
     const { backend } = this.#member.state;

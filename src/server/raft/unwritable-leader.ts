@@ -1,6 +1,6 @@
 /**
  * A leader whose disk takes no writes hands its leadership over: it can neither make durable nor apply what it proposes, and its clients wait.
- * So does one whose disk is damaged.
+ * So does one whose disk is damaged, but not to a voter that is damaged too.
  * DIVERGES: etcd's leader stays, as heartbeats need no disk (ADR 0032).
  *
  * The database may be on another disk than the log. It is given more time: a commit writes much more, and nobody waits for it until the backlog is full.
@@ -59,7 +59,8 @@ export class UnwritableLeader {
     const electionTimeoutMs = electionTicks * heartbeatIntervalMs;
     const isLogStalled = writeStallMs >= electionTimeoutMs;
     const isDamaged = member.damage.current !== undefined;
-    const refusesWrites = isDamaged || member.outOfSpace || member.misplacement !== undefined;
+    const isUnwritable = member.outOfSpace || member.misplacement !== undefined;
+    const refusesWrites = isDamaged || isUnwritable;
     const isDatabaseStalled = commitStallMs >= (isBacklogFull ? electionTimeoutMs : requestTimeoutMs(member.config));
     this.#keptUpMs = isDatabaseStalled && isBacklogFull ? 0 : this.#keptUpMs + heartbeatIntervalMs;
     const hasFollowedLong = this.#followedMs > FORGET_TRIED_MS;
@@ -70,7 +71,10 @@ export class UnwritableLeader {
     }
     // Raft gives a transfer up after an election timeout; until then another one would only begin it anew.
     if (!member.isLeader || member.node.basicStatus().leadTransferee !== NONE) return;
-    const transferee = successorOf(member, isLogStalled && !refusesWrites ? this.#leftOut(writeStallMs) : this.#tried);
+    const isOnlyDamaged = !(isLogStalled || isDatabaseStalled || isUnwritable);
+    const leftOut = isLogStalled && !refusesWrites ? this.#leftOut(writeStallMs) : this.#tried;
+    const unfit = isOnlyDamaged ? member.voterDisks.unfitSuccessors() : [];
+    const transferee = successorOf(member, new Set([...leftOut, ...unfit]));
     if (transferee === NONE) return;
     this.#tried.add(transferee);
     member.logger.warn(

@@ -32,7 +32,12 @@ export class GateServer implements CallGate {
       isLearner: () => member.state.cluster.isLocalMemberLearner,
       refusal: (method) => refuseOnDamage(member, method),
     });
-    member.damage.onChange.add(() => this.admission.failRefusedStreams());
+    // A watch that has nowhere else to go is not interrupted.
+    const failRefusedStreams = (): void => {
+      if (member.damage.isOutvoted || !member.voterDisks.isAwaitingResponse) this.admission.failRefusedStreams();
+    };
+    member.damage.onChange.add(failRefusedStreams);
+    member.voterDisks.onResponse = failRefusedStreams;
     this.timing = {
       now: () => member.clock.now(),
       warningMs: member.slowRequests.limits.unaryMs,

@@ -19,6 +19,10 @@ export function peerServer(running: () => RunningMember): PeerServer {
     tokenClaim: () => tokenClaim(running().member.config),
     saveDatabase: (index, chunks) => running().member.snapshotFiles.databases.receive(index, chunks),
     openDatabase: () => openDatabaseCopy(running().member),
+    diskState: () => {
+      const { damage } = running().member;
+      return damage.isOutvoted ? "outvoted" : damage.current === undefined ? "intact" : "damaged";
+    },
     versions: () => running().member.state.versions(),
     // DIVERGES: with authentication on, etcd wants an administrator's token here. One who is known by a certificate has none, and a follower could not pass
     // his request on. The token would protect nothing either: whoever is let in at this port can propose anything.
