@@ -29,6 +29,7 @@ import { StoreEvents } from "./apply/store-events.ts";
 import type { BootstrappedRaft } from "./bootstrap/bootstrap.ts";
 import { correctMembers } from "./bootstrap/correct-members.ts";
 import { installReceivedDatabase } from "./bootstrap/database-file.ts";
+import { failedReadJob } from "./damage/failed-read-job.ts";
 import { MemberDamage } from "./damage/member-damage.ts";
 import { scrubberJob } from "./damage/scrubber.ts";
 import { VoterDisks } from "./damage/voter-disks.ts";
@@ -186,7 +187,7 @@ export class Member implements MemberHost {
     this.defragmentation = new Defragmentation(this);
     this.upkeep = new Upkeep(logger);
     this.upkeep.add(...memberJobs(this, versions, () => parts.dataDirWatch.look(raft.wal, this.state.backend)));
-    this.upkeep.add(scrubberJob(this, raft.wal), this.voterDisks);
+    this.upkeep.add(scrubberJob(this, raft.wal), failedReadJob(this, raft.wal), this.voterDisks);
     this.peers = network.connect(this);
   }
 

@@ -55,7 +55,10 @@ export interface PeerRequests {
   /** What `/version` says; undefined when nobody answers. */
   versions(peerUrls: readonly string[]): Promise<MemberVersions | undefined>;
   /** Undefined when that very member does not say, as etcd and earlier releases do not. */
-  diskState(peerUrls: readonly string[], asked: { clusterId: bigint; memberId: bigint }): Promise<DiskState | undefined>;
+  diskState(
+    peerUrls: readonly string[],
+    asked: { clusterId: bigint; memberId: bigint },
+  ): Promise<DiskState | undefined>;
   /** The hash of a member's key space at a revision. Rejects with EtcdError (Compacted, FutureRev, ClusterIDMismatch) or any other error. */
   hashKv(peerUrls: readonly string[], clusterId: bigint, revision: number): Promise<HashKv>;
 }

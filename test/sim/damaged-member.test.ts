@@ -28,6 +28,7 @@ const READ = RangeRequest.encode(RangeRequest.create({ key: utf8("key") }));
 const WRITE = PutRequest.encode(PutRequest.create({ key: utf8("other") }));
 
 const memberOf = (node: SimulatedNode) => node.running!.member;
+const wholeSnapshot = (chunks: AsyncIterable<Uint8Array>) => wholeBody(chunks, 1 << 30);
 const logged = (cluster: SimulatedCluster, text: string) =>
   cluster.log.lines.filter(({ message }) => message.includes(text));
 
@@ -131,6 +132,36 @@ test("a database that the disk cannot read is damaged, and one failed read is no
   assert.equal(member.damage.database?.message, undefined);
   leader.disk.inject({ operations: ["read"], path: DATABASE, code: "EIO", times: 1000 });
   assert.ok(await cluster.runUntil(() => member.damage.database !== undefined, 5000));
+});
+
+for (const [part, path] of [
+  ["database", DATABASE],
+  ["wal", ".wal"],
+] as const)
+  test(`a read error of the ${part} is damage only while it lasts, and hides no wrong byte`, async () => {
+    const { cluster, leader, member } = await withValue(1, { ...SCRUBBING, scrubIntervalMs: 60_000 });
+    const failing = { operations: ["read", "readSync"], path, code: "EIO", times: 1e6 } as const;
+    leader.disk.inject(failing);
+    assert.ok(await cluster.runUntil(() => member.damage[part] !== undefined, 80_000));
+    await cluster.run(3000);
+    assert.match(member.damage[part]!.message, /the disk cannot read it/);
+    const file = member.damage[part]!.path;
+    if (part === "database") damageText(leader.disk, TEXT);
+    else leader.disk.flipBit(file, Buffer.from(leader.disk.contents(file)).indexOf(TEXT), 0);
+    leader.disk.clearFaults();
+    assert.ok(await cluster.runUntil(() => member.damage[part] === undefined, 2000));
+    assert.ok(await cluster.runUntil(() => member.damage[part] !== undefined, 12_000));
+    await cluster.run(3000);
+    assert.equal(member.damage[part]!.failedRead, undefined);
+  });
+
+test("a client's read that fails is damage, without a scrub, if the disk fails it again", async () => {
+  const { cluster, leader, member } = await withValue(1, { scrubIntervalMs: 0, corruptCheckTimeMs: 0 });
+  for (const times of [1, 1000]) {
+    leader.disk.inject({ operations: ["read"], path: DATABASE, code: "EIO", times });
+    await assert.rejects(cluster.await(member.state.backend.snapshot().then(wholeSnapshot), 1000, "a snapshot"));
+    assert.equal(await cluster.runUntil(() => member.damage.current !== undefined, 3000), times > 1);
+  }
 });
 
 for (const harm of ["flipped", "lost"])

@@ -2,12 +2,19 @@
 
 export type DamagedPart = "database" | "wal";
 
+export interface ByteRange {
+  readonly position: number;
+  readonly length: number;
+}
+
 export interface DamagePlace {
   readonly part: DamagedPart;
   readonly path: string;
   /** Byte offset in the file. Negative if the damage has no single place. */
   readonly offset: number;
   readonly reason: string;
+  /** Set if no byte is known to be wrong, but the disk could not read these. That may pass. */
+  readonly failedRead?: ByteRange | undefined;
 }
 
 export class DamageError extends Error implements DamagePlace {
@@ -16,6 +23,7 @@ export class DamageError extends Error implements DamagePlace {
   readonly path: string;
   readonly offset: number;
   readonly reason: string;
+  readonly failedRead: ByteRange | undefined;
 
   constructor(message: string, place: DamagePlace) {
     super(message);
@@ -23,6 +31,7 @@ export class DamageError extends Error implements DamagePlace {
     this.path = place.path;
     this.offset = place.offset;
     this.reason = place.reason;
+    this.failedRead = place.failedRead;
   }
 }
 

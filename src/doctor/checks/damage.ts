@@ -53,7 +53,9 @@ function lastResortSteps(member: RespondingMember, silent: readonly MemberSurvey
   const own = etcdctl(member.endpoint.url);
   const names = silent.map(nameOf).join(", ");
   return [
-    { text: "Do not stop or replace it: it may not start again, and one intact database is enough to repair the others." },
+    {
+      text: "Do not stop or replace it: it may not start again, and one intact database is enough to repair the others.",
+    },
     ...(silent.length === 0 ? [] : [{ text: `Bring back the voters that do not respond: ${names}.` }]),
     { text: "Rewrite its database, which works while the damaged pages are cached:", command: [...own, "defrag"] },
     {
@@ -62,7 +64,14 @@ function lastResortSteps(member: RespondingMember, silent: readonly MemberSurvey
     },
     {
       text: "If no voter becomes intact, stop all members, and print a plan for recovery from their directories. Add --salvage if it asks for that, which lists what is lost:",
-      command: ["etcdutl", "recover", "DATA_DIR", "OTHER_DATA_DIRS", "--data-dir=NEW_DATA_DIR", ...identityFlags(member)],
+      command: [
+        "etcdutl",
+        "recover",
+        "DATA_DIR",
+        "OTHER_DATA_DIRS",
+        "--data-dir=NEW_DATA_DIR",
+        ...identityFlags(member),
+      ],
     },
   ];
 }

@@ -113,7 +113,10 @@ export class PeerRequests {
   }
 
   /** Undefined when that very member does not say, as etcd and earlier releases do not. */
-  async diskState(urls: readonly string[], asked: Pick<LocalPeer, "clusterId" | "memberId">): Promise<DiskState | undefined> {
+  async diskState(
+    urls: readonly string[],
+    asked: Pick<LocalPeer, "clusterId" | "memberId">,
+  ): Promise<DiskState | undefined> {
     for (const url of this.#urls.sorted(urls)) {
       const answer = await this.#get(url + DISK_STATE_PATH, undefined);
       if (answer?.header("x-etcd-cluster-id") !== idHex(asked.clusterId)) continue;

@@ -15,7 +15,10 @@ const SNAPSHOT = "/etcdserverpb.Maintenance/Snapshot";
  * Undefined if the call may go on. A member that has no intact voter to send clients to serves what is intact, unless
  * it is outvoted.
  */
-export function refuseOnDamage(member: Pick<MemberHost, "damage" | "voterDisks">, method: string): EtcdError | undefined {
+export function refuseOnDamage(
+  member: Pick<MemberHost, "damage" | "voterDisks">,
+  method: string,
+): EtcdError | undefined {
   const damage = member.damage.current;
   if (damage === undefined) return undefined;
   const { isOutvoted } = member.damage;

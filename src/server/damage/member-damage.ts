@@ -3,6 +3,7 @@
  * health pages, the metrics and the leader's hand-over all ask here.
  *
  * Damage lasts as long as its file is in use: it ends when the database is replaced, or the segment is released.
+ * Damage that is only a failed read also ends when the disk reads that place again (`failed-read-job.ts`).
  */
 import { DamageError } from "../../base/errors/damage-error.ts";
 import type { Repair } from "../../core/repair/repair-plan.ts";
@@ -38,7 +39,8 @@ export class MemberDamage {
 
   get database(): DamageError | undefined {
     const { backend } = this.#member.state;
-    return backend.damage ?? this.#outvoted.get(backend);
+    const outvoted = this.#outvoted.get(backend);
+    return backend.damage?.failedRead === undefined ? (backend.damage ?? outvoted) : (outvoted ?? backend.damage);
   }
 
   /** No checksum tells which of its keys are wrong. */
@@ -78,7 +80,11 @@ export class MemberDamage {
     const ended = this.#announced.filter((damage) => !present.includes(damage));
     if (found.length === 0 && ended.length === 0) return;
     this.#announced = present;
-    for (const { part, path } of ended) logger.info("the damaged file is no longer in use", { part, path });
+    for (const { part, path, failedRead } of ended) {
+      if (failedRead === undefined) logger.info("the damaged file is no longer in use", { part, path });
+      else if (!present.some((damage) => damage.part === part))
+        logger.warn("the read error has ended; check the disk", { part, path });
+    }
     for (const { part, path, message } of found)
       logger.error(`the ${part === "wal" ? "WAL" : "database"} is damaged; \`etcdctl doctor\` prints the next step`, {
         path,

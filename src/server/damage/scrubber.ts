@@ -38,27 +38,34 @@ class Scrubber {
   readonly #wal: ScrubbedLog;
   readonly #startedMs: number;
   #lastPassMs: number | undefined;
+  /** The failed reads that cut the last pass short. */
+  #failedReads: readonly DamageError[];
 
   constructor(member: Parts, wal: ScrubbedLog) {
     this.#member = member;
     this.#wal = wal;
     this.#startedMs = member.clock.now();
     this.#lastPassMs = undefined;
+    this.#failedReads = [];
   }
 
   async runIfDue(): Promise<void> {
     const { clock, damage, logger, metrics } = this.#member;
     if (damage.wal !== undefined && !this.#isNeeded(damage.wal.path)) damage.wal = undefined;
     const startMs = clock.now();
-    if (startMs < this.#dueMs()) return;
+    const mayGoOn = this.#failedReads.some((each) => each !== damage.database && each !== damage.wal);
+    if (startMs < this.#dueMs() && !mayGoOn) return;
     this.#lastPassMs = startMs;
     const bytesBefore = metrics.disk.scrubbedBytes;
+    this.#failedReads = [];
     if (damage.database === undefined && !(await this.#scrubDatabase())) {
       // The new file is scrubbed at the next check.
       this.#lastPassMs = Number.NEGATIVE_INFINITY;
       return;
     }
+    this.#noteFailedRead(damage.database);
     if (damage.wal === undefined) await this.#scrubLog();
+    this.#noteFailedRead(damage.wal);
     metrics.disk.scrubs++;
     logger.info("scrubbed the disk", {
       "read-bytes": metrics.disk.scrubbedBytes - bytesBefore,
@@ -66,6 +73,10 @@ class Scrubber {
       damaged: damage.current !== undefined,
       took: `${((clock.now() - startMs) / 1000).toFixed(3)}s`,
     });
+  }
+
+  #noteFailedRead(damage: DamageError | undefined): void {
+    if (damage?.failedRead !== undefined) this.#failedReads = [...this.#failedReads, damage];
   }
 
   /** Members that start together spread their first passes over the interval. */

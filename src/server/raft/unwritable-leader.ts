@@ -69,6 +69,9 @@ export class UnwritableLeader {
       this.#written.clear();
       return;
     }
+    // A voter that comes back is asked anew: damaged members may have had to lead without it.
+    if (isDamaged)
+      for (const id of this.#tried) if (member.peers.activeSinceMs(id) === undefined) this.#tried.delete(id);
     // Raft gives a transfer up after an election timeout; until then another one would only begin it anew.
     if (!member.isLeader || member.node.basicStatus().leadTransferee !== NONE) return;
     const isOnlyDamaged = !(isLogStalled || isDatabaseStalled || isUnwritable);

@@ -22,6 +22,8 @@ const CHECK_MS = 500;
 const MARK_MS = 10_000;
 /** Whoever has moved the files by mistake gets this long to move them back. */
 const MISPLACED_MS = 15_000;
+/** A read error gets this long to pass by itself. */
+const FAILED_READ_MS = 15_000;
 const RETRY_MS_MIN = 5000;
 /** An attempt may download a whole database. */
 const RETRY_MS_MAX = 600_000;
@@ -95,6 +97,7 @@ export class RepairJob implements Job {
     try {
       const found = await this.#damage(clock.now() - this.#sinceMs);
       if (found === undefined) return;
+      if (found.failedRead !== undefined && clock.now() - this.#sinceMs < FAILED_READ_MS) return;
       const refusal = repeatRefusal(damage.repairs, clock.wallNow());
       if (refusal !== undefined) throw new Error(refusal);
       await this.#repair(found);

@@ -1,5 +1,5 @@
 /** What can go wrong with a bbolt file, as types: callers decide by class and field, never by text. */
-import { DamageError } from "../../base/errors/damage-error.ts";
+import { type ByteRange, DamageError } from "../../base/errors/damage-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 
 /** The file is not what it should be. Names file, page and reason. */
@@ -8,9 +8,9 @@ export class BoltDamagedError extends DamageError {
   /** Page number, -1 when it is about the file as a whole. */
   readonly page: number;
 
-  constructor(path: string, page: number, offset: number, reason: string) {
+  constructor(path: string, page: number, offset: number, reason: string, failedRead?: ByteRange) {
     const place = page < 0 ? path : `${path}: page ${page} at offset ${offset}`;
-    super(`${place}: ${reason}`, { part: "database", path, offset, reason });
+    super(`${place}: ${reason}`, { part: "database", path, offset, reason, failedRead });
     this.page = page;
   }
 }

@@ -8,6 +8,7 @@
  * {@link PageVerifier.reread}, which alone decides that a page is damaged. Only a reader whose transaction is still
  * pinned may call it: other pages may have been written again.
  */
+import type { ByteRange } from "../../base/errors/damage-error.ts";
 import { wordsOf } from "../../codec/bolt/layout.ts";
 import type { Meta } from "../../codec/bolt/meta.ts";
 import { checkNodePage, type NodeBounds, NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
@@ -20,7 +21,7 @@ import { BoltChecksumError, BoltDamagedError } from "./errors.ts";
 const RUN_BYTES_MAX = 2 ** 31 - 1;
 
 export interface DamageListener {
-  /** Called once for a file, in the middle of the read that failed: it must not use the database. */
+  /** Called when the file's damage has changed, in the middle of the read that failed: it must not use the database. */
   damaged(error: BoltDamagedError): void;
   /** A page was wrong at the first read and right at the second. */
   misread(page: number): void;
@@ -41,6 +42,7 @@ export class PageVerifier {
   #isCovered: boolean;
   #isLearning: boolean;
   #damage: BoltDamagedError | undefined;
+  #suspect: ByteRange | undefined;
 
   constructor(file: PageSource, size: { readonly pageSize: number; readonly pageCount: number }) {
     this.listener = undefined;
@@ -52,6 +54,7 @@ export class PageVerifier {
     this.#isCovered = false;
     this.#isLearning = false;
     this.#damage = undefined;
+    this.#suspect = undefined;
   }
 
   /** Page numbers are below this. */
@@ -72,9 +75,31 @@ export class PageVerifier {
     return this.#isCovered;
   }
 
-  /** The first damage that was found in the file. */
+  /** The first damage that was found in the file. Wrong bytes go before a failed read. */
   get damage(): BoltDamagedError | undefined {
     return this.#damage;
+  }
+
+  /** What is to be read again (`failed-reads.ts`). Nothing once wrong bytes are known. */
+  get failedRead(): ByteRange | undefined {
+    return this.#damage === undefined ? this.#suspect : this.#damage.failedRead;
+  }
+
+  /** A read has failed once. */
+  suspect(range: ByteRange): void {
+    this.#suspect ??= range;
+  }
+
+  /** Records that a second read has failed too, and returns the error to throw. */
+  unreadable(range: ByteRange): BoltDamagedError {
+    const page = Math.floor(range.position / this.#pageSize);
+    return this.record(new BoltDamagedError(this.#file.path, page, range.position, "the disk cannot read it", range));
+  }
+
+  /** The disk has delivered {@link failedRead}. Its pages are verified whenever they are used. */
+  readAgain(range: ByteRange): void {
+    if (this.#suspect === range) this.#suspect = undefined;
+    if (this.#damage?.failedRead === range) this.#damage = undefined;
   }
 
   /** Runs the first walk over a transaction, in which each verified page gives the checksums of its children. */
@@ -134,7 +159,8 @@ export class PageVerifier {
 
   /** Records damage that was found in this file in another way. */
   record(error: BoltDamagedError): BoltDamagedError {
-    if (this.#damage !== undefined) return error;
+    const known = this.#damage;
+    if (known !== undefined && (known.failedRead === undefined || error.failedRead !== undefined)) return error;
     this.#damage = error;
     this.listener?.damaged(error);
     return error;

@@ -1,10 +1,12 @@
 /** Reads a database from its disk, front to back, and verifies every page in use. */
+import type { ByteRange } from "../../base/errors/damage-error.ts";
 import { decodeMeta } from "../../codec/bolt/meta.ts";
 import { withClosing } from "../../io/closing.ts";
 import type { FileReader } from "../../io/file-system.ts";
 import { isUnreadable, uncached } from "../../io/uncached.ts";
 import type { Pager } from "./cache/pager.ts";
 import { BoltDamagedError } from "./errors.ts";
+import { type PageReads, watchedReads } from "./failed-reads.ts";
 import type { BoltPinnedReader } from "./pinned-reader.ts";
 import { StreamCheck } from "./stream-check.ts";
 
@@ -44,7 +46,7 @@ export async function scrubDatabase(reader: BoltPinnedReader, step: ScrubStep): 
 }
 
 /** An unreadable block may be a free page. Zeros make each page in use a suspect, which is then read by itself. */
-async function readOrZero(disk: FileReader, into: Uint8Array, position: number): Promise<void> {
+async function readOrZero(disk: PageReads, into: Uint8Array, position: number): Promise<void> {
   try {
     into.fill(0, await disk.read(into, position));
   } catch (error) {
@@ -54,19 +56,28 @@ async function readOrZero(disk: FileReader, into: Uint8Array, position: number):
 }
 
 function reread({ verifier }: Pager, disk: FileReader, id: number): void {
+  let failed: ByteRange | undefined;
+  const reads = watchedReads(disk, (range) => {
+    failed = range;
+  });
   try {
-    verifier.reread(id, disk);
+    verifier.reread(id, reads);
   } catch (error) {
-    throw isUnreadable(error) ? verifier.damaged(id, "the disk cannot read it") : error;
+    throw failed === undefined ? error : verifier.unreadable(failed);
   }
 }
 
 /** One of the two is enough, and a commit may be writing the other. */
 async function requireMetaPage({ verifier, pageSize }: Pager, disk: FileReader): Promise<void> {
   const page = new Uint8Array(pageSize);
+  let failed: ByteRange | undefined;
+  const reads = watchedReads(disk, (range) => {
+    failed = range;
+  });
   for (const slot of [0, 1, 0, 1]) {
-    await readOrZero(disk, page, slot * pageSize);
+    await readOrZero(reads, page, slot * pageSize);
     if (decodeMeta(page).ok) return;
   }
+  if (failed !== undefined) throw verifier.unreadable(failed);
   throw verifier.record(new BoltDamagedError(disk.path, -1, 0, "neither meta page is valid"));
 }

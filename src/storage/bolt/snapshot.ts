@@ -61,7 +61,7 @@ export class BoltSnapshot {
       return pages;
     }
     const piece = this.allocate(Math.min(this.pieceBytes, this.sizeBytes - this.#at));
-    const got = await this.reader.file.file.read(piece, this.#at);
+    const got = await this.reader.file.pager.reads.read(piece, this.#at);
     if (got < piece.length) throw new FileError("read", this.reader.file.file.path, "EOF");
     if (!this.#closed) this.#verify(piece);
     this.#at += piece.length;

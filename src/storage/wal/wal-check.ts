@@ -1,7 +1,9 @@
 /** Looks for damage in a log without changing it: in a stopped member's directory, or in the segments of a running one. */
+import type { ByteRange } from "../../base/errors/damage-error.ts";
 import { closeAll } from "../../io/closing.ts";
 import type { FileReader, FileSystem } from "../../io/file-system.ts";
 import { isUnreadable, uncached } from "../../io/uncached.ts";
+import { watchedReads } from "../bolt/failed-reads.ts";
 import { crc32c } from "../crc32c.ts";
 import { newestSnapshotEntry } from "./newest-snapshot.ts";
 import { tooShort } from "./opened-log.ts";
@@ -51,7 +53,15 @@ export async function scrubLog(
   durable: readonly DurableSegment[],
   pause: (bytes: number) => Promise<void>,
 ): Promise<WalProblem | undefined> {
-  const segments = durable.map(({ file, path, bytes }) => ({ path, file: paced(uncached(file), bytes, pause) }));
+  let failedRead: ByteRange | undefined;
+  const onFailure = (range: ByteRange): void => {
+    failedRead = range;
+  };
+  const segments = durable.map(({ file, path, bytes }) => {
+    const disk = uncached(file);
+    const watched = { ...watchedReads(disk, onFailure), size: () => disk.size(), close: () => disk.close() };
+    return { path, file: paced(watched, bytes, pause) };
+  });
   try {
     const { problem, path, offset } = await readSegments(segments, crc32c, NO_VISITOR);
     // All of it was durable, so no part of it is a torn write.
@@ -61,7 +71,7 @@ export async function scrubLog(
     return { kind: "short", path, offset, reason: `the records end here, but were written up to byte ${bytes}` };
   } catch (error) {
     if (!isUnreadable(error)) throw error;
-    return { kind: "damaged", path: error.path, offset: undefined, reason: "the disk cannot read it" };
+    return { kind: "damaged", path: error.path, offset: undefined, reason: "the disk cannot read it", failedRead };
   } finally {
     await closeAll(segments);
   }

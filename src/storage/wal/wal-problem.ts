@@ -1,5 +1,5 @@
 /** What can be wrong with a write-ahead log: results of reading it, and the error of a write that failed. */
-import { DamageError } from "../../base/errors/damage-error.ts";
+import { type ByteRange, DamageError } from "../../base/errors/damage-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 
 /**
@@ -35,6 +35,8 @@ export interface WalProblem {
   /** Byte offset of the frame in the file; undefined when it is about no single place. */
   readonly offset: number | undefined;
   readonly reason: string;
+  /** See `DamagePlace`. */
+  readonly failedRead?: ByteRange | undefined;
 }
 
 export function problemText(problem: WalProblem): string {

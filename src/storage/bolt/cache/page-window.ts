@@ -101,7 +101,7 @@ export class PageWindow {
   }
 
   #sourceFor(reads: number): Source {
-    return reads > POOLED_READS_MAX ? this.#pager.scatteredReads : this.#pager.file;
+    return reads > POOLED_READS_MAX ? this.#pager.scatteredReads : this.#pager.reads;
   }
 
   async #loadLong(ids: readonly number[]): Promise<number> {

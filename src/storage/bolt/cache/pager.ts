@@ -13,6 +13,7 @@ import type { File } from "../../../io/file-system.ts";
 import { readMemory } from "../../../io/read-memory.ts";
 import { Slices } from "../../../io/slices.ts";
 import type { BoltDamagedError } from "../errors.ts";
+import { type PageReads, watchedReads } from "../failed-reads.ts";
 import { PageVerifier } from "../page-verifier.ts";
 import type { CachedPage, PageOwner } from "./cached-page.ts";
 import type { PageCache } from "./page-cache.ts";
@@ -29,6 +30,8 @@ export class Pager implements PageOwner {
   readonly pageSize: number;
   readonly cache: PageCache;
   readonly file: File;
+  /** Reads of `file` whose failure the verifier hears of. */
+  readonly reads: PageReads;
   readonly verifier: PageVerifier;
   /** For pages that walks read past the cache. A compaction begins a walk each second. */
   readonly windowMemory: SpareMemory;
@@ -50,9 +53,10 @@ export class Pager implements PageOwner {
     this.pageSize = cache.pageSize;
     this.cache = cache;
     this.file = file;
-    this.verifier = new PageVerifier(file, { pageSize: this.pageSize, pageCount });
+    this.reads = watchedReads(file, (range) => this.verifier.suspect(range));
+    this.verifier = new PageVerifier(this.reads, { pageSize: this.pageSize, pageCount });
     this.windowMemory = new SpareMemory(readMemory);
-    this.scatteredReads = new ScatteredReads(file, cache.clock);
+    this.scatteredReads = new ScatteredReads(this.reads, cache.clock);
     this.#table = new PageTable();
     this.#table.reserve(pageCount);
     this.#scratchBytes = new Uint8Array(Math.max(SYNC_READ_BYTES, this.pageSize));
@@ -175,7 +179,7 @@ export class Pager implements PageOwner {
   }
 
   #readSync(into: Uint8Array, position: number): number {
-    const got = this.file.readSync(into, position);
+    const got = this.reads.readSync(into, position);
     this.#nextId = (position + into.length) / this.pageSize;
     return got;
   }
