@@ -83,6 +83,7 @@ test("damaged voters serve what is intact, and keep their leader, for as long as
   const sentAway = beginCall(second, WatchService.watch.path);
   cluster.network.rejoin(third);
   assert.ok(await cluster.runUntil(() => cluster.leader === third, 10_000));
+  await cluster.run(1000);
   assert.deepEqual([sentAway.error?.code, await serves(second)], [GrpcCode.Unavailable, false]);
   const kept = beginCall(third, WatchService.watch.path);
   await damage(third);

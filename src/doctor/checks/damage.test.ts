@@ -23,7 +23,7 @@ function findingsOf(...members: MemberSurvey[]) {
 test("a damaged member is to be replaced only while an intact voter responds", () => {
   const textWith = (third: Parameters<typeof surveyed>[1]): string =>
     JSON.stringify(findingsOf(surveyed("a", "damaged"), surveyed("b", "damaged"), surveyed("c", third))[0]);
-  assert.match(textWith("intact"), /--join=http:\/\/c:2379/);
+  assert.match(textWith("intact"), /--join-replace/);
   assert.doesNotMatch(textWith("intact"), /keep serving/);
   assert.match(textWith("damaged"), /all voters are damaged, so they keep serving what is intact/);
   assert.match(textWith("down"), /keep serving what is intact.*do not respond: c/);

@@ -1,6 +1,7 @@
 /** The database as another member gets it for its repair. It needs no leader: the receiver judges whether it fits. */
 import { createHash } from "node:crypto";
 import type { DatabaseCopy } from "../../net/peer/peer-server.ts";
+import { AlarmType } from "../../proto/generated/rpc.ts";
 import { entryCheck } from "../entry-check.ts";
 import type { MemberHost } from "../member-host.ts";
 
@@ -11,6 +12,8 @@ const CHUNK_BYTES = 128 * 1024;
 export async function openDatabaseCopy(member: MemberHost): Promise<DatabaseCopy> {
   const requireIntact = (): void => {
     if (member.damage.database !== undefined) throw member.damage.database;
+    if (member.state.alarms.get(AlarmType.CORRUPT).some(({ memberID }) => memberID === member.memberId))
+      throw new Error("a CORRUPT alarm names this member");
   };
   requireIntact();
   const { backend } = member.state;
