@@ -5,9 +5,11 @@
  * That user can rename entries meanwhile. So owners change through descriptors, links are not followed, and on Linux
  * names are resolved in an open directory.
  */
+
 import { constants, existsSync, type Stats } from "node:fs";
 import { type FileHandle, open, readdir, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
+import { changing } from "../base/text/printed-command.ts";
 import { shellCommand } from "../base/text/shell-quote.ts";
 import { withClosing } from "../io/closing.ts";
 import { fileError, fileErrorText } from "../io/node/file-error.ts";
@@ -95,5 +97,5 @@ function pinnedPath(file: FileHandle, path: string): string {
 }
 
 function chownAdvice(paths: readonly string[], { uid, gid }: Owner): string {
-  return `the service may be unable to open its files. As root, run: ${shellCommand(["chown", "-R", `${uid}:${gid}`, ...paths])}`;
+  return `the service may be unable to open its files. As root, run: ${shellCommand(changing`chown -R ${uid}:${gid} ${paths}`)}`;
 }

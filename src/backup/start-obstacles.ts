@@ -1,6 +1,9 @@
 /** The state in a database that keeps a member from starting or taking writes, with the steps that clear it. */
+
 import { humanBytes } from "../base/text/human-bytes.ts";
+import { changing } from "../base/text/printed-command.ts";
 import { compareVersions } from "../base/text/semver.ts";
+import { shellCommand } from "../base/text/shell-quote.ts";
 import { loadAlarms } from "../core/alarm/alarm-store.ts";
 import type { Backend } from "../core/mvcc/backend.ts";
 import { SERVER_MINOR_VERSION } from "../core/version/server-version.ts";
@@ -15,15 +18,16 @@ export function startObstacles(backend: Pick<Backend, "get" | "scan" | "sizeByte
   const obstacles: string[] = [];
   const alarms = new Set(loadAlarms(backend).map(({ alarm }) => alarm));
   const size = humanBytes(backend.sizeBytes);
+  const disarm = shellCommand(changing`etcdctl alarm disarm`);
   if (alarms.has(AlarmType.NOSPACE))
     obstacles.push(
       `the NOSPACE alarm is still raised, so writes are refused. Start with --quota-backend-bytes above ${size}, ` +
-        "then run: etcdctl alarm disarm",
+        `then run: ${disarm}`,
     );
   if (alarms.has(AlarmType.CORRUPT))
     obstacles.push(
       "the CORRUPT alarm is still raised, so requests are refused. If this data is from a healthy member, " +
-        "start it and run: etcdctl alarm disarm",
+        `start it and run: ${disarm}`,
     );
   if (backend.sizeBytes >= DEFAULT_QUOTA_GIB * GIB)
     obstacles.push(

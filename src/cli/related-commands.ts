@@ -1,4 +1,5 @@
 /** What etcdctl and etcdutl suggest when they are given each other's commands, or flags of other tools and releases. */
+import { changing, inlineCommand } from "../base/text/printed-command.ts";
 import type { ProgramSpec } from "./cobra/command.ts";
 
 type Related = Required<Pick<ProgramSpec, "relatedCommands" | "flagHints">>;
@@ -18,7 +19,7 @@ export const RELATED_TO_ETCDCTL: Related = {
     ["recursive", "did you mean `--prefix`?"],
     [
       "data-dir",
-      "this command asks a running member. For a stopped one use etcdutl, as in `etcdutl defrag --data-dir DIR`.",
+      `this command asks a running member. For a stopped one use etcdutl, as in ${inlineCommand(changing`etcdutl defrag --data-dir DIR`)}.`,
     ],
   ]),
 };

@@ -3,6 +3,7 @@
 import { resolve } from "node:path";
 import { joinHostPort } from "../base/go/go-address.ts";
 import { isSecure } from "../base/go/go-url.ts";
+import { changing } from "../base/text/printed-command.ts";
 import { shellCommand } from "../base/text/shell-quote.ts";
 import { terminalText } from "../base/text/terminal-text.ts";
 import { sleep } from "../io/clock.ts";
@@ -36,7 +37,7 @@ export function welcomeText(config: ServerConfig, port: number): string {
   const url = config.listenClientUrls[0]!;
   const host = ["0.0.0.0", "::"].includes(url.hostname) ? "127.0.0.1" : url.hostname;
   const address = url.scheme.startsWith("unix") ? url.text : `${url.scheme}://${joinHostPort(host, port)}`;
-  const command = shellCommand(["node", "dist/cli/etcdctl.js", `--endpoints=${address}`, "put", "greeting", "hello"]);
+  const command = shellCommand(changing`node dist/cli/etcdctl.js --endpoints=${address} put greeting hello`);
   return `
 etcd-ts is ready. Stop it with Ctrl-C.
   Address:         ${address}

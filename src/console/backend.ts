@@ -5,6 +5,7 @@ import { monotonicSpans, type Period } from "../backup/archive/coverage.ts";
 import { openArchive } from "../backup/open-archive.ts";
 import { originTexts } from "../backup/restore/history-choice.ts";
 import type { ToolEnvironment } from "../backup/tool-environment.ts";
+import { changing } from "../base/text/printed-command.ts";
 import { EtcdClient } from "../client/etcd-client.ts";
 import { type FileSpace, fileSpace } from "../doctor/file-space.ts";
 import type { SurveyorOptions } from "../doctor/surveyor.ts";
@@ -118,13 +119,14 @@ export class Backend {
     const { url, identityFiles } = this.#backup();
     const archive = await openArchive(url);
     const { histories, problems, lineage } = await listArchive(archive).finally(() => archive.close());
-    const restoreCommand = ["etcdutl", "backup", "restore", url, ...identityFiles.map((file) => `--identity=${file}`)];
+    const identities = identityFiles.map((file) => `--identity=${file}`);
+    const restoreCommand = changing`etcdutl backup restore ${url} ${identities}`;
     const described = histories.map((history) => ({
       ...history,
       periods: history.periods.map((period) => shownPeriod(period, history)),
       origin: originTexts(lineage, history.id).join("; "),
     }));
-    const chooseCommand = ["etcdutl", "backup", "choose", url];
+    const chooseCommand = changing`etcdutl backup choose ${url}`;
     return { histories: described, heads: lineage.heads, problems, restoreCommand, chooseCommand };
   }
 

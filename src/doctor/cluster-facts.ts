@@ -1,5 +1,7 @@
 /** Conclusions from a survey that several checks share. */
+
 import { DAMAGED_PREFIX } from "../base/errors/damage-refusal.ts";
+import { changing, reading } from "../base/text/printed-command.ts";
 import type { Etcdctl, Step } from "./finding.ts";
 import { activeLabels, type Metrics, metricValue } from "./metrics.ts";
 import { type EndpointSurvey, isResponding, type MemberSurvey, type RespondingMember, type Survey } from "./survey.ts";
@@ -122,6 +124,11 @@ export function identityFlags(member: MemberSurvey): string[] {
   ];
 }
 
+/** `snapshot save` overwrites, so each report names a new file: an earlier one may be the only good copy. */
+export function snapshotName({ atMs }: Survey, subject: string): string {
+  return `${subject}-${new Date(atMs).toISOString().replace(/[-:]|\.\d+/g, "")}.db`;
+}
+
 /** `lead` begins the sentence, such as "If its data is lost,". */
 export function replaceStep(survey: Survey, member: MemberSurvey, lead: string): Step {
   const url = workingEndpoint(survey, member);
@@ -132,7 +139,7 @@ export function replaceStep(survey: Survey, member: MemberSurvey, lead: string):
   const join = survey.isForwarded ? (advertised ?? given) : given;
   return {
     text: `${lead} start etcd-ts in its place on an empty data directory, with its usual flags and:`,
-    command: ["etcd", ...identityFlags(member), `--join=${join}`, "--join-replace", ...joinCredentials(survey, isTls)],
+    command: changing`etcd ${identityFlags(member)} --join=${join} --join-replace ${joinCredentials(survey, isTls)}`,
   };
 }
 
@@ -165,7 +172,7 @@ function joinCredentials(survey: Survey, isTls: boolean): string[] {
 export function peerCertificateStep(etcdctl: Etcdctl): Step {
   return {
     text: "If the members use TLS, an expired peer certificate prevents a quorum. To check that of a member:",
-    command: [...etcdctl("PEER_URL"), "doctor"],
+    command: reading`${etcdctl("PEER_URL")} doctor`,
   };
 }
 
@@ -174,6 +181,6 @@ export function movedMembersStep(name: string): Step {
   const identity = [`--name=${name || "NAME"}`, "--initial-advertise-peer-urls=NEW_PEER_URL"];
   return {
     text: "If most members have new peer URLs, they cannot form a quorum. Stop them all, and print a plan for recovery:",
-    command: ["etcdutl", "recover", "DATA_DIR", "--data-dir=NEW_DATA_DIR", ...identity],
+    command: reading`etcdutl recover DATA_DIR --data-dir=NEW_DATA_DIR ${identity}`,
   };
 }

@@ -2,11 +2,13 @@
  * `--initial-advertise-peer-urls` counts only at the first start. After a move, or a restore with other URLs, the other
  * members keep dialing the stored ones. DIVERGES: etcd does not mention it.
  */
+
 import { resolve } from "node:path";
 import { idHex } from "../base/bytes.ts";
 import { urlTexts } from "../base/go/go-url.ts";
+import { changing, reading } from "../base/text/printed-command.ts";
 import { shellCommand } from "../base/text/shell-quote.ts";
-import { etcdctlCommand } from "./join/printed-commands.ts";
+import { etcdctlWords } from "./join/printed-commands.ts";
 import type { Member } from "./member.ts";
 
 const FLAG_DEFAULT = "http://localhost:2380";
@@ -32,22 +34,16 @@ export function warnOfStalePeerUrls(member: Member, { hasQuorum }: { readonly ha
 
 function updateHint({ config, memberId, state }: Member, peerUrls: string): string {
   const endpoint = urlTexts([...config.advertiseClientUrls, ...config.listenClientUrls])[0] ?? "CLIENT_URL";
-  const words = ["member", "update", idHex(memberId), `--peer-urls=${peerUrls}`];
-  const command = etcdctlCommand(config, { endpoint, needsLogin: state.auth.enabled }, words);
+  const etcdctl = etcdctlWords(config, { endpoint, needsLogin: state.auth.enabled });
+  const command = shellCommand(changing`${etcdctl} member update ${idHex(memberId)} --peer-urls=${peerUrls}`);
   return `correct the flag or, if this member has moved, run: ${command}`;
 }
 
 function recoveryHint({ config }: Member, peerUrls: string): string {
   const source = resolve(config.dataDir);
-  const command = shellCommand([
-    "etcdutl",
-    "recover",
-    source,
-    ...(config.walDir === "" ? [] : [`--source-wal-dir=${resolve(config.walDir)}`]),
-    `--data-dir=${source}.recovered`,
-    `--name=${config.name}`,
-    `--initial-advertise-peer-urls=${peerUrls}`,
-  ]);
+  const walDir = config.walDir === "" ? [] : [`--source-wal-dir=${resolve(config.walDir)}`];
+  const command = shellCommand(reading`etcdutl recover ${source} ${walDir} --data-dir=${source}.recovered
+    --name=${config.name} --initial-advertise-peer-urls=${peerUrls}`);
   return (
     "there is no quorum, which a change of the stored URLs needs. Start the other members, or make the stored URLs " +
     "reachable again. If most members have moved for good, stop all of them, add the others' data directories where " +

@@ -1,6 +1,7 @@
 /** The archive's part in a first start. It runs in the backup worker, outside the server's bundle. */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
+import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
@@ -16,8 +17,8 @@ import { newestRestorePoint, restorePoint } from "./restore-point.ts";
 export type FirstStartRequest =
   | { readonly kind: "isEmpty" }
   | { readonly kind: "newestPoint" }
-  /** How to restore with this command; undefined if the archive is empty. */
-  | { readonly kind: "advice"; readonly command: readonly string[]; readonly identityFile: string }
+  /** How to restore with these flags; undefined if the archive is empty. */
+  | { readonly kind: "advice"; readonly flags: readonly string[]; readonly identityFile: string }
   | {
       readonly kind: "restore";
       readonly point: string;
@@ -42,7 +43,7 @@ export async function serveFirstStart(
   const logger: Logger = { ...SILENT_LOGGER, warn: (...warning) => void warnings.push(warning) };
   try {
     if (request.kind === "isEmpty") return await isArchiveEmpty(archive);
-    if (request.kind === "advice") return await restoreAdvice(archive, request);
+    if (request.kind === "advice") return await restoreAdvice(archive, url, request);
     if (request.kind === "newestPoint") return { point: await newestRestorePoint(archive, logger), warnings };
     const environment = {
       fileSystem: new NodeFileSystem(),
@@ -54,7 +55,7 @@ export async function serveFirstStart(
     return { point: request.point, warnings };
   } catch (error) {
     if (!(error instanceof HistoryChoiceError)) throw error;
-    throw new ToolError(error.oneLine((history) => ["etcdutl", "backup", "choose", url, `--history=${history}`]));
+    throw new ToolError(error.oneLine((history) => changing`etcdutl backup choose ${url} --history=${history}`));
   } finally {
     archive.close();
   }
@@ -62,18 +63,19 @@ export async function serveFirstStart(
 
 async function restoreAdvice(
   archive: Archive,
-  { command, identityFile }: Extract<FirstStartRequest, { kind: "advice" }>,
+  url: string,
+  { flags, identityFile }: Extract<FirstStartRequest, { kind: "advice" }>,
 ): Promise<string | undefined> {
   const catalog = await listEnds(archive);
   if (isEmpty(catalog)) return undefined;
   const isEncrypted = catalog.histories.some(({ encryption }) => encryption !== "none");
-  const restore = isEncrypted ? [...command, `--identity=${identityFile || "KEY_FILE"}`] : command;
+  const all = isEncrypted ? [...flags, `--identity=${identityFile || "KEY_FILE"}`] : flags;
   try {
     const { point } = await planRestore(archive, {});
-    return `To restore ${pointText(point)}, run: ${shellCommand(restore)}`;
+    return `To restore ${pointText(point)}, run: ${shellCommand(changing`etcdutl backup restore ${url} ${all}`)}`;
   } catch (error) {
     if (error instanceof HistoryChoiceError)
-      return `To restore: ${error.oneLine((history) => [...restore, `--history=${history}`])}`;
+      return `To restore: ${error.oneLine((history) => changing`etcdutl backup restore ${url} ${all} --history=${history}`)}`;
     if (error instanceof ToolError) return `In the backup, ${error.message}`;
     throw error;
   }

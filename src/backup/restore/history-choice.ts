@@ -2,6 +2,7 @@
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
+import { inlineCommand, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import type { Catalog, History } from "../archive/catalog.ts";
 import { beganEmpty } from "../lineage/inferred-claims.ts";
@@ -30,14 +31,14 @@ export class HistoryChoiceError extends ToolError {
     this.candidates = candidates;
   }
 
-  withCommands(commandFor: (history: string) => readonly string[]): ToolError {
+  withCommands(commandFor: (history: string) => PrintedCommand): ToolError {
     return new ToolError(choiceText(this.reason, this.candidates, commandFor));
   }
 
   /** For a log line. Commands stand in backquotes. */
-  oneLine(commandFor: (history: string) => readonly string[]): string {
+  oneLine(commandFor: (history: string) => PrintedCommand): string {
     const choices = this.candidates.map(
-      ({ id, description }) => `For the history ${description.join(", ")}, run \`${shellCommand(commandFor(id))}\``,
+      ({ id, description }) => `For the history ${description.join(", ")}, run ${inlineCommand(commandFor(id))}`,
     );
     return [this.reason, ...choices].join(". ");
   }
@@ -46,7 +47,7 @@ export class HistoryChoiceError extends ToolError {
 function choiceText(
   reason: string,
   candidates: readonly Candidate[],
-  commandFor?: (history: string) => readonly string[],
+  commandFor?: (history: string) => PrintedCommand,
 ): string {
   const lines = candidates.flatMap(({ id, description }) => [
     `  ${id}`,

@@ -2,6 +2,7 @@
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { parentOf } from "../../base/text/parent-path.ts";
+import { changing, inlineCommand } from "../../base/text/printed-command.ts";
 import { withClosing } from "../../io/closing.ts";
 import { type Archive, KeyError, orObjectError, VanishedError } from "../archive/archive.ts";
 import { listArchive } from "../archive/catalog.ts";
@@ -90,7 +91,8 @@ export async function buildDatabase(
         );
       if (database.isMarkedCorrupt)
         warnings.push(
-          "a CORRUPT alarm was raised at this moment: restore an earlier one, or check the data and run `etcdctl alarm disarm`",
+          "a CORRUPT alarm was raised at this moment: restore an earlier one, or check the data and run " +
+            inlineCommand(changing`etcdctl alarm disarm`),
         );
       return {
         history: history.id,

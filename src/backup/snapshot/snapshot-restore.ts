@@ -5,6 +5,7 @@
  * Everything is checked before the first byte is written. All changes to the database are one commit, so it is walked once (the original
  * opens it four times). Source of behaviour: etcd etcdutl/snapshot/v3_snapshot.go (Restore).
  */
+
 import { assert } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -12,6 +13,7 @@ import { goQuote } from "../../base/go/go-quote.ts";
 import { parseUrlList } from "../../base/go/go-url.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { parentOf } from "../../base/text/parent-path.ts";
+import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { AlarmStore } from "../../core/alarm/alarm-store.ts";
 import { saveConsistentIndex } from "../../core/apply/consistent-index.ts";
@@ -143,7 +145,7 @@ async function restore(
   for (const obstacle of obstacles) logger.warn(obstacle);
   if (owner?.uid === 0 && process.geteuid?.() === 0)
     logger.warn(
-      `the files belong to root. If etcd runs as another user, run: chown -R USER: ${shellCommand([dataRoot, ...logRoots])}`,
+      `the files belong to root. If etcd runs as another user, run: ${shellCommand(changing`chown -R USER: ${dataRoot} ${logRoots}`)}`,
     );
 }
 
@@ -233,7 +235,7 @@ function clearSpaceAlarms({ logger }: ToolEnvironment, backend: BoltBackend): vo
   for (const { memberID, alarm } of alarms.get(AlarmType.NOSPACE)) alarms.deactivate(memberID, alarm);
   logger.warn(
     `cleared the snapshot's NOSPACE alarm. It returns unless --quota-backend-bytes is above ${humanBytes(backend.sizeBytes)}; ` +
-      "in that case run etcdctl compaction --physical, etcdctl defrag and etcdctl alarm disarm",
+      "in that case `etcdctl doctor` prints the commands that shrink the database",
   );
 }
 

@@ -1,5 +1,7 @@
 /** Turns a refusal to guess among histories into commands that can be pasted. */
+
 import { HistoryChoiceError } from "../../backup/restore/history-choice.ts";
+import { changing, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { Flag } from "../cobra/flag-set.ts";
@@ -10,7 +12,7 @@ export interface ChoiceContext {
   /** Flag values in place of the given ones, such as the moment that `10m ago` meant. */
   readonly fixed?: Readonly<Record<string, string>>;
   /** For a command that needs more than --history. */
-  readonly commandFor?: (history: string, candidates: readonly string[]) => readonly string[];
+  readonly commandFor?: (history: string, candidates: readonly string[]) => PrintedCommand;
 }
 
 /** Runs `work`. If it needs --history, its error repeats the command line for each candidate. */
@@ -23,11 +25,12 @@ export async function withHistoryCommands<T>(
     return await work();
   } catch (error) {
     if (!(error instanceof HistoryChoiceError)) throw error;
-    const choose = shellCommand(["etcdutl", "backup", "choose", url, "--history=ID"]);
+    const choose = shellCommand(changing`etcdutl backup choose ${url} --history=ID`);
     const candidates = error.candidates.map(({ id }) => id);
     throw error
       .withCommands(
-        (history) => commandFor?.(history, candidates) ?? repeatedCommand(invocation, { ...fixed, history }),
+        (history) =>
+          commandFor?.(history, candidates) ?? changing`${repeatedCommand(invocation, { ...fixed, history })}`,
       )
       .withHint(`the archive remembers your choice when a restored member ships to it, or at once with: ${choose}`);
   }

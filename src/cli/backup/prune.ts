@@ -1,4 +1,5 @@
 /** `etcdutl backup prune`. */
+
 import { listArchive } from "../../backup/archive/catalog.ts";
 import { pointText } from "../../backup/moment.ts";
 import { carryOutPruning, preparePruning } from "../../backup/prune/prune.ts";
@@ -7,6 +8,7 @@ import { headsOf } from "../../backup/restore/restore-plan.ts";
 import type { CommandSurroundings } from "../../backup/tool-environment.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
+import { changing, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { ExitCode } from "../cobra/program.ts";
@@ -29,7 +31,7 @@ export async function prune({ environment, stdout }: CommandSurroundings, invoca
   await withArchive(url, flags, async (archive) => {
     const catalog = await withProgress(clock, (show) => listArchive(archive, show));
     const heads = headsOf(catalog);
-    const choose = (id: string): string[] => ["etcdutl", "backup", "choose", url, `--history=${id}`];
+    const choose = (id: string): PrintedCommand => changing`etcdutl backup choose ${url} --history=${id}`;
     if (heads.length > 1)
       throw new HistoryChoiceError(`nothing was removed: ${SEVERAL_LINES}`, catalog, heads).withCommands(choose);
     const pruning = await preparePruning(archive, catalog, { nowMs, cutoffMs, only });
@@ -50,7 +52,7 @@ export async function prune({ environment, stdout }: CommandSurroundings, invoca
     } else
       lines.push(
         "Nothing was removed. To carry out this plan, run:",
-        `  ${shellCommand([...repeatedCommand(invocation, {}), "--yes"])}`,
+        `  ${shellCommand(changing`${repeatedCommand(invocation, {})} --yes`)}`,
       );
     stdout(format({ histories, removed }, lines));
   });

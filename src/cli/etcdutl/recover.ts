@@ -13,6 +13,7 @@ import { type Scratch, withScratch } from "../../backup/salvage/scratch.ts";
 import type { CommandSurroundings, ToolEnvironment } from "../../backup/tool-environment.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import { changing, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
 import { entryCheck } from "../../server/entry-check.ts";
@@ -50,7 +51,7 @@ export async function runRecover(surroundings: CommandSurroundings, invocation: 
         const options = { walDir: walDirs[at], scratch, entryCheck, keepsLog: args.length > 1 };
         directories.push(await openStoppedMember(environment, path, options));
       }
-      const commandFor = (history: string, candidates: readonly string[]): string[] => {
+      const commandFor = (history: string, candidates: readonly string[]): PrintedCommand => {
         const fits = (each: StoppedMember): boolean =>
           each.history === history || !candidates.includes(each.history ?? "");
         return narrowedCommand(invocation, directories.map(fits), { history });
@@ -96,35 +97,42 @@ function withCommands(error: ConflictError, invocation: Invocation, directories:
     const has = (name: string): boolean => group.some((each) => each.name === name);
     const kept = directories.map((each) => has(witnessName(each)));
     const dropped = ["--yes", ...(has(ARCHIVE_NAME) ? [] : ["--backup-url=", "--history=", "--identity="])];
-    const words = narrowedCommand(invocation, kept, {});
-    return shellCommand(words.filter((word) => !dropped.some((start) => word.startsWith(start))));
+    const repeated = narrowedCommand(invocation, kept, {}).filter(
+      (word) => !dropped.some((start) => word.startsWith(start)),
+    );
+    return shellCommand(changing`${repeated}`);
   });
   const message = `${error.message}. Each of these commands uses sources that agree:\n  ${choices.join("\n  ")}`;
   return new ToolError(message).withHint("`etcdctl diff PREFIX --from DIR --to DIR` shows the keys that differ.");
 }
 
 /** The command line with only the `kept` directories. Without any, it restores the archive. */
-function narrowedCommand(invocation: Invocation, kept: readonly boolean[], fixed: Record<string, string>): string[] {
+function narrowedCommand(
+  invocation: Invocation,
+  kept: readonly boolean[],
+  fixed: Record<string, string>,
+): PrintedCommand {
   const { flags } = invocation;
   const isKept = (_: string, at: number): boolean => kept[at]!;
   const args = invocation.args.filter(isKept);
   if (args.length === 0) return archiveRestore(flags, fixed.history ?? historyOf(flags));
   const walDirs = flags.list("source-wal-dir").filter(isKept).map(csvField).join(",");
-  return repeatedCommand({ ...invocation, args }, { ...fixed, "source-wal-dir": walDirs }).filter(
+  const repeated = repeatedCommand({ ...invocation, args }, { ...fixed, "source-wal-dir": walDirs }).filter(
     (word) => word !== "--source-wal-dir=" && !word.startsWith("--plan="),
   );
+  return changing`${repeated}`;
 }
 
-function archiveRestore(flags: FlagSet, history: string | undefined): string[] {
+function archiveRestore(flags: FlagSet, history: string | undefined): PrintedCommand {
   const { name, peerURLs } = newMember(flags);
   const given = ["data-dir", "wal-dir", "name", "initial-advertise-peer-urls"].filter((each) => flags.changed(each));
-  return [
-    ...["etcdutl", "backup", "restore", flags.text("backup-url")],
+  const options = [
     ...given.map((each) => `--${each}=${flags.text(each)}`),
     ...(history === undefined ? [] : [`--history=${history}`]),
     ...flags.list("identity").map((path) => `--identity=${csvField(path)}`),
     `--initial-cluster=${peerURLs.map((url) => `${name}=${url}`).join(",")}`,
   ];
+  return changing`etcdutl backup restore ${flags.text("backup-url")} ${options}`;
 }
 
 async function followPlan(

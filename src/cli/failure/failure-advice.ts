@@ -2,8 +2,11 @@
  * The cause and the next step for the last log line of a member that fails. Damage has its own advice, in
  * `server/damage/next-step.ts`. DIVERGES: etcd logs nearly every failed start as "discovery failed".
  */
+
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
+import { changing, inlineCommand, reading } from "../../base/text/printed-command.ts";
+import { shellQuote } from "../../base/text/shell-quote.ts";
 import { StaleLeaderLogError } from "../../core/raft/lost-entries-error.ts";
 import { FileError } from "../../io/file-system.ts";
 import { codeOf } from "../../io/node/file-error.ts";
@@ -14,7 +17,7 @@ import { ListenError } from "../../server/listeners.ts";
 import { dataDir } from "../../storage/data-dir.ts";
 import { TlsFileError } from "../../tls/followed-files.ts";
 import { TlsSettingsError } from "../../tls/tls-settings.ts";
-import { type Advice, diskAdvice, listenAdvice, quoted } from "./system-advice.ts";
+import { type Advice, diskAdvice, listenAdvice } from "./system-advice.ts";
 
 const JOIN = "--join=CLIENT_URL_OF_ANOTHER_MEMBER";
 
@@ -46,7 +49,7 @@ export function removalStep(config: ServerConfig): string {
 function moveAside(config: ServerConfig, suffix: string): string {
   const { member, wal } = dataDir(config.dataDir, config.walDir);
   const paths = config.walDir === "" ? [member] : [wal.replace(/\/+$/, ""), member];
-  return paths.map((path) => quoted("mv", path, `${path}.${suffix}`)).join(" and ");
+  return paths.map((path) => inlineCommand(changing`mv ${path} ${path}.${suffix}`)).join(" and ");
 }
 
 function tlsAdvice(error: Error, { clientTls, peerTls }: ServerConfig): Advice {
@@ -71,13 +74,8 @@ function tlsAdvice(error: Error, { clientTls, peerTls }: ServerConfig): Advice {
 
 /** A majority has elected the shorter log, so either side may hold writes that the other lacks. */
 function staleLeaderAdvice({ followerId }: StaleLeaderLogError): Advice {
-  const recover = quoted(
-    "etcdutl",
-    "recover",
-    "DATA_DIR",
-    "--data-dir=NEW_DATA_DIR",
-    "--name=NAME",
-    "--initial-advertise-peer-urls=PEER_URL",
+  const recover = inlineCommand(
+    reading`etcdutl recover DATA_DIR --data-dir=NEW_DATA_DIR --name=NAME --initial-advertise-peer-urls=PEER_URL`,
   );
   return {
     cause: "the member has lost committed log entries",
@@ -98,7 +96,7 @@ function refusals(config: ServerConfig): (Advice & { readonly text: RegExp })[] 
     {
       text: /locked by another process/,
       cause: "another process uses the data directory",
-      step: `stop the member or etcdutl that uses it, or give this member its own --data-dir and --wal-dir. ${quoted("lsof", dataDir(config.dataDir, config.walDir).db)} shows the process`,
+      step: `stop the member or etcdutl that uses it, or give this member its own --data-dir and --wal-dir. ${inlineCommand(reading`lsof ${dataDir(config.dataDir, config.walDir).db}`)} shows the process`,
     },
     {
       text: /has already been bootstrapped/,
@@ -113,7 +111,7 @@ function refusals(config: ServerConfig): (Advice & { readonly text: RegExp })[] 
     {
       text: /^(couldn't find local name|--initial-(cluster|advertise-peer-urls) has|failed to resolve|error setting up initial cluster|initial cluster .* duplicate url)/,
       cause: "--initial-cluster is wrong for this member",
-      step: `list each member in --initial-cluster as NAME=PEER_URL with a URL of its own, and this one as ${quoted(own)}. If that is not its name and URL, correct --name and --initial-advertise-peer-urls`,
+      step: `list each member in --initial-cluster as NAME=PEER_URL with a URL of its own, and this one as \`${shellQuote(own)}\`. If that is not its name and URL, correct --name and --initial-advertise-peer-urls`,
     },
     {
       text: /^cannot fetch cluster info/,

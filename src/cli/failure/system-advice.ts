@@ -1,9 +1,11 @@
 /** Advice for errors of the operating system: an address that cannot be bound, or a directory that cannot be used. */
+
 import { dirname } from "node:path";
-import { shellCommand } from "../../base/text/shell-quote.ts";
+import { inlineCommand, reading } from "../../base/text/printed-command.ts";
 import { codeOf } from "../../io/node/file-error.ts";
 import type { ServerConfig } from "../../server/config.ts";
 import type { ListenError } from "../../server/listeners.ts";
+import { entriesOf, permissionStep } from "./permission-advice.ts";
 
 export interface Advice {
   readonly cause: string;
@@ -15,10 +17,6 @@ const DESCRIPTORS: Advice = {
   cause: "the limit on open files is too low",
   step: "raise it with `ulimit -n 65536`, or with LimitNOFILE in the systemd unit",
 };
-
-export function quoted(...words: string[]): string {
-  return `\`${shellCommand(words)}\``;
-}
 
 export function listenAdvice({ url, cause, message }: ListenError, config: ServerConfig): Advice {
   if (message.startsWith("file descriptor limit")) return DESCRIPTORS;
@@ -34,10 +32,12 @@ export function listenAdvice({ url, cause, message }: ListenError, config: Serve
   if (url?.scheme.startsWith("unix"))
     return advice(`set ${flag} to a path of at most 103 bytes, in a directory that exists and is writable`);
   switch (codeOf(cause)) {
-    case "EADDRINUSE":
+    case "EADDRINUSE": {
+      const filter = `sport = :${url?.port}`;
       return advice(
-        `stop the process that ${quoted("ss", "-ltnp", `sport = :${url?.port}`)} shows, or use another port in ${flag}`,
+        `stop the process that ${inlineCommand(reading`ss -ltnp ${filter}`)} shows, or use another port in ${flag}`,
       );
+    }
     case "EACCES":
       return advice(`use a port above 1023 in ${flag}, or grant CAP_NET_BIND_SERVICE`);
     default:
@@ -57,7 +57,7 @@ export function diskAdvice(code: string, { flag, path }: { readonly flag: string
       const parent = flag === "--wal-dir" ? `. A first start also writes to ${dirname(path)}` : "";
       return {
         cause: "the member has no permission for its files",
-        step: `run it as their owner, or as root run ${quoted("mkdir", "-p", path)} and ${quoted("chown", "-R", owner, path)}${parent}`,
+        step: permissionStep({ flag, path, owner, entries: entriesOf(path) }) + parent,
       };
     }
     case "ENOSPC":

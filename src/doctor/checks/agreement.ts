@@ -1,6 +1,15 @@
 /** Whether the members hold the same keys and run the same version. */
 
-import { metricsOf, nameOf, namesOf, replaceStep, responding, workingEndpoint } from "../cluster-facts.ts";
+import { changing, reading } from "../../base/text/printed-command.ts";
+import {
+  metricsOf,
+  nameOf,
+  namesOf,
+  replaceStep,
+  responding,
+  snapshotName,
+  workingEndpoint,
+} from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
 import type { KeyHash, MemberSurvey, Survey } from "../survey.ts";
@@ -21,7 +30,7 @@ export function* checkHashes(survey: Survey, etcdctl: Etcdctl): Results {
     remedy: [
       {
         text: "Their logs name the member that differs: replace it. To compare the present data:",
-        command: [...etcdctl(workingEndpoint(survey)), "endpoint", "hashkv", "--cluster"],
+        command: reading`${etcdctl(workingEndpoint(survey))} endpoint hashkv --cluster`,
       },
     ],
   };
@@ -52,9 +61,10 @@ function mismatch(survey: Survey, groups: readonly Hashed[][], etcdctl: Etcdctl)
   const [largest = [], ...rest] = groups.map((group) => group.map(({ member }) => member));
   const voters = survey.members.filter(({ isLearner }) => !isLearner);
   const odd = survey.hasMemberList && largest.length > voters.length / 2 ? rest.flat() : [];
+  const fileOf = ({ id }: MemberSurvey): string => snapshotName(survey, `member-${id}`);
   const save = (member: MemberSurvey) => ({
     text: `Save the data of ${nameOf(member)}:`,
-    command: [...etcdctl(member.endpoint!.url), "snapshot", "save", `member-${member.id}.db`],
+    command: changing`${etcdctl(member.endpoint!.url)} snapshot save ${fileOf(member)}`,
   });
   return {
     code: "hash-mismatch",
@@ -82,7 +92,7 @@ export function* checkVersions(survey: Survey, etcdctl: Etcdctl): Results {
     remedy: [
       {
         text: "Finish the upgrade or downgrade, one member at a time. Save a snapshot first:",
-        command: [...etcdctl(workingEndpoint(survey)), "snapshot", "save", "before-upgrade.db"],
+        command: changing`${etcdctl(workingEndpoint(survey))} snapshot save ${snapshotName(survey, "upgrade")}`,
       },
     ],
   };

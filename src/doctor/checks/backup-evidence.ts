@@ -1,4 +1,5 @@
 /** Backups from which a restore could pick the wrong data: histories that do not continue each other, and wrong clocks. */
+import { changing, reading } from "../../base/text/printed-command.ts";
 import { metricsOf, nameOf, responding } from "../cluster-facts.ts";
 import type { Finding, Results } from "../finding.ts";
 import { activeLabels, metricValue } from "../metrics.ts";
@@ -46,11 +47,11 @@ function rivalHistories(url: string, evidence: string, history: string): Finding
     remedy: [
       {
         text: "Compare the histories. If this cluster has lost its data, stop it and restore the other one:",
-        command: ["etcdutl", "backup", "list", url],
+        command: reading`etcdutl backup list ${url}`,
       },
       {
         text: "If this cluster has the right data, stop any other that uses this URL, and record your choice:",
-        command: ["etcdutl", "backup", "choose", url, `--history=${history}`],
+        command: changing`etcdutl backup choose ${url} --history=${history}`,
       },
     ],
   };

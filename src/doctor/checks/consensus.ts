@@ -1,4 +1,5 @@
 /** The quorum and its margin, lagging members, and members that never started. */
+import { changing, reading } from "../../base/text/printed-command.ts";
 import {
   identityFlags,
   isAvailable,
@@ -77,7 +78,7 @@ function noQuorum(survey: Survey, etcdctl: Etcdctl): Finding {
       ...(survey.hasMemberList && !survey.isForwarded ? [] : [peerCertificateStep(etcdctl)]),
       {
         text: "Only if a majority is lost for good: stop the survivors, and print a plan for recovery from their data:",
-        command: ["etcdutl", "recover", "DATA_DIR", "--data-dir=NEW_DATA_DIR", ...identityFlags(newest!)],
+        command: reading`etcdutl recover DATA_DIR --data-dir=NEW_DATA_DIR ${identityFlags(newest!)}`,
       },
     ],
   };
@@ -117,7 +118,7 @@ export function* checkUnstarted(survey: Survey, etcdctl: Etcdctl): Results {
       remedy: [
         {
           text: "Start it. If it was added by mistake, remove it (this needs a quorum):",
-          command: [...etcdctl(workingEndpoint(survey)), "member", "remove", member.id],
+          command: changing`${etcdctl(workingEndpoint(survey))} member remove ${member.id}`,
         },
       ],
     };
@@ -125,7 +126,9 @@ export function* checkUnstarted(survey: Survey, etcdctl: Etcdctl): Results {
 
 function statusStep(survey: Survey, etcdctl: Etcdctl, advice: string): Step {
   // --cluster dials the advertised URLs.
-  const words = survey.isForwarded ? ["doctor"] : ["endpoint", "status", "--cluster", "-w", "table"];
-  const command = [...etcdctl(workingEndpoint(survey)), ...words];
+  const url = workingEndpoint(survey);
+  const command = survey.isForwarded
+    ? reading`${etcdctl(url)} doctor`
+    : reading`${etcdctl(url)} endpoint status --cluster -w table`;
   return { text: `${advice} Follow the progress with:`, command };
 }

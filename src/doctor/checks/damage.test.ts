@@ -39,4 +39,6 @@ test("the last step for a damaged only member needs neither a snapshot nor a bac
     command!.join(" "),
     "etcdutl recover DATA_DIR --data-dir=NEW_DATA_DIR --name=m --initial-advertise-peer-urls=http://m:2380",
   );
+  const files = finding.remedy.flatMap((step) => step.command?.filter((word) => word.endsWith(".db")) ?? []);
+  assert.deepEqual(files, Array(2).fill("rescue-m-19700101T000000Z.db"), "a later report overwrites no earlier rescue");
 });

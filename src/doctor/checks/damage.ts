@@ -1,5 +1,6 @@
 /** Members that have found damage on their own disk. */
-import { damageOf, identityFlags, metricsOf, nameOf, replaceStep, responding } from "../cluster-facts.ts";
+import { changing, reading } from "../../base/text/printed-command.ts";
+import { damageOf, identityFlags, metricsOf, nameOf, replaceStep, responding, snapshotName } from "../cluster-facts.ts";
 import type { Etcdctl, Results, Step } from "../finding.ts";
 import type { MemberSurvey, RespondingMember, Survey } from "../survey.ts";
 
@@ -29,9 +30,9 @@ export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
       summary: `the disk of member ${nameOf(member)} is damaged`,
       evidence: [...evidence, ...repairs, ...(isLastResort ? [lastResortText(silent)] : [])],
       remedy: isAlone
-        ? rescueSteps(member, etcdctl)
+        ? rescueSteps(survey, member, etcdctl)
         : isLastResort
-          ? lastResortSteps(member, silent, etcdctl)
+          ? lastResortSteps(survey, member, silent, etcdctl)
           : [replaceStep(survey, member, "Check its disk. While the others have a quorum, stop it, and")],
     };
   }
@@ -49,59 +50,56 @@ function lastResortText(silent: readonly MemberSurvey[]): string {
 }
 
 /** A replacement would have only damaged members to copy from. */
-function lastResortSteps(member: RespondingMember, silent: readonly MemberSurvey[], etcdctl: Etcdctl): Step[] {
-  const own = etcdctl(member.endpoint.url);
+function lastResortSteps(
+  survey: Survey,
+  member: RespondingMember,
+  silent: readonly MemberSurvey[],
+  etcdctl: Etcdctl,
+): Step[] {
+  const file = snapshotName(survey, `rescue-${member.id}`);
   const names = silent.map(nameOf).join(", ");
   return [
     {
       text: "Do not stop or replace it: it may not start again, and one intact database is enough to repair the others.",
     },
     ...(silent.length === 0 ? [] : [{ text: `Bring back the voters that do not respond: ${names}.` }]),
-    { text: "Rewrite its database, which works while the damaged pages are cached:", command: [...own, "defrag"] },
+    {
+      text: "Rewrite its database, which works while the damaged pages are cached:",
+      command: changing`${etcdctl(member.endpoint.url)} defrag`,
+    },
     {
       text: "Save its data, which works if its database is intact:",
-      command: [...own, "snapshot", "save", "rescue.db"],
+      command: changing`${etcdctl(member.endpoint.url)} snapshot save ${file}`,
     },
     {
       text: "If no voter becomes intact, stop all members, and print a plan for recovery from their directories. Add --salvage if it asks for that, which lists what is lost:",
-      command: [
-        "etcdutl",
-        "recover",
-        "DATA_DIR",
-        "OTHER_DATA_DIRS",
-        "--data-dir=NEW_DATA_DIR",
-        ...identityFlags(member),
-      ],
+      command: reading`etcdutl recover DATA_DIR OTHER_DATA_DIRS --data-dir=NEW_DATA_DIR ${identityFlags(member)}`,
     },
   ];
 }
 
-function rescueSteps(member: RespondingMember, etcdctl: Etcdctl): Step[] {
-  const own = etcdctl(member.endpoint.url);
+function rescueSteps(survey: Survey, member: RespondingMember, etcdctl: Etcdctl): Step[] {
+  const file = snapshotName(survey, `rescue-${member.id}`);
   const cluster = (member.peerUrls.length > 0 ? member.peerUrls : ["PEER_URL"]).map((url) => `${member.name}=${url}`);
   return [
     {
       text: "Do not stop it: it would not start again. Rewrite its database, which works while the damaged pages are cached:",
-      command: [...own, "defrag"],
+      command: changing`${etcdctl(member.endpoint.url)} defrag`,
     },
     {
       text: "Save its data, which works if the database is intact:",
-      command: [...own, "snapshot", "save", "rescue.db"],
+      command: changing`${etcdctl(member.endpoint.url)} snapshot save ${file}`,
     },
     {
       text: "If the damage stays, stop it, and restore that file or else a backup:",
-      command: [
-        ...["etcdutl", "snapshot", "restore", "rescue.db", "--data-dir=NEW_DATA_DIR"],
-        ...identityFlags(member),
-        `--initial-cluster=${cluster.join(",")}`,
-        // The member's ID follows from its present token, so this is another one.
-        `--initial-cluster-token=restored-${member.id}`,
-        ...["--bump-revision=1000000000", "--mark-compacted"],
-      ],
+      // The member's ID follows from its present token, so this is another one.
+      command: changing`etcdutl snapshot restore ${file} --data-dir=NEW_DATA_DIR ${identityFlags(member)}
+        --initial-cluster=${cluster.join(",")} --initial-cluster-token=restored-${member.id}
+        --bump-revision=1000000000 --mark-compacted`,
     },
     {
       text: "If there is no such file, stop it, and print a plan for recovery from its own files. Add --salvage if it asks for that, which lists what is lost:",
-      command: ["etcdutl", "recover", "DATA_DIR", "--data-dir=NEW_DATA_DIR", ...identityFlags(member)],
+      command: reading`etcdutl recover DATA_DIR --data-dir=NEW_DATA_DIR ${identityFlags(member)}`,
     },
   ];
 }

@@ -1,4 +1,5 @@
 /** Certificates that are about to expire, and backups that are out of date. */
+import { reading } from "../../base/text/printed-command.ts";
 import { metricsOf, responding } from "../cluster-facts.ts";
 import type { Finding, Results } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
@@ -49,7 +50,7 @@ export function* checkCertificates(survey: Survey): Results {
       remedy: [
         {
           text: "Check this machine's clock, then renew the certificate and replace its file. To identify the file:",
-          command: ["openssl", "x509", "-noout", "-serial", "-dates", "-in", "CERT_FILE"],
+          command: reading`openssl x509 -noout -serial -dates -in CERT_FILE`,
         },
       ],
     };
@@ -109,7 +110,7 @@ function staleBackup({ atMs }: Survey, newestMs: number, url: string): Finding {
     remedy: [
       {
         text: "Read the logs of the members or of the backup job. To see what can be restored:",
-        command: ["etcdutl", "backup", "list", url],
+        command: reading`etcdutl backup list ${url}`,
       },
     ],
   };

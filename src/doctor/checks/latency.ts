@@ -1,4 +1,5 @@
 /** Disk and peer latency, from the histograms that each member has kept since it started. */
+import { changing, reading } from "../../base/text/printed-command.ts";
 import { isServing, metricsOf, nameOf, responding } from "../cluster-facts.ts";
 import type { Etcdctl, Results, Step } from "../finding.ts";
 import { type Buckets, histogram } from "../metrics.ts";
@@ -28,13 +29,13 @@ export function* checkDisks(survey: Survey, etcdctl: Etcdctl): Results {
     const remedy: Step[] = [
       {
         text: "Give it an SSD of its own. To see the load on its disks, run there:",
-        command: ["iostat", "-dx", "1", "5"],
+        command: reading`iostat -dx 1 5`,
       },
     ];
     if (member.state.isLeader && successor !== undefined)
       remedy.push({
         text: `Meanwhile let ${nameOf(successor)} lead:`,
-        command: [...etcdctl(member.endpoint.url), "move-leader", successor.id],
+        command: changing`${etcdctl(member.endpoint.url)} move-leader ${successor.id}`,
       });
     const summary = `the disk of member ${nameOf(member)} is slow`;
     yield {
@@ -78,7 +79,7 @@ export function* checkPeerLatency(survey: Survey): Results {
       remedy: [
         {
           text: "Measure the network from another member. If it is fast, one of the two lacks CPU time.",
-          command: ["ping", "-c", "10", "--", host],
+          command: reading`ping -c 10 -- ${host}`,
         },
       ],
     };

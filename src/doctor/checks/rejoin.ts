@@ -1,4 +1,5 @@
 /** Members whose flags would not bring them back after losing their data. They report that in their metrics. */
+import { changing } from "../../base/text/printed-command.ts";
 import { metricsOf, nameOf, rejoinRisk, responding } from "../cluster-facts.ts";
 import type { Finding, Results } from "../finding.ts";
 import type { RespondingMember, Survey } from "../survey.ts";
@@ -10,7 +11,7 @@ export function* checkRejoin(survey: Survey): Results {
     if (rejoinRisk(member, "credentials"))
       yield cannotRejoin(member, "its join credentials are missing or refused, or lack the root role", {
         text: "Its log has the error. Put root's password in a file, and restart it with its usual flags and:",
-        command: ["etcd", "--join-user=root", "--join-password-file=PASSWORD_FILE"],
+        command: changing`etcd --join-user=root --join-password-file=PASSWORD_FILE`,
       });
     if (rejoinRisk(member, "client-urls"))
       yield cannotRejoin(member, "it cannot use the client URL of any other voter", {
@@ -32,7 +33,7 @@ function incompleteList(survey: Survey, member: RespondingMember): Finding {
     remedy: [
       {
         text: "List all members in its configuration, and restart it with its usual flags and:",
-        command: ["etcd", `--initial-cluster=${list.join(",") || "MEMBERS"}`],
+        command: changing`etcd --initial-cluster=${list.join(",") || "MEMBERS"}`,
       },
     ],
   };

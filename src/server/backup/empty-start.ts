@@ -38,15 +38,16 @@ export async function refuseEmptyStart(
 
 async function restoreAdvice(config: MemberConfig): Promise<string | undefined> {
   const { name, walDir, backupUrl, backupIdentityFile } = config;
-  const command = [
-    ...["etcdutl", "backup", "restore", backupUrl, `--name=${name}`, `--data-dir=${config.dataDir}`],
+  const flags = [
+    `--name=${name}`,
+    `--data-dir=${config.dataDir}`,
     ...(walDir === "" ? [] : [`--wal-dir=${walDir}`]),
     `--initial-advertise-peer-urls=${urlTexts(config.advertisePeerUrls).join(",")}`,
     `--initial-cluster=${urlsMapText(config.initialCluster)}`,
   ];
   const thread = new WriterThread({ url: backupUrl, recipients: [] });
   try {
-    const request: FirstStartRequest = { kind: "advice", command, identityFile: backupIdentityFile };
+    const request: FirstStartRequest = { kind: "advice", flags, identityFile: backupIdentityFile };
     return await thread.call<string | undefined>("firstStart", [request]);
   } catch (error) {
     throw new BootstrapError(

@@ -2,12 +2,14 @@
  * A member's part in the archive's lineage (ADR 0055). It records where a new history comes from, remembers the history
  * in the data directory, and reports when a restore would not give this cluster's data.
  */
+
 import { newHistoryId, type Point } from "../../backup/archive/object-names.ts";
 import { lineageOf, withTwins } from "../../backup/lineage/lineage.ts";
 import { type Comparison, duplicateNote, inferredNote, originNote } from "../../backup/lineage/new-notes.ts";
 import { type Note, newNoteName } from "../../backup/lineage/note.ts";
 import { loadOrigin, type Origin, saveOrigin } from "../../backup/lineage/origin.ts";
 import type { Outline } from "../../backup/lineage/outline.ts";
+import { changing, reading } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
 import type { FileSystem } from "../../io/file-system.ts";
@@ -162,8 +164,8 @@ export class LineageKeeper {
       history,
       revision: this.#tracker.tip?.revision,
       "other-histories": rivals.map(({ id, end }) => `${id} (until revision ${end.revision})`),
-      "to-compare": shellCommand(["etcdutl", "backup", "list", config.backupUrl]),
-      "to-keep-this-data": shellCommand(["etcdutl", "backup", "choose", config.backupUrl, `--history=${history}`]),
+      "to-compare": shellCommand(reading`etcdutl backup list ${config.backupUrl}`),
+      "to-keep-this-data": shellCommand(changing`etcdutl backup choose ${config.backupUrl} --history=${history}`),
     });
   }
 }

@@ -19,14 +19,22 @@ export function joinTlsFiles(config: MemberConfig): { cacert: string; cert: stri
  */
 export function etcdctlCommand(
   config: MemberConfig,
-  { endpoint, needsLogin }: { readonly endpoint: string; readonly needsLogin: boolean },
+  target: { readonly endpoint: string; readonly needsLogin: boolean },
   words: readonly string[],
 ): string {
+  return shellCommand([...etcdctlWords(config, target), ...words]);
+}
+
+/** The start of such a command, for `reading` or `changing`. */
+export function etcdctlWords(
+  config: MemberConfig,
+  { endpoint, needsLogin }: { readonly endpoint: string; readonly needsLogin: boolean },
+): string[] {
   const flags = [`--endpoints=${endpoint}`];
   if (/^(https|unixs):/.test(endpoint)) {
     for (const [flag, path] of Object.entries(joinTlsFiles(config))) if (path !== "") flags.push(`--${flag}=${path}`);
     if (config.joinInsecureSkipTlsVerify || config.clientTls.autoTls) flags.push("--insecure-skip-tls-verify");
   }
   if (needsLogin) flags.push(`--user=${config.joinUser || "root"}`);
-  return shellCommand(["etcdctl", ...flags, ...words]);
+  return ["etcdctl", ...flags];
 }

@@ -63,6 +63,11 @@ async function grantAccess({ ui, signIn, audit }: Steps): Promise<void> {
   await ui.button("Grant a role to service").click();
   await ui.labelled("Role").selectOption("app");
   await ui.confirm("Grant role");
+  await ui.sees("prefix /app/");
+  const clipped = await ui.page.evaluate(
+    `[...document.querySelectorAll(".access td *")].filter((e) => getComputedStyle(e).textOverflow === "ellipsis").length`,
+  );
+  assert.equal(clipped, 0, "names and permissions wrap, and are never cut off");
   const service = signIn("service");
   await service.put("/app/config", CONFIG);
   await assert.rejects(service.put("/app0", ""), { kind: "PermissionDenied" });

@@ -1,7 +1,9 @@
 /** Backups: what the archive can restore, and what to do with a chosen moment. */
+
 import { Archive, FolderOpen, GitCompare } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { changing, reading } from "../../../base/text/printed-command.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
 import type { BackupHistory, Backups } from "../../protocol.ts";
 import { Button, Command } from "../components/controls.tsx";
@@ -27,7 +29,7 @@ export function BackupsView(): VNode {
     <div class="card fill">
       <Empty icon={Archive} title="No backup archive">
         Start the console with the cluster's backup URL to browse, compare and undelete from any moment.
-        <Command words={["etcdctl", "console", "--backup-url=s3://BUCKET/PREFIX"]} />
+        <Command words={reading`etcdctl console --backup-url=s3://BUCKET/PREFIX`} />
       </Empty>
     </div>
   );
@@ -185,12 +187,8 @@ function MomentActions({
         <div class="padded step">
           <span class="muted">To restore the whole store as it was then, into a new data directory:</span>
           <Command
-            words={[
-              ...restoreCommand,
-              `--history=${moment.history}`,
-              `--to-time=${new Date(moment.timeMs).toISOString()}`,
-              "--data-dir=restored.etcd",
-            ]}
+            words={changing`${restoreCommand} --history=${moment.history}
+              --to-time=${new Date(moment.timeMs).toISOString()} --data-dir=restored.etcd`}
           />
         </div>
       </Card>

@@ -1,5 +1,7 @@
 /** The histories among which the user has to pick, because none of them continues the others. */
+
 import type { VNode } from "preact";
+import { changing } from "../../../base/text/printed-command.ts";
 import type { BackupHistory } from "../../protocol.ts";
 import { Button, Command } from "../components/controls.tsx";
 import { Card, Notice } from "../components/layout.tsx";
@@ -35,7 +37,7 @@ export function Candidates({ histories, shown, chooseCommand, onShow }: Props): 
                 {dateTimeText(to.timeMs)}, {bytesText(bytes)}
               </span>
               <span class="muted">To make this the newest state for all restores:</span>
-              <Command words={[...chooseCommand, `--history=${id}`]} />
+              <Command words={changing`${chooseCommand} --history=${id}`} />
             </div>
           </Card>
         );

@@ -1,0 +1,13 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { permissionStep } from "./permission-advice.ts";
+
+test("chown is recursive only on what belongs to a member", () => {
+  const commands = (entries: string[] | undefined): string[] =>
+    permissionStep({ flag: "--data-dir", path: "/srv", owner: "7", entries }).match(/(?<=`)\w[^`]*(?=`)/g) ?? [];
+  for (const entries of [[], ["member", "member.removed", "lost+found"], ["0.tmp"]])
+    assert.deepEqual(commands(entries), ["mkdir -p /srv", "chown -R 7 /srv"]);
+  assert.deepEqual(commands(["member", "members", "mysql"]), ["chown 7 /srv", "chown -R 7 /srv/member"]);
+  assert.deepEqual(commands(["mysql"]), []);
+  assert.deepEqual(commands(undefined), ["chown 7 /srv"]);
+});
