@@ -1,8 +1,10 @@
 /** The S3 store behind a proxy. Both listen on loopback. */
 import assert from "node:assert/strict";
+import crypto from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createServer as createTlsServer } from "node:https";
+import { syncBuiltinESMExports } from "node:module";
 import { type TestContext, test } from "node:test";
 import { checkStore } from "../../src/backup/check/store-check.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
@@ -16,6 +18,7 @@ const OPTIONS = { skip: process.platform !== "linux" && "needs a second loopback
 
 async function problems(url: string, env: NodeJS.ProcessEnv): Promise<string> {
   useTestCredentials();
+  delete process.env.NODE_EXTRA_CA_CERTS;
   Object.assign(process.env, env);
   return (await checkStore(url)).steps.flatMap(({ problem }) => problem ?? []).join();
 }
@@ -62,4 +65,90 @@ test("HTTP_PROXY carries the requests to an http endpoint", OPTIONS, async (t) =
   assert.equal(await problems(`s3://bucket?endpoint=${endpoint}`, { HTTP_PROXY }), "");
   assert.deepEqual([...origins], [endpoint]);
   assert.match(await problems(`s3://bucket?endpoint=${endpoint}`, { HTTP_PROXY, no_proxy: HOST }), /Direct/);
+});
+
+test("HTTP_PROXY also carries the requests to an endpoint from the AWS profile", OPTIONS, async (t) => {
+  const direct = new MockBucket({ intercept: () => [403, "Direct"] });
+  const endpoint = `http://${HOST}:${await listenOnLoopback(t, createServer(direct.listener), HOST)}`;
+  const AWS_CONFIG_FILE = `${scratchFolder(t)}/config`;
+  writeFileSync(AWS_CONFIG_FILE, `[default]\nendpoint_url = ${endpoint}\n`);
+  const HTTP_PROXY = `127.0.0.1:${await listenOnLoopback(t, createServer(new MockBucket().listener))}`;
+  assert.equal(await problems("s3://bucket", { AWS_CONFIG_FILE, HTTP_PROXY }), "");
+  assert.match(await problems("s3://bucket", { AWS_CONFIG_FILE, HTTP_PROXY, NO_PROXY: HOST }), /Direct/);
+  assert.match(await problems("s3://bucket", { AWS_CONFIG_FILE, HTTP_PROXY: "socks5://x" }), /HTTP_PROXY must be/);
+});
+
+test("ca-file replaces the default authorities for the store, but not for STS and the proxy", OPTIONS, async (t) => {
+  const folder = scratchFolder(t);
+  const write = (name: string, text: string): string => {
+    writeFileSync(`${folder}/${name}`, text);
+    return `${folder}/${name}`;
+  };
+  const [own, common] = [new CertificateAuthority("own CA"), new CertificateAuthority("default CA")];
+  const pair = (authority: CertificateAuthority): { cert: string; key: string } => {
+    const { cert, key } = authority.issue({ hosts: [HOST, "127.0.0.1"] });
+    return { cert, key };
+  };
+  const caFile = write("own.crt", own.cert);
+  const store = createTlsServer(pair(own), new MockBucket().listener);
+  const url = `s3://bucket?endpoint=https://${HOST}:${await listenOnLoopback(t, store, HOST)}&ca-file=${caFile}`;
+  const env = { NODE_EXTRA_CA_CERTS: write("default.crt", common.cert) };
+
+  for (const authority of [common, own]) {
+    let [tunnels, logins] = [0, 0];
+    const proxy = createTlsServer(pair(authority)).on("connect", (_request, socket) => {
+      tunnels++;
+      socket.write("HTTP/1.1 200 OK\r\n\r\n", () => store.emit("connection", socket));
+    });
+    const sts = createTlsServer(pair(authority), (_request, response) => {
+      logins++;
+      response.end(
+        "<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>" +
+          "<AccessKeyId>a</AccessKeyId><SecretAccessKey>b</SecretAccessKey><SessionToken>c</SessionToken>" +
+          "</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>",
+      );
+    });
+    const found = await problems(url, {
+      ...env,
+      HTTPS_PROXY: `https://127.0.0.1:${await listenOnLoopback(t, proxy)}`,
+      AWS_ENDPOINT_URL_STS: `https://127.0.0.1:${await listenOnLoopback(t, sts)}`,
+      AWS_ACCESS_KEY_ID: "",
+      AWS_ROLE_ARN: "arn:aws:iam::123456789012:role/test",
+      AWS_WEB_IDENTITY_TOKEN_FILE: write("token", "token"),
+    });
+    assert.deepEqual([found, tunnels > 0, logins > 0], ["", true, true]);
+  }
+
+  const impostor = createTlsServer(pair(common), new MockBucket().listener);
+  const other = `s3://bucket?endpoint=https://127.0.0.1:${await listenOnLoopback(t, impostor)}&ca-file=${caFile}`;
+  assert.match(await problems(other, env), /unable to verify/);
+});
+
+test("in FIPS mode each object and part carries its SHA-256 in place of the MD5", async (t) => {
+  const fips = t.mock.method(crypto, "getFips", () => 1);
+  syncBuiltinESMExports();
+  t.after(() => {
+    fips.mock.restore();
+    syncBuiltinESMExports();
+  });
+  const checked = new Set<string>();
+  const parts: string[] = [];
+  const bucket = new MockBucket({
+    intercept({ action, headers, body }) {
+      const digest = crypto.createHash("sha256").update(body).digest("base64");
+      const hasDigest = headers["x-amz-checksum-sha256"] === digest && headers["content-md5"] === undefined;
+      if (action === "begin") parts.length = 0;
+      if (action === "part") parts.push(digest);
+      const rules: Partial<Record<typeof action, boolean>> = {
+        put: hasDigest,
+        part: hasDigest,
+        begin: headers["x-amz-checksum-algorithm"] === "SHA256",
+        complete: parts.every((part) => body.includes(`<ChecksumSHA256>${part}<`)),
+      };
+      if (rules[action] === true) checked.add(action);
+      return rules[action] === false && [400, "BadDigest"];
+    },
+  });
+  assert.equal(await problems(await bucket.serve(t), {}), "");
+  assert.deepEqual([...checked].sort(), ["begin", "complete", "part", "put"]);
 });

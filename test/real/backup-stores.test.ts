@@ -103,7 +103,7 @@ test("the check warns of a MinIO bucket with Object Lock, and leaves no version"
     region: "us-east-1",
     forcePathStyle: true,
     credentials: { accessKeyId: ACCESS_KEY, secretAccessKey: SECRET_KEY },
-    requestHandler: await s3Agents(location, {}),
+    requestHandler: (await s3Agents(location.caFile, {})).store,
   });
   t.after(() => admin.destroy());
   await admin.createBucket({ Bucket: "locked", ObjectLockEnabledForBucket: true });

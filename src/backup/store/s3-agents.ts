@@ -1,8 +1,8 @@
 /** How connections to a store are made: with a private CA, and through the proxy that the environment names. */
 import { readFileSync } from "node:fs";
-import type { Agent, ClientRequest } from "node:http";
+import { Agent, type ClientRequest } from "node:http";
 import type { Socket } from "node:net";
-import { type ConnectionOptions, connect } from "node:tls";
+import tls, { type ConnectionOptions, connect, createSecureContext } from "node:tls";
 import type { AgentConnectOpts } from "agent-base";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -11,26 +11,62 @@ import { exclusions } from "../../net/transport/client/proxy-from-environment.ts
 export const IDLE_TIMEOUT_MS = 20_000;
 const POOL = { keepAlive: true, timeout: IDLE_TIMEOUT_MS } as const;
 
-type Trust = { readonly ca?: string };
+type Trust = Pick<ConnectionOptions, "ca" | "secureContext">;
 type IsDirect = (host: string, port: number) => boolean;
 
-/** Options of the SDK's request handler. The proxy libraries are loaded only if a proxy is named. */
+/** Options of the SDK's request handler. */
+export interface Agents {
+  readonly httpsAgent: Agent | Trust;
+  readonly httpAgent?: Agent;
+}
+
+/**
+ * `caFile` replaces the default authorities for the store only. Proxies and the services that issue credentials (STS)
+ * may have a certificate from either. The proxy libraries are loaded only if a proxy is named.
+ */
 export async function s3Agents(
-  { endpoint, caFile }: { readonly endpoint: string | undefined; readonly caFile: string | undefined },
+  caFile: string | undefined,
   env: NodeJS.ProcessEnv,
-): Promise<{ httpsAgent: Agent | Trust; httpAgent?: Agent }> {
-  const trust = caFile ? { ca: readAuthorities(caFile) } : {};
+): Promise<{ readonly store: Agents; readonly credentials: Agents }> {
+  const ca = caFile ? readAuthorities(caFile) : undefined;
+  const others = ca ? { secureContext: createSecureContext({ ca: [...defaultAuthorities(env), ca] }) } : {};
   const isDirect = exclusions(env.NO_PROXY || env.no_proxy || "", { loopbackBits: 32 });
-  const httpsAgent = env.HTTPS_PROXY || env.https_proxy ? await tunnelAgent(env, isDirect, trust) : trust;
-  const url = endpoint && URL.canParse(endpoint) ? new URL(endpoint) : undefined;
-  if (url?.protocol !== "http:" || !(env.HTTP_PROXY || env.http_proxy)) return { httpsAgent };
-  if (isDirect(url.hostname.replace(/^\[|\]$/g, ""), Number(url.port || 80))) return { httpsAgent };
+  const agents = async (target: Trust): Promise<Agents> => ({
+    httpsAgent:
+      env.HTTPS_PROXY || env.https_proxy ? await tunnelAgent(env, isDirect, { target, proxy: others }) : target,
+    ...(env.HTTP_PROXY || env.http_proxy ? { httpAgent: await forwardingAgent(env, isDirect, others) } : {}),
+  });
+  return { store: await agents(ca ? { ca } : {}), credentials: await agents(others) };
+}
+
+/** Decides for each request, because the SDK may take the endpoint from its own configuration files. */
+async function forwardingAgent(env: NodeJS.ProcessEnv, isDirect: IsDirect, proxyTrust: Trust): Promise<Agent> {
   const { HttpProxyAgent } = await import("http-proxy-agent");
-  return { httpsAgent, httpAgent: new HttpProxyAgent(proxyUrl(env, "HTTP_PROXY"), { ...POOL, ...trust }) };
+  // node:http hands each request to this method of an agent, which its types omit.
+  type Dispatcher = Agent & { addRequest(request: ClientRequest, target: Target): void };
+  type Target = { readonly host: string; readonly port: number | string };
+  const direct = new Agent(POOL) as Dispatcher;
+  let proxied: Dispatcher | undefined;
+  class ForwardingAgent extends Agent {
+    addRequest(request: ClientRequest, target: Target): void {
+      if (isDirect(target.host.toLowerCase(), Number(target.port))) direct.addRequest(request, target);
+      else {
+        // An unusable variable matters only to requests that need it.
+        proxied ??= new HttpProxyAgent(proxyUrl(env, "HTTP_PROXY"), { ...POOL, ...proxyTrust }) as Agent as Dispatcher;
+        proxied.addRequest(request, target);
+      }
+    }
+
+    override destroy(): void {
+      direct.destroy();
+      proxied?.destroy();
+    }
+  }
+  return new ForwardingAgent(POOL);
 }
 
 /** Decides for each connection, because the SDK also calls STS and follows redirects to other regions. */
-async function tunnelAgent(env: NodeJS.ProcessEnv, isDirect: IsDirect, trust: Trust): Promise<Agent> {
+async function tunnelAgent(env: NodeJS.ProcessEnv, isDirect: IsDirect, trust: { readonly target: Trust; readonly proxy: Trust }): Promise<Agent> {
   const [base, { HttpsProxyAgent }] = await Promise.all([import("agent-base"), import("https-proxy-agent")]);
   class TunnelAgent extends base.Agent {
     /** The library guesses this from the call stack, and then does not find its pooled connections. */
@@ -39,7 +75,7 @@ async function tunnelAgent(env: NodeJS.ProcessEnv, isDirect: IsDirect, trust: Tr
     }
 
     override async connect(request: ClientRequest, target: AgentConnectOpts): Promise<Socket> {
-      const options = { ...target, ...trust };
+      const options = { ...target, ...trust.target };
       if (isDirect(target.host!.toLowerCase(), Number(target.port))) return connect(options as ConnectionOptions);
       // An unusable variable matters only to connections that need it.
       const proxy = proxyUrl(env, "HTTPS_PROXY");
@@ -48,7 +84,7 @@ async function tunnelAgent(env: NodeJS.ProcessEnv, isDirect: IsDirect, trust: Tr
         status = statusCode;
       });
       try {
-        const socket = await new HttpsProxyAgent(proxy, { ...POOL, ...trust }).connect(request, options);
+        const socket = await new HttpsProxyAgent(proxy, { ...POOL, ...trust.proxy }).connect(request, options);
         // The library would pass the refusal on as the store's response.
         if (status !== 200) throw new Error(`it refused the tunnel with HTTP ${status}`);
         return socket;
@@ -76,5 +112,16 @@ function readAuthorities(path: string): string {
     return pem;
   } catch (error) {
     throw new ToolError(`cannot use the CA file ${path}: ${reasonOf(error)}`);
+  }
+}
+
+/** The authorities that Node trusts without a `ca` option. Before 22.15 it lists only the bundled ones. */
+function defaultAuthorities({ NODE_EXTRA_CA_CERTS: extraFile }: NodeJS.ProcessEnv): string[] {
+  const listed = (tls as { getCACertificates?: () => string[] }).getCACertificates?.() ?? [...tls.rootCertificates];
+  try {
+    return extraFile ? [...listed, readAuthorities(extraFile)] : listed;
+  } catch {
+    // Node has warned of that file, and goes on without it too.
+    return listed;
   }
 }

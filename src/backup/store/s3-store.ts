@@ -3,7 +3,7 @@
  * lengths and signed payloads, no checksum trailers, no conditional puts and no bulk deletes.
  */
 import { createHash, getFips } from "node:crypto";
-import type { ListObjectsV2Output, PutObjectRequest, S3 } from "@aws-sdk/client-s3";
+import type { CompletedPart, ListObjectsV2Output, PutObjectRequest, S3 } from "@aws-sdk/client-s3";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { S3Location } from "./archive-url.ts";
@@ -33,12 +33,14 @@ type Page = Pick<ListObjectsV2Output, "Contents" | "CommonPrefixes"> & { readonl
 
 export class S3Store implements ObjectStore {
   readonly #client: S3;
+  readonly #identity: S3;
   readonly #location: S3Location;
   readonly #options: S3StoreOptions;
   readonly #listing: OrderedListing;
 
-  private constructor(client: S3, location: S3Location, options: S3StoreOptions) {
+  private constructor({ client, identity }: { client: S3; identity: S3 }, location: S3Location, options: S3StoreOptions) {
     this.#client = client;
+    this.#identity = identity;
     this.#location = location;
     this.#options = options;
     this.#listing = new OrderedListing((folder, after) => this.#objectPages(folder, after));
@@ -53,23 +55,27 @@ export class S3Store implements ObjectStore {
     const endpoint = location.endpoint || env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL;
     const caFile = location.caFile || env.AWS_CA_BUNDLE;
     const sdk = await import("@aws-sdk/client-s3");
-    const client = new sdk.S3({
-      ...(endpoint ? { endpoint } : {}),
+    const agents = await s3Agents(caFile, env);
+    const timeouts = { connectionTimeout: CONNECT_TIMEOUT_MS, socketTimeout: IDLE_TIMEOUT_MS };
+    const common = {
       region: location.region || env.AWS_REGION || env.AWS_DEFAULT_REGION || "us-east-1",
+      defaultsMode: "standard",
+    } as const;
+    // The SDK calls STS with the agents of the client that looks up the credentials, so that is a client of its own.
+    const identity = new sdk.S3({ ...common, requestHandler: { ...timeouts, ...agents.credentials } });
+    const client = new sdk.S3({
+      ...common,
+      ...(endpoint ? { endpoint } : {}),
+      credentials: identity.config.credentials,
       followRegionRedirects: true,
       forcePathStyle: location.pathStyle ?? Boolean(endpoint),
-      defaultsMode: "standard",
       requestChecksumCalculation: "WHEN_REQUIRED",
       responseChecksumValidation: "WHEN_REQUIRED",
       // For such requests the SDK makes a new agent, which lacks the private CA.
       expectContinueHeader: false,
-      requestHandler: {
-        connectionTimeout: CONNECT_TIMEOUT_MS,
-        socketTimeout: IDLE_TIMEOUT_MS,
-        ...(await s3Agents({ endpoint, caFile }, env)),
-      },
+      requestHandler: { ...timeouts, ...agents.store },
     });
-    return new S3Store(client, location, options);
+    return new S3Store({ client, identity }, location, options);
   }
 
   async folders(folder: string): Promise<string[]> {
@@ -154,16 +160,19 @@ export class S3Store implements ObjectStore {
 
   async upload(key: string): Promise<Upload> {
     const client = this.#client;
+    // S3 accepts a part's SHA-256 only if the upload announces it, and then wants it again in the list of parts.
+    const ChecksumAlgorithm = getFips() ? "SHA256" : undefined;
     const { UploadId } = await this.#request("write", key, (object, options) =>
-      client.createMultipartUpload({ ...object, ...this.#encryption() }, options),
+      client.createMultipartUpload({ ...object, ...this.#encryption(), ChecksumAlgorithm }, options),
     );
-    const Parts: { PartNumber: number; ETag: string | undefined }[] = [];
+    const Parts: CompletedPart[] = [];
     return {
       addPart: (bytes) =>
         this.#request("write", key, async (object, options) => {
           const PartNumber = Parts.length + 1;
-          const { ETag } = await client.uploadPart({ ...object, UploadId, PartNumber, ...payload(bytes) }, options);
-          Parts.push({ PartNumber, ETag });
+          const part = payload(bytes);
+          const { ETag } = await client.uploadPart({ ...object, UploadId, PartNumber, ...part }, options);
+          Parts.push({ PartNumber, ETag, ChecksumSHA256: part.ChecksumSHA256 });
         }),
       complete: () =>
         this.#request("write", key, async (object, options) => {
@@ -215,6 +224,7 @@ export class S3Store implements ObjectStore {
 
   close(): void {
     this.#client.destroy();
+    this.#identity.destroy();
   }
 
   #encryption(): Pick<PutObjectRequest, "ServerSideEncryption" | "SSEKMSKeyId"> {
@@ -255,9 +265,10 @@ export class S3Store implements ObjectStore {
   }
 }
 
-/** A bucket with Object Lock refuses an upload without Content-MD5. OpenSSL has no MD5 in FIPS mode. */
-function payload(Body: Uint8Array): { Body: Uint8Array; ContentMD5: string | undefined } {
-  return { Body, ContentMD5: getFips() ? undefined : createHash("md5").update(Body).digest("base64") };
+/** A bucket with Object Lock refuses an upload without a checksum. All stores know MD5, but FIPS mode forbids it. */
+function payload(Body: Uint8Array): { Body: Uint8Array; ContentMD5?: string; ChecksumSHA256?: string } {
+  const digest = (algorithm: string): string => createHash(algorithm).update(Body).digest("base64");
+  return getFips() ? { Body, ChecksumSHA256: digest("sha256") } : { Body, ContentMD5: digest("md5") };
 }
 
 /** For a store that ignores Range and sends the whole object. */
