@@ -5,7 +5,10 @@ import { createLogger } from "../../src/cli/log/zap-logger.ts";
 import type { FlagCase } from "../cli/flag-cases.ts";
 import { CollectedLog } from "./collected-log.ts";
 
-export function runServerCommand(flagCase: FlagCase): {
+export function runServerCommand(
+  flagCase: FlagCase,
+  readOther?: (path: string) => Uint8Array,
+): {
   command: ServerCommand;
   lines: CollectedLog["lines"];
   stderr: string;
@@ -19,6 +22,7 @@ export function runServerCommand(flagCase: FlagCase): {
     environment: flagCase.environment ?? {},
     readFile: (path) => {
       if (path === "FILE") return utf8(flagCase.file!);
+      if (readOther !== undefined) return readOther(path);
       throw Object.assign(new Error(path), { code: path === "/" ? "EISDIR" : "ENOENT" });
     },
     openLogger: (config) => {

@@ -3,7 +3,6 @@ import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { type GoUrl, isSecure, urlTexts } from "../../base/go/go-url.ts";
 import { shellQuote } from "../../base/text/shell-quote.ts";
-import { readErrorText } from "../../io/node/file-error.ts";
 import { memoryLimits } from "../../io/node/memory-usage.ts";
 import type { ServerConfig } from "../../server/config.ts";
 import { type MemberConfig, memberConfig } from "../../server/member-config.ts";
@@ -12,6 +11,7 @@ import { redactValue } from "../../server/options/secrets.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { ConfigDraft } from "./config-draft.ts";
 import { FILE_ONLY_OPTIONS } from "./config-file-keys.ts";
+import { fileErrors } from "./file-errors.ts";
 
 export interface ConfigReport {
   /** One line for each setting. */
@@ -19,7 +19,7 @@ export interface ConfigReport {
   readonly errors: readonly string[];
 }
 
-type ReadFile = (path: string) => unknown;
+type ReadFile = (path: string) => Uint8Array;
 
 export function checkConfig(config: ServerConfig, { program }: ConfigDraft, readFile: ReadFile): ConfigReport {
   let member: MemberConfig;
@@ -35,7 +35,7 @@ export function checkConfig(config: ServerConfig, { program }: ConfigDraft, read
     ...OPTIONS.map((option) => `--${option.name}=${valueText(option, effective)}\n`),
     ...FILE_ONLY_OPTIONS.map((option) => `# ${option.name}: ${valueText(option, effective)}\n`),
   ];
-  const errors = [...unreadableFiles(config, readFile), ...missingCertificates(config)];
+  const errors = [...fileErrors(config, readFile), ...missingCertificates(config)];
   if (initialCluster !== "" && !member.initialCluster.has(config.name))
     errors.push(`initial-cluster has no member with the name ${goQuote(config.name)}`);
   return { settings: lines.join(""), errors };
@@ -45,18 +45,6 @@ function valueText(option: TableOption, settings: object): string {
   const value = settingOf(settings, option);
   if (option.kind === "duration") return goDurationTextMs(value as number);
   return shellQuote(redactValue(option.name, String(option.kind === "urls" ? urlTexts(value as GoUrl[]) : value)));
-}
-
-function unreadableFiles(config: ServerConfig, readFile: ReadFile): string[] {
-  return OPTIONS.filter(({ field }) => /Tls\.\w+File$/.test(field)).flatMap((option) => {
-    const path = settingOf(config, option) as string;
-    try {
-      if (path !== "") readFile(path);
-      return [];
-    } catch (error) {
-      return `${option.name}: ${readErrorText(path, error)}`;
-    }
-  });
 }
 
 function missingCertificates(config: ServerConfig): string[] {

@@ -12,7 +12,7 @@ import { terminalText } from "../../base/text/terminal-text.ts";
 import { codeOf, readErrorText } from "../../io/node/file-error.ts";
 import { CONNECTION_TIMEOUT_MS } from "../../net/peer/stall-watch.ts";
 import type { LoggingConfig, ServerConfig } from "../../server/config.ts";
-import { OPTIONS } from "../../server/options/option-table.ts";
+import { OPTIONS, type TableOption } from "../../server/options/option-table.ts";
 import { redactArguments, redactUrls } from "../../server/options/secrets.ts";
 import { flagHints, wordHint } from "../flags/flag-hints.ts";
 import { FlagSet } from "../flags/flag-set.ts";
@@ -20,6 +20,8 @@ import { flagsHelp, type ProgramVersions, USAGE, versionLines } from "../flags/h
 import { renamedFlags } from "../flags/renamed-flags.ts";
 import { SERVER_FLAGS } from "../flags/server-flags.ts";
 import { createLogger, type LoggerResult, type ServerLogger } from "../log/zap-logger.ts";
+import { addressWarnings } from "./address-warnings.ts";
+import { certificateWarnings } from "./certificate-warnings.ts";
 import { checkConfig } from "./check-config.ts";
 import { type ConfigDraft, draftFromFlags } from "./config-draft.ts";
 import { draftFromFile } from "./config-file.ts";
@@ -115,7 +117,7 @@ function verdict({ warnings, stderr }: Context, errors: readonly string[]): Serv
 }
 
 function logWarnings({ warnings }: Context, log: ServerLogger): void {
-  for (const { message, setting } of warnings) log.warn(terminalText(message), { setting });
+  for (const { message, setting } of warnings) log.warn(terminalText(redactUrls(message)), { setting });
 }
 
 function exit(status: number): ServerCommand {
@@ -210,7 +212,8 @@ function fromFile(outside: Context, path: string): ServerCommand {
 
 /** Opens the log, checks the rest and fills in what depends on the machine. */
 function finish(outside: Context, draft: ConfigDraft, path: string | undefined): ServerCommand {
-  outside.warnings.push(...valueWarnings(draft, path === undefined ? ({ name }) => `--${name}` : keyOf));
+  const spelled = (option: TableOption): string => (path === undefined ? `--${option.name}` : keyOf(option));
+  outside.warnings.push(...valueWarnings(draft, spelled));
   const logging = validateLogging(draft.program.log);
   if (logging.kind === "panic") {
     outside.stderr(logging.text);
@@ -242,6 +245,11 @@ function finish(outside: Context, draft: ConfigDraft, path: string | undefined):
   log.info("Running: ", { args: redactArguments(outside.args) });
   const config = withDefaultHost(result.config, outside.defaultHost(), log);
   const dataDir = config.dataDir || `${config.name}.etcd`;
+  const nameOf = (name: string): string => spelled(OPTIONS.find((option) => option.name === name)!);
+  outside.warnings.push(
+    ...addressWarnings(config, draft.given, nameOf),
+    ...certificateWarnings(config, { readFile: outside.readFile, nowMs: Date.now(), nameOf }),
+  );
   if (outside.isCheck) {
     const { settings, errors } = checkConfig({ ...config, dataDir }, draft, outside.readFile);
     outside.stdout(settings);

@@ -62,10 +62,12 @@ export function valueWarnings(draft: ConfigDraft, nameOf: (option: TableOption) 
     if (stray !== undefined) return { setting, message: `${setting} has ${stray}, taken as part of the value` };
     if (option.name === "name" && /[,=]/.test(draft.name))
       return { setting, message: `${setting} has a comma or an equals sign, which initial-cluster cannot express` };
+    const harm = harmfulValue(option.name, draft);
+    if (harm !== undefined) return { setting, message: `${setting} ${harm}` };
     if (isOff(value) || value === embeddedDefault(option)) return [];
     const needed = OPTIONS.find(({ name }) => name === option.needs);
     if (needed !== undefined && isOff(settingOf(draft, needed))) return noEffect(setting, `it needs ${nameOf(needed)}`);
-    const reason = unusedReason(option.name, draft);
+    const reason = unusedReason(option.name, draft) ?? unusedTlsReason(option.name, draft);
     return reason === undefined ? [] : noEffect(setting, reason);
   });
 }
@@ -105,6 +107,70 @@ function unusedReason(name: string, draft: ConfigDraft): string | undefined {
     }
     case "peer-client-cert-auth":
       return draft.listenPeerUrls.some(isSecure) ? undefined : "no URL in listen-peer-urls uses https";
+    case "auth-token-ttl":
+      return draft.authToken.startsWith("jwt") ? "a JWT lasts for the ttl in auth-token" : undefined;
+    case "grpc-keepalive-interval":
+      return draft.grpcKeepaliveTimeoutMs > 0 ? undefined : "a grpc-keepalive-timeout of 0 turns pings off";
+    case "self-signed-cert-validity":
+      return draft.clientTls.autoTls || draft.peerTls.autoTls ? undefined : "it needs auto-tls or peer-auto-tls";
+    default:
+      return undefined;
+  }
+}
+
+/** For the options that clients and peers both have. */
+function unusedTlsReason(name: string, draft: ConfigDraft): string | undefined {
+  const [prefix, tls] = name.startsWith("peer-") ? ["peer-", draft.peerTls] : ["", draft.clientTls];
+  const hasFiles = tls.certFile !== "" || tls.keyFile !== "";
+  const option = name.slice(prefix.length);
+  if (option === "auto-tls") return hasFiles ? `${prefix}cert-file takes its place` : undefined;
+  const judgesCallers = /^(client-)?(crl-file|cert-allowed-\w+)$|^skip-client-san-verification$/.test(option);
+  if (!judgesCallers && option !== "client-cert-auth" && option !== "trusted-ca-file") return undefined;
+  if (tls.autoTls && !hasFiles) return `with ${prefix}auto-tls, no certificate is checked`;
+  // A member applies its lists to the peers that it dials too: `harmfulValue` has those.
+  const isAsked = tls.clientCertAuth || tls.trustedCaFile !== "";
+  return isAsked ? undefined : `callers are not asked for a certificate without ${prefix}trusted-ca-file`;
+}
+
+/** The smallest database file: four pages. */
+const DATABASE_BYTES_MIN = 4 * 4096;
+
+/** Values that are accepted, but do not do what they seem to. Continues a sentence whose subject is the setting. */
+function harmfulValue(name: string, draft: ConfigDraft): string | undefined {
+  const { peerTls, autoCompaction } = draft;
+  switch (name) {
+    case "max-txn-ops":
+      return draft.maxTxnOps === 0 ? "is 0, which refuses every transaction with an operation" : undefined;
+    case "max-request-bytes":
+      return draft.maxRequestBytes === 0 ? "is 0, which refuses every write" : undefined;
+    case "quota-backend-bytes":
+      return draft.quotaBackendBytes > 0 && draft.quotaBackendBytes < DATABASE_BYTES_MIN
+        ? `is ${draft.quotaBackendBytes} bytes, less than an empty database: add a unit, as in 8GiB`
+        : undefined;
+    case "auto-compaction-retention":
+      return autoCompaction.mode === "revision" && /[1-9].*[hms]$/.test(autoCompaction.retention)
+        ? "is a duration, whose nanoseconds auto-compaction-mode=revision takes as revisions to keep: use the mode periodic"
+        : undefined;
+    case "peer-cert-file":
+    case "peer-auto-tls": {
+      const isSet = name === "peer-auto-tls" ? peerTls.autoTls : peerTls.certFile !== "";
+      // It still serves to dial the peers that use TLS, as during a change to TLS.
+      return isSet && !draft.listenPeerUrls.some(isSecure)
+        ? "does not protect this member's peer port: no URL in listen-peer-urls uses https"
+        : undefined;
+    }
+    case "peer-cert-allowed-cn":
+    case "peer-cert-allowed-hostname":
+    case "peer-crl-file": {
+      const value = {
+        "peer-cert-allowed-cn": peerTls.allowedCNs,
+        "peer-cert-allowed-hostname": peerTls.allowedHostnames,
+        "peer-crl-file": peerTls.crlFile,
+      }[name];
+      return value.length > 0 && !peerTls.clientCertAuth && peerTls.trustedCaFile === ""
+        ? "keeps nobody out: callers are not asked for a certificate without peer-trusted-ca-file"
+        : undefined;
+    }
     default:
       return undefined;
   }

@@ -5,6 +5,7 @@ import { inlineCommand, reading } from "../../base/text/printed-command.ts";
 import { codeOf } from "../../io/node/file-error.ts";
 import type { ServerConfig } from "../../server/config.ts";
 import type { ListenError } from "../../server/listeners.ts";
+import { listenOverlaps } from "../config/address-warnings.ts";
 import { entriesOf, permissionStep } from "./permission-advice.ts";
 
 export interface Advice {
@@ -28,6 +29,9 @@ export function listenAdvice({ url, cause, message }: ListenError, config: Serve
   }).flatMap(([flag, urls]) => (urls.some(({ host, path }) => host === url?.host && path === url.path) ? flag : []));
   const flag = flags.join(" and ") || "the --listen-* flags";
   const advice = (step: string): Advice => ({ cause: "the member cannot listen on its address", step });
+  const overlap = listenOverlaps(config, (option) => `--${option}`).find(({ port }) => port === url?.port);
+  if (flags.length <= 1 && overlap !== undefined && codeOf(cause) === "EADDRINUSE")
+    return { cause: "the member's own listen URLs overlap", step: overlap.message };
   if (flags.length > 1) return advice(`give ${flag} different addresses`);
   if (url?.scheme.startsWith("unix"))
     return advice(`set ${flag} to a path of at most 103 bytes, in a directory that exists and is writable`);

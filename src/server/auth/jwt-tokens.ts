@@ -5,9 +5,7 @@
  * Verifying is asynchronous and costs a signature check, so verified tokens are remembered until they expire.
  * Source of behaviour: etcd server/auth/jwt.go, options.go.
  */
-import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { type JWTPayload, jwtVerify, SignJWT } from "jose";
-import { utf8Text } from "../../base/bytes.ts";
 import type { Asker } from "../../base/cancellation.ts";
 import { textError } from "../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -17,7 +15,7 @@ import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { Semaphore } from "../../io/semaphore.ts";
-import { plainPem } from "../../tls/pem-blocks.ts";
+import { type JwtKeys, loadKeys, SIGN_METHODS } from "./jwt-keys.ts";
 import { AuthOptionsError, INVALID_AUTH_OPTIONS, type TokenProvider, tokenFingerprint } from "./token-provider.ts";
 
 const KNOWN_OPTIONS: ReadonlySet<string> = new Set(["sign-method", "pub-key", "priv-key", "ttl"]);
@@ -26,35 +24,6 @@ const VERIFIED_TOKENS_MAX = 10_000;
 const VERIFICATIONS_MAX = 8;
 /** RFC 7515, section 7.1. The library passes over spaces and padding in the signature: one token would have texts without end, of any length. */
 const COMPACT_FORM = /^[\w-]+\.[\w-]+\.[\w-]+$/;
-
-type Family = "rsa" | "ec" | "ed25519" | "hmac";
-const SIGN_METHODS: ReadonlyMap<string, Family> = new Map<string, Family>([
-  ["RS256", "rsa"],
-  ["RS384", "rsa"],
-  ["RS512", "rsa"],
-  ["PS256", "rsa"],
-  ["PS384", "rsa"],
-  ["PS512", "rsa"],
-  ["ES256", "ec"],
-  ["ES384", "ec"],
-  ["ES512", "ec"],
-  ["EdDSA", "ed25519"],
-  ["HS256", "hmac"],
-  ["HS384", "hmac"],
-  ["HS512", "hmac"],
-]);
-const KEY_NAMES: Readonly<Record<Exclude<Family, "hmac">, string>> = { rsa: "RSA", ec: "ECDSA", ed25519: "Ed25519" };
-
-/** RFC 7518, sections 3.3 and 3.5. DIVERGES: etcd takes shorter ones. */
-const RSA_BITS_MIN = 2048;
-
-type Key = KeyObject | Uint8Array;
-
-interface JwtKeys {
-  /** Undefined: this member can only verify. */
-  readonly sign: Key | undefined;
-  readonly verify: Key;
-}
 
 interface Verified {
   readonly info: AuthInfo;
@@ -206,42 +175,4 @@ function infoOf(payload: JWTPayload): AuthInfo | undefined {
   const { username, revision } = payload as { username?: unknown; revision?: unknown };
   if (typeof username !== "string" || typeof revision !== "number") return undefined;
   return { username, revision: Math.trunc(revision) };
-}
-
-function loadKeys(family: Family, publicPem: Uint8Array, privatePem: Uint8Array): JwtKeys {
-  const missing = new AuthOptionsError("auth: missing key data");
-  if (family === "hmac") {
-    if (privatePem.length === 0) throw missing;
-    return { sign: privatePem, verify: privatePem };
-  }
-  const priv = privatePem.length === 0 ? undefined : parsePem(family, "private", privatePem);
-  const pub = publicPem.length === 0 ? undefined : parsePem(family, "public", publicPem);
-  if (priv === undefined) {
-    if (pub === undefined) throw missing;
-    return { sign: undefined, verify: pub };
-  }
-  const derived = createPublicKey(priv);
-  if (pub !== undefined && !pub.equals(derived)) {
-    throw new AuthOptionsError("auth: public and private keys don't match");
-  }
-  return { sign: priv, verify: derived };
-}
-
-function parsePem(family: Exclude<Family, "hmac">, kind: "private" | "public", pem: Uint8Array): KeyObject {
-  const text = plainPem(utf8Text(pem));
-  let key: KeyObject;
-  try {
-    // createPublicKey would also derive one from a private key, which Go refuses.
-    if (kind === "public" && text.includes("PRIVATE KEY")) throw new Error("a private key");
-    key = kind === "private" ? createPrivateKey(text) : createPublicKey(text);
-  } catch {
-    throw new AuthOptionsError(`invalid key: Key must be a PEM encoded PKCS1 or PKCS8 ${kind} key`);
-  }
-  if (key.asymmetricKeyType !== family) {
-    throw new AuthOptionsError(`key is not a valid ${KEY_NAMES[family]} ${kind} key`);
-  }
-  const bits = key.asymmetricKeyDetails?.modulusLength ?? RSA_BITS_MIN;
-  if (bits < RSA_BITS_MIN)
-    throw new AuthOptionsError(`an RSA key of ${bits} bits is too short for tokens: ${RSA_BITS_MIN} are needed`);
-  return key;
 }

@@ -1,0 +1,103 @@
+/**
+ * Finds certificates of a member that load, but that the other end of a connection will reject. A file that cannot be
+ * read or parsed is passed over: the start and `--check-config` report it as an error.
+ */
+import { X509Certificate } from "node:crypto";
+import { latin1 } from "../../base/bytes.ts";
+import { type GoUrl, isSecure } from "../../base/go/go-url.ts";
+import { alternativeNames, matchesHost, printedNames } from "../../net/transport/socket/certificate-names.ts";
+import type { ServerConfig } from "../../server/config.ts";
+import { pemCertificates, plainAuthorities, plainPem } from "../../tls/pem-blocks.ts";
+import type { SettingWarning } from "./setting-warnings.ts";
+
+export interface CertificateSources {
+  readonly readFile: (path: string) => Uint8Array;
+  readonly nowMs: number;
+  /** Gives the flag or the key of an option's name. */
+  readonly nameOf: (option: string) => string;
+}
+
+type Chain = readonly X509Certificate[];
+
+const USAGES = { serverAuth: "1.3.6.1.5.5.7.3.1", clientAuth: "1.3.6.1.5.5.7.3.2" } as const;
+const ANY_USAGE = "2.5.29.37.0";
+
+export function certificateWarnings(config: ServerConfig, sources: CertificateSources): SettingWarning[] {
+  const { clientTls, peerTls } = config;
+  const { nowMs, nameOf } = sources;
+  const warnings: SettingWarning[] = [];
+  const check = (option: string, path: string, faultsOf: (chain: Chain) => (string | undefined)[]): void => {
+    const chain = readChain(path, sources);
+    const setting = nameOf(option);
+    for (const fault of chain.length === 0 ? [] : faultsOf(chain))
+      if (fault !== undefined) warnings.push({ setting, message: `${setting} ${fault}` });
+  };
+  // With DNS discovery, callers may expect the domain in place of the host.
+  const names = (chain: Chain, option: string, urls: readonly GoUrl[]): string | undefined =>
+    config.discoverySrv === "" ? nameFault(chain[0]!, urls, nameOf(option)) : undefined;
+  // A bundle may keep expired CAs that nothing uses.
+  const authorityFaults = (bundle: Chain): (string | undefined)[] =>
+    bundle.every((each) => timeFault(each, nowMs) !== undefined) ? [timeFault(bundle[0]!, nowMs)] : [];
+
+  if ([...config.listenClientUrls, ...config.listenClientHttpUrls].some(isSecure)) {
+    check("cert-file", clientTls.certFile, (chain) => [
+      timeFault(chain[0]!, nowMs),
+      usageFault(chain[0]!, "serverAuth", "clients"),
+      names(chain, "advertise-client-urls", config.advertiseClientUrls),
+    ]);
+    check("trusted-ca-file", clientTls.trustedCaFile, authorityFaults);
+  }
+  if (config.listenPeerUrls.some(isSecure) && peerTls.certFile !== "") {
+    const authorities = readChain(peerTls.trustedCaFile, sources);
+    const isAsked = peerTls.trustedCaFile !== "" || peerTls.clientCertAuth;
+    const common = (chain: Chain, dials: boolean): (string | undefined)[] => [
+      timeFault(chain[0]!, nowMs),
+      dials && isAsked ? usageFault(chain[0]!, "clientAuth", "the members that this one dials") : undefined,
+      authorities.length === 0 || isSignedBy(chain, authorities)
+        ? undefined
+        : `is not signed by a CA in ${nameOf("peer-trusted-ca-file")}, or lacks an intermediate CA. Members with that CA file reject it`,
+    ];
+    check("peer-cert-file", peerTls.certFile, (chain) => [
+      ...common(chain, peerTls.clientCertFile === ""),
+      usageFault(chain[0]!, "serverAuth", "the other members"),
+      names(chain, "initial-advertise-peer-urls", config.advertisePeerUrls),
+    ]);
+    check("peer-client-cert-file", peerTls.clientCertFile, (chain) => common(chain, true));
+    check("peer-trusted-ca-file", peerTls.trustedCaFile, authorityFaults);
+  }
+  return warnings;
+}
+
+function readChain(path: string, { readFile }: CertificateSources): Chain {
+  if (path === "") return [];
+  try {
+    return pemCertificates(plainAuthorities(plainPem(latin1(readFile(path))))).map((pem) => new X509Certificate(pem));
+  } catch {
+    return [];
+  }
+}
+
+function timeFault({ validFrom, validTo }: X509Certificate, nowMs: number): string | undefined {
+  if (Date.parse(validTo) < nowMs) return `expired on ${validTo}`;
+  return Date.parse(validFrom) > nowMs ? `is not valid before ${validFrom}: check this machine's clock` : undefined;
+}
+
+/** Node's `keyUsage` is the extended key usage. A certificate without one allows all. */
+function usageFault({ keyUsage }: X509Certificate, usage: keyof typeof USAGES, judges: string): string | undefined {
+  if (keyUsage === undefined || keyUsage.includes(USAGES[usage]) || keyUsage.includes(ANY_USAGE)) return undefined;
+  return `lacks the extended key usage ${usage}, so ${judges} reject it`;
+}
+
+function nameFault(leaf: X509Certificate, urls: readonly GoUrl[], setting: string): string | undefined {
+  const listed = alternativeNames(printedNames(leaf));
+  const hosts = urls.filter(({ scheme }) => scheme === "https").map(({ hostname }) => hostname);
+  const missing = hosts.filter((host) => host !== "0.0.0.0" && host !== "::" && !matchesHost(listed, host));
+  if (missing.length === 0) return undefined;
+  const has = [...listed.dnsNames, ...listed.ipAddresses].join(", ") || "none";
+  return `does not name ${missing.join(", ")}, which ${setting} has. Its alternative names are: ${has}`;
+}
+
+/** Only the link to the trusted file is checked. A certificate that is in that file is trusted as it is. */
+function isSignedBy(chain: Chain, authorities: Chain): boolean {
+  return chain.some((each) => authorities.some(({ raw, publicKey }) => raw.equals(each.raw) || each.verify(publicKey)));
+}

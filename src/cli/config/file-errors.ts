@@ -1,0 +1,59 @@
+/** For `--check-config`: loads the files that the settings name as a start would, and collects the errors. */
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { isSecure } from "../../base/go/go-url.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import { readErrorText } from "../../io/node/file-error.ts";
+import { NodeRandom } from "../../io/node/random.ts";
+import { readRootPassword } from "../../server/auth/required-auth.ts";
+import { tokenOptionsRefusal } from "../../server/auth/token-check.ts";
+import type { ServerConfig } from "../../server/config.ts";
+import { OPTIONS, settingOf } from "../../server/options/option-table.ts";
+import { revokedSerials } from "../../tls/revocation-list.ts";
+import { listenerTls } from "../../tls/server-tls.ts";
+import { tlsSettings } from "../../tls/tls-settings.ts";
+
+type ReadFile = (path: string) => Uint8Array;
+
+const FILE_OPTION = /-file$|^(join|discovery)-(cacert|cert|key)$/;
+
+export function fileErrors(config: ServerConfig, readFile: ReadFile): string[] {
+  const unreadable = OPTIONS.filter(({ name }) => FILE_OPTION.test(name)).flatMap((option) => {
+    const path = (settingOf(config, option) ?? "") as string;
+    try {
+      const bytes = path === "" ? undefined : readFile(path);
+      const isBadList = bytes !== undefined && option.name.endsWith("crl-file") && !revokedSerials(Buffer.from(bytes));
+      return isBadList ? `${option.name}: ${path} is no revocation list, so every certificate would be rejected` : [];
+    } catch (error) {
+      return `${option.name}: ${readErrorText(path, error)}`;
+    }
+  });
+  const token = tokenOptionsRefusal(config.authToken, readFile);
+  const errors = [...unreadable, ...(token === undefined ? [] : [`auth-token: ${token}`])];
+  if (unreadable.length > 0) return errors;
+  const loads = [
+    () => loadTls(config, "client"),
+    () => loadTls(config, "peer"),
+    () => readRootPassword(config.authRootPasswordFile ?? ""),
+  ];
+  for (const load of loads)
+    try {
+      load();
+    } catch (error) {
+      errors.push(reasonOf(error));
+    }
+  return [...new Set(errors)];
+}
+
+function loadTls(config: ServerConfig, kind: "client" | "peer"): void {
+  const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
+  // --auto-tls would write its certificate.
+  const withoutAuto = {
+    ...config,
+    clientTls: { ...config.clientTls, autoTls: false },
+    peerTls: { ...config.peerTls, autoTls: false },
+  };
+  const settings = tlsSettings(withoutAuto, kind, outside);
+  const clientUrls = [...config.listenClientUrls, ...config.listenClientHttpUrls, ...config.listenMetricsUrls];
+  if (kind === "peer" || clientUrls.some(isSecure)) listenerTls(settings, outside, false);
+}
