@@ -1,4 +1,5 @@
 /** A survey: everything that was observed of a cluster, as data. `surveyor.ts` takes it; `checks/` judge it. */
+import type { ConnectionFailure } from "../net/transport/client/connection-advice.ts";
 import type { ResourceContents } from "./key-groups.ts";
 import type { Metrics } from "./metrics.ts";
 
@@ -66,6 +67,8 @@ export interface EndpointSurvey {
   /** From the Status call, or else from metrics, which need neither a login nor a quorum. */
   readonly state: MemberState | undefined;
   readonly statusFailure: Failure | undefined;
+  /** If the Status call failed: its reason, with what else is known of the connection. */
+  readonly connectionFailure?: ConnectionFailure | undefined;
   /** Why a linearizable read failed. Only tried on a voter that reports a leader. */
   readonly readFailure: Failure | undefined;
   readonly list: Probe<readonly ListedMember[]>;

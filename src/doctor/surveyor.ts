@@ -7,7 +7,9 @@ import { idHex } from "../base/bytes.ts";
 import { DAMAGED_PREFIX } from "../base/errors/damage-refusal.ts";
 import { asEtcdError, type ErrorKind } from "../client/errors.ts";
 import { EtcdClient, type EtcdClientOptions } from "../client/etcd-client.ts";
+import type { ConnectionFailure } from "../net/transport/client/connection-advice.ts";
 import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
+import { examined, withProxy } from "../net/transport/client/failure-evidence.ts";
 import type { ResourceContents } from "./key-groups.ts";
 import { withLeaderContact } from "./leader-contact.ts";
 import { membershipOf, stateFromMetrics, stateFromStatus } from "./member-state.ts";
@@ -17,6 +19,7 @@ import { prefixArgument, resourceSpaces } from "./resource-metrics.ts";
 import { ownCertificates, type ProbeOptions, probePort, scrapeMetrics } from "./socket-probes.ts";
 import {
   type EndpointSurvey,
+  type Failure,
   failure,
   isResponding,
   type KeyHash,
@@ -154,12 +157,24 @@ export class Surveyor {
       url,
       state: status.ok ? stateFromStatus(status.value, samples) : samples && stateFromMetrics(samples),
       statusFailure: status.ok ? undefined : status,
+      connectionFailure: status.ok ? undefined : await this.#examine(status, port),
       // Permissions are checked after the read has been confirmed by a quorum.
       readFailure: read?.ok === false && read.kind !== "denied" ? read : undefined,
       list,
       metrics,
       port,
     };
+  }
+
+  async #examine(
+    { kind, reason }: Failure,
+    { url, isOpen, isTls, certificates }: PortSurvey,
+  ): Promise<ConnectionFailure> {
+    // The endpoint's name must not be taken for a part of the reason.
+    const stated = { endpoint: url, reason: reason.replace(url, ""), usesTls: isTls };
+    const failure = withProxy(stated, this.#options.machine?.proxyFor);
+    if (isOpen) return kind === "refused" ? await examined(failure) : failure;
+    return !certificates.ok && certificates.kind === "timeout" ? { ...failure, behaviour: "unconnected" } : failure;
   }
 
   /** Members respond at different moments, which looks like lag under load. One that seems behind is asked again. */

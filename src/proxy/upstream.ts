@@ -9,7 +9,9 @@ import { parseEndpoint } from "../client/connection/endpoint.ts";
 import { type EtcdError, errorOfText } from "../client/errors.ts";
 import type { Clock, Timer } from "../io/clock.ts";
 import type { Logger } from "../io/logger.ts";
+import { dialStep } from "../net/transport/client/connection-advice.ts";
 import { GRPC_DIAL_TIMEOUT_MS } from "../net/transport/client/dialling.ts";
+import { withProxy } from "../net/transport/client/failure-evidence.ts";
 import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import type { CallListener, GrpcClientCall } from "../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../net/transport/client/grpc-error.ts";
@@ -58,6 +60,10 @@ export class Upstream {
         keepalive: options.keepalive,
         userAgent: "etcd-ts-proxy",
         messageBytesMax: options.receiveBytesMax,
+        onDialFailure: ({ text, tls }, reason) => {
+          const failure = withProxy({ endpoint: text, reason, usesTls: tls }, options.machine?.proxyFor);
+          this.#logger.warn("cannot connect to an endpoint", { error: reason, "next-step": dialStep(failure) });
+        },
       },
       options.endpoints.map((text) => parseEndpoint(text, this.#tlsGiven)),
     );

@@ -1,6 +1,8 @@
 /** The dial and login by which a member becomes a client: of a discovery service, or of the cluster that it joins. */
 import { ETCD_ERRORS } from "../base/errors/etcd-error.ts";
+import { joinHostPort } from "../base/go/go-address.ts";
 import type { Clock } from "../io/clock.ts";
+import { connectionAdvice, type Hop, memberAsClient } from "../net/transport/client/connection-advice.ts";
 import type { EndpointAddress } from "../net/transport/client/endpoint-address.ts";
 import { type ChannelOptions, GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../net/transport/client/grpc-error.ts";
@@ -20,12 +22,28 @@ export interface ClusterTls {
   readonly secondOpinions: SecondOpinionPolicy | undefined;
   /** The error message for unusable TLS files. */
   readonly refusal: (reason: string) => string;
+  /** The flags to name when the dial fails. Default: those of --join. */
+  readonly hop?: Hop;
 }
+
+const JOIN_HOP = memberAsClient({ address: "--join (or its --advertise-client-urls)", prefix: "--join-" });
 
 /** Rejects with GrpcError, or with BootstrapError for unusable TLS files, which no retry would fix. */
 export async function dialCluster(options: Omit<ChannelOptions, "tls">, tls: ClusterTls): Promise<GrpcChannel> {
   const loaded = tls.use === "always" || tls.isPreferred ? loadTls(tls, options.clock) : undefined;
-  return await GrpcChannel.dial({ ...options, tls: tls.use === "never" ? undefined : loaded });
+  const secure = tls.use === "never" ? undefined : loaded;
+  try {
+    return await GrpcChannel.dial({ ...options, tls: secure });
+  } catch (error) {
+    if (!(error instanceof GrpcError)) throw error;
+    const { code, details: reason, trailers, unprocessed } = error;
+    const proxy = options.proxy && joinHostPort(options.proxy.host, options.proxy.port);
+    const advice = connectionAdvice(
+      { endpoint: "", reason, usesTls: secure !== undefined, proxy },
+      tls.hop ?? JOIN_HOP,
+    );
+    throw new GrpcError({ code, message: `${reason}. The endpoint ${advice}`, trailers, unprocessed }, error.cause);
+  }
 }
 
 function loadTls({ flags, secondOpinions, refusal }: ClusterTls, clock: Clock): DialTls {

@@ -29,6 +29,8 @@ export interface PoolOptions {
   readonly keepalive: ChannelOptions["keepalive"];
   readonly userAgent: string;
   readonly messageBytesMax: number | undefined;
+  /** Hears of a failed dial, unless the last dial of that endpoint failed for the same reason. */
+  readonly onDialFailure?: (endpoint: Endpoint, reason: string) => void;
 }
 
 const BACKOFF_MIN_MS = 50;
@@ -252,6 +254,7 @@ export class ConnectionPool {
       // One for each caller: its stack is theirs.
       const failure = (): EtcdError =>
         new EtcdError("NotConnected", GrpcCode.Unavailable, message, { unprocessed: true, cause });
+      if (connection.failure?.message !== message) this.#options.onDialFailure?.(endpoint, reasonOf(cause));
       connection.failure = failure();
       connection.hasFailedInWait = true;
       this.#dialFailed(failure);

@@ -27,7 +27,7 @@ export function* checkPeers(survey: Survey, etcdctl: Etcdctl): Results {
           evidence: ["neither has the other in etcd_network_active_peers"],
           remedy: [
             {
-              text: "Check the firewall between their peer URLs, and their peer certificates. To list the URLs:",
+              text: 'Their logs give the cause and the fix under "rejected connection" and "prober detected unhealthy status". It may be a firewall, a peer certificate, or NAT. To list the peer URLs:',
               command: [...etcdctl(workingEndpoint(survey)), "member", "list", "--consistency=s", "-w", "table"],
             },
           ],

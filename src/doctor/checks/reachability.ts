@@ -96,19 +96,28 @@ function silentEndpoint(endpoint: EndpointSurvey, subject: string, etcdctl: Etcd
     remedy: [retry(advice, endpoint, etcdctl)],
   });
   if (statusFailure?.kind === "denied") return accessDenied(endpoint, etcdctl);
+  const failure =
+    endpoint.connectionFailure ??
+    (statusFailure && { endpoint: url, reason: statusFailure.reason, usesTls: port.isTls });
+  const advice =
+    failure === undefined ? "Start it, or fix the address or the network." : `It ${connectionAdvice(failure)}`;
   if (isHung(endpoint))
     return finding(
       "unresponsive",
       `${subject} accepts connections but does not respond`,
-      "It is frozen or overloaded, or has had no quorum since it started. Read its log, and start stopped members.",
+      failure?.proxy === undefined
+        ? "It may be frozen or overloaded, or have had no quorum since it started. Read its log, and start stopped members."
+        : advice,
     );
   if (port.isOpen && statusFailure?.kind === "refused")
     return finding(
       "handshake-failed",
-      `the ${port.isTls ? "TLS" : "gRPC"} handshake with ${subject} failed`,
-      `It ${connectionAdvice({ endpoint: url, reason: statusFailure.reason, usesTls: port.isTls })}`,
+      failure?.behaviour === "drops"
+        ? `${subject} closes new connections at once`
+        : `the ${port.isTls ? "TLS" : "gRPC"} handshake with ${subject} failed`,
+      advice,
     );
-  return finding("unreachable", `${subject} is unreachable`, "Start it, or fix the address or the network.");
+  return finding("unreachable", `${subject} is unreachable`, advice);
 }
 
 function retry(advice: string, { url }: EndpointSurvey, etcdctl: Etcdctl): Step {

@@ -6,6 +6,7 @@ import { idHex, utf8Text } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
+import { dialStep, PEER_HOP } from "../transport/client/connection-advice.ts";
 import { type Dialed, IDLE_CONNECTION_MS, type PeerDialer } from "./dialer.ts";
 import type { PeerCounters } from "./peer-metrics.ts";
 import { CONNECTION_TIMEOUT_MS, StallWatch } from "./stall-watch.ts";
@@ -36,6 +37,7 @@ export class Prober {
   #dialed: Dialed | undefined;
   #healthy: boolean;
   #error: string | undefined;
+  #step: string | undefined;
   #roundTripMs: number;
   #clockDriftMs: number;
   #stopped: boolean;
@@ -46,6 +48,7 @@ export class Prober {
     this.#dialed = undefined;
     this.#healthy = false;
     this.#error = undefined;
+    this.#step = undefined;
     this.#roundTripMs = 0;
     this.#clockDriftMs = 0;
     this.#stopped = false;
@@ -101,6 +104,8 @@ export class Prober {
   #failed(reason: string): void {
     this.#healthy = false;
     this.#error = reason;
+    const endpoint = this.#parts.urls[this.#pinned] ?? "";
+    this.#step = dialStep({ endpoint, reason, usesTls: /^(https|unixs):/.test(endpoint) }, PEER_HOP);
     this.#pinned = (this.#pinned + 1) % this.#parts.urls.length;
   }
 
@@ -112,7 +117,7 @@ export class Prober {
       rtt: `${this.#roundTripMs.toFixed(3)}ms`,
       error: this.#error,
     };
-    if (!this.#healthy) logger.warn("prober detected unhealthy status", fields);
+    if (!this.#healthy) logger.warn("prober detected unhealthy status", { ...fields, "next-step": this.#step });
     if (this.#clockDriftMs > CLOCK_DRIFT_MAX_MS)
       logger.warn("prober found high clock drift", { ...fields, "clock-drift": `${this.#clockDriftMs.toFixed(3)}ms` });
     counters.roundTripSeconds.observe(this.#roundTripMs / 1000);

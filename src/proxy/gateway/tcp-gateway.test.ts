@@ -111,6 +111,7 @@ test("a member that refuses is left out and told of, the connection goes to anot
     address: `127.0.0.1:${gone}`,
     interval: "30ms",
     error: `dial tcp 127.0.0.1:${gone}: connect: connection refused`,
+    "next-step": `127.0.0.1:${gone} is not listening (connection refused). Start etcd, or set --endpoints to one of its --listen-client-urls.`,
   });
   await logger.until("failed to activate endpoint (stay inactive for another interval)");
   assert.equal(await ask(), "second");

@@ -6,12 +6,14 @@
  *   const gateway = new TcpGateway({ picker, retryDelayMs: 60_000, clock, logger });
  *   await gateway.listen("127.0.0.1", 23790);
  */
+
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { ipv4Localhost, splitHostPort } from "../../base/go/go-address.ts";
 import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
+import { dialStep } from "../../net/transport/client/connection-advice.ts";
 import { bindHost, LISTENING } from "../../net/transport/socket/bind-host.ts";
 import { withHostLookup } from "../../net/transport/socket/host-lookup.ts";
 import { probeWhenSilent } from "../../net/transport/socket/tcp-keepalive.ts";
@@ -101,6 +103,7 @@ export class TcpGateway {
         address: remote.address,
         interval: goDurationTextMs(this.#retryDelayMs),
         error: dialled.error,
+        "next-step": dialStep({ endpoint: remote.address, reason: dialled.error, usesTls: false }),
       });
     }
   }

@@ -6,6 +6,7 @@
 import { prefixRangeEnd, utf8, utf8Text } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Clock } from "../../io/clock.ts";
+import { memberAsClient } from "../../net/transport/client/connection-advice.ts";
 import { GRPC_DIAL_TIMEOUT_MS } from "../../net/transport/client/dialling.ts";
 import { endpointAddress } from "../../net/transport/client/endpoint-address.ts";
 import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
@@ -168,6 +169,7 @@ export class DiscoveryService {
         flags: { ...this.#config, insecureSkipVerify: this.#config.insecureSkipTlsVerify },
         secondOpinions: this.#secondOpinions,
         refusal: (reason) => `failed to join discovery cluster (${reason})`,
+        hop: memberAsClient({ address: "--discovery-endpoints", prefix: "--discovery-" }),
       },
     );
     if (user === "" || password === "") return channel;

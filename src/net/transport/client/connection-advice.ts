@@ -1,48 +1,272 @@
-/** The cause of a failed connection and its fix in terms of etcdctl's flags, for etcdctl's hints and for doctor. */
+/**
+ * Why a connection failed, and the flags that cure it: for etcdctl's hints, doctor, the proxies and the log of a member
+ * that dials its peers. Each text starts with what was observed, and marks a guess with "may" or "probably". Advice
+ * only adds words, so it can go by the messages of the system and of TLS.
+ */
+import type { PortBehaviour } from "./port-behaviour.ts";
 
-const CONNECTION_RULES: readonly (readonly [RegExp, string])[] = [
+/** The flags at the two ends of a connection. */
+export interface Hop {
+  readonly port: "client" | "peer";
+  /** Where the dialed address comes from. */
+  readonly address: string;
+  readonly ca: string;
+  readonly keyPair: string;
+  readonly listen: string;
+  readonly serverCa: string;
+  readonly serverCertificate: string;
+  readonly useTls: string;
+  readonly usePlain: string;
+  /** Why something that accepts a connection closes it unread. */
+  readonly dropCauses: string;
+}
+
+const NO_BACKEND = "a gateway, load balancer or port forward in front of it may reach no member";
+
+/** etcdctl and the proxies have the same flags. */
+export const CLIENT_HOP: Hop = {
+  port: "client",
+  address: "--endpoints",
+  ca: "--cacert",
+  keyPair: "--cert and --key",
+  listen: "--listen-client-urls",
+  serverCa: "--trusted-ca-file",
+  serverCertificate: "--cert-file",
+  useTls: "For TLS, use https:// in --endpoints, with --cacert, --cert and --key.",
+  usePlain: "Try http:// in --endpoints.",
+  dropCauses:
+    'The member may have reached its limit on open files: it then logs "too many open connections" with the client that ' +
+    `holds the most. Stop that client, or raise the limit (LimitNOFILE). Or ${NO_BACKEND}.`,
+};
+
+/** A member as a client, whose flags for that are `address` and those that start with `prefix`. */
+export function memberAsClient({ address, prefix }: { readonly address: string; readonly prefix: string }): Hop {
+  const [ca, keyPair] = [`${prefix}cacert`, `${prefix}cert and ${prefix}key`];
+  const useTls = `For TLS, use https:// in ${address}, with ${ca}, ${keyPair}.`;
+  return { ...CLIENT_HOP, address, ca, keyPair, useTls, usePlain: `Try http:// in ${address}.` };
+}
+
+const PEER_SCHEME = "Its peer URL in the member list and its --listen-peer-urls must have the same scheme.";
+
+export const PEER_HOP: Hop = {
+  port: "peer",
+  address: "its peer URL in the member list",
+  ca: "this member's --peer-trusted-ca-file",
+  keyPair: "this member's --peer-cert-file and --peer-key-file",
+  listen: "--listen-peer-urls",
+  serverCa: "--peer-trusted-ca-file",
+  serverCertificate: "--peer-cert-file",
+  useTls: PEER_SCHEME,
+  usePlain: PEER_SCHEME,
+  dropCauses: `It may still be starting, or ${NO_BACKEND}.`,
+};
+
+export interface ConnectionFailure {
+  readonly endpoint: string;
+  /** The message of the system, of TLS or of the server. */
+  readonly reason: string;
+  readonly usesTls: boolean;
+  /** `host:port` of the HTTP proxy through which it was dialed. */
+  readonly proxy?: string | undefined;
+  /** What a second connection showed. */
+  readonly behaviour?: PortBehaviour | undefined;
+}
+
+type Rule = readonly [pattern: RegExp, advice: (hop: Hop) => string];
+
+const REFUSED = /ECONNREFUSED|connection refused/;
+const UNRESOLVED = /ENOTFOUND|EAI_|no such host|\blookup \S+/;
+const UNROUTED = /UNREACH|no route to host|network is unreachable/;
+const TIMED_OUT = /in time|timed out|timeout|ETIMEDOUT|deadline exceeded/;
+
+const SYSTEM_RULES: readonly Rule[] = [
   [
     /not a host and a port/,
-    "is not an address. Write --endpoints as HOST:PORT or a URL, such as https://10.0.0.1:2379.",
+    (hop) => `is not an address. Write ${hop.address} as HOST:PORT or a URL, such as https://10.0.0.1:2379.`,
   ],
   [
-    /ECONNREFUSED|ENOENT/,
-    "is not listening (connection refused). Start etcd, or set --endpoints to one of its --listen-client-urls.",
-  ],
-  [/ENOTFOUND|EAI_|no such host/, "has a host name that does not resolve. Check --endpoints and DNS."],
-  [
-    /remote error: tls: (certificate required|handshake failure)/,
-    "requires a client certificate. Pass --cert and --key.",
+    /\bE[MN]FILE\b/,
+    () => "was not dialed: this process has reached its own limit on open files. Raise that limit (LimitNOFILE).",
   ],
   [
-    /remote error: tls: .*certificate/,
-    "requires a valid client certificate. Pass a --cert and --key that its --trusted-ca-file signed and that have not expired.",
+    /bind EADDRNOTAVAIL/,
+    () =>
+      "was not dialed: --feature-gates=SetMemberLocalAddr=true dials from the address in --initial-advertise-peer-urls, " +
+      "which is not one of this machine. Behind NAT, remove that gate.",
   ],
-  [/expired|not yet valid/, "has a certificate that has expired or is not yet valid. Renew it, or correct the clock."],
+  [
+    /EADDRNOTAVAIL|cannot assign requested/,
+    () => "was not dialed: this machine has no local address for it. It may lack IPv6, or have run out of ports.",
+  ],
+  [UNRESOLVED, (hop) => `has a host name that does not resolve. Check ${hop.address} and DNS.`],
+  [
+    REFUSED,
+    (hop) => `is not listening (connection refused). Start etcd, or set ${hop.address} to one of its ${hop.listen}.`,
+  ],
+  [
+    /connect ENOENT/,
+    (hop) => `is not listening (no such socket file). Start etcd, or set ${hop.address} to one of its ${hop.listen}.`,
+  ],
+  [
+    /connect E(ACCES|PERM)|connect: permission denied/,
+    () => "is forbidden by this machine. Check the permissions of a socket file, or else the local firewall.",
+  ],
+  [UNROUTED, (hop) => `has no route from here. Check ${hop.address}, that its machine is up, and the firewall.`],
+];
+
+const TLS_RULES: readonly Rule[] = [
+  // This text quotes an alert that was not received, so it comes before the rules for alerts.
+  [
+    /closed by the peer after the TLS handshake/,
+    (hop) =>
+      "closed the connection after the TLS handshake, probably because it requires a valid client certificate " +
+      `(${hop.keyPair}). Its log has the reason and the fix under "rejected connection".` +
+      (hop.port === "peer" ? " Behind NAT, it may need --peer-skip-client-san-verification." : ""),
+  ],
+  [/remote error: tls: certificate required/, (hop) => `requires a client certificate. Set ${hop.keyPair}.`],
+  [
+    /remote error: tls: (handshake failure|insufficient security)/,
+    (hop) =>
+      `refused the TLS handshake. It may require a client certificate (${hop.keyPair}), or its --cipher-suites may ` +
+      "have none that this side offers and that fits its key.",
+  ],
+  [
+    /protocol version not supported|unsupported versions|no protocols available/,
+    () => "has no TLS version in common with this side. Check --tls-min-version and --tls-max-version.",
+  ],
+  [
+    /remote error: tls: expired certificate/,
+    (hop) => `finds the client certificate expired. Renew ${hop.keyPair}, or correct its clock.`,
+  ],
+  [
+    /remote error: tls: .*(certificate|unknown ca)/,
+    (hop) =>
+      `rejected the client certificate (${hop.keyPair}). It must be signed by its ${hop.serverCa}, allow clientAuth, ` +
+      "and be neither expired nor revoked. Its log says which.",
+  ],
+  [
+    /expired|not yet valid/,
+    (hop) =>
+      `has a certificate that has expired or is not yet valid, or its CA has. Renew its ${hop.serverCertificate} or ` +
+      `${hop.ca}, or correct the clock.`,
+  ],
   [
     /altnames|is valid for|not valid for|SANs|ALTNAME/,
-    "has a certificate for another name. Use a name from the certificate in --endpoints, or reissue it.",
+    (hop) =>
+      `has a certificate for another name. Use a name from the certificate in ${hop.address}, or reissue its ` +
+      `${hop.serverCertificate}.`,
+  ],
+  [
+    /incompatible key usage/,
+    (hop) => `has a certificate that does not allow serverAuth. Reissue its ${hop.serverCertificate} with that usage.`,
+  ],
+  [
+    /unknown authority/,
+    (hop) =>
+      `has a certificate that is not trusted. Pass the certificate of its CA with ${hop.ca}. Its ` +
+      `${hop.serverCertificate} must include any intermediate CA.`,
   ],
   [
     /failed to verify certificate/,
-    "has a certificate that is not trusted. Pass the certificate of its CA with --cacert.",
+    (hop) => `has a certificate that breaks the rule in the error. Reissue its ${hop.serverCertificate}.`,
   ],
-  [/does not look like a TLS|wrong version|before secure TLS/, "does not seem to use TLS. Try http:// in --endpoints."],
   [
-    /in time|timed out|ETIMEDOUT|UNREACH/,
-    "did not complete the connection. Check the address, the firewall and the member's log: a starting member waits for a quorum.",
+    /client certificate authentication failed/,
+    () => "has a certificate that this member's --peer-cert-allowed-cn or --peer-cert-allowed-hostname does not list.",
+  ],
+  [
+    /certificate serial \S+ revoked/,
+    (hop) => `has a certificate that this member's --peer-crl-file revokes. Reissue its ${hop.serverCertificate}.`,
+  ],
+  [/does not look like a TLS|wrong version/, (hop) => `responded without TLS. ${hop.usePlain}`],
+];
+
+const PROTOCOL_RULES: readonly Rule[] = [
+  [
+    /HTTP status( code received from server:)? 50[234]|unhandled http status 50[234]/,
+    () =>
+      "responded with a proxy's HTTP error. That proxy probably reaches no member: check its backends and their TLS.",
+  ],
+  [
+    /unexpected HTTP status code|unexpected content-type|unexpected answer to a probe/,
+    (hop) =>
+      `responded to HTTP, but not as etcd's ${hop.port} port. It may be another port of the member, or a proxy that ` +
+      `does not pass the request on. Set ${hop.address} to one of its ${hop.listen}.`,
+  ],
+  [
+    /no application protocol|frame too large/,
+    (hop) =>
+      "responded, but not in HTTP/2, which gRPC needs. It may be another service, or a proxy that must be set to pass " +
+      `TCP or gRPC. Set ${hop.address} to one of the member's ${hop.listen}.`,
   ],
 ];
 
-/** Continues a sentence whose subject is the endpoint. `reason` is the message of the system or of TLS. */
-export function connectionAdvice(failure: { endpoint: string; reason: string; usesTls: boolean }): string {
-  const { endpoint, reason, usesTls } = failure;
-  const closed = usesTls
-    ? "closed the connection. It may require a valid client certificate (--cert, --key), or not be a client port; its log says why."
-    : "closed the connection. It may expect TLS (use https:// with --cacert, --cert and --key), or not be a client port.";
-  return (CONNECTION_RULES.find(([pattern]) => pattern.test(reason))?.[1] ?? closed) + peerPortNote(endpoint);
+/** Continues a sentence whose subject is the endpoint. */
+export function connectionAdvice(failure: ConnectionFailure, hop: Hop = CLIENT_HOP): string {
+  const advice =
+    proxyAdvice(failure) ??
+    observedAdvice(failure, hop) ??
+    statedAdvice(failure.reason, hop) ??
+    silenceAdvice(failure, hop);
+  return hop.port === "client" ? advice + peerPortNote(failure.endpoint) : advice;
+}
+
+/** For a log line about a failed dial. */
+export function dialStep(failure: ConnectionFailure, hop: Hop = CLIENT_HOP): string {
+  return `${failure.endpoint.replace(/\/\/[^/]*@/, "//")} ${connectionAdvice(failure, hop)}`;
+}
+
+/** True if the reason names no cause, so that `observePort()` may find one. */
+export function needsObservation({ reason, proxy }: ConnectionFailure): boolean {
+  // A TLS server's alert reads as a frame that is too large.
+  return proxy === undefined && (reason.includes("frame too large") || statedAdvice(reason, CLIENT_HOP) === undefined);
 }
 
 export function peerPortNote(endpoint: string): string {
   return /:2380\/?$/.test(endpoint) ? " 2380 is usually the peer port; clients use 2379." : "";
+}
+
+function statedAdvice(reason: string, hop: Hop): string | undefined {
+  // No handshake was completed, whatever the rest of the text guesses.
+  if (reason.includes("before secure TLS")) return undefined;
+  return [...SYSTEM_RULES, ...TLS_RULES, ...PROTOCOL_RULES].find(([pattern]) => pattern.test(reason))?.[1](hop);
+}
+
+/** Through a proxy, this machine resolves and dials only the proxy. */
+function proxyAdvice({ reason, proxy }: ConnectionFailure): string | undefined {
+  if (proxy === undefined) return undefined;
+  const advice = (observed: string): string =>
+    `is dialed through the proxy ${proxy} (HTTPS_PROXY), ${observed} To connect directly, add the host to NO_PROXY.`;
+  if (/the proxy refused.* 407\b/.test(reason))
+    return advice("which wants a valid user and password in that variable.");
+  if (/the proxy refused.* 50[234]\b/.test(reason)) return advice("which could not reach it.");
+  if (/the proxy (refused|closed|does not)/.test(reason)) return advice("which opened no tunnel to it.");
+  if ([REFUSED, UNRESOLVED, UNROUTED].some((pattern) => pattern.test(reason)))
+    return advice("which cannot be reached.");
+  return TIMED_OUT.test(reason) ? advice("and one of the two did not respond in time.") : undefined;
+}
+
+function observedAdvice({ behaviour }: ConnectionFailure, hop: Hop): string | undefined {
+  if (behaviour === "drops")
+    return `closed the connection before anything was sent, so TLS is not the cause. ${hop.dropCauses}`;
+  if (behaviour === "tls") return `expects TLS. ${hop.useTls}`;
+  return behaviour === "plain" ? `does not use TLS. ${hop.usePlain}` : undefined;
+}
+
+/** The other side closed the connection, or stayed silent, without giving a reason. */
+function silenceAdvice({ reason, usesTls, behaviour }: ConnectionFailure, hop: Hop): string {
+  if (behaviour === "unconnected" || /dial timeout|ETIMEDOUT|connect: connection timed out/.test(reason))
+    return `did not accept a TCP connection in time. Its machine may be down, or a firewall may drop the packets. Check ${hop.address}.`;
+  if (TIMED_OUT.test(reason))
+    return behaviour === "accepts"
+      ? "accepted the TCP connection, but did not respond in time. It may be overloaded, frozen or still starting, " +
+          "which needs a quorum: read its log."
+      : "did not respond in time. A firewall may drop the packets, or it may be overloaded, frozen or still starting: read its log.";
+  if (!/EOF|reset|ECONNRESET|EPIPE|broken pipe|closed|hang up|disconnected|without a response/.test(reason))
+    return "failed for a reason that only the error gives. Its log may say more.";
+  const closed = "closed the connection without a response.";
+  if (behaviour === "accepts")
+    return `${closed} It may not be a ${hop.port} port, or ${NO_BACKEND}. Its log may say why.`;
+  const scheme = usesTls ? `It may not use TLS. ${hop.usePlain}` : `It may expect TLS. ${hop.useTls}`;
+  return `${closed} ${scheme} If the scheme is right: ${hop.dropCauses}`;
 }

@@ -1,7 +1,8 @@
 /** How many connections the listeners of a transport may have open together: further ones are closed by the system as they come. */
-import type { Server } from "node:net";
+import type { Server, Socket } from "node:net";
 import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
+import { withoutMapping } from "../socket/bind-host.ts";
 import type { TransportMetrics } from "./transport-metrics.ts";
 
 const REFUSAL_TOLD_EVERY_MS = 60_000;
@@ -13,15 +14,21 @@ export class ConnectionLimit {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #servers: Server[];
+  readonly #sockets: ReadonlySet<Socket>;
   #isFull: boolean;
   #refusalToldUntilMs: number;
 
-  constructor(connectionsMax: number, metrics: TransportMetrics, outside: { clock: Clock; logger: Logger }) {
+  constructor(
+    connectionsMax: number,
+    metrics: TransportMetrics,
+    outside: { clock: Clock; logger: Logger; sockets: ReadonlySet<Socket> },
+  ) {
     this.#connectionsMax = connectionsMax;
     this.#metrics = metrics;
     this.#clock = outside.clock;
     this.#logger = outside.logger;
     this.#servers = [];
+    this.#sockets = outside.sockets;
     this.#isFull = false;
     this.#refusalToldUntilMs = Number.NEGATIVE_INFINITY;
   }
@@ -55,6 +62,20 @@ export class ConnectionLimit {
     this.#logger.warn("too many open connections; new ones are refused until others end", {
       "open-connections": this.#metrics.connections,
       limit: this.#connectionsMax,
+      ...this.#busiestClient(),
+      "next-step":
+        "if that client leaks connections, restart or fix it. Otherwise raise this member's limit on open files (LimitNOFILE)",
     });
+  }
+
+  #busiestClient(): { "busiest-client": string; "its-connections": number } {
+    const counts = new Map<string, number>();
+    let [busiest, most] = ["", 0];
+    for (const { remoteAddress = "a Unix socket" } of this.#sockets) {
+      const count = (counts.get(remoteAddress) ?? 0) + 1;
+      counts.set(remoteAddress, count);
+      if (count > most) [busiest, most] = [remoteAddress, count];
+    }
+    return { "busiest-client": withoutMapping(busiest), "its-connections": most };
   }
 }

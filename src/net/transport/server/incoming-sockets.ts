@@ -74,10 +74,14 @@ export class IncomingSockets {
     this.#limits = limits;
     this.#metrics = metrics;
     this.#taker = taker;
-    this.#connectionLimit = new ConnectionLimit(limits.connectionsMax, metrics, options);
+    this.#sockets = new Set();
+    this.#connectionLimit = new ConnectionLimit(limits.connectionsMax, metrics, {
+      clock,
+      logger,
+      sockets: this.#sockets,
+    });
     this.#servers = [];
     this.#tlsListeners = [];
-    this.#sockets = new Set();
     this.#sniffer = new ProtocolSniffer(clock, Math.min(limits.handshakeTimeoutMs, limits.http1HeaderTimeoutMs));
     this.#handshakes = new HandshakeQueue(clock);
     this.#isClosing = false;

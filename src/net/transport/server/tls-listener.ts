@@ -9,6 +9,7 @@ import { askIfServerRefuses } from "../socket/second-opinion.ts";
 import { remoteAddressOf } from "../socket/socket-info.ts";
 import { type ListenerTls, TlsContext } from "../socket/tls-context.ts";
 import { CLOSED_AFTER_HANDSHAKE, CLOSED_DURING_HANDSHAKE, tlsErrorText } from "../socket/tls-error-text.ts";
+import { rejectionStep } from "./rejection-advice.ts";
 import type { TransportMetrics } from "./transport-metrics.ts";
 
 /** The transport that the listener belongs to. */
@@ -110,10 +111,12 @@ export class TlsListener {
   #reject(socket: TLSSocket, error: NodeJS.ErrnoException): void {
     const { logger, metrics } = this.#owner;
     metrics.handshakeErrors++;
+    const reason = tlsErrorText(error);
     const fields = {
       "remote-addr": remoteAddressOf(socketBelow(socket) ?? socket),
       "server-name": socket.servername === false ? "" : (socket.servername ?? ""),
-      error: tlsErrorText(error),
+      error: reason,
+      "next-step": rejectionStep(reason, this.#tls.endpoint ?? "client"),
     };
     const message = `rejected connection on ${this.#tls.endpoint ?? "client"} endpoint`;
     // Port scans and probes that only connect are no news.

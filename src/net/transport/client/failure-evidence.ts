@@ -1,0 +1,19 @@
+/** Adds to a failed connection the facts that its error lacks, for `connectionAdvice()`. */
+import { joinHostPort } from "../../../base/go/go-address.ts";
+import { type ConnectionFailure, needsObservation } from "./connection-advice.ts";
+import { endpointAddress } from "./endpoint-address.ts";
+import { observePort } from "./port-behaviour.ts";
+import { type ProxyChoice, proxyOf } from "./proxy-from-environment.ts";
+
+export function withProxy(failure: ConnectionFailure, proxyFor: ProxyChoice | undefined): ConnectionFailure {
+  const { target } = endpointAddress(failure.endpoint);
+  const proxy = target && proxyOf(target, proxyFor);
+  return proxy === undefined ? failure : { ...failure, proxy: joinHostPort(proxy.host, proxy.port) };
+}
+
+/** Connects once more if the error names no cause. Never rejects. */
+export async function examined(failure: ConnectionFailure): Promise<ConnectionFailure> {
+  const { target } = endpointAddress(failure.endpoint);
+  if (target === undefined || !needsObservation(failure)) return failure;
+  return { ...failure, behaviour: await observePort(target, failure.usesTls) };
+}
