@@ -353,7 +353,7 @@ test("make-mirror tells why its source refuses the watch", { skip }, async (t) =
   for (const command of ["user add root:pw", "auth enable"]) await etcdctl(command.split(" "), {}, source.port);
   const { stderr, code } = await etcdctl(["make-mirror", "--rev=2", etcd.clientUrl], {}, source.port);
   assert.deepEqual(
-    [stderr, code],
+    [stderr.replace(/^Hint: .*--user.*\n/m, ""), code],
     ["Error: rpc error: code = InvalidArgument desc = etcdserver: user name is empty\n", 1],
   );
 });

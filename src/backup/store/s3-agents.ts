@@ -66,7 +66,11 @@ async function forwardingAgent(env: NodeJS.ProcessEnv, isDirect: IsDirect, proxy
 }
 
 /** Decides for each connection, because the SDK also calls STS and follows redirects to other regions. */
-async function tunnelAgent(env: NodeJS.ProcessEnv, isDirect: IsDirect, trust: { readonly target: Trust; readonly proxy: Trust }): Promise<Agent> {
+async function tunnelAgent(
+  env: NodeJS.ProcessEnv,
+  isDirect: IsDirect,
+  trust: { readonly target: Trust; readonly proxy: Trust },
+): Promise<Agent> {
   const [base, { HttpsProxyAgent }] = await Promise.all([import("agent-base"), import("https-proxy-agent")]);
   class TunnelAgent extends base.Agent {
     /** The library guesses this from the call stack, and then does not find its pooled connections. */

@@ -38,7 +38,11 @@ export class S3Store implements ObjectStore {
   readonly #options: S3StoreOptions;
   readonly #listing: OrderedListing;
 
-  private constructor({ client, identity }: { client: S3; identity: S3 }, location: S3Location, options: S3StoreOptions) {
+  private constructor(
+    { client, identity }: { client: S3; identity: S3 },
+    location: S3Location,
+    options: S3StoreOptions,
+  ) {
     this.#client = client;
     this.#identity = identity;
     this.#location = location;

@@ -90,6 +90,34 @@ test("runbook.md moves the leader and a member, and forces a new cluster", { ski
   assert.equal(greetings(output), 3, output);
 });
 
+test("runbook.md ends a lease, replaces an outdated JWT, and sets a lost root password", { skip }, () => {
+  const [certificate, start, passwd] = guide("runbook", "The root password is lost")[0]!
+    .replaceAll("\\\n", "")
+    .split("\n");
+  const jwt = "--bcrypt-cost 4 --auth-token jwt,sign-method=ES256,priv-key=tls.key";
+  const output = runShell(
+    CLUSTER,
+    startAll(`etcd ${jwt}`),
+    "lease=$(etcdctl lease grant 600 | cut -d' ' -f2); etcdctl put leased 1 --lease $lease",
+    inline("runbook", "etcdctl lease revoke ID").replace("ID", "$lease"),
+    'test -z "$(etcdctl get leased)"',
+    "etcdctl put greeting hello; etcdctl user add root:lost; etcdctl user grant-role root root; etcdctl auth enable",
+    "stop a",
+    certificate!,
+    "unset ETCD_{CERT,KEY,TRUSTED_CA}_FILE",
+    `${start!.replace("etcd ...", `start a etcd ${jwt}`)}; ready a`,
+    `(unset ETCDCTL_{ENDPOINTS,CACERT,CERT,KEY}; echo found | ${passwd} --interactive=false)`,
+    `stop a; export ETCD_CERT_FILE=tls.crt ETCD_KEY_FILE=tls.key; start a etcd ${jwt}; ready a`,
+    "at b --user root:found get greeting",
+    `login() { curl -fsS --cacert tls.crt https://10.0.0.1:2379/v3/auth/authenticate -d '{"name":"root","password":"found"}' |
+      sed 's/.*"token":"//; s/".*//'; }`,
+    "token=$(login); at a --user root:found role add other; at a --auth-jwt-token $token get greeting 2>&1 || true",
+    "at a --auth-jwt-token $(login) get greeting",
+  );
+  assert.match(output, /revision of auth store is old\nHint: .*new token/);
+  assert.equal(greetings(output), 2, output);
+});
+
 test("runbook.md rescues a member whose files were deleted, and a lone database file", { skip }, () => {
   const restore = guide("snapshots", "Restore")[0]!
     .trim()

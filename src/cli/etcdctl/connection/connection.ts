@@ -24,7 +24,7 @@ export interface ConnectionConfig extends EndpointsConfig, LoginConfig {
   readonly sendBytesMax: number;
 }
 
-const SEND_BYTES_MAX = 2 * 1024 * 1024;
+export const SEND_BYTES_MAX: number = 2 * 1024 * 1024;
 const RETRIES_MAX = 100;
 const RETRY_WAIT_MS = 25;
 
@@ -136,6 +136,7 @@ export class Connection {
         if (error instanceof ClientError) throw error;
         if (!(error instanceof GrpcError)) throw error;
         const isLate = hasPassed(deadline, this.clock);
+        if (!isLate) this.#endpoints.callFailed(channel, error.details);
         if (error.code === GrpcCode.DeadlineExceeded && isLate) throw this.#endpoints.outOfTime(channel);
         const failure = clientError(error, isLate);
         if (attempt + 1 >= RETRIES_MAX) throw failure;

@@ -36,6 +36,8 @@ interface Endpoint {
   backoffMs: number;
   /** Why there is no connection while there is none. */
   failure: string;
+  /** The HTTP error with which something other than etcd ended the last failed call. */
+  httpError?: string | undefined;
 }
 
 const BACKOFF_MIN_MS = 50;
@@ -98,10 +100,17 @@ export class Endpoints {
     return deadlineExceeded();
   }
 
+  /** Calls are repeated after a proxy's 502 or 503, which would otherwise look like a slow member in the end. */
+  callFailed(channel: GrpcChannel | undefined, details: string): void {
+    const endpoint = this.#endpoints.find((each) => channel !== undefined && each.channel === channel);
+    if (endpoint !== undefined) endpoint.httpError = details.startsWith("unexpected HTTP status") ? details : undefined;
+  }
+
   #reportSilent(asked?: GrpcChannel): void {
-    for (const { channel, text, failure, address } of this.#endpoints) {
+    for (const { channel, text, failure, address, httpError } of this.#endpoints) {
       const usesTls = this.#tlsFor(address) !== undefined;
       if (channel === undefined) this.#config.onNoAnswer(text, failure, usesTls);
+      else if (httpError !== undefined) this.#config.onNoAnswer(text, httpError, usesTls);
       else if (channel === asked) this.#config.onNoAnswer(text, "connected, but no answer in time", usesTls);
     }
   }

@@ -3,14 +3,16 @@
  * can go by the messages of the system, of TLS and of the server.
  */
 import { terminalText } from "../../../base/text/terminal-text.ts";
-import { connectionAdvice, peerPortNote } from "../../../net/transport/client/connection-advice.ts";
+import {
+  type ConnectionFailure,
+  connectionAdvice,
+  peerPortNote,
+} from "../../../net/transport/client/connection-advice.ts";
+import { type ClientLimits, limitHint } from "./limit-hints.ts";
+import { refusalHint } from "./refusal-hints.ts";
 
 /** An endpoint that did not respond. */
-export interface Silence {
-  readonly endpoint: string;
-  readonly reason: string;
-  readonly usesTls: boolean;
-}
+export type Silence = ConnectionFailure;
 
 type Rules = readonly (readonly [RegExp, string])[];
 
@@ -32,7 +34,10 @@ const ERROR_RULES: Rules = [
       "`etcdctl compaction --physical REVISION` (`etcdctl endpoint status -w json` shows the revision), " +
       "`etcdctl defrag --cluster`, then `etcdctl alarm disarm`.",
   ],
-  [/context deadline exceeded|etcdserver: request timed out/, `the member did not finish in time. ${NO_RESPONSE}`],
+  [
+    /context deadline exceeded|etcdserver: request timed out(?!, leader transfer)/,
+    `the member did not finish in time. ${NO_RESPONSE}`,
+  ],
   [
     /etcdserver: (unhealthy cluster|re-configuration failed due to not enough started members)/,
     "the change could cost the quorum: a member is down, not started, or connected for less than 5 s. " +
@@ -43,21 +48,36 @@ const ERROR_RULES: Rules = [
     "the member refuses requests because its disk is damaged. Add other members to --endpoints, and run `etcdctl doctor`.",
   ],
   [
+    /too_many_pings/,
+    "the member closed the connection for too frequent pings. Raise --keepalive-time above its --grpc-keepalive-min-time.",
+  ],
+  [
+    /keepalive ping failed/,
+    "the member did not respond to a ping within --keepalive-timeout, so a write may or may not have been applied. It may be frozen or cut off.",
+  ],
+  [
     /code = Unavailable desc = .*(EOF|connection|ECONNRESET)/,
     "the connection broke, so a write may or may not have been applied. Check the member's log and `etcdctl endpoint health`.",
   ],
 ];
 
-/** `reason` is the text after `Error:`. Commands that list their failures by endpoint have none. */
-export function failureHint(reason: string | undefined, silences: readonly Silence[]): string | undefined {
-  const silence = silences.find((each) => each.reason.startsWith("connected")) ?? silences[0];
-  const isForSilence = reason === undefined || /context deadline exceeded|^unhealthy cluster/.test(reason);
-  return silence !== undefined && isForSilence ? connectionHint(silence) : match(ERROR_RULES, reason ?? "");
+/** The endpoint to blame, if the command failed for lack of a response. `reason` is as for {@link errorHint}. */
+export function blamedSilence(reason: string | undefined, silences: readonly Silence[]): Silence | undefined {
+  if (reason !== undefined && !/context deadline exceeded|^unhealthy cluster/.test(reason)) return undefined;
+  return silences.find((each) => each.reason.startsWith("connected")) ?? silences[0];
 }
 
-export function connectionHint({ endpoint, reason, usesTls }: Silence): string {
+/** `reason` is the text after `Error:`. Commands that list their failures by endpoint have none. */
+export function errorHint(reason: string, limits: ClientLimits): string | undefined {
+  if (/unexpected (HTTP status code|content-type)/.test(reason))
+    return `the endpoint ${connectionAdvice({ endpoint: "", reason, usesTls: false })}`;
+  return limitHint(reason, limits) ?? match(ERROR_RULES, reason) ?? refusalHint(reason);
+}
+
+export function connectionHint(silence: Silence): string {
+  const { endpoint, reason } = silence;
   const shown = terminalText(endpoint.replace(/\/\/[^/]*@/, "//")) || '""';
-  if (!reason.startsWith("connected")) return `${shown} ${connectionAdvice({ endpoint, reason, usesTls })}`;
+  if (!reason.startsWith("connected")) return `${shown} ${connectionAdvice(silence)}`;
   return `${shown} accepted the connection but did not respond in time. ${NO_RESPONSE}${peerPortNote(endpoint)}`;
 }
 

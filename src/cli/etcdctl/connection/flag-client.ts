@@ -4,6 +4,7 @@ import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { parseEndpoint } from "../../../client/connection/endpoint.ts";
 import { EtcdError } from "../../../client/errors.ts";
 import { EtcdClient, type EtcdClientOptions } from "../../../client/etcd-client.ts";
+import { examined, withProxy } from "../../../net/transport/client/failure-evidence.ts";
 import { clientIntervalMs } from "../../../net/transport/http2/keepalive.ts";
 import type { Invocation } from "../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
@@ -52,22 +53,21 @@ export async function withClient<T>(
     return await work(client, options);
   } catch (error) {
     throw error instanceof EtcdError
-      ? new CommandExit(ExitCode.Error, error.message, unreachableHint(error, options))
+      ? new CommandExit(ExitCode.Error, error.message, await unreachableHint(error, options))
       : error;
   } finally {
     await client.close();
   }
 }
 
-export function unreachableHint(error: unknown, options: FlagClientOptions): string | undefined {
+export async function unreachableHint(error: unknown, options: FlagClientOptions): Promise<string | undefined> {
   if (!(error instanceof EtcdError)) return undefined;
-  if (error.kind !== "NotConnected") return unreachableHint(error.cause, options);
+  if (error.kind !== "NotConnected") return await unreachableHint(error.cause, options);
   const endpoint = options.endpoints.find((each) => error.message.includes(each)) ?? options.endpoints[0]!;
-  return connectionHint({
-    endpoint,
-    reason: error.message,
-    usesTls: parseEndpoint(endpoint, options.tls !== undefined).tls,
-  });
+  // The endpoint's name must not be taken for a part of the reason.
+  const reason = error.message.replace(endpoint, "");
+  const failure = { endpoint, reason, usesTls: parseEndpoint(endpoint, options.tls !== undefined).tls };
+  return connectionHint(await examined(withProxy(failure, options.machine?.proxyFor)));
 }
 
 function positive(value: number): number | undefined {

@@ -5,6 +5,7 @@
 import { goQuote } from "../../../base/go/go-quote.ts";
 import { splitUrlList } from "../../../base/text/url-list.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
+import { examined, withProxy } from "../../../net/transport/client/failure-evidence.ts";
 import { proxyFromEnvironment } from "../../../net/transport/client/proxy-from-environment.ts";
 import type { Invocation } from "../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
@@ -14,9 +15,10 @@ import { createPrinter } from "../../print/create-printer.ts";
 import { writeError } from "../../print/output.ts";
 import type { Printer } from "../../print/printer.ts";
 import { askPassword } from "../terminal/stdin.ts";
-import { Connection, type ConnectionConfig } from "./connection.ts";
+import { Connection, type ConnectionConfig, SEND_BYTES_MAX } from "./connection.ts";
 import type { Deadline } from "./deadline.ts";
-import { connectionHint, failureHint, type Silence } from "./failure-hint.ts";
+import { blamedSilence, connectionHint, errorHint, type Silence } from "./failure-hint.ts";
+import type { ClientLimits } from "./limit-hints.ts";
 import type { SecureFlags } from "./tls-files.ts";
 
 export interface Session {
@@ -73,6 +75,10 @@ export async function clientSettings(invocation: Invocation): Promise<ClientSett
   const printer = await createPrinter(flags.text("write-out"), flags.bool("hex"));
   if (printer === undefined) throw new CommandExit(ExitCode.BadFeature, "unsupported output format");
   const files = usesTls(secure) ? await import("./tls-files.ts") : undefined;
+  limits = {
+    sendBytesMax: flags.number("max-request-bytes") > 0 ? flags.number("max-request-bytes") : SEND_BYTES_MAX,
+    receiveBytesMax: flags.number("max-recv-bytes") > 0 ? flags.number("max-recv-bytes") : 2 ** 31 - 1,
+  };
   const config = (others?: readonly string[]): ConnectionConfig => ({
     endpoints: others ?? endpoints,
     dialTimeoutMs: flags.durationMs("dial-timeout"),
@@ -91,15 +97,19 @@ export async function clientSettings(invocation: Invocation): Promise<ClientSett
 
 /** The latest failure of each endpoint that did not respond to this process. */
 let silences: Silence[] = [];
+let limits: ClientLimits = { sendBytesMax: 0, receiveBytesMax: 0 };
 
 /** The hint for a command that ends with this reason. */
-export function explainFailure(reason: string | undefined): string | undefined {
-  return failureHint(reason, silences);
+export async function explainFailure(reason: string | undefined): Promise<string | undefined> {
+  const silence = blamedSilence(reason, silences);
+  if (silence === undefined) return errorHint(reason ?? "", limits);
+  return connectionHint(silence.reason.startsWith("connected") ? silence : await examined(silence));
 }
 
 /** A line like those that the Go client logs: programs that read stderr know to skip them. */
 function tellNoAnswer(endpoint: string, error: string, usesTls: boolean): void {
-  silences = [...silences.filter((each) => each.endpoint !== endpoint), { endpoint, reason: error, usesTls }];
+  const silence = withProxy({ endpoint, reason: error, usesTls }, proxyFromEnvironment(process.env));
+  silences = [...silences.filter((each) => each.endpoint !== endpoint), silence];
   const ts = new Date(clock.wallNow()).toISOString();
   writeError(
     `${JSON.stringify({ level: "warn", ts, logger: "etcd-client", msg: "no answer from endpoint", endpoint, error })}\n`,

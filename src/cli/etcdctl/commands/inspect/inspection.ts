@@ -49,7 +49,7 @@ export class Inspection {
     try {
       await work(inspection);
     } catch (error) {
-      throw exitFor(error, inspection.#clientOptions);
+      throw await exitFor(error, inspection.#clientOptions);
     } finally {
       inspection.#progress.end();
       for (const opened of inspection.#opened) await opened.close();
@@ -136,9 +136,9 @@ async function salvageOptions(flags: Invocation["flags"], locationFlag: string):
   return { entryCheck, reportPath: isSecond ? `${path}.${locationFlag}` : path };
 }
 
-function exitFor(error: unknown, options: FlagClientOptions | undefined): unknown {
+async function exitFor(error: unknown, options: FlagClientOptions | undefined): Promise<unknown> {
   if (!(error instanceof EtcdError)) return toolExit(error, SILENT_LOGGER);
   const cause = error.cause instanceof EtcdError ? `: ${error.cause.message}` : "";
-  const hint = (options && unreachableHint(error, options)) ?? HINTS[error.kind];
+  const hint = (options && (await unreachableHint(error, options))) ?? HINTS[error.kind];
   return new CommandExit(ExitCode.Error, terminalText(error.message + cause), hint);
 }
