@@ -25,7 +25,8 @@ async function startGateway(kind: Kind, endpoints: readonly string[], ...args: s
 /** The log with the addresses that differ from run to run put in order. */
 function story(gateway: ProxyProcess, dead: string, alive: string): unknown[] {
   return gateway.lines().map((line) => {
-    const text = JSON.stringify({ ...line, args: undefined });
+    // The step is our addition.
+    const text = JSON.stringify({ ...line, args: undefined, "next-step": undefined });
     return JSON.parse(text.replaceAll(dead, "DEAD").replaceAll(alive, "ALIVE").replaceAll(gateway.address, "OWN"));
   });
 }
