@@ -188,14 +188,20 @@ test("an API server accepts the chart under the restricted policy; unsafe upgrad
       "-p",
       JSON.stringify({ status: { replicas: 5, readyReplicas } }),
     ]);
-  const scale = (replicas: number): string =>
-    plane.kubectl(["scale", ...set, "--dry-run=server", `--replicas=${replicas}`]).stderr;
-  await until(() => scale(3).includes("members must leave"), "the policy refuses kubectl scale", 60_000);
-  assert.deepEqual([scale(0), scale(7)], ["", ""]);
+  const scale = (replicas: number, ...flags: string[]): string =>
+    plane.kubectl(["scale", ...set, `--replicas=${replicas}`, ...flags]).stderr;
+  const isRefused = (): boolean => scale(5) === "" && scale(3).includes("members must leave");
+  await until(isRefused, "the policy refuses kubectl scale", 60_000);
+  setReady(5);
+  assert.equal(scale(3, "--dry-run=server"), "");
+  plane.must(["patch", ...set, "--dry-run=server", "-p", JSON.stringify({ spec: { replicas: 3 } })]);
+  assert.deepEqual([scale(7), scale(0), scale(5)], ["", "", ""]);
+  // kubectl now owns the number of replicas.
+  const withoutHooks = [...upgrade, "--no-hooks", "--force-conflicts"];
   const smaller = { ...EVERYTHING, replicas: 4, tls: { existingSecret: "tls" } };
   setReady(5);
-  assert.match(helm([...upgrade, "--no-hooks"], smaller).stderr, /members must leave/);
+  assert.match(helm(withoutHooks, smaller).stderr, /members must leave/);
   setReady(4);
-  mustHelm([...upgrade, "--no-hooks"], smaller);
+  mustHelm(withoutHooks, smaller);
   assert.match(plane.must(["-n", "store", "get", "statefulset", "demo-etcd", "-o", "yaml"]), /secretName: tls$/m);
 });

@@ -1,6 +1,7 @@
 {{- /*
 Refuses a scale-down that has bypassed the hook. A removed member is never ready, so more ready pods than the new size
 prove that members would be stopped. A Scale object does not show readiness. Stopping all pods changes no majority.
+A dry run stops no pod, and Argo CD's diff makes one before the hook has run.
 */}}
 {{- if (.Values.scaleDown).admissionPolicy }}
 {{- $name := include "etcd-ts.name" . }}
@@ -19,6 +20,8 @@ spec:
         operations: [UPDATE]
         resources: [statefulsets, statefulsets/scale]
         resourceNames: [{{ quote $name }}]
+  matchConditions:
+    - { name: not-a-dry-run, expression: "!request.?dryRun.orValue(false)" }
   variables:
     - { name: wanted, expression: "object.?spec.?replicas.orValue(0)" }
   validations:
