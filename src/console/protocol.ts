@@ -157,7 +157,12 @@ export interface Health {
   quorum: { voters: number; needed: number; available: number; tolerance: number } | undefined;
   members: readonly Member[];
   findings: readonly Finding[];
-  checks: readonly { name: string; status: "passed" | "failed" | "incomplete"; skipped: readonly string[] }[];
+  checks: readonly {
+    name: string;
+    status: "passed" | "failed" | "incomplete";
+    skipped: readonly string[];
+    notes?: readonly string[];
+  }[];
 }
 
 export interface Member {

@@ -25,8 +25,13 @@ export interface Skip {
   readonly skipped: string;
 }
 
+/** Worth knowing, but no problem: it changes no status and no exit code. */
+export interface Note {
+  readonly note: string;
+}
+
 /** The words that start an etcdctl command for an endpoint, with the user's connection flags. */
 export type Etcdctl = (endpoint: string) => readonly string[];
 
-export type Results = Iterable<Finding | Skip>;
+export type Results = Iterable<Finding | Skip | Note>;
 export type Check = (survey: Survey, etcdctl: Etcdctl) => Results;

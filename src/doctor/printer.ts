@@ -81,6 +81,7 @@ function checkLines(checks: readonly CheckReport[]): string[] {
   const passed = names(({ status }) => status === "passed");
   const reasons = [...new Set(checks.flatMap(({ skipped }) => skipped))];
   return [
+    ...checks.flatMap(({ notes = [] }) => notes.map((note) => wrappedText(note, "Note: "))),
     ...(passed === "" ? [] : [wrappedText(passed, "Passed: ")]),
     ...(reasons.length === 0 ? [] : ["Not checked, or only in part:"]),
     ...reasons.map((reason) => wrappedText(`${names(({ skipped }) => skipped.includes(reason))}: ${reason}`, "  - ")),

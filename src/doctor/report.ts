@@ -35,6 +35,8 @@ export interface CheckReport {
   /** `incomplete`: no finding, but all or a part of the check could not run. */
   readonly status: "passed" | "failed" | "incomplete";
   readonly skipped: readonly string[];
+  /** Absent if there are none. */
+  readonly notes?: readonly string[];
 }
 
 export interface Report {
@@ -73,7 +75,9 @@ export function diagnose(survey: Survey, etcdctl: Etcdctl = (url) => ["etcdctl",
     const found = results.filter((result) => "code" in result);
     const skipped = [...new Set(results.flatMap((result) => ("skipped" in result ? result.skipped : [])))];
     findings.push(...found.map((finding) => ({ check: name, ...finding })));
-    return { name, status: found.length > 0 ? "failed" : skipped.length > 0 ? "incomplete" : "passed", skipped };
+    const notes = results.flatMap((result) => ("note" in result ? result.note : []));
+    const status = found.length > 0 ? "failed" : skipped.length > 0 ? "incomplete" : "passed";
+    return { name, status, skipped, ...(notes.length > 0 ? { notes } : {}) };
   });
   findings.sort((a, b) => urgency(b) - urgency(a));
   return {

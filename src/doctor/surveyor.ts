@@ -13,7 +13,7 @@ import { examined, withProxy } from "../net/transport/client/failure-evidence.ts
 import type { ResourceContents } from "./key-groups.ts";
 import { withLeaderContact } from "./leader-contact.ts";
 import { membershipOf, stateFromMetrics, stateFromStatus } from "./member-state.ts";
-import type { Metrics } from "./metrics.ts";
+import { type Metrics, metricValue, parseMetrics } from "./metrics.ts";
 import { readContents } from "./resource-contents.ts";
 import { prefixArgument, resourceSpaces } from "./resource-metrics.ts";
 import { ownCertificates, type ProbeOptions, probePort, scrapeMetrics } from "./socket-probes.ts";
@@ -151,7 +151,8 @@ export class Surveyor {
     const isDamaged = status.ok && status.value.errors.some((text) => text.startsWith(DAMAGED_PREFIX));
     const canRead = status.ok && status.value.leader !== 0n && !status.value.isLearner && !isDamaged;
     const read = canRead ? await this.#call(url, readLinearizably) : undefined;
-    const [metrics, port] = await sockets;
+    const [scraped, port] = await sockets;
+    const metrics = status.ok ? await this.#withHiddenNames(url, scraped) : scraped;
     const samples = metrics.ok ? metrics.value : undefined;
     return {
       url,
@@ -175,6 +176,13 @@ export class Surveyor {
     const failure = withProxy(stated, this.#options.machine?.proxyFor);
     if (isOpen) return kind === "refused" ? await examined(failure) : failure;
     return !certificates.ok && certificates.kind === "timeout" ? { ...failure, behaviour: "unconnected" } : failure;
+  }
+
+  /** Root may see the resources that `/metrics` does not name. */
+  async #withHiddenNames(url: string, metrics: Probe<Metrics>): Promise<Probe<Metrics>> {
+    if (!metrics.ok || metricValue(metrics.value, "etcd_ts_resource_names_hidden") !== 1) return metrics;
+    const page = await this.#call(url, (client) => client.maintenance.resourceMetrics());
+    return page.ok ? { ok: true, value: new Map([...metrics.value, ...parseMetrics(page.value)]) } : metrics;
   }
 
   /** Members respond at different moments, which looks like lag under load. One that seems behind is asked again. */

@@ -20,6 +20,7 @@ import type { LeaseHooks } from "../core/mvcc/lease-hooks.ts";
 import type { Store, StoreParts } from "../core/mvcc/store.ts";
 import { StoreRestore } from "../core/mvcc/store-restore.ts";
 import type { Admission } from "../core/space/admission.ts";
+import { discoverAllRoots } from "../core/space/root-discovery.ts";
 import { UsageTrend } from "../core/space/usage-trend.ts";
 import { detectStorageVersion } from "../core/version/storage-version.ts";
 import { inTurns } from "../io/clock.ts";
@@ -121,6 +122,7 @@ async function loadDatabase(
   parts.backend = backend;
   parts.leases = lessor;
   const { store, resumed, orphans } = await inTurns(clock, restore.finish(KEYS_PER_SLICE));
+  await inTurns(clock, discoverAllRoots(store));
   for (const { lease } of orphans.slice(0, 100))
     logger.error("failed to attach a lease", {
       "lease-id": lease.toString(16).padStart(16, "0"),

@@ -52,6 +52,7 @@ import { SnapshotKeeper } from "./snapshot/snapshot-keeper.ts";
 import { CompactionRunner } from "./upkeep/compaction-runner.ts";
 import { Defragmentation } from "./upkeep/defragmentation.ts";
 import { memberJobs } from "./upkeep/member-jobs.ts";
+import { walReserveJob } from "./upkeep/space/wal-reserve.ts";
 import { Upkeep } from "./upkeep/upkeep.ts";
 import { VersionKeeper } from "./upkeep/version-keeper.ts";
 
@@ -188,6 +189,9 @@ export class Member implements MemberHost {
     this.upkeep = new Upkeep(logger);
     this.upkeep.add(...memberJobs(this, versions, () => parts.dataDirWatch.look(raft.wal, this.state.backend)));
     this.upkeep.add(scrubberJob(this, raft.wal), failedReadJob(this, raft.wal), this.voterDisks);
+    const freeDiskBytes = async (): Promise<number | undefined> =>
+      await parts.fileSystem.availableBytes?.(parts.dirs.snap);
+    this.upkeep.add(walReserveJob(this, { wal: raft.wal, snapshots, freeDiskBytes }));
     this.peers = network.connect(this);
   }
 

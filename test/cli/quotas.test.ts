@@ -61,6 +61,53 @@ test("metrics name a bounded number of resources, and under authentication only 
   for (const line of ["user add root:secret", "user grant-role root root", "auth enable"])
     await program("etcdctl", `--endpoints=${etcd.clientUrl}`, "--command-timeout=60s", ...line.split(" "));
   assert.deepEqual(await resourceLabels(etcd.clientUrl), ["/registry/pods/", "(other)"]);
+  const named = async (auth?: { username: string; password: string }): Promise<string> => {
+    await using caller = new EtcdClient({ endpoints: etcd.clientUrl, ...(auth && { auth }) });
+    return await caller.maintenance.resourceMetrics();
+  };
+  await assert.rejects(named(), { kind: "UserEmpty" });
+  assert.match(await named({ username: "root", password: "secret" }), /resource="\/tokens\//);
+});
+
+test("with users, doctor names a tenant's culprit to root, and tells others that it is hidden", async () => {
+  await using etcd = await startEtcd({ config: { autoMaintenance: true, quotaBackendBytes: 4e6 } });
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  await client.put("/tenants/a/namespaces/kube-system", "v");
+  const fill = async (): Promise<never> => {
+    for (let i = 0; ; i++) {
+      await client.put(`/tenants/a/secrets/shop/s-${i}`, "x".repeat(100_000));
+      // It commits what is buffered.
+      await client.maintenance.hashKv();
+    }
+  };
+  await assert.rejects(fill(), { message: /\/tenants\/a\/secrets\/ holds/ });
+  const etcdctl = (line: string) =>
+    program(
+      "etcdctl",
+      `--endpoints=${etcd.clientUrl}`,
+      "--dial-timeout=60s",
+      "--command-timeout=60s",
+      ...line.split(" "),
+    );
+  for (const line of ["user add root:secret", "user add guest:secret", "user grant-role root root", "auth enable"])
+    await etcdctl(line);
+  assert.match(
+    await etcdctl("--user=root:secret doctor"),
+    /writes to \/tenants\/a\/secrets\/.*keys under \S+shop\/s-/s,
+  );
+  const forGuest = await etcdctl("--user=guest:secret doctor");
+  assert.match(forGuest, /a resource that only root may see/);
+  assert.doesNotMatch(forGuest, /tenants/);
+});
+
+test("under Kubernetes, doctor says which flag keeps the quota guard off, and finds no problem in that", async () => {
+  await using etcd = await startEtcd({ config: { autoMaintenance: true, quotaGuard: "never" } });
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl });
+  await client.put("/default_tenant/namespaces/kube-system", "v");
+  assert.match(
+    await program("etcdctl", `--endpoints=${etcd.clientUrl}`, "--dial-timeout=60s", "doctor"),
+    /Note: the quota guard is off on \S+: --quota-guard is never.*No problems found/s,
+  );
 });
 
 test("du splits the file of a live member into live data, history, overhead and free pages", async () => {

@@ -42,3 +42,19 @@ test("with --max-wals 0 all segments stay, and a defragmentation without room fa
   await assert.rejects(cluster.await(node.running!.maintenance.defragment(), 5000, "the defragmentation"), /no space/);
   assert.match(cluster.log.text(10), /failed to defragment/);
 });
+
+test("on a disk that is filling up, each new segment brings a snapshot, which releases the older ones", async () => {
+  const { cluster, leader: node } = await clusterOf(1, 1, {
+    snapshotCount: 100_000,
+    maxWals: 100,
+    autoMaintenance: true,
+  });
+  const write = async (): Promise<boolean> => {
+    for (let i = 0; i < 50; i++) await put(cluster, node, "key", "v".repeat(12_000));
+    await cluster.run(1000);
+    return await cluster.await(node.running!.member.snapshotFiles.makeRoom(), 5000, "the purge");
+  };
+  assert.equal(await write(), false);
+  node.disk.availableBytes = async () => 1000;
+  assert.equal(await write(), true);
+});

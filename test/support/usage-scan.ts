@@ -5,7 +5,6 @@ import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { KeyValueReader } from "../../src/core/mvcc/key-value.ts";
 import { isTombstoneKey } from "../../src/core/mvcc/revision-key.ts";
 import type { Store } from "../../src/core/mvcc/store.ts";
-import { resourcePrefixLength } from "../../src/core/space/resource-prefix.ts";
 
 /** Call it between compactions. Prefixes that the store does not track are expected in its `other`. */
 export function assertUsageEqualsScan({ backend, usage }: Store): void {
@@ -15,7 +14,7 @@ export function assertUsageEqualsScan({ backend, usage }: Store): void {
     Record<"liveKeys" | "liveBytes" | "storedEntries" | "storedBytes", number>
   >();
   const sumOf = (key: string) => {
-    const own = key.slice(0, resourcePrefixLength(key));
+    const own = key.slice(0, usage.layout.prefixLength(key));
     const prefix = tracked.has(own) ? own : undefined;
     if (!sums.has(prefix)) sums.set(prefix, { liveKeys: 0, liveBytes: 0, storedEntries: 0, storedBytes: 0 });
     return sums.get(prefix)!;

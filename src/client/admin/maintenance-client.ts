@@ -1,4 +1,5 @@
 /** Looking after members: status, hash, snapshot, defragmentation, alarms, leader, downgrade (clientv3 Maintenance). */
+import { utf8Text } from "../../base/bytes.ts";
 import {
   AlarmAction,
   type AlarmMember,
@@ -11,6 +12,7 @@ import {
   type MoveLeaderResponse,
   type StatusResponse,
 } from "../../proto/generated/rpc.ts";
+import { RESOURCE_METRICS } from "../../proto/resource-metrics-method.ts";
 import { checkedId, chosen } from "../argument-checks.ts";
 import type { CallOptions, Pin } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
@@ -39,6 +41,14 @@ export class MaintenanceClient {
   /** Version, database sizes in bytes, leader and position in the log of one member. */
   async status(options: MemberOptions = {}): Promise<StatusResponse> {
     return await this.#caller.unary(MaintenanceService.status, {}, "read", options, this.#pin(options));
+  }
+
+  /**
+   * An etcd-ts member's metrics of its resources, with the names that `/metrics` hides. Needs the root role.
+   * @internal
+   */
+  async resourceMetrics(options: MemberOptions = {}): Promise<string> {
+    return utf8Text((await this.#caller.unary(RESOURCE_METRICS, {}, "read", options, this.#pin(options))).blob);
   }
 
   /** `revision` 0 or absent: the newest. */

@@ -137,6 +137,16 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
     return found.version >= 0;
   }
 
+  /** Oldest first, tombstones included. */
+  revisions(slot: number): Omit<KeyRevision, "created">[] {
+    const length = this.#olderCount(slot) + 1;
+    return Array.from({ length }, (_, i) => ({
+      main: this.#get(slot, i, MAIN),
+      sub: this.#get(slot, i, SUB),
+      version: this.#get(slot, i, VERSION),
+    }));
+  }
+
   retains(slot: number, main: number, sub: number): boolean {
     for (let i = this.#lastAtOrBefore(slot, main); i >= 0 && this.#get(slot, i, MAIN) === main; i--)
       if (this.#get(slot, i, SUB) === sub) return !this.isForgotten(slot);

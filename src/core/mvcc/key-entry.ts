@@ -98,6 +98,11 @@ export class KeyEntry {
     return this.locate().hasHistory(this.#slot);
   }
 
+  /** Oldest first, tombstones included. */
+  revisions(): Omit<KeyRevision, "created">[] {
+    return this.locate().revisions(this.#slot);
+  }
+
   /** Fills `found` with the state at a revision. False if the key did not exist then, or that state was compacted. */
   find(atRevision: number, found: FoundRevision): boolean {
     return this.locate().find(this.#slot, atRevision, found);

@@ -13,6 +13,7 @@ import { Admission, txnOf } from "./admission.ts";
 import { parseBlame } from "./blame.ts";
 import { PrefixQuota, parsePrefixLimits } from "./prefix-quota.ts";
 import { QuotaGuard } from "./quota-guard.ts";
+import { discoverAllRoots } from "./root-discovery.ts";
 import { UsageTrend } from "./usage-trend.ts";
 
 const QUOTA = 1_000_000;
@@ -283,4 +284,34 @@ test("the forecast names the fastest resource, and is silent on steady churn and
   const { resource, seconds } = forecast(run(1200, (at) => putKey(store, `${WIDGETS}${at}`, x(2000))))!;
   assert.equal(resource.name, WIDGETS);
   assert.equal(Math.round(seconds / 3600), 2);
+});
+
+test("under any prefix and without compact_rev_key, only the culprit and events are refused", () => {
+  for (const root of ["/registry/prod/", "/default_tenant/", "/b/c/d/"]) {
+    const { store, put, fill, culprits } = member();
+    store.deleteKeys(["compact_rev_key"]);
+    fill(`${root}example.com/widgets/ns/`, 95);
+    for (const each of [root, "/other/"]) putKey(store, `${each}namespaces/kube-system`, "v");
+    Array.from(discoverAllRoots(store));
+    assert.deepEqual(culprits(), [`${root}example.com/widgets/`]);
+    for (const key of [`${root}leases/ns/a`, `${root}a.io/events/ns/a`, "/other/example.com/widgets/ns/a"])
+      assert.equal(put(key, "v"), "ok", key);
+    assert.match(put(`${root}events/ns/a`, "v"), /this resource is refused/);
+  }
+});
+
+test("a blame of a whole API server, from before its root was known or from an older release, is laid anew", () => {
+  const { store, guard, put, fill, culprits } = member();
+  fill("/registry/prod/secrets/ns/", 95);
+  assert.deepEqual(culprits(), ["/registry/prod/"]);
+  const whole = [{ prefix: "/registry/prod/", bytes: QUOTA }];
+  const released = JSON.stringify({ quotaBytes: QUOTA, grown: whole, large: [], start: whole, unlistedBytes: 0 });
+  putKey(store, "/registry/prod/namespaces/kube-system", "v");
+  Array.from(discoverAllRoots(store));
+  assert.equal(put("/registry/prod/leases/ns/a", "v"), "ok");
+  guard.resume(parseBlame(released)!, 0);
+  assert.deepEqual(
+    guard.culprits.map(({ name }) => name),
+    ["/registry/prod/secrets/"],
+  );
 });

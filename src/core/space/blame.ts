@@ -3,6 +3,7 @@
  * it across restarts and snapshots. Resources are named by prefix, since a resource is forgotten with its last entry.
  */
 import { culpritsAtQuota, drainsReserve, type Growth, outweighsSize } from "./culprits.ts";
+import { overlaps } from "./key-layout.ts";
 import { isEvents, isHeartbeats } from "./resource-prefix.ts";
 import type { Resource } from "./resource-usage.ts";
 
@@ -15,6 +16,8 @@ const CURE_QUOTA_SHARE_MIN = 0.01;
 interface Amount {
   readonly prefix?: string | undefined;
   readonly bytes: number;
+  /** Events or leases. Older files leave it out. */
+  readonly isTransient?: boolean;
 }
 
 export interface Blame {
@@ -27,9 +30,15 @@ export interface Blame {
   readonly start: readonly Amount[];
   /** No other resource held more then. */
   readonly unlistedBytes: number;
+  /** Absent in the files of releases that took all keys below a deep root for one resource. */
+  readonly knowsDeepRoots?: boolean;
 }
 
-const amountOf = ({ prefix, storedBytes }: Resource): Amount => ({ prefix, bytes: storedBytes });
+const amountOf = ({ prefix, storedBytes, role }: Resource): Amount => ({
+  prefix,
+  bytes: storedBytes,
+  isTransient: role !== undefined,
+});
 const halfCured = ({ prefix, storedBytes }: Resource, grownBytes: number): Amount => ({
   prefix,
   bytes: storedBytes - grownBytes / 2,
@@ -52,6 +61,7 @@ export function blameAtQuota(resources: readonly Resource[], growth: Growth): Bl
     large: isRecent ? [] : culprits.map(amountOf),
     start: bySize.slice(0, LISTED_MAX),
     unlistedBytes: bySize[LISTED_MAX]?.bytes ?? 0,
+    knowsDeepRoots: true,
   };
 }
 
@@ -82,12 +92,22 @@ export function isCured({ grown, start, quotaBytes }: Blame, resources: readonly
   const stored = new Map(resources.map(({ prefix, storedBytes }) => [prefix, storedBytes]));
   if (grown.some(({ prefix, bytes }) => (stored.get(prefix) ?? 0) <= bytes)) return true;
   return start
-    .filter(({ prefix = "", bytes }) => bytes >= CURE_QUOTA_SHARE_MIN * quotaBytes && !isTransient(prefix))
+    .filter((amount) => amount.bytes >= CURE_QUOTA_SHARE_MIN * quotaBytes && !shrinksByItself(amount))
     .some(({ prefix, bytes }) => (stored.get(prefix) ?? 0) <= bytes / 2);
 }
 
-function isTransient(prefix: string): boolean {
-  return isEvents(prefix) || isHeartbeats(prefix);
+function shrinksByItself({ prefix = "", isTransient }: Amount): boolean {
+  return isTransient ?? (isEvents(prefix) || isHeartbeats(prefix));
+}
+
+/** Whether these roots, unknown when the blame was laid, have regrouped a sizeable resource that it lists. */
+export function isRegrouped({ start, quotaBytes }: Blame, roots: readonly string[]): boolean {
+  return start.some(
+    ({ prefix, bytes }) =>
+      prefix !== undefined &&
+      bytes >= CURE_QUOTA_SHARE_MIN * quotaBytes &&
+      roots.some((root) => overlaps(prefix, root)),
+  );
 }
 
 /** Undefined unless the text is the JSON of a blame. */

@@ -1,5 +1,4 @@
 /** Which resources have filled the quota, by live data or by churn. */
-import { isHeartbeats } from "./resource-prefix.ts";
 import type { Resource } from "./resource-usage.ts";
 
 /** If the store has lately gained this share of the quota, that gain is to blame. Otherwise size is. */
@@ -43,6 +42,6 @@ export function drainsReserve(resource: Resource, gain: { gainedBytes: number; r
 }
 
 /** The cluster stops without its heartbeats, but they can run away too. */
-function weight({ prefix }: Resource): number {
-  return prefix !== undefined && isHeartbeats(prefix) ? 0.5 : 1;
+function weight({ role }: Resource): number {
+  return role === "heartbeats" ? 0.5 : 1;
 }

@@ -7,12 +7,12 @@
  */
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import type { Store } from "../mvcc/store.ts";
-import { type Blame, blameAtQuota, blames, isCured, lists, widenBlame } from "./blame.ts";
+import { type Blame, blameAtQuota, blames, isCured, isRegrouped, lists, widenBlame } from "./blame.ts";
 import type { Growth } from "./culprits.ts";
 import { CureAllowance } from "./cure-allowance.ts";
 import { DataSize } from "./data-size.ts";
 import type { KeyUpdate } from "./key-update.ts";
-import { COMPACT_REV_KEY, isEvents, resourcePrefixLength } from "./resource-prefix.ts";
+import { COMPACT_REV_KEY } from "./resource-prefix.ts";
 import type { Resource } from "./resource-usage.ts";
 import { ALARM_MS_MIN, hasRoom, type SpaceUsage } from "./space-policy.ts";
 import type { UsageTrend } from "./usage-trend.ts";
@@ -44,6 +44,8 @@ interface Restriction {
   blame: Blame;
   readonly allowance: CureAllowance;
   reviewedBytes: number;
+  /** How many of the layout's deep roots the blame takes into account. */
+  deepRoots: number;
   /** The largest sizes since the file last shrank. */
   peak: { readonly sizeBytes: number; readonly storedBytes: number };
 }
@@ -66,7 +68,10 @@ export class QuotaGuard {
 
   /** Whether the mode covers this cluster. */
   get applies(): boolean {
-    return this.#settings.mode === "always" || this.#store.index.get(COMPACT_REV_KEY)?.isLive === true;
+    const { index, usage } = this.#store;
+    return (
+      this.#settings.mode === "always" || usage.layout.roots.size > 0 || index.get(COMPACT_REV_KEY)?.isLive === true
+    );
   }
 
   /** 0 while the guard is off. */
@@ -102,6 +107,8 @@ export class QuotaGuard {
     const { quotaBytes } = this.#settings;
     if (this.#fileHasRoom() || (quotaBytes > blame.quotaBytes && !this.exceedsQuota(0))) return;
     this.#restrict(blame, nowMs);
+    if (blame.knowsDeepRoots !== true) this.#restriction!.deepRoots = 0;
+    this.#followLayout(this.#restriction!);
   }
 
   /** Undefined outside a restriction. */
@@ -158,6 +165,7 @@ export class QuotaGuard {
     const { usage } = this.#store;
     const { reserveBytes } = this;
     const restriction = this.#restriction;
+    if (restriction !== undefined) this.#followLayout(restriction);
     if (reserveBytes === 0) this.#restriction = undefined;
     else if (restriction === undefined) {
       if (this.exceedsQuota(costBytes)) this.#restrict(blameAtQuota(usage.resources(), this.#growth()), nowMs);
@@ -168,8 +176,9 @@ export class QuotaGuard {
   /** Whether growth of the key's resource is refused. */
   refuses(key: string): boolean {
     if (this.#restriction === undefined || key === COMPACT_REV_KEY) return false;
-    const prefix = key.slice(0, resourcePrefixLength(key));
-    if (isEvents(prefix)) return true;
+    const { layout } = this.#store.usage;
+    const prefix = key.slice(0, layout.prefixLength(key));
+    if (layout.roleOf(prefix) === "events") return true;
     const resource = this.#store.usage.resourceOf(key);
     return blames(this.#restriction.blame, resource === undefined ? prefix : resource.prefix);
   }
@@ -220,8 +229,19 @@ export class QuotaGuard {
       blame,
       allowance: new CureAllowance(),
       reviewedBytes: usage.storedBytes,
+      deepRoots: usage.layout.deepRoots.length,
       peak: { sizeBytes: backend.sizeBytes, storedBytes: usage.storedBytes },
     };
+  }
+
+  /** Blames anew if a root was found within a resource that the blame lists. */
+  #followLayout(restriction: Restriction): void {
+    const { usage } = this.#store;
+    const { deepRoots } = usage.layout;
+    if (restriction.deepRoots === deepRoots.length) return;
+    if (isRegrouped(restriction.blame, deepRoots.slice(restriction.deepRoots)))
+      restriction.blame = blameAtQuota(usage.resources(), this.#growth());
+    restriction.deepRoots = deepRoots.length;
   }
 
   #widen(restriction: Restriction): void {

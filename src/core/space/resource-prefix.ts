@@ -9,6 +9,8 @@
  *   app/config                             app/
  *   compact_rev_key                        (empty)
  *
+ * Below a longer storage prefix that `key-layout.ts` has found, that prefix counts as the first segment.
+ *
  * Keys and prefixes have one character per byte.
  */
 import { latin1Bytes } from "../../base/bytes.ts";
@@ -26,11 +28,11 @@ const HEARTBEATS = /^\/[^/]+\/(?:registry\/)?(?:master)?leases\/$/;
 /** kube-apiserver records its compactions in this key, which shows that history is disposable. Never write it. */
 export const COMPACT_REV_KEY = "compact_rev_key";
 
-/** The length of the key's resource prefix. Allocates nothing. */
-export function resourcePrefixLength(key: string): number {
-  const limit = Math.min(key.length, PREFIX_BYTES_MAX);
-  let start = key.charCodeAt(0) === SLASH ? 1 : 0;
-  let segments = 0;
+/** The length of the key's resource prefix. `rootLength`: of its storage prefix, if that is known. Allocates nothing. */
+export function resourcePrefixLength(key: string, rootLength: number = 0): number {
+  const limit = Math.min(key.length, rootLength + PREFIX_BYTES_MAX);
+  let start = rootLength > 0 ? rootLength : key.charCodeAt(0) === SLASH ? 1 : 0;
+  let segments = rootLength > 0 ? 1 : 0;
   let lastSegment = 2;
   let hasDot = false;
   for (let at = start; at < limit; at++) {
@@ -48,8 +50,9 @@ export function resourcePrefixLength(key: string): number {
 }
 
 /** Whether every key that starts with this resource prefix has it as its own. `/registry/` is not: it has deeper ones. */
-export function isInnermost(prefix: string): boolean {
-  return prefix.length + 2 <= PREFIX_BYTES_MAX && resourcePrefixLength(`${prefix}x/`) === prefix.length;
+export function isInnermost(prefix: string, rootLength: number): boolean {
+  const isShort = prefix.length + 2 <= rootLength + PREFIX_BYTES_MAX;
+  return isShort && resourcePrefixLength(`${prefix}x/`, rootLength) === prefix.length;
 }
 
 /** Whether a key or prefix lies under one of the usual values of kube-apiserver's `--etcd-prefix`. */
@@ -69,4 +72,11 @@ export function isHeartbeats(prefix: string): boolean {
 /** A prefix as text that is safe in errors, logs and metric labels. Different prefixes give different texts. */
 export function prefixText(prefix: string): string {
   return prefix === "" ? "(no prefix)" : terminalText(latin1Bytes(prefix.replaceAll("\\", "\\\\")));
+}
+
+/** FNV-1a, cut to 30 bits so that V8 never boxes it. */
+export function hashOfPrefix(key: string, length: number): number {
+  let hash = 0x811c9dc5 | 0;
+  for (let i = 0; i < length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
+  return (hash ^ (hash >>> 15)) & 0x3fffffff;
 }

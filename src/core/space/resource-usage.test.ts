@@ -14,6 +14,7 @@ import { StoreRestore } from "../mvcc/store-restore.ts";
 import { StoredEntry } from "../mvcc/stored-entry.ts";
 import { prefixText, resourcePrefixLength } from "./resource-prefix.ts";
 import { NOT_LIVE, RESOURCES_MAX, ResourceUsage } from "./resource-usage.ts";
+import { discoverAllRoots, discoverRoots } from "./root-discovery.ts";
 
 const WATCHED = ["/a/", "/registry/p", "x"];
 
@@ -31,7 +32,9 @@ function finished<T>(steps: Generator<void, T, void>): T {
 function reopened({ backend, leases }: Store): Store {
   const restore = new StoreRestore({ backend, leases, crc32c, watchedPrefixes: WATCHED });
   backend.scan(Bucket.Key, EMPTY_BYTES, undefined, (key, value) => restore.add(StoredEntry.of(key, value)));
-  return finished(restore.finish(100)).store;
+  const { store } = finished(restore.finish(100));
+  finished(discoverAllRoots(store));
+  return store;
 }
 
 test("a key belongs to its Kubernetes resource, or to its leading path segments", () => {
@@ -109,4 +112,83 @@ test("a million prefixes leave the table at its bound, and Kubernetes its own re
   assert.equal(usage.resources().length, RESOURCES_MAX + 2);
   assert.equal(usage.other.liveKeys, 1_000_000 - RESOURCES_MAX);
   assert.equal(usage.resourceOf("/registry/leases/ns/b")!.name, "/registry/leases/");
+});
+
+const LANDMARK = "namespaces/kube-system";
+
+function resourceNames(store: Store): string[] {
+  finished(discoverAllRoots(store));
+  assertUsageEqualsScan(store);
+  return store.usage
+    .resources()
+    .map(({ name }) => name)
+    .sort();
+}
+
+test("each API server has its own resources, also if its keys came before its landmark, and after a restart", () => {
+  const roots = [
+    "/registry/",
+    "/registry/prod/",
+    "/registry/prod/eu/",
+    "/default_tenant/",
+    "/k8s/a.example/b/",
+    "t/x/",
+  ];
+  const store = newStore();
+  for (const key of ["example.com/widgets/ns/a", "services/specs/ns/a", LANDMARK, "leases/ns/a", "leases/ns/a"])
+    for (const root of roots) putKey(store, root + key, "v");
+  const paths = ["example.com/widgets/", "services/specs/", "namespaces/", "leases/"];
+  const expected = roots.flatMap((root) => paths.map((path) => root + path)).sort();
+  assert.deepEqual(resourceNames(store), expected);
+  assert.deepEqual(resourceNames(reopened(store)), expected);
+  const heartbeats = store.usage.resources().filter(({ role }) => role === "heartbeats");
+  assert.deepEqual(heartbeats.map(({ name }) => name).sort(), roots.map((root) => `${root}leases/`).sort());
+});
+
+test("an object that looks like a landmark does not split its resource", () => {
+  const store = newStore();
+  for (const key of [LANDMARK, `configmaps/${LANDMARK}`, "configmaps/leases/a"]) putKey(store, `/registry/${key}`, "v");
+  assert.deepEqual(resourceNames(store), ["/registry/configmaps/", "/registry/namespaces/"]);
+});
+
+test("a hundred API servers with thirty resources each leave none to (other)", () => {
+  const usage = new ResourceUsage();
+  for (let tenant = 0; tenant < 100; tenant++) {
+    usage.put(`/tenant-${tenant}/${LANDMARK}`, 10, NOT_LIVE);
+    for (let i = 0; i < 30; i++) usage.put(`/tenant-${tenant}/resource-${i}/a`, 10, NOT_LIVE);
+  }
+  assert.equal(usage.other.liveKeys, 0);
+});
+
+test("the counts equal a scan while keys move to a root, beside writes, compactions and restarts", () => {
+  const root = fc.constantFrom("/registry/", "/registry/prod/", "/registry/prod/eu/");
+  const key = fc.tuple(root, fc.constantFrom(LANDMARK, "leases/n/a", "a.io/w/n/a", "pods/n/a")).map((p) => p.join(""));
+  const kind = fc.constantFrom("put", "put", "put", "delete", "step", "step", "staged", "compact", "restart");
+  const steps = fc.array(fc.record({ kind, key }), { maxLength: 60, size: "max" });
+  let pausedMoves = 0;
+  const property = fc.property(steps, (all) => {
+    let store = newStore();
+    // So much history ends a step.
+    for (let i = 0; i < 1000; i++) putKey(store, "/registry/prod/b/1", "v");
+    putKey(store, `/registry/prod/${LANDMARK}`, "v");
+    for (const step of all) {
+      if (step.kind === "put") putKey(store, step.key, "v");
+      else if (step.kind === "delete") store.deleteKeys([step.key]);
+      else if (step.kind === "step") discoverRoots(store);
+      else if (step.kind === "restart") store = reopened(store);
+      else if (step.kind === "compact") compactAll(store, store.revision - 2);
+      else {
+        const write = new StagedWrite(store);
+        write.put(step.key, latin1Bytes(step.key), new Uint8Array(1), 0n);
+        discoverRoots(store);
+        write.finish();
+      }
+      store.backend.endBatch();
+      assertUsageEqualsScan(store);
+      const { move } = store.usage.layout;
+      if (move !== undefined && move.cursor !== move.root) pausedMoves++;
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 25 });
+  assert.ok(pausedMoves > 0);
 });

@@ -3,19 +3,22 @@
  * compacted entry, so the counts equal a scan of the `key` bucket. Bytes are those of the stored KeyValue messages.
  *
  * Nothing is kept per key, and a put to a known resource allocates nothing. At most {@link RESOURCES_MAX} resources of
- * Kubernetes and as many others are tracked; further ones count as {@link ResourceUsage.other}. A resource is forgotten
- * with its last entry.
+ * Kubernetes and as many others are tracked, and more with each API server; further ones count as
+ * {@link ResourceUsage.other}. A resource is forgotten with its last entry.
  */
-import { isInnermost, isKubernetesPrefix, prefixText, resourcePrefixLength } from "./resource-prefix.ts";
+import { KeyLayout, overlaps, type ResourceRole } from "./key-layout.ts";
+import { hashOfPrefix, isKubernetesPrefix, prefixText } from "./resource-prefix.ts";
 
 export const RESOURCES_MAX = 2048;
 export const OTHER_RESOURCES = "(other)";
+const RESOURCES_PER_ROOT = 64;
 const UNTRACKED_BUCKETS = 1024;
 
 export class Resource {
   /** Undefined for the sum of the untracked resources. */
   readonly prefix: string | undefined;
-  readonly isInnermost: boolean;
+  isInnermost = false;
+  role: ResourceRole = undefined;
   liveKeys = 0;
   liveBytes = 0;
   /** Revisions and tombstones, live ones included. */
@@ -28,7 +31,6 @@ export class Resource {
 
   constructor(prefix: string | undefined) {
     this.prefix = prefix;
-    this.isInnermost = prefix !== undefined && isInnermost(prefix);
   }
 
   get historyBytes(): number {
@@ -51,6 +53,7 @@ export const NOT_LIVE = -1;
 
 export class ResourceUsage {
   readonly other: Resource = new Resource(undefined);
+  readonly layout: KeyLayout = new KeyLayout();
   /** In the order of the constructor's prefixes. */
   readonly watched: readonly WatchedPrefix[];
   liveBytes = 0;
@@ -99,7 +102,10 @@ export class ResourceUsage {
   /** A put that was found in the database. */
   restore(key: string, bytes: number, previousBytes: number): Resource {
     const resource = this.#store(key, bytes);
-    if (previousBytes === NOT_LIVE) resource.liveKeys++;
+    if (previousBytes === NOT_LIVE) {
+      resource.liveKeys++;
+      this.layout.noteCreated(key);
+    }
     this.#changeLive(resource, key, previousBytes === NOT_LIVE ? bytes : bytes - previousBytes);
     return resource;
   }
@@ -108,17 +114,56 @@ export class ResourceUsage {
     const resource = this.#store(key, bytes);
     if (previousBytes === NOT_LIVE) return;
     resource.liveKeys--;
+    this.layout.noteDeleted(key);
     this.#changeLive(resource, key, -previousBytes);
   }
 
   /** A compaction deletes an entry. */
   drop(key: string, bytes: number): void {
+    this.droppedBytes += bytes;
+    this.#unstore(key, bytes);
+  }
+
+  /** As {@link KeyLayout.accept}. */
+  acceptRoot(root: string): void {
+    this.layout.accept(root);
+    this.#last = undefined;
+  }
+
+  /** Takes the layout's move past a key, given the sizes of all its entries. */
+  moveKey(key: string, sizes: { liveBytes: number | undefined; historyBytes: readonly number[] }): void {
+    const { liveBytes, historyBytes } = sizes;
+    const entries = liveBytes === undefined ? historyBytes : [...historyBytes, liveBytes];
+    const countLive = (sign: number): void => {
+      if (liveBytes === undefined) return;
+      const resource = this.#find(key, false)!;
+      resource.liveKeys += sign;
+      resource.liveBytes += sign * liveBytes;
+    };
+    countLive(-1);
+    for (const bytes of entries) this.#unstore(key, bytes);
+    this.layout.move!.cursor = `${key}\0`;
+    for (const bytes of entries) this.#store(key, bytes);
+    countLive(1);
+  }
+
+  endMove(): void {
+    const { root } = this.layout.move!;
+    this.layout.endMove();
+    for (const each of this.resources()) if (each !== this.other && overlaps(each.prefix!, root)) this.#classify(each);
+  }
+
+  #classify(resource: Resource): void {
+    resource.isInnermost = this.layout.isInnermost(resource.prefix!);
+    resource.role = this.layout.roleOf(resource.prefix!);
+  }
+
+  #unstore(key: string, bytes: number): void {
     const resource = this.#find(key, false);
     if (resource === undefined) return;
     resource.storedEntries--;
     resource.storedBytes -= bytes;
     this.storedBytes -= bytes;
-    this.droppedBytes += bytes;
     if (resource.prefix === undefined) this.#untracked[this.#bucket]!--;
     else if (resource.storedEntries === 0) this.#forget(resource, resource.prefix);
   }
@@ -141,20 +186,23 @@ export class ResourceUsage {
 
   #find(key: string, creates: boolean): Resource | undefined {
     if (this.#last !== undefined && key.startsWith(this.#last.prefix!)) return this.#last;
-    const length = resourcePrefixLength(key);
+    const { layout } = this;
+    const length = layout.prefixLength(key);
     const hash = hashOfPrefix(key, length);
     const first = this.#byHash.get(hash);
     for (let each = first; each !== undefined; each = each.next) {
       if (each.prefix!.length !== length || !key.startsWith(each.prefix!)) continue;
-      if (each.isInnermost) this.#last = each;
+      if (each.isInnermost && layout.move === undefined) this.#last = each;
       return each;
     }
     const pool = Number(isKubernetesPrefix(key));
     this.#bucket = pool * UNTRACKED_BUCKETS + (hash % UNTRACKED_BUCKETS);
-    if (this.#tracked[pool] === RESOURCES_MAX || this.#untracked[this.#bucket]! > 0) return this.other;
+    const trackedMax = RESOURCES_MAX + RESOURCES_PER_ROOT * (layout.roots.size + layout.candidates.size);
+    if (this.#tracked[pool]! >= trackedMax || this.#untracked[this.#bucket]! > 0) return this.other;
     if (!creates) return undefined;
     // Not a slice, which would keep the whole key in memory.
     const resource = new Resource(Array.from(key.slice(0, length)).join(""));
+    this.#classify(resource);
     resource.next = first;
     this.#byHash.set(hash, resource);
     this.#tracked[pool]!++;
@@ -172,11 +220,4 @@ export class ResourceUsage {
     else this.#byHash.set(hash, resource.next);
     this.#tracked[Number(isKubernetesPrefix(prefix))]!--;
   }
-}
-
-/** FNV-1a, cut to 30 bits so that V8 never boxes it. */
-function hashOfPrefix(key: string, length: number): number {
-  let hash = 0x811c9dc5 | 0;
-  for (let i = 0; i < length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
-  return (hash ^ (hash >>> 15)) & 0x3fffffff;
 }

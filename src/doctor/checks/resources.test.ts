@@ -83,3 +83,30 @@ test("a nearly full database names its largest resources, and a nearly full pref
     ).map(({ code }) => code);
   assert.deepEqual([codes(90), codes(91)], [[], ["prefix-quota-near"]]);
 });
+
+test("where the members drop no history at the quota, doctor does not say to wait, and prints the compaction", () => {
+  const restricted = (historyBytes: number): Finding =>
+    findings(
+      1e8,
+      "etcd_ts_quota_restricted 1",
+      "etcd_ts_quota_rescue_compaction 0",
+      resource("/a/b/", 4e7, historyBytes, true),
+    )[0]!;
+  assert.deepEqual(commands(restricted(6e7)), ["etcdctl compaction --physical"]);
+  assert.deepEqual(commands(restricted(0)), ["etcdctl du /a/b/"]);
+  assert.doesNotMatch(JSON.stringify(restricted(0)), /Then wait/);
+});
+
+test("a full disk gets the compaction only for history, and the defragmentation for that or for free pages", () => {
+  const advice = (dbSizeInUse: number, historyBytes: number): string[] => {
+    const status = stateFromStatus(StatusResponse.create({ leader: 1n, dbSize: 8e7, dbSizeInUse, dbSizeQuota: 2e8 }));
+    const state = { ...status, alarms: [{ type: "NOSPACE", memberId: "1" }] };
+    const endpoint = { url: "m1", metrics: { ok: true, value: parseMetrics(resource("/a/b/", 1e6, historyBytes)) } };
+    const survey = { members: [{ id: "1", name: "m1", state, endpoint }] } as unknown as Survey;
+    const [finding] = checkAlarms(survey, () => ["etcdctl"]);
+    return commands(finding as Finding).map((command) => command.split(" ")[1]!);
+  };
+  assert.deepEqual(advice(8e7, 7e7), ["-h", "compaction", "defrag", "alarm"]);
+  assert.deepEqual(advice(1e6, 0), ["-h", "defrag", "alarm"]);
+  assert.deepEqual(advice(8e7, 0), ["-h", "alarm"]);
+});

@@ -1,5 +1,6 @@
 /** Which resources fill the database: refusals by the quota guard, growth towards the quota, and prefix quotas. */
 import { humanBytes } from "../../base/text/human-bytes.ts";
+import { changing, reading } from "../../base/text/printed-command.ts";
 import { parseObjectKey } from "../../kubernetes/object-key.ts";
 import { metricsOf, namesOf, responding, workingEndpoint } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Step } from "../finding.ts";
@@ -7,11 +8,15 @@ import { metricValue } from "../metrics.ts";
 import { prefixArgument, type ResourceSpace, resourceSpaces, storedBytes } from "../resource-metrics.ts";
 import type { RespondingMember, Survey } from "../survey.ts";
 import { culpritSteps, groupEvidence } from "./culprit-steps.ts";
+import { hasKubernetes } from "./guard-off.ts";
 
 /** As the alert rules. */
 const FORECAST_SECONDS_MIN = 6 * 3600;
 const PREFIX_QUOTA_SHARE_MAX = 0.9;
 const RESOURCES_SHOWN = 3;
+/** With less of the file as history, nobody is told to compact. */
+const HISTORY_SHARE_MIN = 0.1;
+const HIDDEN_NAMES = "(other) includes resources whose names only root may see: run doctor as root";
 
 const metric = (member: RespondingMember, name: string): number =>
   metricValue(metricsOf(member) ?? new Map(), name) ?? 0;
@@ -20,7 +25,29 @@ const resourcesOf = (member: RespondingMember): ResourceSpace[] => resourceSpace
 /** Evidence for a full database; empty if only etcd members respond. */
 export function largestResources(members: readonly RespondingMember[]): string[] {
   const all = members.map(resourcesOf).find((resources) => resources.length > 0) ?? [];
-  return all.slice(0, RESOURCES_SHOWN).map((resource) => resourceText(resource, all));
+  const largest = all.slice(0, RESOURCES_SHOWN).map((resource) => resourceText(resource, all));
+  return members.some(hidesNames) ? [...largest, HIDDEN_NAMES] : largest;
+}
+
+function hidesNames(member: RespondingMember): boolean {
+  return metric(member, "etcd_ts_resource_names_hidden") > 0;
+}
+
+/** 0 for etcd, which does not tell it. */
+export function historyBytesOf(member: RespondingMember): number {
+  return metric(member, "etcd_ts_resource_history_bytes");
+}
+
+export function holdsMuchHistory(member: RespondingMember): boolean {
+  return historyBytesOf(member) > HISTORY_SHARE_MIN * member.state.sizeBytes;
+}
+
+export function compactionStep(survey: Survey, members: readonly RespondingMember[], etcdctl: Etcdctl): Step {
+  const revision = Math.max(...members.map(({ state }) => state.revision));
+  return {
+    text: "If no client needs past revisions, discard them:",
+    command: changing`${etcdctl(workingEndpoint(survey))} compaction --physical --command-timeout=10m ${revision}`,
+  };
 }
 
 const restricting = (survey: Survey): RespondingMember[] =>
@@ -56,7 +83,10 @@ export function restriction(survey: Survey, etcdctl: Etcdctl): Finding | undefin
     .map((each) => ({ ...each, hasGrown: grown.includes(each.name), contents: survey.contents?.get(each.name) }));
   const all = resourcesOf(members[0]!);
   const names = culprits.map(({ name }) => name);
-  if (names.length === 0 || all.some(({ name }) => parseObjectKey(`${name}NAME`) !== undefined)) names.push("events");
+  const isKubernetes = hasKubernetes(survey) || all.some(({ name }) => parseObjectKey(`${name}NAME`) !== undefined);
+  const isHidden = names.length === 0 && members.some(hidesNames);
+  if (isHidden) names.push("a resource that only root may see");
+  if (names.length === 0 || isKubernetes) names.push("events");
   const disarm = disarmFirstStep(survey, etcdctl);
   const reserveText = (member: RespondingMember): string => {
     const { sizeBytes, quotaBytes = 0 } = member.state;
@@ -76,14 +106,31 @@ export function restriction(survey: Survey, etcdctl: Etcdctl): Finding | undefin
     remedy: [
       ...(disarm === undefined ? [] : [disarm]),
       ...culprits.flatMap((culprit) => culpritSteps(culprit, etcdctl(workingEndpoint(survey)))),
-      {
-        text:
-          "Then wait. Once the history is older than --rescue-compaction-retention (5 minutes by default), the members " +
-          "compact and defragment. They admit all writes when the growth is gone and their files are below the quota, " +
-          "or else below 90% of it. If the data must stay, restart them with a higher --quota-backend-bytes.",
-      },
+      ...endingSteps(survey, members, etcdctl),
     ],
   };
+}
+
+function endingSteps(survey: Survey, members: readonly RespondingMember[], etcdctl: Etcdctl): Step[] {
+  const ending =
+    "They admit all writes when the growth is gone and their files are below the quota, or else below 90% of it. " +
+    "If the data must stay, restart them with a higher --quota-backend-bytes.";
+  // Older releases lack the metric.
+  const rescues = (member: RespondingMember): boolean =>
+    metricValue(metricsOf(member) ?? new Map(), "etcd_ts_quota_rescue_compaction") !== 0;
+  if (members.some(rescues)) {
+    const retention = "Once the history is older than --rescue-compaction-retention (5 minutes by default)";
+    return [{ text: `Then wait. ${retention}, the members compact and defragment. ${ending}` }];
+  }
+  return [
+    ...(members.some(holdsMuchHistory) ? [compactionStep(survey, members, etcdctl)] : []),
+    {
+      text:
+        "Deleted and overwritten keys take space until a compaction, and here the members start none at the quota " +
+        "(--rescue-compaction=always lets them). Wait for --auto-compaction-retention if it is set, or run doctor " +
+        `again after deleting: it prints the command. The members then defragment. ${ending}`,
+    },
+  ];
 }
 
 export function forecast(survey: Survey, etcdctl: Etcdctl): Finding | undefined {
@@ -106,7 +153,7 @@ export function forecast(survey: Survey, etcdctl: Etcdctl): Finding | undefined 
     remedy: [
       {
         text: "See which keys are written, and stop their writer if that is not intended:",
-        command: [...etcdctl(workingEndpoint(survey)), "top", ...prefixArgument(resource.name)],
+        command: reading`${etcdctl(workingEndpoint(survey))} top ${prefixArgument(resource.name)} --count=5`,
       },
       { text: "Otherwise raise --quota-backend-bytes, or compact more often if it is history that grows." },
     ],

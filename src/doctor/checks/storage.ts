@@ -1,10 +1,21 @@
 /** Alarms, and the size of the databases. */
 import { DAMAGED_PREFIX } from "../../base/errors/damage-refusal.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
+import { reading } from "../../base/text/printed-command.ts";
 import { nameOf, replaceStep, responding, workingEndpoint } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import type { MemberState, RespondingMember, Survey } from "../survey.ts";
-import { disarmFirstStep, forecast, fullPrefixes, largestResources, restriction } from "./resources.ts";
+import { guardOffTexts, hasKubernetes } from "./guard-off.ts";
+import {
+  compactionStep,
+  disarmFirstStep,
+  forecast,
+  fullPrefixes,
+  historyBytesOf,
+  holdsMuchHistory,
+  largestResources,
+  restriction,
+} from "./resources.ts";
 
 /** As the alert rules. Automatic maintenance acts before these are reached. */
 const QUOTA_SHARE_MAX = 0.85;
@@ -43,15 +54,8 @@ function noSpace(survey: Survey, ids: readonly string[], etcdctl: Etcdctl): Find
   const members = responding(survey);
   const full = members.filter(({ state }) => exceedsShare(state, state.sizeBytes));
   const names = ids.map((id) => survey.members.find((member) => member.id === id)?.name || id);
-  const steps =
-    full.length > 0
-      ? shrinkSteps(survey, full, etcdctl)
-      : [
-          {
-            text: "No database is near its quota. If a disk is full, free space on it. To check, on that member's machine:",
-            command: ["df", "-h", "DATA_DIR"],
-          },
-        ];
+  const alarmed = members.filter(({ id }) => ids.includes(id));
+  const steps = full.length > 0 ? shrinkSteps(survey, full, etcdctl) : fullDiskSteps(survey, alarmed, etcdctl);
   const disarmFirst = disarmFirstStep(survey, etcdctl);
   return {
     code: "alarm-nospace",
@@ -63,6 +67,30 @@ function noSpace(survey: Survey, ids: readonly string[], etcdctl: Etcdctl): Find
         ? [...steps, disarmStep(survey, etcdctl)]
         : [disarmFirst, { text: "Then follow the other steps of quota-restricted." }],
   };
+}
+
+function fullDiskSteps(survey: Survey, members: readonly RespondingMember[], etcdctl: Etcdctl): Step[] {
+  const check = {
+    text: "No database is near its quota. If a disk is full, free space on it or enlarge it. To check, on that member's machine:",
+    command: reading`df -h DATA_DIR`,
+  };
+  const withHistory = members.filter(holdsMuchHistory);
+  const shrinkable = members.filter((member) => withHistory.includes(member) || isMostlyFree(member.state));
+  if (shrinkable.length === 0) return [check];
+  const history = withHistory.map(
+    (member) => ` ${nameOf(member)} holds ${humanBytes(historyBytesOf(member))} of history.`,
+  );
+  return [
+    check,
+    {
+      text: `If it is full and holds nothing else, shrink the database. Delete no file of the member.${history.join("")}`,
+    },
+    ...(withHistory.length > 0 ? [compactionStep(survey, withHistory, etcdctl)] : []),
+    ...defragmentSteps(shrinkable, etcdctl),
+    {
+      text: "These need a little space, for which the member deletes old WAL segments. If they fail, enlarge the disk.",
+    },
+  ];
 }
 
 function corrupt(survey: Survey, id: string, etcdctl: Etcdctl): Finding {
@@ -99,6 +127,8 @@ export function* checkSpace(survey: Survey, etcdctl: Etcdctl): Results {
   const growth = restricted ?? forecast(survey, etcdctl);
   if (growth !== undefined) yield growth;
   yield* fullPrefixes(survey, etcdctl);
+  if (hasKubernetes(survey) || full.length > 0 || growth !== undefined)
+    for (const note of guardOffTexts(survey)) yield { note };
   if (full.length > 0 && restricted === undefined)
     yield {
       code: "quota-near",
@@ -126,6 +156,10 @@ function isFragmented({ sizeBytes, sizeInUseBytes }: MemberState): boolean {
   return sizeBytes > FRAGMENTED_BYTES_MIN && sizeInUseBytes < sizeBytes * IN_USE_SHARE_MIN;
 }
 
+function isMostlyFree({ sizeBytes, sizeInUseBytes }: MemberState): boolean {
+  return sizeInUseBytes < sizeBytes * IN_USE_SHARE_MIN;
+}
+
 function sizeText(member: RespondingMember): string {
   const { sizeBytes, sizeInUseBytes, quotaBytes = 0 } = member.state;
   const quota = quotaBytes > 0 ? `, quota ${humanBytes(quotaBytes)}` : "";
@@ -134,14 +168,9 @@ function sizeText(member: RespondingMember): string {
 
 function shrinkSteps(survey: Survey, members: readonly RespondingMember[], etcdctl: Etcdctl): Step[] {
   // Nobody is told to drop history where defragmentation is enough.
-  if (members.every(({ state }) => state.sizeInUseBytes < state.sizeBytes * IN_USE_SHARE_MIN))
-    return defragmentSteps(members, etcdctl);
-  const revision = Math.max(...members.map(({ state }) => state.revision));
+  if (members.every(({ state }) => isMostlyFree(state))) return defragmentSteps(members, etcdctl);
   return [
-    {
-      text: "If no client needs past revisions, discard them:",
-      command: [...etcdctl(workingEndpoint(survey)), "compaction", "--physical", LONG_TIMEOUT, String(revision)],
-    },
+    compactionStep(survey, members, etcdctl),
     ...defragmentSteps(members, etcdctl),
     { text: "If the file stays large, delete keys or raise --quota-backend-bytes." },
   ];

@@ -1,10 +1,12 @@
 /** The alarm NOSPACE: raised by the member whose database is beyond its quota, after which the whole cluster refuses writes that need room. */
 
 import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
+import { GUARD_OFF } from "../../base/text/quota-guard-off.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { hasFreePages } from "../../core/space/space-policy.ts";
 import { AlarmAction, type AlarmMember, AlarmRequest, AlarmType } from "../../proto/generated/rpc.ts";
 import type { MemberHost } from "../member-host.ts";
+import { guardOffReason } from "../upkeep/space/guard-status.ts";
 
 /** Whether a write that may add so much would fit, asked before it is proposed. On a full disk nothing fits. */
 export function fits({ outOfSpace, state }: MemberHost, costBytes: number): boolean {
@@ -41,6 +43,9 @@ export function raiseNoSpace(member: MemberHost, then: () => void): void {
   const { alarms, quota, backend } = member.state;
   if (!alarms.isRaised(AlarmType.NOSPACE)) {
     member.logger.warn("message exceeded backend quota; raising alarm", { "quota-size-bytes": quota.bytesMax });
+    const reason = guardOffReason(member);
+    if (reason !== undefined)
+      member.logger.warn("the quota guard is off, so all writes are refused", { reason: GUARD_OFF[reason] });
     const { sizeBytes, sizeInUseBytes: inUseBytes } = backend;
     if (hasFreePages({ sizeBytes, inUseBytes }))
       member.logger.warn("the quota counts free pages; a defragmentation is needed to release them", {

@@ -1,9 +1,10 @@
 /** Metrics of the space that each resource uses, of the quota guard and of prefix quotas. etcd has none of them. */
-import type { MetricFamilies, Sample } from "../../api/http/metric-families.ts";
+import { MetricFamilies, type Sample } from "../../api/http/metric-families.ts";
 import type { PrefixQuota } from "../../core/space/prefix-quota.ts";
 import { isKubernetesPrefix } from "../../core/space/resource-prefix.ts";
 import { OTHER_RESOURCES, type Resource } from "../../core/space/resource-usage.ts";
 import type { Member } from "../member.ts";
+import { guardOffReason, mayRescueByCompaction } from "../upkeep/space/guard-status.ts";
 import { spaceUsage } from "../upkeep/space/space-usage.ts";
 
 /** The label `resource` names at most so many resources of each kind, and `(other)`. */
@@ -11,12 +12,19 @@ const LARGEST_NAMED = 20;
 const GROWING_NAMED = 5;
 const REFUSED_NAMED = 5;
 
-type Parts = Pick<Member, "clock" | "state">;
+type Parts = Pick<Member, "clock" | "config" | "state"> & { readonly isForRoot?: boolean };
 
 export function resourceFamilies(f: MetricFamilies, member: Parts): void {
   usageFamilies(f, member);
   guardFamilies(f, member);
   prefixQuotaFamilies(f, member);
+}
+
+/** The same families without hidden names, in Prometheus' format. */
+export function resourceMetricsForRoot({ clock, config, state }: Parts): string {
+  const families = new MetricFamilies();
+  resourceFamilies(families, { clock, config, state, isForRoot: true });
+  return families.text();
 }
 
 function usageFamilies(f: MetricFamilies, member: Parts): void {
@@ -46,6 +54,16 @@ function usageFamilies(f: MetricFamilies, member: Parts): void {
     "Growth of a resource's live and history bytes over the last ten minutes. Needs --auto-maintenance.",
     sums((resource) => member.state.trend.bytesPerSecond(resource, member.clock.now())),
   );
+  f.gauge(
+    "etcd_ts_resource_names_hidden",
+    "1 if (other) includes resources that are not named because authentication is enabled.",
+    () => Number(member.state.store.usage.resources().some(({ prefix }) => prefix && !mayName(member, { prefix }))),
+  );
+  f.gauge(
+    "etcd_ts_kubernetes_prefixes",
+    "Storage prefixes of Kubernetes API servers that the member has found in its keys.",
+    () => member.state.store.usage.layout.roots.size,
+  );
   // Without (other), whose sum would fall whenever a resource leaves it.
   f.counter("etcd_ts_resource_written_bytes_total", "Bytes that puts have written to a resource.", () =>
     samplesOf(namedResources(member), ({ writtenBytes }) => writtenBytes),
@@ -67,6 +85,15 @@ function guardFamilies(f: MetricFamilies, member: Parts): void {
     "etcd_ts_quota_reserve_bytes",
     "How far the database may grow beyond its quota; 0 while the quota guard is off.",
     () => member.state.admission?.guard?.reserveBytes ?? 0,
+  );
+  f.gauge("etcd_ts_quota_guard_off", "1, with the reason, while the quota guard is off. Absent otherwise.", () => {
+    const reason = guardOffReason(member);
+    return reason === undefined ? [] : [{ labels: { reason }, value: 1 }];
+  });
+  f.gauge(
+    "etcd_ts_quota_rescue_compaction",
+    "1 if --rescue-compaction lets the member drop history at the quota.",
+    () => Number(mayRescueByCompaction(member)),
   );
   f.gauge(
     "etcd_ts_quota_restricted",
@@ -145,6 +172,6 @@ function refusedResources(member: Parts): Resource[] {
 }
 
 /** /metrics needs no login, so under authentication it shows no part of a key except the resources of Kubernetes. */
-function mayName({ state }: Parts, { prefix }: Resource): boolean {
-  return prefix !== undefined && (!state.auth.enabled || isKubernetesPrefix(prefix));
+function mayName({ state, isForRoot }: Parts, { prefix }: Pick<Resource, "prefix">): boolean {
+  return prefix !== undefined && (isForRoot === true || !state.auth.enabled || isKubernetesPrefix(prefix));
 }

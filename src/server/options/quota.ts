@@ -10,7 +10,7 @@ export const QUOTA_OPTIONS = {
     kind: "enum",
     values: ["kubernetes", "always", "never"],
     default: "kubernetes",
-    help: "Whether --auto-maintenance refuses only the resources that filled the quota, instead of raising NOSPACE:\n'always', 'never', or 'kubernetes' (only if kube-apiserver's compact_rev_key exists).",
+    help: "Whether --auto-maintenance refuses only the resources that filled the quota, instead of raising NOSPACE:\n'always', 'never', or 'kubernetes' (only if the keys of a Kubernetes API server exist).",
     check: (mode: string, settings: { readonly autoMaintenance: boolean }): string | undefined =>
       mode === "always" && !settings.autoMaintenance ? "set to 'always' requires --auto-maintenance" : undefined,
   },

@@ -8,14 +8,19 @@ import { leaseMethods } from "../../api/grpc/lease.ts";
 import { lockMethods } from "../../api/grpc/lock.ts";
 import { maintenanceMethods } from "../../api/grpc/maintenance.ts";
 import { OpenStreams } from "../../api/grpc/open-streams.ts";
+import { unaryMethod } from "../../api/grpc/unary-method.ts";
 import { WatchService } from "../../api/grpc/watch.ts";
+import { utf8 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
 import type { GrpcMethod } from "../../net/transport/grpc/server-call.ts";
+import { SnapshotResponse } from "../../proto/generated/rpc.ts";
+import { RESOURCE_METRICS } from "../../proto/resource-metrics-method.ts";
 import { Authenticator } from "../auth/authenticator.ts";
 import type { PasswordHasher } from "../auth/password-hasher.ts";
 import type { TokenProvider } from "../auth/token-provider.ts";
 import type { Member } from "../member.ts";
+import { resourceMetricsForRoot } from "../monitoring/resource-families.ts";
 import type { PeerRequests } from "../peer-transport.ts";
 import { CorruptionChecker } from "../upkeep/corruption-checker.ts";
 import { loginServer, MemberAuthServer } from "./auth-server.ts";
@@ -89,6 +94,10 @@ export function memberServices(
     ...leaseMethods(gate, leases, keepAlives),
     ...clusterMethods(gate, cluster),
     ...maintenanceMethods(gate, maintenance),
+    unaryMethod(gate, { ...RESOURCE_METRICS, learnerMay: true }, (_request, identity) => {
+      gate.requireAdmin(identity);
+      return SnapshotResponse.create({ blob: utf8(resourceMetricsForRoot(member)) });
+    }),
     ...authMethods(gate, new MemberAuthServer(member, authenticator)),
     ...lockMethods(gate, local),
     ...electionMethods(gate, local),

@@ -5,6 +5,7 @@ import { autoCompactionOf } from "./auto-compaction.ts";
 import { DATA_DIR_LOOK_MS } from "./data-dir-watch.ts";
 import { type Job, periodicJob, timerJob } from "./job.ts";
 import { LEASE_TICK_MS, LeaseExpiry } from "./lease-expiry.ts";
+import { RootFinder } from "./space/root-finder.ts";
 import type { VersionKeeper } from "./version-keeper.ts";
 
 const SEGMENT_PURGE_MS = 1000;
@@ -29,5 +30,6 @@ export function memberJobs(
       ? timerJob(clock, { periodMs: config.downgradeCheckTimeMs }, () => versions.checkDowngrade())
       : undefined,
     autoCompactionOf(member),
+    new RootFinder(member),
   ];
 }

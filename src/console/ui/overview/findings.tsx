@@ -71,7 +71,11 @@ function FullCheck(): VNode {
             columns={[
               { title: "Check", cell: ({ name }) => name },
               { title: "Result", cell: ({ status }) => <Badge tone={TONES[status]}>{status}</Badge> },
-              { title: "Notes", kind: "wide", cell: ({ skipped }) => terminalText(skipped.join("; ")) },
+              {
+                title: "Notes",
+                kind: "wide",
+                cell: ({ skipped, notes = [] }) => terminalText([...notes, ...skipped].join("; ")),
+              },
             ]}
           />
         </div>

@@ -1,5 +1,6 @@
 /** Tells the quota guard what it cannot see itself (time, the disk, other members), and logs and saves its decisions. */
 import { humanBytes } from "../../../base/text/human-bytes.ts";
+import { GUARD_OFF } from "../../../base/text/quota-guard-off.ts";
 import type { GuardConditions, QuotaGuard } from "../../../core/space/quota-guard.ts";
 import type { Member } from "../../member.ts";
 import type { PeerRequests } from "../../peer-transport.ts";
@@ -79,6 +80,7 @@ export class GuardKeeper {
     const diskBytes = freeBytes - spareBytes + backend.sizeBytes - quota.bytesMax;
     if (diskBytes <= 0 && this.#conditions.diskBytes > 0)
       logger.warn("the quota guard is off: the disk has no space for a reserve above the quota", {
+        reason: GUARD_OFF.disk,
         "free-disk-size": humanBytes(freeBytes),
         "quota-size": humanBytes(quota.bytesMax),
       });
@@ -102,7 +104,10 @@ export class GuardKeeper {
     guard.conditions = this.#conditions;
     const { logger } = this.#member;
     if (hasForeignMember)
-      logger.info("the quota guard is off: these members are etcd or have not answered", { members });
+      logger.info("the quota guard is off: these members are etcd or have not answered", {
+        members,
+        reason: GUARD_OFF["etcd-member"],
+      });
     else logger.info("the quota guard is on: all members are etcd-ts");
   }
 
