@@ -1,4 +1,5 @@
-// Assigns every test file to exactly one tier: real (test/real/), long or cluster (the lists below), or quick (the rest).
+// Assigns every test file to exactly one tier: real (test/real/), long, cluster or drill (the lists
+// below), or quick (the rest).
 import { readdirSync } from "node:fs";
 import { root } from "./repository.mjs";
 
@@ -92,6 +93,9 @@ export const LONG = [
 /** Path prefixes of the tests under a real kubelet. Only `npm run test:cluster` runs them; CI does not. */
 export const CLUSTER = ["test/cluster/chart", "test/cluster/kubeadm", "test/cluster/node/"];
 
+/** Slow tests with real programs. Only `npm run test:file` runs them; CI does not. */
+export const DRILLS = ["test/real/kubernetes/quota-drill.test.ts"];
+
 /** Files that run after the others, one at a time. */
 export const ALONE = [
   // Times elections.
@@ -101,6 +105,7 @@ export const ALONE = [
 ];
 
 export function tierOf(file) {
+  if (DRILLS.includes(file)) return "drill";
   if (file.startsWith("test/real/")) return "real";
   if (CLUSTER.some((prefix) => file.startsWith(prefix))) return "cluster";
   return LONG.some((prefix) => file.startsWith(prefix)) ? "long" : "quick";
