@@ -61,7 +61,7 @@ export function disarmFirstStep(survey: Survey, etcdctl: Etcdctl): Step | undefi
     text:
       "Clear the NOSPACE alarm first: the members never clear one that etcd or an operator raised. If the reserve is " +
       "used up, they raise their own, which ends once there is room:",
-    command: [...etcdctl(workingEndpoint(survey)), "alarm", "disarm"],
+    command: changing`${etcdctl(workingEndpoint(survey))} alarm disarm`,
   };
 }
 
@@ -175,7 +175,7 @@ export function fullPrefixes(survey: Survey, etcdctl: Etcdctl): Finding[] {
         remedy: [
           {
             text: "Delete keys under it, or raise its limit on every member. See what it holds:",
-            command: [...etcdctl(workingEndpoint(survey)), "du", ...prefixArgument(prefix)],
+            command: reading`${etcdctl(workingEndpoint(survey))} du ${prefixArgument(prefix)}`,
           },
         ],
       });

@@ -1,8 +1,8 @@
 /** Alarms, and the size of the databases. */
 import { DAMAGED_PREFIX } from "../../base/errors/damage-refusal.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
-import { reading } from "../../base/text/printed-command.ts";
-import { nameOf, replaceStep, responding, workingEndpoint } from "../cluster-facts.ts";
+import { changing, reading } from "../../base/text/printed-command.ts";
+import { nameOf, replaceStep, responding, snapshotName, workingEndpoint } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import type { MemberState, RespondingMember, Survey } from "../survey.ts";
 import { guardOffTexts, hasKubernetes } from "./guard-off.ts";
@@ -21,7 +21,6 @@ import {
 const QUOTA_SHARE_MAX = 0.85;
 const IN_USE_SHARE_MIN = 0.5;
 const FRAGMENTED_BYTES_MIN = 100 << 20;
-const LONG_TIMEOUT = "--command-timeout=10m";
 
 export function* checkAlarms(survey: Survey, etcdctl: Etcdctl): Results {
   const members = responding(survey);
@@ -44,7 +43,7 @@ export function* checkAlarms(survey: Survey, etcdctl: Etcdctl): Results {
           : []),
         {
           text: "Read its log. Save its data before you stop it:",
-          command: [...etcdctl(member.endpoint.url), "snapshot", "save", "rescue.db"],
+          command: changing`${etcdctl(member.endpoint.url)} snapshot save ${snapshotName(survey, `rescue-${member.id}`)}`,
         },
       ],
     };
@@ -103,7 +102,7 @@ function corrupt(survey: Survey, id: string, etcdctl: Etcdctl): Finding {
     remedy: [
       {
         text: "Find the member whose data differs:",
-        command: [...etcdctl(workingEndpoint(survey)), "endpoint", "hashkv", "--cluster"],
+        command: reading`${etcdctl(workingEndpoint(survey))} endpoint hashkv --cluster`,
       },
       member === undefined
         ? { text: "Replace that member." }
@@ -114,7 +113,7 @@ function corrupt(survey: Survey, id: string, etcdctl: Etcdctl): Finding {
 }
 
 function disarmStep(survey: Survey, etcdctl: Etcdctl): Step {
-  return { text: "Then clear the alarms:", command: [...etcdctl(workingEndpoint(survey)), "alarm", "disarm"] };
+  return { text: "Then clear the alarms:", command: changing`${etcdctl(workingEndpoint(survey))} alarm disarm` };
 }
 
 export function* checkSpace(survey: Survey, etcdctl: Etcdctl): Results {
@@ -182,6 +181,6 @@ function defragmentSteps(members: readonly RespondingMember[], etcdctl: Etcdctl)
     .toSorted((a, b) => Number(a.state.isLeader) - Number(b.state.isLeader))
     .map((member) => ({
       text: `Defragment ${nameOf(member)} (stock etcd serves no requests meanwhile):`,
-      command: [...etcdctl(member.endpoint.url), "defrag", LONG_TIMEOUT],
+      command: changing`${etcdctl(member.endpoint.url)} defrag --command-timeout=10m`,
     }));
 }
