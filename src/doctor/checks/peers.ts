@@ -1,4 +1,5 @@
 /** Peer URLs that no longer lead to their member, and members that cannot reach each other. */
+import { changing, reading } from "../../base/text/printed-command.ts";
 import {
   isConnected,
   isServing,
@@ -28,7 +29,7 @@ export function* checkPeers(survey: Survey, etcdctl: Etcdctl): Results {
           remedy: [
             {
               text: 'Their logs give the cause and the fix under "rejected connection" and "prober detected unhealthy status". It may be a firewall, a peer certificate, or NAT. To list the peer URLs:',
-              command: [...etcdctl(workingEndpoint(survey)), "member", "list", "--consistency=s", "-w", "table"],
+              command: reading`${etcdctl(workingEndpoint(survey))} member list --consistency=s -w table`,
             },
           ],
         };
@@ -46,7 +47,7 @@ function* checkPeerUrls(survey: Survey, member: RespondingMember, etcdctl: Etcdc
       responding(survey).some(isServing)
         ? {
             text: "If it has moved, register the URL at which it listens now. Otherwise check the firewall.",
-            command: [...etcdctl(workingEndpoint(survey)), "member", "update", member.id, "--peer-urls=PEER_URL"],
+            command: changing`${etcdctl(workingEndpoint(survey))} member update ${member.id} --peer-urls=PEER_URL`,
           }
         : movedMembersStep(member.name),
     ],

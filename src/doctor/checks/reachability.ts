@@ -1,4 +1,5 @@
 /** Members and endpoints that do not respond, or respond for another cluster. */
+import { reading } from "../../base/text/printed-command.ts";
 import { connectionAdvice } from "../../net/transport/client/connection-advice.ts";
 import {
   isAvailabilityUnknown,
@@ -68,7 +69,7 @@ function silentMember(survey: Survey, member: MemberSurvey, endpoint: EndpointSu
     ? [
         {
           text: "Start it, or fix its network. Then confirm:",
-          command: [...etcdctl(workingEndpoint(survey)), "doctor"],
+          command: reading`${etcdctl(workingEndpoint(survey))} doctor`,
         },
       ]
     : finding.remedy;
@@ -121,7 +122,7 @@ function silentEndpoint(endpoint: EndpointSurvey, subject: string, etcdctl: Etcd
 }
 
 function retry(advice: string, { url }: EndpointSurvey, etcdctl: Etcdctl): Step {
-  return { text: `${advice} Then confirm:`, command: [...etcdctl(url), "endpoint", "status"] };
+  return { text: `${advice} Then confirm:`, command: reading`${etcdctl(url)} endpoint status` };
 }
 
 function foreignEndpoint(survey: Survey, { url, state }: EndpointSurvey, etcdctl: Etcdctl): Finding {
@@ -133,7 +134,7 @@ function foreignEndpoint(survey: Survey, { url, state }: EndpointSurvey, etcdctl
     remedy: [
       {
         text: "Clients that use it see other data. Stop it, or take it out of their endpoints. Its own view:",
-        command: [...etcdctl(url), "member", "list", "--consistency=s", "-w", "table"],
+        command: reading`${etcdctl(url)} member list --consistency=s -w table`,
       },
     ],
   };
@@ -158,6 +159,6 @@ function accessDenied({ url, list }: EndpointSurvey, etcdctl: Etcdctl): Finding 
     severity: "warning",
     summary: `${url} denied access, so this report is incomplete`,
     evidence: list.ok ? [] : [list.reason],
-    remedy: [{ text: "Log in as a user with the root role:", command: [...etcdctl(url), "--user=root", "doctor"] }],
+    remedy: [{ text: "Log in as a user with the root role:", command: reading`${etcdctl(url)} --user=root doctor` }],
   };
 }

@@ -2,6 +2,7 @@
  * The cause and the next step for errors whose text, which is etcd's, names neither. A hint only adds a line, so it
  * can go by the messages of the system, of TLS and of the server.
  */
+import { changing, inlineCommand } from "../../../base/text/printed-command.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
 import {
   type ConnectionFailure,
@@ -31,8 +32,9 @@ const ERROR_RULES: Rules = [
   [
     /database space exceeded/,
     "the database file has reached --quota-backend-bytes or filled its disk, and deleting keys does not shrink it. Run " +
-      "`etcdctl compaction --physical REVISION` (`etcdctl endpoint status -w json` shows the revision), " +
-      "`etcdctl defrag --cluster`, then `etcdctl alarm disarm`.",
+      inlineCommand(changing`etcdctl compaction --physical REVISION`) +
+      " (`etcdctl endpoint status -w json` shows the revision), " +
+      `${inlineCommand(changing`etcdctl defrag --cluster`)}, then ${inlineCommand(changing`etcdctl alarm disarm`)}.`,
   ],
   [
     /context deadline exceeded|etcdserver: request timed out(?!, leader transfer)/,

@@ -68,13 +68,10 @@ export class SpaceAdvice {
     this.#alarmWarningMs ??= clock.now() + ALARM_GRACE_MS;
     if (clock.now() < this.#alarmWarningMs) return;
     this.#alarmWarningMs = clock.now() + REPEAT_MS;
-    logger.warn(
-      "a NOSPACE alarm remains; make room on these members, then run etcdctl defrag and etcdctl alarm disarm",
-      {
-        members: alarms.map(
-          ({ memberID }) => `${idHex(memberID)} (${state.cluster.member(memberID)?.name ?? "no member"})`,
-        ),
-      },
-    );
+    logger.warn("a NOSPACE alarm remains; make room on these members; `etcdctl doctor` prints the steps", {
+      members: alarms.map(
+        ({ memberID }) => `${idHex(memberID)} (${state.cluster.member(memberID)?.name ?? "no member"})`,
+      ),
+    });
   }
 }
