@@ -124,6 +124,15 @@ export function identityFlags(member: MemberSurvey): string[] {
   ];
 }
 
+/** For NOSPACE. `alarm disarm` clears every alarm, and without its CORRUPT alarm a member would serve wrong data. */
+export function clearNoSpaceStep(survey: Survey, etcdctl: Etcdctl, text: string): Step {
+  if (responding(survey).some(({ state }) => state.alarms.some(({ type }) => type === "CORRUPT")))
+    return {
+      text: "Do not clear the alarm yet: that would clear CORRUPT too. Follow the steps of alarm-corrupt first.",
+    };
+  return { text, command: changing`${etcdctl(workingEndpoint(survey))} alarm disarm` };
+}
+
 /** `snapshot save` overwrites, so each report names a new file: an earlier one may be the only good copy. */
 export function snapshotName({ atMs }: Survey, subject: string): string {
   return `${subject}-${new Date(atMs).toISOString().replace(/[-:]|\.\d+/g, "")}.db`;

@@ -64,6 +64,19 @@ test("under NOSPACE and a restriction, both findings begin by clearing the alarm
   ]);
 });
 
+test("the cure for NOSPACE does not clear a CORRUPT alarm", () => {
+  const status = stateFromStatus(StatusResponse.create({ leader: 1n, dbSize: 1e8, dbSizeQuota: 1e8 }));
+  const state = { ...status, alarms: ["NOSPACE", "CORRUPT"].map((type) => ({ type, memberId: "2" })) };
+  for (const restricted of [0, 1]) {
+    const metrics = { ok: true, value: parseMetrics(`etcd_ts_quota_restricted ${restricted}`) };
+    const survey = { members: [{ name: "m1", state, endpoint: { url: "m1", metrics } }] } as unknown as Survey;
+    const disarming = [checkAlarms, checkSpace]
+      .flatMap((check) => [...check(survey, () => ["etcdctl"])])
+      .flatMap((each) => ("code" in each && commands(each).includes("etcdctl alarm disarm") ? each.code : []));
+    assert.deepEqual(disarming, ["alarm-corrupt"]);
+  }
+});
+
 test("growth is a warning when the quota is less than six hours away", () => {
   const growing = (seconds: number): string[] =>
     findings(1e7, resource("/a/b/", 1e7, 0), `etcd_ts_quota_forecast_seconds{resource="/a/b/"} ${seconds}`).map(

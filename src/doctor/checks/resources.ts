@@ -1,8 +1,9 @@
 /** Which resources fill the database: refusals by the quota guard, growth towards the quota, and prefix quotas. */
+
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { parseObjectKey } from "../../kubernetes/object-key.ts";
-import { metricsOf, namesOf, responding, workingEndpoint } from "../cluster-facts.ts";
+import { clearNoSpaceStep, metricsOf, namesOf, responding, workingEndpoint } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Step } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
 import { prefixArgument, type ResourceSpace, resourceSpaces, storedBytes } from "../resource-metrics.ts";
@@ -57,12 +58,12 @@ const restricting = (survey: Survey): RespondingMember[] =>
 export function disarmFirstStep(survey: Survey, etcdctl: Etcdctl): Step | undefined {
   const isAlarmed = responding(survey).some(({ state }) => state.alarms.some(({ type }) => type === "NOSPACE"));
   if (!isAlarmed || restricting(survey).length === 0) return undefined;
-  return {
-    text:
-      "Clear the NOSPACE alarm first: the members never clear one that etcd or an operator raised. If the reserve is " +
+  return clearNoSpaceStep(
+    survey,
+    etcdctl,
+    "Clear the NOSPACE alarm first: the members never clear one that etcd or an operator raised. If the reserve is " +
       "used up, they raise their own, which ends once there is room:",
-    command: changing`${etcdctl(workingEndpoint(survey))} alarm disarm`,
-  };
+  );
 }
 
 /** The names of the resources that a member refuses for growth that it has seen. */

@@ -2,7 +2,7 @@
 import { DAMAGED_PREFIX } from "../../base/errors/damage-refusal.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
-import { nameOf, replaceStep, responding, snapshotName, workingEndpoint } from "../cluster-facts.ts";
+import { clearNoSpaceStep, nameOf, replaceStep, responding, snapshotName, workingEndpoint } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import type { MemberState, RespondingMember, Survey } from "../survey.ts";
 import { guardOffTexts, hasKubernetes } from "./guard-off.ts";
@@ -63,7 +63,7 @@ function noSpace(survey: Survey, ids: readonly string[], etcdctl: Etcdctl): Find
     evidence: [`raised for ${names.join(", ")}`, ...members.map(sizeText), ...largestResources(full)],
     remedy:
       disarmFirst === undefined
-        ? [...steps, disarmStep(survey, etcdctl)]
+        ? [...steps, clearNoSpaceStep(survey, etcdctl, "Then clear the alarms:")]
         : [disarmFirst, { text: "Then follow the other steps of quota-restricted." }],
   };
 }
