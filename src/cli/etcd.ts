@@ -11,11 +11,11 @@ import { NodeClock } from "../io/node/clock.ts";
 import { NodeFileSystem } from "../io/node/file-system.ts";
 import { NodeRandom } from "../io/node/random.ts";
 import { MemberRemovedError } from "../net/peer/peer-error.ts";
-import { ForeignDatabaseError } from "../server/bootstrap/own-membership.ts";
 import type { ServerConfig } from "../server/config.ts";
 import { fatalDamage, foreignDatabaseStep, nextStep } from "../server/damage/next-step.ts";
 import { DiscoveryError } from "../server/discovery/join-cluster.ts";
 import { startEtcdServer } from "../server/etcd-server.ts";
+import { ForeignDatabaseError } from "../server/start/refusal.ts";
 import { dataDir } from "../storage/data-dir.ts";
 import { walExists } from "../storage/wal/wal-reader.ts";
 import { inspectDataDir } from "./config/data-dir-kind.ts";
@@ -113,13 +113,13 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
 async function endIfDamaged(
   error: unknown,
   config: ServerConfig,
-  { fileSystem, logger }: { fileSystem: FileSystem; logger: ServerLogger },
+  { logger, ...machine }: { fileSystem: FileSystem; clock: NodeClock; logger: ServerLogger },
 ): Promise<void> {
   const damage = fatalDamage(error, config);
   if (damage === undefined) return;
   logger.fatal("the member's data is damaged, and it stops", {
     error: reasonOf(error),
-    "next-step": await nextStep(damage, config, fileSystem),
+    "next-step": await nextStep(damage, config, machine),
   });
   process.exit(1);
 }

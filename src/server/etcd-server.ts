@@ -9,27 +9,17 @@ import { settlement } from "../base/settlement.ts";
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
 import { NONE } from "../core/raft/types.ts";
 import { AcceptingTurns } from "../io/accepting-turns.ts";
-import { closeAfterFailure } from "../io/closing.ts";
 import { memoryLimits } from "../io/node/memory-usage.ts";
-import { MemberRemovedError } from "../net/peer/peer-error.ts";
 import { ServingStatus } from "../proto/generated/health.ts";
 import { dataDir } from "../storage/data-dir.ts";
 import { walExists } from "../storage/wal/wal-reader.ts";
 import { SecondOpinionPolicy } from "../tls/second-opinion-policy.ts";
 import { prepareTls, type ServerTls } from "../tls/server-tls.ts";
 import { readRootPassword, requireAuth } from "./auth/required-auth.ts";
-import { RecordedRemovalError } from "./bootstrap/own-membership.ts";
 import type { ServerConfig } from "./config.ts";
 import { planInitialCluster } from "./discovery/initial-cluster.ts";
 import { MACHINE_RESOLVER } from "./discovery/name-resolver.ts";
-import type { JoinEnvironment } from "./join/join-environment.ts";
-import type { JoinPlan } from "./join/join-plan.ts";
 import { JoinPorts } from "./join/join-ports.ts";
-import { mayJoin, planStart, prepareRestart } from "./join/joining-start.ts";
-import { nodeJoinEnvironment } from "./join/node-join.ts";
-import { identityOf } from "./join/rejoin.ts";
-import { rejoinCheck } from "./join/rejoin-check.ts";
-import type { FormerIdentity } from "./join/set-aside.ts";
 import {
   clientConnectionsMax,
   type Listening,
@@ -48,10 +38,10 @@ import { warnOfStalePeerUrls } from "./peer-url-warning.ts";
 import { createPeers, peerDialer } from "./peers.ts";
 import { handOverLeadership } from "./raft/leadership-transfer.ts";
 import { nodeRepairEnvironment } from "./repair/node-repair.ts";
-import { type EtcdServer, type RepairingParts, RepairingServer } from "./repair/repairing-server.ts";
-import { SelfRepair } from "./repair/self-repair.ts";
 import { type RunningMember, runMember } from "./running-member.ts";
 import { logQuota, warnOfSizes } from "./size-warnings.ts";
+import type { LaunchPlan } from "./start/launch-plan.ts";
+import { type EtcdServer, type Life, MemberLoop } from "./start/member-loop.ts";
 import { createTransports, type Transports } from "./transports.ts";
 
 export type { EtcdServer };
@@ -77,18 +67,12 @@ export async function startEtcdServer(settings: ServerConfig, machine: Outside):
   await joinPorts.reserved();
   try {
     const config = await configAtStart(settings, hasData, outside);
-    const parts = { joinPorts, tls, connectionsMax, rootPassword };
-    if (!config.autoMaintenance) {
-      const environment = mayJoin(config) ? nodeJoinEnvironment(config, outside, tls) : undefined;
-      return await startMember(config, outside, { ...parts, environment, repairing: undefined });
-    }
     const closing = new AbortController();
-    const environment = nodeRepairEnvironment(config, outside, tls, closing.signal);
     const mayRestart = [...config.listenClientUrls, ...config.listenClientHttpUrls].every(({ port }) => port !== "0");
-    const repairing = { repair: new SelfRepair(environment), mayRestart, closing };
-    const start = (): Promise<EtcdServer> =>
-      startMember(config, outside, { ...parts, environment: mayJoin(config) ? environment : undefined, repairing });
-    return await RepairingServer.start({ ...repairing, start });
+    const launch = (plan: LaunchPlan): Promise<Life> =>
+      launchMember(plan, outside, { joinPorts, tls, connectionsMax, rootPassword });
+    const environment = nodeRepairEnvironment(config, outside, tls, closing.signal);
+    return await MemberLoop.start(environment, { ports: joinPorts, mayRestart, closing, launch });
   } catch (error) {
     joinPorts.release();
     throw error;
@@ -96,53 +80,16 @@ export async function startEtcdServer(settings: ServerConfig, machine: Outside):
 }
 
 interface StartParts {
+  readonly joinPorts: JoinPorts;
   readonly tls: ServerTls;
   readonly connectionsMax: number;
   readonly rootPassword: string | undefined;
-  /** Undefined without --auto-maintenance. */
-  readonly repairing: Omit<RepairingParts, "start"> | undefined;
 }
 
-/** `environment`: undefined if the member does not join by itself. */
-async function startMember(
-  config: MemberConfig,
-  outside: Outside,
-  parts: StartParts & { joinPorts: JoinPorts; environment: JoinEnvironment | undefined },
-): Promise<EtcdServer> {
-  const { joinPorts, environment, repairing } = parts;
-  for (;;) {
-    let former: FormerIdentity | undefined;
-    const onRemoved = (identity: FormerIdentity): void => {
-      former = identity;
-    };
-    try {
-      await repairing?.repair.beforeStart();
-      await joinPorts.reserved();
-      const join = environment && (await planStart(environment, joinPorts));
-      const ports = await joinPorts.reserved();
-      const server = await startOnPorts(join?.config ?? config, outside, { ...parts, ports, join, onRemoved });
-      joinPorts.handOver();
-      return server;
-    } catch (error) {
-      if (error instanceof RecordedRemovalError) former = error.identity;
-      joinPorts.release();
-      if (environment === undefined || former === undefined || !(await prepareRestart(environment, former)))
-        throw error;
-    }
-  }
-}
-
-async function startOnPorts(
-  config: MemberConfig,
-  outside: Outside,
-  parts: StartParts & {
-    ports: ReservedPorts;
-    join: JoinPlan | undefined;
-    /** Called if the start fails because the cluster has removed the member. */
-    onRemoved: (identity: FormerIdentity) => void;
-  },
-): Promise<EtcdServer> {
-  const { ports, tls, connectionsMax, join, repairing, rootPassword } = parts;
+async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartParts): Promise<Life> {
+  const { config, stored } = plan;
+  const { joinPorts, tls, connectionsMax, rootPassword } = parts;
+  const ports = await joinPorts.reserved();
   const { promise: ended, resolve: onEnd } = settlement<Error>();
   const peers = createPeers({ ...outside, config, dialer: peerDialer(config, outside, tls.dialPeers) });
   const tracing = startTracing(config.tracing, outside, process.env);
@@ -150,30 +97,13 @@ async function startOnPorts(
   const running = await runMember(
     config,
     { ...outside, clock: turns.clock },
-    { network: { ...peers.network, ...join?.network }, tracer: tracing?.tracer, onEnd },
+    { network: plan.network(peers.network), stored, tracer: tracing?.tracer, onEnd },
   );
   const transports = createTransports(running, peers.attach(running), {
     connectionsMax,
     onAccepted: () => turns.accepted(),
   });
-  const server = new ListeningMember({ running, ended, transports, tls, tracing });
-  // A restart may wait for a quorum without a time limit.
-  const abort = (): void => onEnd(new Error("the server is closed"));
-  repairing?.closing.signal.addEventListener("abort", abort);
-  try {
-    repairing?.closing.signal.throwIfAborted();
-    repairing?.repair.attach(running.member, repairing);
-    if (join === undefined) running.member.upkeep.add(rejoinCheck(running.member, config, undefined));
-    const joined = await join?.attach(running);
-    await server.open(ports, joined?.voting, rootPassword);
-  } catch (error) {
-    if (error instanceof MemberRemovedError) parts.onRemoved(identityOf(running.member));
-    await closeAfterFailure(server);
-    throw error;
-  } finally {
-    repairing?.closing.signal.removeEventListener("abort", abort);
-  }
-  return server;
+  return new ListeningMember({ running, ended, transports, tls, tracing }, { joinPorts, ports, rootPassword });
 }
 
 /** A member with data knows its cluster, and starts whatever is configured: that counts only when the first start was cut short. */
@@ -188,8 +118,10 @@ async function configAtStart(settings: ServerConfig, hasData: boolean, { logger 
   return memberConfig({ ...settings, initialCluster }, memoryLimits());
 }
 
+type Opening = Pick<StartParts, "joinPorts" | "rootPassword"> & { readonly ports: ReservedPorts };
+
 /** A member behind its listeners: in which order they begin and end. */
-class ListeningMember implements EtcdServer {
+class ListeningMember implements Life {
   readonly running: RunningMember;
   /** Resolves when the member has ended by itself: to what failed, or to a {@link MemberRemovedError}. */
   readonly ended: Promise<Error>;
@@ -198,17 +130,22 @@ class ListeningMember implements EtcdServer {
   readonly #transports: Transports;
   readonly #tls: ServerTls;
   readonly #tracing: Tracing | undefined;
+  readonly #opening: Opening;
   #hasEnded: boolean;
   #peerListening: readonly Listening[];
   #closing: Promise<void> | undefined;
 
-  constructor(parts: {
-    running: RunningMember;
-    ended: Promise<Error>;
-    transports: Transports;
-    tls: ServerTls;
-    tracing: Tracing | undefined;
-  }) {
+  constructor(
+    parts: {
+      running: RunningMember;
+      ended: Promise<Error>;
+      transports: Transports;
+      tls: ServerTls;
+      tracing: Tracing | undefined;
+    },
+    opening: Opening,
+  ) {
+    this.#opening = opening;
     this.running = parts.running;
     this.ended = parts.ended;
     this.clientPorts = [];
@@ -227,11 +164,8 @@ class ListeningMember implements EtcdServer {
    * Peers first, with whom the member finds its leader; clients when it is ready for them. A member that joins by
    * itself is `ready` only as a voter, since a learner would fail their requests.
    */
-  async open(
-    ports: ReservedPorts,
-    ready: Promise<void> = this.running.member.ready,
-    rootPassword?: string,
-  ): Promise<void> {
+  async open(ready: Promise<void>): Promise<void> {
+    const { joinPorts, ports, rootPassword } = this.#opening;
     const { member, corruption, health, isRestarted } = this.running;
     const { client, clientHttp, metricsHttp, peer } = this.#transports;
     const { config, logger } = member;
@@ -256,6 +190,7 @@ class ListeningMember implements EtcdServer {
     );
     const listening = await listenAll(client, config.listenClientUrls, tls.client, options);
     const httpListening = await listenAll(clientHttp, config.listenClientHttpUrls, tls.client, options);
+    joinPorts.handOver();
     this.clientPorts = listening.map(({ port }) => port);
     logger.info("ready to serve client requests");
     health.setStatus(ServingStatus.SERVING);

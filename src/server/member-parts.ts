@@ -14,8 +14,6 @@ export interface MemberNetwork {
   readonly requests: PeerRequests;
   /** Before a member without data begins: rejects when its settings do not fit. Gives the initial cluster, which a discovery service may know better. */
   verifyFirstStart(config: MemberConfig): Promise<MemberConfig["initialCluster"]>;
-  /** Whether other initial members already run the cluster that this configuration founds. */
-  isClusterRunning?(config: MemberConfig): Promise<boolean>;
   /** Asks the members of a cluster that runs already; rejects with BootstrapError. */
   joinExisting(config: MemberConfig): Promise<InitialCluster>;
   /** Called once, when the member exists: what the others send comes back through `step`. */

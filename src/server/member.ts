@@ -9,6 +9,7 @@ import { TransientSet } from "../base/collections/transient-set.ts";
 import { type EtcdError, etcdError } from "../base/errors/etcd-error.ts";
 import { type Settlement, settlement } from "../base/settlement.ts";
 import { minorVersionText } from "../base/text/semver.ts";
+import { databaseFileName } from "../codec/snap/snapshot-file.ts";
 import type { AuthStore } from "../core/auth/auth-store.ts";
 import { ResponseHeaderEncoder } from "../core/kv/response-header.ts";
 import type { RawNode } from "../core/raft/raw-node.ts";
@@ -28,7 +29,7 @@ import { ClaimedEntries } from "./apply/claimed-entries.ts";
 import { StoreEvents } from "./apply/store-events.ts";
 import type { BootstrappedRaft } from "./bootstrap/bootstrap.ts";
 import { correctMembers } from "./bootstrap/correct-members.ts";
-import { installReceivedDatabase } from "./bootstrap/database-file.ts";
+import { installReceivedDatabase } from "./bootstrap/open-data-dir.ts";
 import { failedReadJob } from "./damage/failed-read-job.ts";
 import { MemberDamage } from "./damage/member-damage.ts";
 import { scrubberJob } from "./damage/scrubber.ts";
@@ -229,6 +230,11 @@ export class Member implements MemberHost {
     return this.#loop.isReplaying;
   }
 
+  /** The last entry that the database has. After a start it may be ahead of the applied index. */
+  get consistentIndex(): number {
+    return this.#loop.consistentIndex;
+  }
+
   /** As of the applied index. */
   get confState(): ConfState {
     return this.#loop.confState;
@@ -302,7 +308,7 @@ export class Member implements MemberHost {
   async #reopen(snapshot: Snapshot): Promise<MemberState> {
     const { dirs, fileSystem } = this.#parts;
     const metadata = snapshot.metadata!;
-    await installReceivedDatabase(fileSystem, dirs, metadata.index);
+    await installReceivedDatabase(fileSystem, dirs, `${dirs.snap}/${databaseFileName(metadata.index)}`);
     const database = await openDatabase(this.#parts, false);
     try {
       correctMembers(database, { snapshot: metadata, entries: [], commit: metadata.index }, NONE);

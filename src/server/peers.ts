@@ -5,7 +5,7 @@ import { type GoUrl, urlTexts } from "../base/go/go-url.ts";
 import type { Clock } from "../io/clock.ts";
 import type { Logger } from "../io/logger.ts";
 import type { PeerDialer } from "../net/peer/dialer.ts";
-import { findBootstrappedId, isClusterRunning, joinExistingCluster } from "../net/peer/join-cluster.ts";
+import { findBootstrappedId, joinExistingCluster } from "../net/peer/join-cluster.ts";
 import { NodeDialer, type NodeDialerOptions } from "../net/peer/node-dialer.ts";
 import { PeerNetwork } from "../net/peer/peer-network.ts";
 import { PeerRequests } from "../net/peer/peer-requests.ts";
@@ -50,7 +50,6 @@ export function createPeers(options: {
         await verifyFirstStart(planned, requests);
         return discoverMembers(planned, options);
       },
-      isClusterRunning: (planned) => isClusterRunning(requests, planned, firstStartTimeoutMs(planned)),
       joinExisting: async (planned) => {
         const joined = await joinExistingCluster(requests, { ...planned, resolve: resolveHost });
         if (!joined.ok) throw new BootstrapError(joined.reason);
@@ -82,7 +81,7 @@ async function verifyFirstStart(config: MemberConfig, requests: PeerRequests): P
   if (known !== undefined) throw new BootstrapError(`member ${idHex(known)} has already been bootstrapped`);
 }
 
-function firstStartTimeoutMs(config: MemberConfig): number {
+export function firstStartTimeoutMs(config: MemberConfig): number {
   return config.electionTicks * config.heartbeatIntervalMs + 1000;
 }
 

@@ -16,9 +16,8 @@ import { type Bcrypt, lazyBcrypt, PasswordHasher } from "./auth/password-hasher.
 import type { AppliedIndex } from "./auth/simple-tokens.ts";
 import { createTokenProvider } from "./auth/token-options.ts";
 import type { ContinuousBackup } from "./backup/continuous-backup.ts";
-import { refuseEmptyStart } from "./backup/empty-start.ts";
 import { type PreparedBackup, prepareBackup } from "./backup/prepare-backup.ts";
-import { openDataDir } from "./bootstrap/open-data-dir.ts";
+import { openDataDir, type StoredData } from "./bootstrap/open-data-dir.ts";
 import { Member } from "./member.ts";
 import type { MemberConfig } from "./member-config.ts";
 import type { MemberEnvironment, Outside } from "./member-environment.ts";
@@ -26,6 +25,7 @@ import { type MemberNetwork, NO_NETWORK } from "./member-parts.ts";
 import { MemberMetrics } from "./monitoring/member-metrics.ts";
 import { readingTurns } from "./reading-turns.ts";
 import { type MemberServices, memberServices } from "./services/member-services.ts";
+import { WalMarkKeeper } from "./start/wal-mark-keeper.ts";
 import { maintenanceJobs } from "./upkeep/auto-maintenance.ts";
 import { DataDirWatch } from "./upkeep/data-dir-watch.ts";
 import { BlameFile } from "./upkeep/space/blame-file.ts";
@@ -36,6 +36,7 @@ export interface RunningMember extends MemberServices, WithSecondOpinionPolicy {
   readonly member: Member;
   /** It had a log: what it holds can be compared with what its peers hold. */
   readonly isRestarted: boolean;
+  readonly walMark: WalMarkKeeper;
   readonly passwords: PasswordHasher;
   readonly audit: AuditLog | undefined;
   readonly backup: ContinuousBackup | undefined;
@@ -51,6 +52,8 @@ export async function runMember(
   machine: Outside,
   options: {
     network?: MemberNetwork | undefined;
+    /** From `start/launch-plan.ts`. Undefined for a first start. */
+    stored?: StoredData | undefined;
     onEnd: (reason: Error) => void;
     /** Begins the spans of what the member does on its own. */
     tracer?: Tracer | undefined;
@@ -83,8 +86,8 @@ export async function runMember(
     appliedIndex: appliedIndexOf(() => member),
     readFile,
   });
-  if (config.backupRefuseEmptyStart) await refuseEmptyStart(config, machine.fileSystem, network);
-  const { database, raft, isRestarted } = await openDataDir(environment, network);
+  const { database, raft } = await openDataDir(environment, network, options.stored);
+  const isRestarted = options.stored !== undefined;
   let backup: PreparedBackup | undefined;
   let audit: AuditLog | undefined;
   try {
@@ -106,7 +109,9 @@ export async function runMember(
   }
   const services = memberServices(member, { passwords, tokens, requests: network.requests });
   const { corruption, endStreams, gate } = services;
-  member.upkeep.add(corruption);
+  const firstMark = { memberId: raft.memberId, heldIndex: 0, receivedIndex: 0, isInDoubt: false };
+  const walMark = new WalMarkKeeper({ ...machine, dirs }, member, options.stored?.mark ?? firstMark);
+  member.upkeep.add(corruption, walMark);
   if (config.autoMaintenance) {
     const alarm = new QuotaAlarm(member, environment);
     await alarm.load();
@@ -122,6 +127,7 @@ export async function runMember(
     backup: backup?.attach(member),
     member,
     isRestarted,
+    walMark,
     passwords,
     secondOpinions: machine.secondOpinions,
     stop: async () => {

@@ -7,25 +7,21 @@
  *   <data>/member/snap/*.snap.db   databases received from a leader
  *   <data>/fixtures/               certificates of --auto-tls
  *   <data>/restore.unfinished      ours: `etcdutl snapshot restore` has not come to its end
- *   <data>/bootstrap.json          ours: the new cluster that --initial-cluster-state=auto has agreed on
- *   <data>/member/backup-origin    ours: the backup history that the data continues
- *   <data>/member/quota-blame      ours: the resources that the quota guard refuses
- *   <data>/member/quota-alarm      ours: the quota, not an operator, raised this member's NOSPACE alarm
+ *
+ * Our other files are in `core/start/markers.ts`.
  */
 import { goQuote } from "../base/go/go-quote.ts";
 import { isWindows } from "../base/platform.ts";
 import { parentOf } from "../base/text/parent-path.ts";
+import { withClosing } from "../io/closing.ts";
 import { removeFilesNamed } from "../io/discard.ts";
 import { DISPLACED_SUFFIX, FileError, type FileSystem, isOutOfSpace } from "../io/file-system.ts";
 import { joinPath } from "../io/join-path.ts";
 import type { Logger } from "../io/logger.ts";
-import { BootstrapError } from "./bootstrap-error.ts";
-import { walExists } from "./wal/wal-reader.ts";
+import { BoltLockedError } from "./bolt/errors.ts";
 
 /** The file that a restore keeps in the data directory until it has succeeded (`backup/snapshot/restore-staging.ts`). */
 export const RESTORE_MARK = "restore.unfinished";
-/** See `server/join/bootstrap-record.ts`. */
-export const BOOTSTRAP_RECORD = "bootstrap.json";
 
 export interface DataDir {
   readonly root: string;
@@ -51,14 +47,13 @@ export function databasePath(dataDir: string): string {
   return joinPath(dataDir, "member", "snap", "db");
 }
 
-/** Makes the folders and proves that they can be written to. Resolves to whether a log is there. Rejects with FileError or BootstrapError. */
-export async function prepareDataDir(fileSystem: FileSystem, dirs: DataDir, logger: Logger): Promise<boolean> {
-  const haveWal = await walExists(fileSystem, dirs.wal);
-  // DIVERGES: etcd would begin an empty cluster, whose clients take all their keys for deleted.
-  if (!haveWal && (await fileSystem.stat(`${dirs.root}/${RESTORE_MARK}`)) !== undefined)
-    throw new BootstrapError(
-      `${dirs.root}/${RESTORE_MARK}: a restore has failed here, or still runs: repeat it, or empty the directory`,
-    );
+/** Makes the folders and proves that they can be written to. Rejects with FileError. */
+export async function prepareDataDir(
+  fileSystem: FileSystem,
+  dirs: DataDir,
+  logger: Logger,
+  haveWal = false,
+): Promise<void> {
   // The first start may have been cut short between making a folder and making it durable. (The folder of the log may be somebody else's work.)
   for (const path of [dirs.root, dirs.member, dirs.snap]) {
     try {
@@ -78,7 +73,13 @@ export async function prepareDataDir(fileSystem: FileSystem, dirs: DataDir, logg
   // Else it would show at the end of the segment, hours later.
   if (haveWal) await touch(fileSystem, dirs.wal);
   if (isWindows()) await recoverDisplaced(fileSystem, dirs.db);
-  return haveWal;
+}
+
+/** Rejects with BoltLockedError if a member runs in the directory. */
+export async function requireUnlocked({ fileSystem, dirs }: { fileSystem: FileSystem; dirs: DataDir }): Promise<void> {
+  if ((await fileSystem.stat(dirs.db)) === undefined) return;
+  const file = await fileSystem.open(dirs.db, "write");
+  if (!(await withClosing(file, () => file.lock({ flockOnly: true })))) throw new BoltLockedError(dirs.db);
 }
 
 /** Undoes a replacement of the database that a crash interrupted. */

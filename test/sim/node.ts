@@ -1,21 +1,24 @@
 /**
- * One simulated member over all its lives: the real server code of `runMember` on a simulated process, disk and, in a cluster, network.
+ * One simulated member over all its lives: the real `MemberLoop` and `runMember` on a simulated process, disk and, in a cluster, network.
  *
  * A life begins with {@link SimulatedNode.start} and ends with {@link SimulatedNode.kill} (power loss or kill -9), or by itself when the member
  * says that it cannot go on. The disk is what lives are connected by.
  */
 
 import { hostUrl } from "../../src/base/go/go-url.ts";
+import { settlement } from "../../src/base/settlement.ts";
 import type { LogFields, Logger } from "../../src/io/logger.ts";
 import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
 import type { Bcrypt } from "../../src/server/auth/password-hasher.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
-import type { JoinPlan } from "../../src/server/join/join-plan.ts";
 import { type MemberConfig, memberConfig } from "../../src/server/member-config.ts";
-import type { Outside } from "../../src/server/member-environment.ts";
-import type { MemberNetwork } from "../../src/server/member-parts.ts";
+import { type MemberNetwork, NO_NETWORK } from "../../src/server/member-parts.ts";
 import { handOverLeadership } from "../../src/server/raft/leadership-transfer.ts";
+import type { RepairEnvironment } from "../../src/server/repair/repair-environment.ts";
 import { type RunningMember, runMember } from "../../src/server/running-member.ts";
+import type { LaunchPlan } from "../../src/server/start/launch-plan.ts";
+import { type Life, MemberLoop } from "../../src/server/start/member-loop.ts";
+import { dataDir } from "../../src/storage/data-dir.ts";
 import type { SimulatedClock } from "./clock.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { ProcessClock, type ProcessClockOptions } from "./process-clock.ts";
@@ -119,6 +122,39 @@ export interface SimulatedNodeOptions {
   readonly clock?: ProcessClockOptions;
 }
 
+export interface StartOptions {
+  readonly network?: MemberNetwork | undefined;
+  readonly config?: Partial<MemberConfig>;
+  /**
+   * How the member reaches peers and archives while it is stopped. With it, the loop goes on when a member ends, and
+   * `onEnd` is called only when the process would exit. Without it nobody responds, and the test handles each end.
+   */
+  readonly ports?: {
+    environment(usual: RepairEnvironment): RepairEnvironment;
+    isDialed(): Promise<boolean>;
+  };
+}
+
+const unreachable = (): Promise<never> => Promise.reject(new Error("connection refused"));
+const NOBODY: Pick<RepairEnvironment, "admin" | "peers" | "hashKv" | "withPeerDatabase" | "archive" | "backup"> = {
+  admin: {
+    list: unreachable,
+    addLearner: unreachable,
+    remove: unreachable,
+    promote: unreachable,
+    requireRoot: unreachable,
+  },
+  peers: {
+    listen: async () => async () => undefined,
+    probe: async () => ({ kind: "silent", reason: "connection refused" }),
+    isCompatible: unreachable,
+  },
+  hashKv: unreachable,
+  withPeerDatabase: unreachable,
+  archive: undefined,
+  backup: undefined,
+};
+
 export class SimulatedNode {
   readonly name: string;
   readonly peerUrls: readonly string[];
@@ -145,6 +181,7 @@ export class SimulatedNode {
   /** The member was stopped and its process goes on: another one may be started there. */
   #isVacant: boolean;
   #isStopping: boolean;
+  #onMemberEnd: ((reason: Error) => void) | undefined;
 
   constructor(options: SimulatedNodeOptions) {
     const { name, world, random } = options;
@@ -200,13 +237,7 @@ export class SimulatedNode {
   }
 
   /** Starts the process. Rejects with what the member says when it refuses to start; never settles when it is killed before. */
-  async start(
-    options: {
-      network?: MemberNetwork | undefined;
-      config?: Partial<MemberConfig>;
-      planJoin?: ((config: MemberConfig, outside: Outside) => Promise<JoinPlan | undefined>) | undefined;
-    } = {},
-  ): Promise<RunningMember> {
+  async start(options: StartOptions = {}): Promise<RunningMember> {
     if (!this.#isVacant) throw new Error(`${this.name} runs already`);
     this.#isVacant = false;
     // After a crash the disk was made with the clock of the life to come.
@@ -215,37 +246,68 @@ export class SimulatedNode {
     this.process = process;
     // Else it would begin a cluster of its own.
     this.disk.isMovedAway = false;
-    this.lives++;
-    this.startedMs = this.#world.now();
     this.end = undefined;
     const config = { ...this.config, ...options.config };
     const outside = { clock: process, random: this.#random.fork(), fileSystem: this.disk, logger: this.logger };
-    const join = options.planJoin && (await options.planJoin(config, outside));
-    const running = await runMember(join?.config ?? config, outside, {
-      network: options.network && { ...options.network, ...join?.network },
-      bcrypt: TOY_BCRYPT,
-      onEnd: (reason) => {
-        if (!process.alive) return;
+    const closing = new AbortController();
+    const usual = {
+      ...outside,
+      ...NOBODY,
+      config,
+      dirs: dataDir(config.dataDir, config.walDir),
+      closed: closing.signal,
+    };
+    const environment = options.ports?.environment(usual) ?? usual;
+    const first = settlement<RunningMember>();
+    let hasStarted = false;
+    this.lives++;
+    this.startedMs = this.#world.now();
+    const exit = (reason: unknown): void => {
+      if (!hasStarted) first.reject(reason as Error);
+      if (!hasStarted || !process.alive) return;
+      this.end = reason as Error;
+      this.onEnd?.(this.end);
+    };
+    const launch = async (plan: LaunchPlan): Promise<Life> => {
+      const ended = settlement<Error>();
+      this.#onMemberEnd = (reason) => {
         this.end = reason;
-        this.onEnd?.(reason);
-      },
-    });
-    if (join !== undefined) await join.attach(running);
-    // In the order of the real server: nobody reaches the member before it has compared itself with the others.
-    if (running.isRestarted && running.member.config.features.InitialCorruptCheck)
-      await running.corruption.initialCheck();
-    if (!process.alive) return new Promise(() => undefined);
-    this.running = running;
-    this.onStart?.(running);
-    running.member.start();
-    return running;
+        if (options.ports === undefined) this.onEnd?.(reason);
+        else ended.resolve(reason);
+      };
+      const network = plan.network(options.network ?? NO_NETWORK);
+      const onEnd = (reason: Error): void => (process.alive ? this.#onMemberEnd?.(reason) : undefined);
+      if (hasStarted) [this.lives, this.startedMs, this.end] = [this.lives + 1, this.#world.now(), undefined];
+      const running = await runMember(plan.config, outside, {
+        network,
+        stored: plan.stored,
+        bcrypt: TOY_BCRYPT,
+        onEnd,
+      });
+      const open = async (ready: Promise<void>): Promise<void> => {
+        // In the order of the real server: nobody reaches the member before it has compared itself with the others.
+        if (running.isRestarted && config.features.InitialCorruptCheck) await running.corruption.initialCheck();
+        if (!process.alive) return new Promise(() => undefined);
+        this.running = running;
+        hasStarted = true;
+        this.onStart?.(running);
+        running.member.start();
+        first.resolve(running);
+        const early = await Promise.race([ready, ended.promise]);
+        if (early !== undefined) throw early;
+      };
+      return { running, ended: ended.promise, clientPorts: [], open, close: () => this.#stopMember(running) };
+    };
+    const ports = { isDialed: options.ports?.isDialed ?? (async () => false), release() {} };
+    MemberLoop.start(environment, { ports, mayRestart: options.ports !== undefined, closing, launch })
+      .then((loop) => loop.ended)
+      .then(exit, exit);
+    return await first.promise;
   }
 
   /** A peer refused this member because it is no part of the cluster any more. */
   removedByPeers(): void {
-    if (this.end !== undefined) return;
-    this.end = new MemberRemovedError();
-    this.onEnd?.(this.end);
+    if (this.end === undefined) this.#onMemberEnd?.(new MemberRemovedError());
   }
 
   /** The process is gone at once; with power loss only what was synced is sure to be on the disk of the next life. */
@@ -280,15 +342,10 @@ export class SimulatedNode {
   async stopInProcess(): Promise<void> {
     const { running, process } = this;
     this.#isStopping = true;
-    // In the order of the real server: it hands over, nobody reaches it any more, and its clients' calls are ended.
-    if (running !== undefined) await handOverLeadership(running.member);
-    if (this.process !== process) return;
-    this.running = undefined;
-    for (const end of this.calls) end();
-    this.calls.clear();
-    await new Promise<void>((resolve) => process.setTimer(DISCONNECTED_MS, resolve));
     try {
-      await running?.stop();
+      // In the order of the real server: it hands over, nobody reaches it any more, and its clients' calls are ended.
+      if (running !== undefined) await handOverLeadership(running.member);
+      if (this.process === process) await this.#stopMember(running);
     } finally {
       // Unless it was lost meanwhile, and lives again.
       if (this.process === process) {
@@ -296,6 +353,15 @@ export class SimulatedNode {
         this.#isStopping = false;
       }
     }
+  }
+
+  async #stopMember(running: RunningMember | undefined): Promise<void> {
+    const { process } = this;
+    this.running = undefined;
+    for (const end of this.calls) end();
+    this.calls.clear();
+    await new Promise<void>((resolve) => process.setTimer(DISCONNECTED_MS, resolve));
+    await running?.stop();
   }
 
   /** Stops the member gracefully; afterwards the process is gone, and the disk keeps everything. */

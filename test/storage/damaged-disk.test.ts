@@ -18,9 +18,10 @@ import { setTimeout as wait } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { damageOf } from "../../src/base/errors/damage-error.ts";
 import { EtcdClient } from "../../src/client/index.ts";
+import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeFileSystem } from "../../src/io/node/file-system.ts";
-import { ForeignDatabaseError } from "../../src/server/bootstrap/own-membership.ts";
 import { foreignDatabaseStep, nextStep } from "../../src/server/damage/next-step.ts";
+import { ForeignDatabaseError } from "../../src/server/start/refusal.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { withoutChecksums } from "../support/page-checksums.ts";
@@ -71,7 +72,7 @@ async function stoppedMember(t: { after(end: () => unknown): void }, snapshotCou
     async commands(): Promise<string[]> {
       const damage = damageOf(await cluster.startMember(0).catch((error: unknown) => error));
       assert.ok(damage !== undefined, "the start is refused for damage");
-      const step = await nextStep(damage, config, new NodeFileSystem());
+      const step = await nextStep(damage, config, { fileSystem: new NodeFileSystem(), clock: new NodeClock() });
       return [...step.matchAll(/`([^`]+)`/g)].map(([, command]) => command!);
     },
     async valueAfterStart(directory: string): Promise<string | undefined> {

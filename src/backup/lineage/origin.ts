@@ -3,7 +3,7 @@
  * archive, so the member that begins the next history carries this knowledge there. etcd ignores the file.
  */
 import type { FileSystem } from "../../io/file-system.ts";
-import { readSmallFile, writeSmallFile } from "../../storage/small-file.ts";
+import { readMarker, writeMarker } from "../../storage/marker-file.ts";
 import type { Point } from "../archive/object-names.ts";
 import type { Parent } from "./note.ts";
 
@@ -31,17 +31,16 @@ export type Origin =
   /** The member has found its own log in this history. */
   | { readonly kind: "history"; readonly history: string };
 
-function pathOf(dataDir: string): string {
-  return `${dataDir}/member/backup-origin`;
-}
-
 export function saveOrigin(fileSystem: FileSystem, dataDir: string, origin: Origin): Promise<void> {
-  return writeSmallFile(fileSystem, pathOf(dataDir), JSON.stringify(origin));
+  return writeMarker({ fileSystem, dirs: { root: dataDir } }, "origin", JSON.stringify(origin));
 }
 
 /** A damaged file counts as none, which leads to a warning or a refusal but never to a certain claim. */
 export async function loadOrigin(fileSystem: FileSystem, dataDir: string): Promise<Origin | undefined> {
-  const text = await readSmallFile(fileSystem, pathOf(dataDir));
+  return parseOrigin((await readMarker({ fileSystem, dirs: { root: dataDir } }, "origin")).value);
+}
+
+export function parseOrigin(text: string | undefined): Origin | undefined {
   try {
     const origin = JSON.parse(text ?? "null") as Origin | null;
     return origin !== null && isWellFormed(origin) ? origin : undefined;

@@ -9,33 +9,27 @@
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
-import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
-import { loadAlarms } from "../../core/alarm/alarm-store.ts";
-import { type ConsistentIndex, loadConsistentIndex } from "../../core/apply/consistent-index.ts";
+import type { ConsistentIndex } from "../../core/apply/consistent-index.ts";
 import type { Member } from "../../core/membership/member.ts";
-import { loadMembers } from "../../core/membership/membership-store.ts";
-import { closeAfterFailure, withClosing } from "../../io/closing.ts";
-import type { FileSystem } from "../../io/file-system.ts";
+import type { DatabaseFacts } from "../../core/start/facts.ts";
+import { LOST } from "../../core/start/markers.ts";
+import { closeAfterFailure } from "../../io/closing.ts";
 import { joinPath } from "../../io/join-path.ts";
-import { isUnreadable } from "../../io/uncached.ts";
-import { Metadata } from "../../proto/generated/etcdserver.ts";
 import type { Entry } from "../../proto/generated/raft.ts";
-import { AlarmType } from "../../proto/generated/rpc.ts";
-import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
-import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { type DataDir, dataDir } from "../../storage/data-dir.ts";
-import { newestSnapshotEntry } from "../../storage/wal/newest-snapshot.ts";
-import { problemText } from "../../storage/wal/wal-problem.ts";
-import { readWal, selectSegments, type WalContents, type WalStart } from "../../storage/wal/wal-reader.ts";
-import { historyOfOrigin, loadOrigin } from "../lineage/origin.ts";
+import { selectSegments, type WalContents, type WalStart } from "../../storage/wal/wal-reader.ts";
+import { historyOfOrigin, parseOrigin } from "../lineage/origin.ts";
 import type { EntryCheck } from "../salvage/damaged-database.ts";
 import { LogRuns } from "../salvage/log-runs.ts";
 import type { LossReport } from "../salvage/loss-report.ts";
 import { type Rebuilt, rebuildDatabase } from "../salvage/rebuilt-database.ts";
 import type { Scratch } from "../salvage/scratch.ts";
+import { surveyDatabase } from "../survey/database-survey.ts";
+import { ownerOf } from "../survey/log-survey.ts";
+import { type Survey, surveyDataDir } from "../survey/survey.ts";
 import { storageFailure, type ToolEnvironment } from "../tool-environment.ts";
-import { membersAfter, withAddedMembers } from "./log-members.ts";
+import { withAddedMembers } from "./log-members.ts";
 
 export interface StoppedMemberOptions {
   /** The member's `--wal-dir`, if it had one. */
@@ -91,7 +85,6 @@ type Database = Pick<MemberFiles, "databasePath" | "applied" | "members" | "corr
 type Log = WalContents & { readonly start: WalStart };
 
 const NOTHING_LEFT = "nothing in it can be salvaged: leave it out. If its member had a --wal-dir, give that too.";
-const LOG_START: WalStart = { index: 0, term: 0 };
 
 /**
  * A damaged database is rebuilt, or else salvaged: the caller must look at `loss`. Throws ToolError if the directory is
@@ -114,8 +107,9 @@ export async function openStoppedMember(
   try {
     if (!(await file.lock({ shared: true })))
       throw new ToolError(`data directory ${goQuote(directory)} is in use: stop its member first`);
-    const history = historyOfOrigin(await loadOrigin(fileSystem, dirs.root));
-    return { ...(await readFiles(environment, dirs, options)), history, close: () => file.close() };
+    const survey = await surveyDataDir({ ...environment, dirs }, { ...options, isThorough: true });
+    const history = historyOfOrigin(parseOrigin(survey.markers.origin.value));
+    return { ...(await readFiles(environment, survey, options)), history, close: () => file.close() };
   } catch (error) {
     await closeAfterFailure(file);
     const failure = storageFailure(error);
@@ -125,54 +119,52 @@ export async function openStoppedMember(
   }
 }
 
-async function readFiles(environment: Environment, dirs: DataDir, options: StoppedMemberOptions): Promise<MemberFiles> {
+async function readFiles(
+  environment: Environment,
+  survey: Survey,
+  options: StoppedMemberOptions,
+): Promise<MemberFiles> {
   const { fileSystem } = environment;
-  const log = await readLog(fileSystem, dirs.wal).catch((error: unknown) =>
-    isUnreadable(error) ? error.message : Promise.reject(error),
-  );
-  let database = await orDamage(environment, dirs.db, options);
-  if (typeof log !== "string" && ("damage" in database || database.applied.index < log.start.index)) {
-    const received = `${dirs.snap}/${databaseFileName(log.start.index)}`;
-    if ((await fileSystem.stat(received)) !== undefined) {
-      const other = await orDamage(environment, received, options);
-      if (!("damage" in other) || !("damage" in database)) database = other;
-    }
-  }
-  const logProblem = typeof log === "string" ? log : undefined;
-  if (typeof log !== "string" && !("damage" in database) && database.applied.index >= log.start.index) {
-    const { applied, tail } = splitLog(log, database.applied);
-    const files = filesOf(dirs, { ...database, applied }, { entries: tail, commitIndex: log.hardState?.commit ?? 0 });
+  const { dirs, readLog, log, database: facts, markers } = survey;
+  const logProblem = log.state === "absent" ? `wal: ${dirs.wal}: no segment file` : log.problem;
+  const missing = facts.state === "absent" ? `${dirs.db}: the file is missing` : undefined;
+  const damage = facts.problem ?? missing;
+  const mark = markers.walMark.value;
+  const isOwnMark = mark !== undefined && mark.memberId === (log.owner ?? mark).memberId && !log.isRestored;
+  const markedIndex = isOwnMark && mark.heldIndex !== LOST ? mark.heldIndex : 0;
+  let database: Database = databaseOf(facts);
+  if (readLog !== undefined && damage === undefined && facts.index >= log.snapshot.index) {
+    const { applied, tail } = splitLog({ ...readLog.contents, start: readLog.start }, database.applied);
+    const files = filesOf(dirs, { ...database, applied }, { entries: tail, commitIndex: log.commit });
     const runs = await LogRuns.read(fileSystem, dirs.wal, {
       fromIndex: options.keepsLog ? 0 : files.last.index,
       dropsData: true,
     });
     // Otherwise the log only seemed to end: zeros in its middle look like a torn write.
-    if (runs.commitIndex <= files.last.index) return { ...files, identity: identityOf(log.metadata), log: runs };
+    if (Math.max(runs.commitIndex, markedIndex) <= files.last.index)
+      return { ...files, identity: log.owner, log: runs };
   }
   const runs = await LogRuns.read(fileSystem, dirs.wal);
-  const logEnd = typeof log === "string" ? runs.lastIndex : log.start.index + log.entries.length;
-  if (typeof log !== "string") runs.endAt(logEnd);
+  const logEnd = readLog === undefined ? runs.lastIndex : log.lastIndex;
+  if (readLog !== undefined) runs.endAt(logEnd);
   let rebuilt: Rebuilt | undefined;
-  const damage = "damage" in database ? database.damage.message : undefined;
-  if ("damage" in database) {
+  if (damage !== undefined) {
     const path = await options.scratch();
-    rebuilt = await rebuildDatabase({ environment, log: runs, path }, { ...options, path: database.path });
-    if (rebuilt === undefined) throw database.damage;
+    const damaged = { ...options, path: facts.problem === undefined ? undefined : facts.path };
+    rebuilt = await rebuildDatabase({ environment, log: runs, path }, damaged);
+    if (rebuilt === undefined)
+      throw new ToolError(`cannot read ${goQuote(dirs.root)}: ${damage}`).withHint(NOTHING_LEFT);
     database = await readDatabase(environment, path);
-    if (database.members.length === 0) {
-      const first = runs.tailAfter(LOG_START)?.entries ?? [];
-      database = { ...database, members: membersAfter(first.slice(0, database.applied.index)) };
-    }
   }
   const tail = runs.tailAfter(database.applied);
   const entries = rebuilt?.entries ?? tail?.entries ?? [];
   const files = filesOf(dirs, database, { entries, commitIndex: tail?.commitIndex ?? 0 });
-  const knownIndex = Math.max(logEnd, runs.commitIndex, rebuilt?.appliedIndex ?? 0);
+  const knownIndex = Math.max(logEnd, runs.commitIndex, rebuilt?.appliedIndex ?? 0, markedIndex);
   const gap = `the data ends at entry ${files.last.index}, but the member had reached entry ${knownIndex}`;
   const isShort = files.last.index < knownIndex;
   return {
     ...files,
-    identity: runs.metadata && identityOf(runs.metadata),
+    identity: runs.metadata && ownerOf(runs.metadata),
     log: runs,
     knownIndex,
     logProblem: isShort ? (logProblem ?? gap) : tail?.endsLog ? undefined : logProblem,
@@ -201,26 +193,6 @@ function filesOf(
   };
 }
 
-function identityOf(metadata: Uint8Array): MemberFiles["identity"] {
-  const { nodeID: memberId, clusterID: clusterId } = Metadata.decode(metadata);
-  return { memberId, clusterId };
-}
-
-async function orDamage(
-  environment: Environment,
-  path: string,
-  { entryCheck }: StoppedMemberOptions,
-): Promise<Database | { readonly damage: Error; readonly path: string | undefined }> {
-  if ((await environment.fileSystem.stat(path)) === undefined)
-    return { damage: new BoltDamagedError(path, -1, -1, "the file is missing"), path: undefined };
-  try {
-    return await readDatabase(environment, path, entryCheck?.(path));
-  } catch (error) {
-    if (error instanceof BoltDamagedError || isUnreadable(error)) return { damage: error, path };
-    throw error;
-  }
-}
-
 function splitLog(log: Log, stored: ConsistentIndex): { applied: ConsistentIndex; tail: Entry[] } {
   const count = stored.index - log.start.index;
   const loggedTerm = count === 0 ? log.start.term : (log.entries[count - 1]?.term ?? 0);
@@ -230,28 +202,13 @@ function splitLog(log: Log, stored: ConsistentIndex): { applied: ConsistentIndex
   return { applied, tail: loggedTerm < stored.term ? [] : log.entries.slice(count) };
 }
 
-export async function readDatabase(
-  { fileSystem, clock }: Environment,
-  path: string,
-  visit?: EntryVisitor,
-): Promise<Database> {
-  const database = await OfflineBolt.open({ fileSystem, clock, path, lock: false, ...(visit && { visit }) });
-  return await withClosing(database, async () => ({
-    databasePath: path,
-    applied: loadConsistentIndex(database.reader),
-    members: [...loadMembers(database.reader).values()],
-    corruptIds: loadAlarms(database.reader).flatMap(({ alarm, memberID }) =>
-      alarm === AlarmType.CORRUPT ? memberID : [],
-    ),
-  }));
+/** Throws BoltDamagedError. */
+export async function readDatabase(environment: Environment, path: string): Promise<Database> {
+  const facts = await surveyDatabase(environment, path, { isThorough: true });
+  if (facts.state !== "intact") throw new BoltDamagedError(path, -1, -1, facts.problem ?? "the file is empty");
+  return databaseOf(facts);
 }
 
-/** The WAL after its newest snapshot record, or the reason why it is unreadable. A torn last write is ignored. */
-async function readLog(fileSystem: FileSystem, directory: string): Promise<Log | string> {
-  const newest = await newestSnapshotEntry(fileSystem, directory, LOG_START);
-  if (!newest.ok) return problemText(newest.problem);
-  const start = newest.snapshot ?? LOG_START;
-  if (newest.tail !== undefined) return { ...newest.tail.collector.contents(), start };
-  const read = await readWal(fileSystem, directory, start);
-  return read.ok ? { ...read.contents, start } : problemText(read.problem);
+function databaseOf({ path, index, term, members, corruptIds }: DatabaseFacts): Database {
+  return { databasePath: path, applied: { index, term }, members, corruptIds };
 }

@@ -1,10 +1,11 @@
 /** Compares a stopped member's damaged files with the state that a restore would give it. It runs in the backup worker. */
 import { lastUnshippedWrite } from "../../core/repair/unshipped-writes.ts";
 import type { FileSystem } from "../../io/file-system.ts";
+import { NodeClock } from "../../io/node/clock.ts";
 import type { DataDir } from "../../storage/data-dir.ts";
 import { loadOrigin } from "../lineage/origin.ts";
-import { DamagedDatabase } from "../salvage/damaged-database.ts";
 import { LogRuns } from "../salvage/log-runs.ts";
+import { surveyDatabase } from "../survey/database-survey.ts";
 
 /** What the files hold and the restore point (`restore-point.ts`) lacks; undefined if nothing. Rejects with FileError. */
 export async function restoreLoss(fileSystem: FileSystem, dirs: DataDir, point: string): Promise<string | undefined> {
@@ -14,21 +15,14 @@ export async function restoreLoss(fileSystem: FileSystem, dirs: DataDir, point: 
   const isOwn = origin?.kind === "history" && origin.history === history;
   const shippedIndex = isOwn ? Number(index) : 0;
   const { runs } = await LogRuns.read(fileSystem, dirs.wal, { fromIndex: shippedIndex });
+  // The database may be damaged as well, and `etcdutl recover` can still use most of it.
+  const database = await surveyDatabase({ fileSystem, clock: new NodeClock() }, dirs.db, { isThorough: false });
   const files = {
-    appliedIndex: await appliedIndexOf(fileSystem, dirs.db),
+    appliedIndex: database.index,
     entries: runs.flatMap((run) => run.entries),
   };
   const last = lastUnshippedWrite(files, shippedIndex);
   if (last === undefined) return undefined;
   const backup = isOwn ? `ends with entry ${shippedIndex}` : "is not known to come from them";
   return `its files hold writes up to entry ${last}, and the backup ${backup}`;
-}
-
-/** The database may be damaged as well, and `etcdutl recover` can still use most of it. */
-async function appliedIndexOf(fileSystem: FileSystem, path: string): Promise<number> {
-  if (((await fileSystem.stat(path))?.size ?? 0) === 0) return 0;
-  return await DamagedDatabase.with(fileSystem, { path }, async (database) => {
-    for (const { applied } of database.transactions()) if (applied.index > 0) return applied.index;
-    return 0;
-  });
 }

@@ -2,20 +2,23 @@
  * Offline replay: applies committed Raft entries to a copy of a database, through the server's own applier.
  *
  * Only the log decides the result. Leases never expire, and there is no quota or request size limit. Alarm entries are
- * applied, because they made the cluster refuse writes. Membership changes are skipped: a restore replaces the members.
+ * applied, because they made the cluster refuse writes. Membership changes are skipped unless the result is for the
+ * same cluster: a restore replaces the members.
  */
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { AlarmStore } from "../../core/alarm/alarm-store.ts";
 import { Applier } from "../../core/apply/applier.ts";
-import { loadConsistentIndex, saveConsistentIndex } from "../../core/apply/consistent-index.ts";
+import { loadConsistentIndex, saveConfState, saveConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { BackendQuota } from "../../core/apply/quota-cost.ts";
 import { RaftRequestReader, RequestField } from "../../core/apply/raft-request.ts";
+import { translateV2Request } from "../../core/apply/v2-request.ts";
 import { AuthStore, type TokenKeeper } from "../../core/auth/auth-store.ts";
 import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import type { Lease } from "../../core/lease/lease.ts";
 import { Lessor } from "../../core/lease/lessor.ts";
 import { RaftCluster } from "../../core/membership/cluster.ts";
+import { confStateOf } from "../../core/membership/conf-state-json.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { type CompactionJob, CompactionStep } from "../../core/mvcc/compaction.ts";
 import { readCompactionMarks, writeScheduledCompact } from "../../core/mvcc/compaction-marks.ts";
@@ -25,6 +28,7 @@ import { StoreRestore } from "../../core/mvcc/store-restore.ts";
 import { type Entry, EntryType } from "../../core/raft/types.ts";
 import { inTurns } from "../../io/clock.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
+import { ConfChange } from "../../proto/generated/raft.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
 import { crc32c } from "../../storage/crc32c.ts";
@@ -38,6 +42,8 @@ const KEYS_PER_STEP = 10_000;
 export interface ReplayOptions {
   /** Keeps the key history that the replayed compactions would delete. */
   readonly skipCompactions?: boolean | undefined;
+  /** Applies membership changes too, under this --max-learners. The database must have the members of its index. */
+  readonly learnersMax?: number | undefined;
 }
 
 /** The minimum TTL depends on the election timeout, so it can change within one log. */
@@ -57,6 +63,8 @@ export class ReplayedDatabase {
   readonly #applier: Applier;
   readonly #request: RaftRequestReader;
   readonly #skipCompactions: boolean;
+  /** Undefined if membership changes are skipped. */
+  readonly #cluster: RaftCluster | undefined;
   #index: number;
   #term: number;
   #uncommittedBytes = 0;
@@ -67,7 +75,7 @@ export class ReplayedDatabase {
     options: ReplayOptions,
   ) {
     const { index, term } = loadConsistentIndex(backend);
-    const cluster = new RaftCluster({ localId: 0n, clusterId: 0n, backend, learnersMax: 0 });
+    const cluster = new RaftCluster({ localId: 0n, clusterId: 0n, backend, learnersMax: options.learnersMax ?? 0 });
     cluster.recover();
     this.backend = backend;
     this.store = store;
@@ -85,6 +93,7 @@ export class ReplayedDatabase {
     });
     this.#request = new RaftRequestReader();
     this.#skipCompactions = options.skipCompactions === true;
+    this.#cluster = options.learnersMax === undefined ? undefined : cluster;
     this.#index = index;
     this.#term = term;
     backend.endBatch();
@@ -157,15 +166,28 @@ export class ReplayedDatabase {
     }
   }
 
-  #applyEntry({ type, data, index }: Entry): CompactionJob | undefined {
-    if (type !== EntryType.EntryNormal || data.length === 0) return undefined;
+  #applyEntry(entry: Entry): CompactionJob | undefined {
+    const { type, index } = entry;
+    if (type === EntryType.EntryConfChange) this.#changeMembers(ConfChange.decode(entry.data));
+    if (type !== EntryType.EntryNormal || entry.data.length === 0) return undefined;
     const request = this.#request;
-    request.read(data);
-    if (request.isV2 || request.field === RequestField.ClusterMemberAttrSet) return undefined;
+    request.read(entry.data);
+    if (this.#cluster === undefined && (request.isV2 || request.field === RequestField.ClusterMemberAttrSet))
+      return undefined;
+    const data = request.isV2 ? translateV2Request(request, entry.data) : entry.data;
+    if (data === undefined) return undefined;
+    if (data !== entry.data) request.read(data);
     for (;;) {
       const result = this.#applier.apply(request, data, false, { index, nowMs: 0 });
       if (!result.goesOn) return result.compaction;
     }
+  }
+
+  #changeMembers(change: ConfChange): void {
+    const cluster = this.#cluster;
+    if (cluster === undefined || cluster.refuse(change) !== undefined) return;
+    cluster.apply(change);
+    saveConfState(this.backend, confStateOf(cluster.members()));
   }
 
   async #compact(job: CompactionJob): Promise<void> {

@@ -7,8 +7,9 @@ import { KeyValueReader } from "../../core/mvcc/key-value.ts";
 import { isRevisionKey, isTombstoneKey, mainOf } from "../../core/mvcc/revision-key.ts";
 import { StoredEntry } from "../../core/mvcc/stored-entry.ts";
 import { withClosing } from "../../io/closing.ts";
-import type { FileSystem } from "../../io/file-system.ts";
+import type { File, FileSystem } from "../../io/file-system.ts";
 import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
+import { DEFAULT_PAGE_BYTES } from "../../storage/bolt/empty-database.ts";
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
 import {
   type BucketParts,
@@ -36,13 +37,21 @@ type Roots = ReadonlyMap<string, TreeRoot>;
 
 export class DamagedDatabase {
   readonly hasChecksums: boolean;
+  readonly metas: SalvageReader["metas"];
+  readonly pageSize: number;
   readonly #reader: SalvageReader;
   readonly #check: EntryVisitor | undefined;
 
   private constructor(reader: SalvageReader, check: EntryVisitor | undefined) {
     this.hasChecksums = reader.hasChecksums;
+    this.metas = reader.metas;
+    this.pageSize = reader.metas[0]?.pageSize ?? DEFAULT_PAGE_BYTES;
     this.#reader = reader;
     this.#check = check;
+  }
+
+  static of(file: File, fileBytes: number, entryCheck: EntryCheck | undefined): DamagedDatabase {
+    return new DamagedDatabase(new SalvageReader(file, fileBytes), entryCheck?.(file.path));
   }
 
   static async with<T>(
@@ -51,13 +60,11 @@ export class DamagedDatabase {
     use: (database: DamagedDatabase) => Promise<T>,
   ): Promise<T> {
     const file = await fileSystem.open(path, "read");
-    return await withClosing(file, async () =>
-      use(new DamagedDatabase(new SalvageReader(file, await file.size()), entryCheck?.(path))),
-    );
+    return await withClosing(file, async () => use(DamagedDatabase.of(file, await file.size(), entryCheck)));
   }
 
-  /** Newest first. There is always one: the last is put together from unlinked pages. */
-  *transactions(): Generator<Transaction, void, void> {
+  /** Newest first. There is always one: the last is put together from unlinked pages. `names`: the buckets to read. */
+  *transactions(names: readonly Bucket[] = Object.values(Bucket)): Generator<Transaction, void, void> {
     const { metas } = this.#reader;
     for (const [at, { root, rootChecksum: checksum }] of metas.entries()) {
       const parts = this.#reader.walk({ root, checksum, inline: undefined }, isRootLeaf);
@@ -65,9 +72,9 @@ export class DamagedDatabase {
       const roots = new Map([...pagesOf(parts)].flatMap((page) => [...bucketsIn(page, checksum !== undefined)!]));
       // The pages of the transaction before may have been reused, which only checksums show.
       const isConsistent = at === 0 || checksum !== undefined;
-      yield { ...this.#read(roots, []), isNewest: at === 0 && metas.length === 2, isConsistent };
+      yield { ...this.#read(names, roots, []), isNewest: at === 0 && metas.length === 2, isConsistent };
     }
-    yield this.#fromUnlinkedRoots();
+    yield this.#fromUnlinkedRoots(names);
   }
 
   /** Every intact leaf that holds revisions, in use or not. */
@@ -75,7 +82,7 @@ export class DamagedDatabase {
     return this.#reader.allLeaves(holdsRevisions);
   }
 
-  #fromUnlinkedRoots(): Transaction {
+  #fromUnlinkedRoots(names: readonly Bucket[]): Transaction {
     const found = [...pagesOf(this.#reader.allLeaves(isRootLeaf))].map((page) => {
       const roots = bucketsIn(page, this.hasChecksums)!;
       const small = [Bucket.Meta, Bucket.Auth].map((name) => [name, this.#walk(name, roots, [])] as const);
@@ -86,11 +93,11 @@ export class DamagedDatabase {
     const roots = new Map(found.flatMap((each) => [...each.roots]));
     if (!this.hasChecksums) roots.delete(Bucket.Key);
     const isConsistent = this.hasChecksums && Object.values(Bucket).every((name) => found.at(-1)?.roots.has(name));
-    return { ...this.#read(roots, [WHOLE_RANGE]), isNewest: false, isConsistent };
+    return { ...this.#read(names, roots, [WHOLE_RANGE]), isNewest: false, isConsistent };
   }
 
-  #read(roots: Roots, ifAbsent: BucketParts): Pick<Transaction, "buckets" | "applied"> {
-    const buckets = new Map(Object.values(Bucket).map((name) => [name, this.#walk(name, roots, ifAbsent)]));
+  #read(names: readonly Bucket[], roots: Roots, ifAbsent: BucketParts): Pick<Transaction, "buckets" | "applied"> {
+    const buckets = new Map(names.map((name) => [name, this.#walk(name, roots, ifAbsent)]));
     return { buckets, applied: loadConsistentIndex(readerOf(buckets)) };
   }
 
@@ -113,6 +120,11 @@ export class DamagedDatabase {
 
 export function isWhole({ buckets, isConsistent }: Transaction): boolean {
   return isConsistent && [...buckets.values()].every((parts) => !parts.some(isHole));
+}
+
+/** Those that have data and no hole, newest first. */
+export function* wholeTransactions(database: DamagedDatabase): Generator<Transaction, void, void> {
+  for (const each of database.transactions()) if (isWhole(each) && each.applied.index > 0) yield each;
 }
 
 export function* pagesOf(parts: BucketParts): Generator<NodePage, void, void> {

@@ -45,7 +45,7 @@ export async function replayFromStart(
   const tail = log.isRestored ? undefined : log.tailAfter(START);
   if (tail === undefined) return false;
   await environment.fileSystem.remove(path);
-  const database = await ReplayedDatabase.open(environment, path);
+  const database = await ReplayedDatabase.open(environment, path, { learnersMax: Number.POSITIVE_INFINITY });
   return await withClosing(database, async () => {
     const applied = left?.transaction.applied.index ?? 0;
     await database.apply(tail.entries.slice(0, Math.max(tail.commitIndex, tail.endsLog ? applied : 0)));

@@ -3,7 +3,7 @@ import { utf8 } from "../../base/bytes.ts";
 import { uint64Bytes } from "../../base/uint64.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import type { Entry } from "../../proto/generated/raft.ts";
-import { DamagedDatabase, type EntryCheck, isWhole, type Transaction } from "./damaged-database.ts";
+import { DamagedDatabase, type EntryCheck, type Transaction, wholeTransactions } from "./damaged-database.ts";
 import { copyTransaction, fillHoles, type Rebuild, replayFromStart } from "./exact-rebuild.ts";
 import { type LossReport, NO_LOSS } from "./loss-report.ts";
 import { safeEntries } from "./safe-entries.ts";
@@ -62,8 +62,8 @@ async function fromPages(rebuild: Rebuild, database: DamagedDatabase): Promise<R
   // The log has checksums, so it goes before the pages of a database that has none.
   const fromStart = (): Promise<boolean> => replayFromStart(rebuild, { transaction, hasChecksums });
   if (reaches({ index: 0, term: 0 }) && (await fromStart())) return { method: FROM_START, appliedIndex };
-  for (const each of database.transactions()) {
-    if (!isWhole(each) || each.applied.index === 0 || !(each.isNewest || reaches(each.applied))) continue;
+  for (const each of wholeTransactions(database)) {
+    if (!each.isNewest && !reaches(each.applied)) continue;
     await copyTransaction(rebuild, each);
     return { method: `rebuilt from its intact transaction of entry ${each.applied.index} and the WAL`, appliedIndex };
   }

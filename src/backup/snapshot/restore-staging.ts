@@ -11,11 +11,12 @@
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { parentOf } from "../../base/text/parent-path.ts";
+import { MARKERS } from "../../core/start/markers.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
 import { LOCK_FILE_PREFIX } from "../../io/node/file-lock.ts";
-import { BOOTSTRAP_RECORD, makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
+import { makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
 
 const DATABASE = "restore.db";
 
@@ -30,7 +31,7 @@ export async function requireVacant(fileSystem: FileSystem, dataDir: string): Pr
   if (found === undefined) return;
   const refusal = new ToolError(`data-dir ${goQuote(dataDir)} not empty or could not be read`);
   if (!found.isDirectory) throw refusal.withHint("it is a file. --data-dir names the directory to create.");
-  const names = (await listContents(fileSystem, dataDir)).filter((name) => !name.startsWith(BOOTSTRAP_RECORD));
+  const names = (await listContents(fileSystem, dataDir)).filter((name) => !name.startsWith(MARKERS.bootstrap.path));
   const isStaged = (name: string): boolean =>
     name === RESTORE_MARK || name === DATABASE || name.startsWith(LOCK_FILE_PREFIX);
   if (names.length === 0 || (names.includes(RESTORE_MARK) && names.every(isStaged))) return;

@@ -1,10 +1,8 @@
 /** What the data directory holds before the member touches it (etcd server/etcdmain/etcd.go, identifyDataDirOrDie). */
 
 import { readdirSync } from "node:fs";
+import { MARKERS, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { codeOf, fileErrorText } from "../../io/node/file-error.ts";
-import { REJOIN_RECORD } from "../../server/join/rejoin-record.ts";
-import { SET_ASIDE_FOLDER } from "../../server/join/set-aside.ts";
-import { BOOTSTRAP_RECORD } from "../../storage/data-dir.ts";
 import { diskAdvice } from "../failure/system-advice.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 
@@ -27,7 +25,7 @@ export function inspectDataDir(dir: string, logger: ServerLogger): boolean {
     }
   }
   for (const filename of names)
-    if (!["member", "proxy", BOOTSTRAP_RECORD, REJOIN_RECORD, SET_ASIDE_FOLDER].includes(filename))
+    if (!["member", "proxy", MARKERS.bootstrap.path, MARKERS.rejoin.path, SET_ASIDE_FOLDER].includes(filename))
       logger.warn("found invalid file under data directory", { filename, "data-dir": dir });
   const [hasMember, hasProxy] = [names.includes("member"), names.includes("proxy")];
   if (hasProxy) {

@@ -6,19 +6,27 @@ import type { DiskFault } from "../../../test/sim/disk-operations.ts";
 import { SeededRandom } from "../../../test/sim/random.ts";
 import { entry, opened } from "../../../test/support/simulated-wal.ts";
 import { RestoreStaging } from "../../backup/snapshot/restore-staging.ts";
+import { surveyDataDir } from "../../backup/survey/survey.ts";
 import { concatBytes, utf8 } from "../../base/bytes.ts";
 import { EtcdClient } from "../../client/index.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
+import { assess, DEFAULT_SETTINGS } from "../../core/start/findings.ts";
 import type { Timer } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { startEtcd } from "../../server/index.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
-import { dataDir, prepareDataDir } from "../../storage/data-dir.ts";
+import { dataDir } from "../../storage/data-dir.ts";
 import { runEtcdutl } from "./run-etcdutl.ts";
 
 const RESTORE = ["snapshot", "restore", "snapshot.db", "--data-dir"];
 const DATABASE = "data/member/snap/db";
+
+/** With "restore", a start is refused. */
+async function pendingAtStart(fileSystem: SimulatedDisk): Promise<string> {
+  const location = { fileSystem, clock: new NodeClock(), dirs: dataDir("data", "") };
+  return assess(await surveyDataDir(location, { isThorough: false }), DEFAULT_SETTINGS).pending;
+}
 const COMMANDS = [
   [...RESTORE, "other"],
   ["snapshot", "status", "snapshot.db"],
@@ -126,8 +134,7 @@ test("a restore that is killed, or loses power, leaves no empty cluster behind, 
       const disk = dying.crash({ powerLoss });
       const etcdutl = etcdutlOn(disk);
       if ((await disk.stat(dirs.root)) === undefined || (await disk.list(dirs.root)).length === 0) continue;
-      if ((await disk.stat(dirs.db)) === undefined)
-        await assert.rejects(prepareDataDir(disk, dirs, SILENT_LOGGER), /a restore has failed here/, where);
+      if ((await disk.stat(dirs.db)) === undefined) assert.equal(await pendingAtStart(disk), "restore", where);
       if ((await disk.stat(dirs.member)) === undefined) {
         repeats++;
         assert.deepEqual(await etcdutl(...RESTORE, "other"), { code: 0, text: "" }, where);
@@ -144,7 +151,7 @@ test("a restore has marked its directory durably before it copies anything, also
     const disk = new SimulatedDisk({ clock: { setTimer: atOnce }, random: new SeededRandom(seed) });
     await disk.makeDirectory("data");
     await RestoreStaging.claim(disk, "data");
-    await assert.rejects(prepareDataDir(disk.crash(), dataDir("data", ""), SILENT_LOGGER), /a restore has failed here/);
+    assert.equal(await pendingAtStart(disk.crash()), "restore");
   }
 });
 

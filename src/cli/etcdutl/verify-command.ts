@@ -9,7 +9,8 @@ export function verifyCommand(surroundings: CommandSurroundings): Extension {
         use: "verify <data dir or snapshot file>",
         short: "Checks a stopped member's files, or a snapshot, for damage",
         long: `Reads the database and the WAL that a start needs from the disk, and verifies their checksums and
-structure. Changes nothing. Exits with status 1 if anything is damaged.
+structure. For a data directory it says what a start would do. Changes nothing.
+Exits with status 1 if anything is damaged.
 `,
         flags: [
           { name: "wal-dir", kind: "string", default: "", usage: "The member's --wal-dir, if any", isDirectory: true },

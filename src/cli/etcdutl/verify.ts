@@ -1,37 +1,30 @@
-/** Runs `etcdutl verify`: one line for each file, and a failure if any is damaged. */
+/** Runs `etcdutl verify`: one line for each file and one for what a start would do, and a failure if any is damaged. */
 import { verifySnapshot } from "../../backup/snapshot/snapshot-copy.ts";
 import { withUnpacked } from "../../backup/snapshot/unpack.ts";
+import { type Survey, surveyDataDir } from "../../backup/survey/survey.ts";
 import { type CommandSurroundings, requireFile, type ToolEnvironment } from "../../backup/tool-environment.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
-import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
-import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
-import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
+import { isFaulty } from "../../core/start/facts.ts";
+import { type Assessment, assess, DEFAULT_SETTINGS, repairsLeft } from "../../core/start/findings.ts";
+import type { MarkerValues } from "../../core/start/markers.ts";
+import { describeStart } from "../../core/start/start-text.ts";
 import { withClosing } from "../../io/closing.ts";
 import { joinPath } from "../../io/join-path.ts";
-import { type KnownDatabase, needsAppliedEntries, restartRefusal } from "../../server/bootstrap/own-membership.ts";
+import { isUnreadable } from "../../io/uncached.ts";
 import { entryCheck } from "../../server/entry-check.ts";
-import { markedLoss } from "../../server/repair/log-mark.ts";
-import { logOwner, readOwnLog } from "../../server/repair/own-log.ts";
 import { BoltDamagedError, BoltUnsupportedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { scrubDatabase } from "../../storage/bolt/scrub.ts";
 import { type DataDir, dataDir } from "../../storage/data-dir.ts";
-import { checkStoppedLog } from "../../storage/wal/wal-check.ts";
-import { problemText } from "../../storage/wal/wal-problem.ts";
+import { markerPath } from "../../storage/marker-file.ts";
 import type { Invocation } from "../cobra/command.ts";
 
 interface Verdict {
   readonly isDamaged: boolean;
   readonly text: string;
-}
-
-/** The member whose intact WAL lies beside a database. */
-interface Owner {
-  readonly memberId: bigint;
-  readonly dirs: DataDir;
 }
 
 const damaged = (text: string): Verdict => ({ isDamaged: true, text: `damaged: ${text}` });
@@ -62,38 +55,57 @@ export async function runVerify(
 
 function verifyFile(environment: ToolEnvironment, path: string): Promise<Verdict> {
   return withUnpacked(environment, path, async (plainPath) => {
-    const { verdict } = await whileLocked(environment, plainPath, () => verifyDatabase(environment, plainPath));
+    const verdict = await whileLocked(environment, plainPath, () => verifyDatabase(environment, plainPath));
     if (!verdict.isDamaged) await verifySnapshot(environment.fileSystem, plainPath);
     return verdict;
   });
 }
 
 async function verifyDirectory(environment: ToolEnvironment, dirs: DataDir): Promise<Record<string, Verdict>> {
-  const { fileSystem } = environment;
-  if ((await fileSystem.stat(dirs.db)) === undefined)
-    throw new ToolError(`${goQuote(dirs.root)} is not a data directory: it has no member/snap/db`);
-  return await whileLocked(environment, dirs.db, async () => {
-    const log = await checkStoppedLog(fileSystem, dirs.wal);
-    const memberId = log.ok ? (await logOwner({ fileSystem, dirs }))?.memberId : undefined;
-    const owner = memberId === undefined ? undefined : { memberId, dirs };
-    let { verdict, appliedIndex, requiredIndex } = await verifyDatabase(environment, dirs.db, owner);
-    if (!log.ok) return { database: verdict, wal: damaged(problemText(log.problem)) };
-    const { index } = log.start;
-    // A start would put the database that came with that snapshot in its place.
-    const received = `${dirs.snap}/${databaseFileName(index)}`;
-    if (appliedIndex < index && (await fileSystem.stat(received)) !== undefined)
-      ({ verdict, appliedIndex, requiredIndex } = await verifyDatabase(environment, received, owner));
-    if (!verdict.isDamaged && appliedIndex < index)
-      verdict = damaged(`${dirs.db} ends at entry ${appliedIndex}, but the WAL resumes after entry ${index}`);
-    const loss =
-      log.lastIndex < requiredIndex
-        ? `wal: ${dirs.wal}: the log ends with entry ${log.lastIndex}, but the only voter has applied entry ${requiredIndex}`
-        : await markedLoss({ fileSystem, dirs }, memberId ?? 0n, log.lastIndex);
-    if (loss !== undefined) return { database: verdict, wal: damaged(loss) };
-    const end = `up to entry ${log.lastIndex}`;
-    const lag = log.lastIndex < appliedIndex ? `; the database is ahead of it, at entry ${appliedIndex}` : "";
-    return { database: verdict, wal: { isDamaged: false, text: `ok, checksums verified ${end}${lag}` } };
-  });
+  const { fileSystem, clock } = environment;
+  const verify = async (): Promise<Record<string, Verdict>> => {
+    const survey = await surveyDataDir({ fileSystem, clock, dirs }, { isThorough: true, entryCheck }).catch(
+      (error: unknown) => {
+        throw error instanceof BoltUnsupportedError ? new ToolError(error.message) : error;
+      },
+    );
+    const pages =
+      survey.database.state === "intact" ? await verifyDatabase(environment, survey.database.path) : undefined;
+    const damage = pages?.isDamaged === true ? ({ part: "database", text: pages.text } as const) : undefined;
+    const found = assess(survey, DEFAULT_SETTINGS, { damage });
+    if (found.log === "none" && survey.snapNames?.includes("db") !== true)
+      throw new ToolError(`${goQuote(dirs.root)} is not a data directory: it has no member/snap/db`);
+    const isSound = found.databaseProblem === undefined || found.database === "unsupported";
+    const database =
+      pages !== undefined && (isSound || pages.isDamaged)
+        ? pages
+        : damaged(found.databaseProblem ?? `${dirs.db} has no data`);
+    const names = Object.keys(survey.markers) as (keyof MarkerValues)[];
+    const markers = names.filter((name) => isFaulty(survey.markers[name])).map((name) => markerPath(survey, name));
+    return {
+      database,
+      wal: judgeLog(survey, found),
+      ...(markers.length === 0 ? {} : { markers: damaged(markers.join(", ")) }),
+      start: { isDamaged: false, text: describeStart(found, repairsLeft(survey.markers.repairs, clock.wallNow())) },
+    };
+  };
+  return (await fileSystem.stat(dirs.db)) === undefined
+    ? await verify()
+    : await whileLocked(environment, dirs.db, verify);
+}
+
+function judgeLog({ dirs, log, database }: Survey, found: Assessment): Verdict {
+  if (log.state === "absent") return damaged(found.logProblem ?? `wal: ${dirs.wal}: no segment file`);
+  const isAhead = log.state === "intact" && log.lastIndex < database.index;
+  if (isAhead && found.log === "lost")
+    return damaged(
+      `wal: ${dirs.wal}: the log ends with entry ${log.lastIndex}, but the only voter has applied entry ${database.index}`,
+    );
+  // etcd applies entries before its log has them. This server does not.
+  const isLagging = found.log === "doubtful" && isAhead && !database.isSealed;
+  if (found.logProblem !== undefined && !isLagging) return damaged(found.logProblem);
+  const lag = isAhead ? `; the database is ahead of it, at entry ${database.index}` : "";
+  return { isDamaged: false, text: `ok, checksums verified up to entry ${log.lastIndex}${lag}` };
 }
 
 /** A running member would change pages under the reader. */
@@ -106,41 +118,15 @@ async function whileLocked<T>({ fileSystem }: ToolEnvironment, path: string, rea
   });
 }
 
-/** `requiredIndex`: the entry that a start of this member requires in its WAL. */
-async function verifyDatabase(
-  { fileSystem, clock }: ToolEnvironment,
-  path: string,
-  owner?: Owner,
-): Promise<{ verdict: Verdict; appliedIndex: number; requiredIndex: number }> {
+async function verifyDatabase({ fileSystem, clock }: ToolEnvironment, path: string): Promise<Verdict> {
   try {
     const bolt = await OfflineBolt.open({ fileSystem, clock, path, lock: false, visit: entryCheck(path) });
-    return await withClosing(bolt, async () => {
-      const consistent = loadConsistentIndex(bolt.reader);
-      const database = { backend: bolt.reader, consistent };
-      const verdict = (owner && (await judgeOwner(fileSystem, database, owner))) ?? (await judge(bolt));
-      const isRequired = owner !== undefined && needsAppliedEntries(database, owner.memberId);
-      return { verdict, appliedIndex: consistent.index, requiredIndex: isRequired ? consistent.index : 0 };
-    });
+    return await withClosing(bolt, () => judge(bolt));
   } catch (error) {
     if (error instanceof BoltUnsupportedError) throw new ToolError(error.message);
-    if (!(error instanceof BoltDamagedError)) throw error;
-    return { verdict: damaged(error.message), appliedIndex: 0, requiredIndex: 0 };
+    if (!(error instanceof BoltDamagedError) && !isUnreadable(error)) throw error;
+    return damaged(error.message);
   }
-}
-
-/** Undefined unless the database is another cluster's. */
-async function judgeOwner(
-  fileSystem: ToolEnvironment["fileSystem"],
-  database: KnownDatabase,
-  { memberId, dirs }: Owner,
-): Promise<Verdict | undefined> {
-  const members = loadMembers(database.backend);
-  if (members.size === 0 || members.has(memberId) || loadRemovedIds(database.backend).has(memberId)) return undefined;
-  const { start, entries } = await readOwnLog({ fileSystem, dirs }, Number.MAX_SAFE_INTEGER);
-  // A start replaces or refuses a database from before the snapshot, whoever its members are.
-  if (database.consistent.index < start.index) return undefined;
-  const refusal = restartRefusal(database, { memberId, confState: start.confState, entries }, dirs);
-  return refusal === undefined ? undefined : damaged(refusal);
 }
 
 async function judge(bolt: OfflineBolt): Promise<Verdict> {

@@ -35,26 +35,46 @@ export function coversDatabase({ snapshot, entries, commit }: MembersLog, applie
   return hasBeginning && hasEnd && !isReplaced;
 }
 
-/** The members at the entry `index` by their IDs: true for a learner. */
-export function loggedRoles(
-  { snapshot: { confState }, entries }: MembersLog,
-  index: number,
-  { members, removed }: StoredMembers,
-): Map<bigint, boolean> {
-  const roles = new Map<bigint, boolean>();
-  for (const id of confState?.voters ?? []) roles.set(id, false);
-  for (const id of confState?.learners ?? []) roles.set(id, true);
-  for (const entry of entries) {
-    if (entry.type !== EntryType.EntryConfChange || entry.index > index) continue;
-    const { type, nodeId, context } = ConfChange.decode(entry.data);
+/** Members by their IDs: true for a learner. */
+export type Roles = ReadonlyMap<bigint, boolean>;
+
+export function rolesOf(confState: ConfState | undefined): Roles {
+  const { voters = [], learners = [] } = confState ?? {};
+  return new Map([...voters, ...learners].map((id) => [id, learners.includes(id)]));
+}
+
+export function changesIn(entries: readonly Entry[]): (ConfChange & { readonly index: number })[] {
+  const changes = entries.filter(({ type }) => type === EntryType.EntryConfChange);
+  return changes.map(({ index, data }) => ({ ...ConfChange.decode(data), index }));
+}
+
+/**
+ * The one function that follows the members through a log. Only a database that has applied the entries, `stored`, knows
+ * which changes were refused. Without it, all count.
+ */
+export function rolesAfter(first: Roles, entries: readonly Entry[], stored?: StoredMembers): Roles {
+  const roles = new Map(first);
+  for (const { type, nodeId, context } of changesIn(entries)) {
     const asLearner = type === ConfChangeType.ConfChangeAddLearnerNode;
     if (asLearner || type === ConfChangeType.ConfChangeAddNode) {
-      // Of two additions of one ID, one was refused. Only the database knows which.
-      const isRepeated = roles.has(nodeId) && parseConfChangeContext(context)?.isPromote !== true;
-      roles.set(nodeId, isRepeated ? members.get(nodeId)?.isLearner === true : asLearner);
-    } else if (type === ConfChangeType.ConfChangeRemoveNode && removed.has(nodeId)) roles.delete(nodeId);
+      // Of two additions of one ID, one was refused.
+      const isRepeated =
+        stored !== undefined && roles.has(nodeId) && parseConfChangeContext(context)?.isPromote !== true;
+      roles.set(nodeId, isRepeated ? stored.members.get(nodeId)?.isLearner === true : asLearner);
+    } else if (type === ConfChangeType.ConfChangeRemoveNode && stored?.removed.has(nodeId) !== false)
+      roles.delete(nodeId);
   }
   return roles;
+}
+
+/** The members at the entry `index`. */
+export function loggedRoles(
+  { snapshot, entries }: Omit<MembersLog, "commit">,
+  index: number,
+  stored: StoredMembers,
+): Roles {
+  const applied = entries.filter((entry) => entry.index <= index);
+  return rolesAfter(rolesOf(snapshot.confState), applied, stored);
 }
 
 /** No cluster is without a voter, and a member is in its own. Otherwise etcd has gone on by the database, as 3.7 does, and the log does not tell all. */

@@ -31,6 +31,8 @@ export class RaftState {
   state: StateType;
   lead: bigint;
   isLearner: boolean;
+  /** DIVERGES (ADR 0061): its log may lack entries that it has acknowledged, so it neither votes nor campaigns. */
+  abstains: boolean;
   /** Target of the leadership transfer in progress (Raft thesis, 3.10), else NONE. */
   leadTransferee: bigint;
   /**
@@ -66,6 +68,7 @@ export class RaftState {
     this.state = StateType.StateFollower;
     this.lead = NONE;
     this.isLearner = false;
+    this.abstains = false;
     this.leadTransferee = NONE;
     this.pendingConfIndex = 0;
     this.uncommittedSize = 0;
@@ -129,7 +132,7 @@ export class RaftState {
   /** True when this node may become leader: a voter that has no snapshot to apply first. */
   promotable(): boolean {
     const progress = this.tracker.get(this.id);
-    return progress !== undefined && !progress.isLearner && !this.log.hasUnstableSnapshot();
+    return progress !== undefined && !progress.isLearner && !this.log.hasUnstableSnapshot() && !this.abstains;
   }
 
   /**

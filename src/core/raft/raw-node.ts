@@ -94,6 +94,11 @@ export class RawNode {
     return undefined;
   }
 
+  /** While it abstains, the node neither votes nor campaigns. For one whose storage may have lost entries. */
+  abstain(abstains: boolean): void {
+    this.#raft.abstains = abstains;
+  }
+
   /** One unit of time; election and heartbeat timeouts are counted in these. */
   tick(): void {
     this.#raft.tick();

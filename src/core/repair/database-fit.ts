@@ -2,15 +2,13 @@
  * Whether a database can replace a member's damaged one (ADR 0060). The member keeps its WAL, and so its votes and the
  * entries that it acknowledged. The database must be a state of that same log, from which the log leads on.
  */
-import { ConfChange, ConfChangeType, type ConfState } from "../../proto/generated/raft.ts";
+import type { ConfState } from "../../proto/generated/raft.ts";
+import { rolesAfter, rolesOf } from "../membership/logged-roles.ts";
 import { isStarted, type Member } from "../membership/member.ts";
 import { type Entry, EntryType } from "../raft/types.ts";
+import type { DatabaseContents, LogPosition } from "../start/facts.ts";
+import { RESTORE_TERM } from "../start/findings.ts";
 import type { DatabaseSource } from "./repair-plan.ts";
-
-export interface LogPosition {
-  readonly index: number;
-  readonly term: number;
-}
 
 /** A member's WAL from one of its snapshot records on. */
 export interface OwnLog {
@@ -23,25 +21,8 @@ export interface OwnLog {
   readonly commit: number;
 }
 
-/** `term` is 0 if the database does not record it. */
-export interface DatabaseFacts extends LogPosition {
-  readonly members: readonly Member[];
-  readonly removedIds: ReadonlySet<bigint>;
-}
-
-/** A restore writes its members as entries of this term, and a snapshot record after them. No leader has this term. */
-const RESTORE_TERM = 1;
-
-/**
- * For an only voter, whose term grows with each start. A disk loses recent commits, not those of earlier starts, so such
- * a database may be an attempt at a restore. Replaying the log onto it would undo that unnoticed.
- */
-export function isFromEarlierStart(database: LogPosition, newestSnapshot: LogPosition): boolean {
-  return database.term < newestSnapshot.term;
-}
-
 /** Undefined if the database fits. `log.start` must not be after the database's index. */
-export function databaseRefusal(log: OwnLog, database: DatabaseFacts, source: DatabaseSource): string | undefined {
+export function databaseRefusal(log: OwnLog, database: DatabaseContents, source: DatabaseSource): string | undefined {
   const { start, entries, memberId } = log;
   const { index, term } = database;
   const termAt = (at: number): number | undefined =>
@@ -62,28 +43,12 @@ export function databaseRefusal(log: OwnLog, database: DatabaseFacts, source: Da
   const ownTerm = termAt(index);
   if (ownTerm === undefined) return `it is at index ${index}, but the WAL ends at ${start.index + entries.length}`;
   if (term !== 0 && term !== ownTerm) return `its entry ${index} has term ${term}, but the WAL's has term ${ownTerm}`;
-  if (source === "backup" && !hasLoggedMembers(log, database)) return "the members have changed since its base";
-  return undefined;
-}
-
-/** The members that the log has at `index`, by ID: true for a learner. A change that was refused counts too. */
-export function rolesAt({ start, entries }: OwnLog, index: number): Map<bigint, boolean> {
-  const roles = new Map<bigint, boolean>();
-  for (const id of start.confState?.voters ?? []) roles.set(id, false);
-  for (const id of start.confState?.learners ?? []) roles.set(id, true);
-  for (const entry of entries) {
-    if (entry.type !== EntryType.EntryConfChange || entry.index > index) continue;
-    const { type, nodeId } = ConfChange.decode(entry.data);
-    if (type === ConfChangeType.ConfChangeRemoveNode) roles.delete(nodeId);
-    else if (type !== ConfChangeType.ConfChangeUpdateNode)
-      roles.set(nodeId, type === ConfChangeType.ConfChangeAddLearnerNode);
-  }
-  return roles;
-}
-
-/** The replay of an archive skips changes of the members. */
-function hasLoggedMembers(log: OwnLog, { index, members }: DatabaseFacts): boolean {
-  const roles = rolesAt(log, index);
+  const { members } = database;
+  const applied = entries.filter((entry) => entry.index <= index);
+  const roles = rolesAfter(rolesOf(start.confState), applied);
+  if (roles.size > 0 && !members.some(({ id }) => roles.has(id))) return "it is of another cluster";
+  // The replay of an archive skips changes of the members.
   const fits = (member: Member): boolean => isStarted(member) && roles.get(member.id) === member.isLearner;
-  return roles.size === members.length && members.every(fits);
+  const isCurrent = roles.size === members.length && members.every(fits);
+  return source === "backup" && !isCurrent ? "the members have changed since its base" : undefined;
 }

@@ -29,9 +29,10 @@ const WINDOW_MS = 24 * 3_600_000;
 const ABSENCE_MS_MAX = 120_000;
 const TURN_MS = 2000;
 
-/** Local sources come before the archive, which may be slow. `wasRunning`: its own file is in use, or outvoted. */
-export function databaseSources(wasRunning: boolean): DatabaseSource[] {
-  return wasRunning ? ["log", "peer", "backup"] : ["outdated", "log", "peer", "previous-transaction", "backup"];
+/** Local sources come before the archive, which may be slow. `own` is `unusable` if it is absent, in use or outvoted. */
+export function databaseSources(own: "outdated" | "damaged" | "unusable"): DatabaseSource[] {
+  if (own === "outdated") return ["outdated", "log", "peer", "backup"];
+  return own === "damaged" ? ["log", "peer", "previous-transaction", "backup"] : ["log", "peer", "backup"];
 }
 
 /** Those of the last 24 hours. A clock that has jumped further, in either direction, forgets them. */

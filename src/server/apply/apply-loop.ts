@@ -161,6 +161,10 @@ export class ApplyLoop {
     return index <= this.#ownLogEnd.index && term <= this.#ownLogEnd.term;
   }
 
+  get consistentIndex(): number {
+    return this.#consistentIndex;
+  }
+
   get confState(): ConfState {
     return this.#confChanges.confState;
   }

@@ -4,35 +4,21 @@ import { WriterThread } from "../../backup/writer/worker-writer.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
 import { urlsMapText } from "../../core/membership/member-urls.ts";
-import type { FileSystem } from "../../io/file-system.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
-import { dataDir, RESTORE_MARK } from "../../storage/data-dir.ts";
-import { walExists } from "../../storage/wal/wal-reader.ts";
+import type { JoinEnvironment } from "../join/join-environment.ts";
 import type { MemberConfig } from "../member-config.ts";
-import type { MemberNetwork } from "../member-parts.ts";
 
-/**
- * Call it before anything is created, so that the printed restore finds the data directory vacant. A member that joins
- * gets its data from the cluster, and `auto` has a check of its own. Rejects with BootstrapError.
- */
-export async function refuseEmptyStart(
-  config: MemberConfig,
-  fileSystem: FileSystem,
-  network: Pick<MemberNetwork, "isClusterRunning">,
-): Promise<void> {
-  if (config.backupUrl === "" || config.initialClusterState !== "new" || config.autoBootstrap === true) return;
-  const dirs = dataDir(config.dataDir, config.walDir);
-  // An unfinished restore is refused later, by its name.
-  if ((await walExists(fileSystem, dirs.wal)) || (await fileSystem.stat(`${dirs.root}/${RESTORE_MARK}`))) return;
+/** Undefined if a cluster may be founded. Nothing is created, so the printed restore finds the data directory vacant. */
+export async function emptyStartRefusal({ config, peers }: JoinEnvironment): Promise<string | undefined> {
   const advice = await restoreAdvice(config);
   // The other founders may have shipped a base before this one started.
-  if (advice === undefined || (await network.isClusterRunning?.(config))) return;
-  throw new BootstrapError(
+  if (advice === undefined || (await peers.isClusterRunning?.())) return undefined;
+  return (
     `${config.dataDir} has no data, but --backup-url holds a backup, and --backup-refuse-empty-start is set. ` +
-      "Check that the volume is mounted. To start an empty cluster, use another --backup-url or switch that flag off. " +
-      "If its cluster has other members, restoring this one alone splits it: while they have a quorum, start it with " +
-      "--join=THEIR_CLIENT_URLS and --join-replace instead. " +
-      advice,
+    "Check that the volume is mounted. To start an empty cluster, use another --backup-url or switch that flag off. " +
+    "If its cluster has other members, restoring this one alone splits it: while they have a quorum, start it with " +
+    "--join=THEIR_CLIENT_URLS and --join-replace instead. " +
+    advice
   );
 }
 

@@ -21,11 +21,14 @@ function foundersAfterCut(initialClusterState: "new" | "existing"): Promise<numb
   const environment = (state: string) =>
     ({ ...parts, config: { ...flags, initialClusterState: state } }) as unknown as MemberEnvironment;
   const database = { backend: new MemoryBackend(), consistent: { index: 0, term: 0 } } as unknown as OpenDatabase;
+  const mark = { memberId: 0n, heldIndex: 0, receivedIndex: 0, isInDoubt: false };
+  const log = { start: { index: 0, term: 0, confState: undefined }, tail: undefined };
+  const stored = { log, mark, receivedPath: undefined, requiredIndex: 0 };
   const startTwice = async (): Promise<number> => {
     await prepareDataDir(fileSystem, dirs, SILENT_LOGGER);
     const first = await bootstrapNew(environment("new"), { joinExisting: () => assert.fail() });
     await first.wal.close();
-    const second = await bootstrapRestart(environment(initialClusterState), undefined, database);
+    const second = await bootstrapRestart(environment(initialClusterState), stored, database);
     await second.wal.close();
     return second.peers.length;
   };

@@ -8,7 +8,6 @@
  */
 import { idHex, utf8 } from "../../base/bytes.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
-import { parseSnapshotFileName } from "../../codec/snap/snapshot-file.ts";
 import { learnersRefusal, staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
 import type { Member } from "../../core/membership/member.ts";
@@ -18,28 +17,19 @@ import { MemoryStorage } from "../../core/raft/memory-storage.ts";
 import { type Entry, EntryType, type HardState, NONE, type Peer } from "../../core/raft/types.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
-import type { ConfState } from "../../proto/generated/raft.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
-import { newestSnapshotEntry, type ReadTail } from "../../storage/wal/newest-snapshot.ts";
 import type { AppliedEntry } from "../../storage/wal/opened-log.ts";
 import { repairWal } from "../../storage/wal/repair.ts";
 import { Wal } from "../../storage/wal/wal.ts";
 import type { WalOptions } from "../../storage/wal/wal-options.ts";
-import { problemText } from "../../storage/wal/wal-problem.ts";
+import { problemText, WalDamagedError } from "../../storage/wal/wal-problem.ts";
 import type { WalContents } from "../../storage/wal/wal-reader.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
-import { requireMarkedEntries } from "../repair/log-mark.ts";
-import { confStateOfSnapshot, correctMembers } from "./correct-members.ts";
-import {
-  ForeignDatabaseError,
-  forceRefusal,
-  holdsOnlyFirstMember,
-  needsAppliedEntries,
-  RecordedRemovalError,
-  restartRefusal,
-} from "./own-membership.ts";
+import { correctMembers } from "./correct-members.ts";
+import { forcedChanges, forceRefusal } from "./force-new-cluster.ts";
+import type { StoredData } from "./open-data-dir.ts";
 
 export interface BootstrappedRaft {
   readonly wal: Wal;
@@ -76,26 +66,6 @@ function walOptions(environment: MemberEnvironment): WalOptions {
     observeSync: (seconds) => metrics.walSyncSeconds.observe(seconds),
     ...(config.walSegmentBytes === undefined ? {} : { segmentBytes: config.walSegmentBytes }),
   };
-}
-
-/** The newest snapshot that the log knows. */
-export interface KnownSnapshot {
-  readonly index: number;
-  readonly term: number;
-  readonly confState: ConfState | undefined;
-  /** What stands behind it in the log, if that was read. */
-  readonly tail: ReadTail | undefined;
-}
-
-export async function newestSnapshot(environment: MemberEnvironment): Promise<KnownSnapshot | undefined> {
-  const { fileSystem, dirs } = environment;
-  const files = (await fileSystem.list(dirs.snap)).map(parseSnapshotFileName);
-  const expected = files.findLast((file) => file !== undefined) ?? { index: 0, term: 0 };
-  const found = await newestSnapshotEntry(fileSystem, dirs.wal, expected);
-  if (!found.ok) throw new BootstrapError(problemText(found.problem));
-  const { snapshot, tail } = found;
-  if (snapshot === undefined) return undefined;
-  return { ...snapshot, confState: await confStateOfSnapshot(fileSystem, dirs.snap, snapshot), tail };
 }
 
 export async function bootstrapNew(
@@ -137,16 +107,16 @@ function plannedCluster(config: MemberConfig): InitialCluster {
   return { members: planned.members, clusterId: planned.clusterId, localId: local.id };
 }
 
-/** Restarts from the log behind `snapshot`. */
 export async function bootstrapRestart(
   environment: MemberEnvironment,
-  snapshot: KnownSnapshot | undefined,
+  stored: StoredData,
   database: OpenDatabase,
 ): Promise<BootstrappedRaft> {
-  const start: KnownSnapshot = snapshot ?? { index: 0, term: 0, confState: undefined, tail: undefined };
-  const log = await openWal(environment, start, appliedEntry(environment.config, database));
+  // The survey read the log before it was locked.
+  const applied = { index: stored.requiredIndex, isRequired: () => true };
+  const log = await openWal(environment, stored.log, applied);
   try {
-    return await restartFromLog(environment, start, log, database);
+    return await restartFromLog(environment, stored, log, database);
   } catch (error) {
     await closeAfterFailure(log.wal);
     throw error;
@@ -155,27 +125,23 @@ export async function bootstrapRestart(
 
 async function restartFromLog(
   environment: MemberEnvironment,
-  start: KnownSnapshot,
+  { log: { start }, mark }: StoredData,
   { wal, contents }: OpenLog,
   database: OpenDatabase,
 ): Promise<BootstrappedRaft> {
   const { config, logger } = environment;
   const { nodeID: memberId, clusterID: clusterId } = Metadata.decode(contents.metadata);
-  await requireMarkedEntries(environment, memberId, start.index + contents.entries.length);
   let hardState: HardState = knownCommitted(contents.hardState, contents.entries);
+  const stored = { members: loadMembers(database.backend), removedIds: loadRemovedIds(database.backend) };
   const refusal = config.forceNewCluster
-    ? forceRefusal(database, { memberId, entries: committedEntries(contents.entries, hardState, database) })
-    : restartRefusal(database, { memberId, confState: start.confState, entries: contents.entries }, environment.dirs);
-  if (refusal !== undefined) {
-    if (config.forceNewCluster) throw new BootstrapError(refusal);
-    if (!loadRemovedIds(database.backend).has(memberId)) throw new ForeignDatabaseError(refusal);
-    const members = [...loadMembers(database.backend).values()];
-    throw new RecordedRemovalError(refusal, { clusterId, memberId, members });
-  }
+    ? forceRefusal({ ...stored, memberId, entries: committedEntries(contents.entries, hardState, database) })
+    : undefined;
+  if (refusal !== undefined) throw new BootstrapError(refusal);
   correctMembers(database, { snapshot: start, entries: contents.entries, commit: hardState.commit }, memberId);
   const tooMany = learnersRefusal([...loadMembers(database.backend).values()], config.maxLearners);
   if (tooMany !== undefined) throw new BootstrapError(tooMany);
-  const isFirstMember = holdsOnlyFirstMember(database, memberId);
+  // etcd applies the first entry of a new cluster while it writes it, so a crash may leave the log empty.
+  const isFirstMember = database.consistent.index === 1 && stored.members.has(memberId);
   const hasApplied = database.consistent.index > 0 && !isFirstMember;
   const hasBegun = contents.hardState !== undefined || hasApplied || start.index > 0;
   if (!hasBegun && config.initialClusterState === "new" && !config.forceNewCluster) {
@@ -199,6 +165,9 @@ async function restartFromLog(
     "local-member-id": idHex(memberId),
     "commit-index": hardState.commit,
   });
+  // It may have voted in the last term that it is known to have seen, and must not do so a second time.
+  if (mark.isInDoubt && (hardState.vote === NONE || database.consistent.term > hardState.term))
+    hardState = { ...hardState, term: Math.max(hardState.term, database.consistent.term), vote: memberId };
   const storage = new MemoryStorage();
   // The configuration of raft is that of the database: entries it has seen are not applied to raft again.
   const confState = confStateOf([...loadMembers(database.backend).values()]);
@@ -208,20 +177,9 @@ async function restartFromLog(
   return { wal, memberId, clusterId, storage, hardState, peers: [], seed: undefined };
 }
 
-/**
- * The last entry that was applied to the database, and whether the log must hold it. Other members send again what a log has lost (etcd applies entries before they are
- * durable in a follower's own log); the only voter has nobody to ask, and would take new entries for those that it has applied.
- */
-function appliedEntry(config: MemberConfig, database: OpenDatabase): AppliedEntry {
-  const isRequired = (metadata: Uint8Array): boolean =>
-    config.forceNewCluster ||
-    needsAppliedEntries(database, metadata.length === 0 ? undefined : Metadata.decode(metadata).nodeID);
-  return { index: database.consistent.index, isRequired };
-}
-
 /** Makes what can be read of the log durable, as every start does before it promises anything. */
-export async function syncLog(environment: MemberEnvironment, start: KnownSnapshot): Promise<void> {
-  const { wal } = await openWal(environment, start, undefined);
+export async function syncLog(environment: MemberEnvironment, log: StoredData["log"]): Promise<void> {
+  const { wal } = await openWal(environment, log, undefined);
   await wal.close();
 }
 
@@ -232,19 +190,20 @@ interface OpenLog {
 
 async function openWal(
   environment: MemberEnvironment,
-  start: KnownSnapshot,
+  { start, tail }: StoredData["log"],
   applied: AppliedEntry | undefined,
 ): Promise<OpenLog> {
   const options = walOptions(environment);
-  let opened = await Wal.open(options, start, applied, start.tail);
+  let opened = await Wal.open(options, start, applied, tail);
   if (!opened.ok && opened.problem.kind === "torn") {
     const repaired = await repairWal(environment.fileSystem, environment.dirs.wal, environment.logger);
     if (!repaired.ok) throw new BootstrapError(`failed to repair the WAL: ${problemText(repaired.problem)}`);
     environment.logger.info("repaired WAL", { path: repaired.path, "truncated-at": repaired.truncatedAt });
     opened = await Wal.open(options, start, applied);
   }
-  if (!opened.ok) throw new BootstrapError(problemText(opened.problem));
-  return { wal: opened.wal, contents: opened.contents };
+  if (opened.ok) return { wal: opened.wal, contents: opened.contents };
+  const cause = opened.problem.kind === "locked" ? undefined : new WalDamagedError(opened.problem);
+  throw new BootstrapError(problemText(opened.problem), { cause });
 }
 
 /**
@@ -273,7 +232,6 @@ async function forceNewCluster(
   wal: Wal,
   input: { hardState: HardState; entries: readonly Entry[]; memberId: bigint; database: OpenDatabase },
 ): Promise<{ hardState: HardState; entries: readonly Entry[] }> {
-  const { forcedChanges } = await import("./force-new-cluster.ts");
   // A commit index alone is not synced, so the database may know of more.
   const known = Math.max(input.hardState.commit, input.database.consistent.index);
   const end = input.entries.findIndex(({ index, type }) => index > known && type !== EntryType.EntryNormal);

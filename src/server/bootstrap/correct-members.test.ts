@@ -4,6 +4,7 @@ import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { SimulatedDisk } from "../../../test/sim/disk.ts";
 import { SeededRandom } from "../../../test/sim/random.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { confStateOfSnapshot } from "../../backup/survey/log-survey.ts";
 import { addChange, removeChange } from "../../core/membership/conf-change-context.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
 import type { MembersLog } from "../../core/membership/logged-roles.ts";
@@ -13,7 +14,7 @@ import { type Entry, EntryType, NONE } from "../../core/raft/types.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { ConfChange, ConfState } from "../../proto/generated/raft.ts";
 import { Snapshotter } from "../../storage/snap/snapshotter.ts";
-import { confStateOfSnapshot, correctMembers } from "./correct-members.ts";
+import { correctMembers } from "./correct-members.ts";
 
 const changes = [addChange(createMember({ id: 3n })), removeChange(2n), addChange(createMember({ id: 4n }))];
 const entries = changes.map((change, i): Entry => {

@@ -6,8 +6,6 @@
  * - up to 3.5.30 and 3.6.11 a learner whose peer URLs are changed is none there any more.
  */
 import { idHex, utf8 } from "../../base/bytes.ts";
-import { decodeSnapshotFile, snapshotFileName } from "../../codec/snap/snapshot-file.ts";
-import type { WalSnapshot } from "../../codec/wal/record-data.ts";
 import {
   arePlausible,
   coversDatabase,
@@ -17,27 +15,6 @@ import {
 } from "../../core/membership/logged-roles.ts";
 import { loadMembers, loadRemovedIds, saveMember } from "../../core/membership/membership-store.ts";
 import { type Backend, Bucket } from "../../core/mvcc/backend.ts";
-import { withClosing } from "../../io/closing.ts";
-import type { FileSystem } from "../../io/file-system.ts";
-import type { ConfState } from "../../proto/generated/raft.ts";
-import { crc32c } from "../../storage/crc32c.ts";
-
-/** The raft configuration of a snapshot: etcd 3.4 tells it only in the `.snap` file. Undefined when nobody does. */
-export async function confStateOfSnapshot(
-  fileSystem: FileSystem,
-  directory: string,
-  { index, term, confState }: WalSnapshot,
-): Promise<ConfState | undefined> {
-  const path = `${directory}/${snapshotFileName(term, index)}`;
-  const found = confState === undefined ? await fileSystem.stat(path) : undefined;
-  if (found === undefined) return confState;
-  const file = await fileSystem.open(path, "read");
-  return await withClosing(file, async () => {
-    const bytes = new Uint8Array(found.size);
-    await file.read(bytes, 0);
-    return decodeSnapshotFile(bytes, crc32c)?.metadata?.confState;
-  });
-}
 
 /** Makes the members of the database those of the log, where that knows better. `ownId`: of the member that starts, which is never dropped; or NONE. */
 export function correctMembers(

@@ -3,6 +3,8 @@
  */
 import { idHex } from "../../base/bytes.ts";
 import { addChange, removeChange, updateChange } from "../../core/membership/conf-change-context.ts";
+import { confStateOf } from "../../core/membership/conf-state-json.ts";
+import { changesIn, type Roles, rolesAfter, rolesOf } from "../../core/membership/logged-roles.ts";
 import { createMember, type Member, sortedIds } from "../../core/membership/member.ts";
 import { type Entry, EntryType } from "../../core/raft/types.ts";
 import { ConfChange, ConfChangeType } from "../../proto/generated/raft.ts";
@@ -21,8 +23,8 @@ export interface ForcedChangesInput {
 
 /** Entries to append: removals of all others by ID, and the addition of this member if it was none. */
 export function forcedChanges(input: ForcedChangesInput): Entry[] {
-  const ids = effectiveIds(input);
-  const changes = sortedIds(ids)
+  const ids = rolesBy(input);
+  const changes = sortedIds(ids.keys())
     .filter((id) => id !== input.memberId)
     .map((id) => removeChange(id));
   if (!ids.has(input.memberId)) {
@@ -39,14 +41,22 @@ export function forcedChanges(input: ForcedChangesInput): Entry[] {
   }));
 }
 
-function effectiveIds(input: ForcedChangesInput): Set<bigint> {
-  const ids = new Set(input.members.keys());
-  for (const entry of input.entries) {
-    if (entry.type !== EntryType.EntryConfChange) continue;
-    const change = ConfChange.decode(entry.data);
-    if (change.type === ConfChangeType.ConfChangeAddNode || change.type === ConfChangeType.ConfChangeAddLearnerNode)
-      ids.add(change.nodeId);
-    else if (change.type === ConfChangeType.ConfChangeRemoveNode) ids.delete(change.nodeId);
-  }
-  return ids;
+function rolesBy({ members, entries }: Pick<ForcedChangesInput, "members" | "entries">): Roles {
+  return rolesAfter(rolesOf(confStateOf([...members.values()])), entries);
+}
+
+/** Why the member cannot become a cluster of its own, or undefined. (etcd panics: `removed all voters`.) */
+export function forceRefusal(
+  input: Pick<ForcedChangesInput, "members" | "entries" | "memberId"> & { readonly removedIds: ReadonlySet<bigint> },
+): string | undefined {
+  const { memberId } = input;
+  const isRemoval = ({ type, nodeId }: ConfChange): boolean =>
+    type === ConfChangeType.ConfChangeRemoveNode && nodeId === memberId;
+  const refuse = (reason: string): string => `--force-new-cluster: member ${idHex(memberId)} ${reason}`;
+  if (input.removedIds.has(memberId) || changesIn(input.entries).some(isRemoval))
+    return refuse(
+      "was removed from its cluster, and what it holds may be old; start from another member or a snapshot",
+    );
+  const isLearner = rolesBy(input).get(memberId) === true;
+  return isLearner ? refuse("is a learner and has no vote; start from a voting member or a snapshot") : undefined;
 }

@@ -1,57 +1,96 @@
-/** From a data directory, which may be empty, to the database and the raft that a member goes on with (etcd server/etcdserver/bootstrap.go). */
-
-import { closeAfterFailure } from "../../io/closing.ts";
-import { prepareDataDir, removeUnfinished } from "../../storage/data-dir.ts";
-import { withLogDamage } from "../damage/start-damage.ts";
+/** Opens the database and the WAL for a start that has been decided (etcd server/etcdserver/bootstrap.go). */
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import type { WalMark } from "../../core/start/markers.ts";
+import { closeAfterFailure, withClosing } from "../../io/closing.ts";
+import type { FileSystem } from "../../io/file-system.ts";
+import type { Logger } from "../../io/logger.ts";
+import { BoltLockedError } from "../../storage/bolt/errors.ts";
+import { type DataDir, prepareDataDir, removeUnfinished } from "../../storage/data-dir.ts";
+import type { IntactLog } from "../../storage/wal/wal-check.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { MemberNetwork } from "../member-parts.ts";
 import { type OpenDatabase, openDatabase } from "../member-state.ts";
-import { replayStart } from "../repair/own-log.ts";
-import { type BootstrappedRaft, bootstrapNew, bootstrapRestart, newestSnapshot, syncLog } from "./bootstrap.ts";
-import {
-  adoptReceivedDatabase,
-  checkDatabase,
-  defragmentAtStart,
-  requireDatabase,
-  requireNoHiddenLog,
-  requireRestoredLog,
-} from "./database-file.ts";
-import { dataLost, traceOfEarlierRun } from "./earlier-run.ts";
+import { type BootstrappedRaft, bootstrapNew, bootstrapRestart, syncLog } from "./bootstrap.ts";
 
-/** Rejects with BootstrapError, or with the typed errors of the storage. `damageOf()` tells whether damage is the cause. */
+/** What a member goes on from. A first start has none. */
+export interface StoredData {
+  readonly log: Pick<IntactLog, "start" | "tail">;
+  /** The database that came with the log's snapshot, if it has yet to replace the present one. */
+  readonly receivedPath: string | undefined;
+  /** The log held this entry when it was surveyed, and the database has it. */
+  readonly requiredIndex: number;
+  readonly mark: WalMark;
+}
+
+/** Rejects with BootstrapError, or with the typed errors of the storage. */
 export async function openDataDir(
   environment: MemberEnvironment,
   network: MemberNetwork,
-): Promise<{ database: OpenDatabase; raft: BootstrappedRaft; isRestarted: boolean }> {
+  stored: StoredData | undefined,
+): Promise<{ database: OpenDatabase; raft: BootstrappedRaft }> {
   const { config, dirs, fileSystem, logger } = environment;
-  const haveWal = await prepareDataDir(fileSystem, dirs, logger);
-  const initialCluster = haveWal ? config.initialCluster : await network.verifyFirstStart(config);
-  const failOnLog = async (error: unknown): Promise<never> => {
-    throw await withLogDamage(error, environment, 0);
-  };
-  const snapshot = haveWal ? await newestSnapshot(environment).catch(failOnLog) : undefined;
-  if (snapshot !== undefined) {
-    await adoptReceivedDatabase(environment, snapshot.index, () => syncLog(environment, snapshot).catch(failOnLog));
-    await requireDatabase(fileSystem, dirs, snapshot.index);
-  }
-  // A member that joins gets the data from its cluster.
-  const beginsCluster = !haveWal && config.initialClusterState === "new";
-  const trace = beginsCluster ? await traceOfEarlierRun(fileSystem, dirs) : undefined;
+  await prepareDataDir(fileSystem, dirs, logger, stored !== undefined);
+  const initialCluster = stored === undefined ? await network.verifyFirstStart(config) : config.initialCluster;
+  if (stored?.receivedPath !== undefined) await adoptReceivedDatabase(environment, stored.receivedPath, stored.log);
   const database = await openDatabase(environment, true);
   try {
     await removeUnfinished(fileSystem, dirs);
     await defragmentAtStart(database, config.bootstrapDefragThresholdMegabytes, logger);
-    if (haveWal) await requireRestoredLog(environment, database, snapshot?.index ?? 0);
-    else await requireNoHiddenLog(fileSystem, dirs, database);
-    const start = snapshot && (await replayStart(environment, snapshot, database));
-    checkDatabase(database, haveWal, start, dirs);
-    if (trace !== undefined) throw dataLost(dirs, trace);
-    const raft = haveWal
-      ? await bootstrapRestart(environment, start, database)
-      : await bootstrapNew({ ...environment, config: { ...config, initialCluster } }, network);
-    return { database, raft, isRestarted: haveWal };
+    const raft =
+      stored === undefined
+        ? await bootstrapNew({ ...environment, config: { ...config, initialCluster } }, network)
+        : await bootstrapRestart(environment, stored, database);
+    return { database, raft };
   } catch (error) {
     await closeAfterFailure(database.backend);
-    throw haveWal ? await withLogDamage(error, environment, database.consistent.index) : error;
+    throw error;
   }
+}
+
+/** The database that came with a snapshot takes the place of the present one. */
+export async function installReceivedDatabase(fileSystem: FileSystem, dirs: DataDir, path: string): Promise<void> {
+  await fileSystem.rename(path, dirs.db);
+  await fileSystem.syncDirectory(dirs.snap);
+}
+
+async function adoptReceivedDatabase(
+  environment: MemberEnvironment,
+  path: string,
+  log: StoredData["log"],
+): Promise<void> {
+  const { fileSystem, dirs, logger } = environment;
+  const present = await fileSystem.open(dirs.db, "write");
+  await withClosing(present, async () => {
+    // Else the member that runs here is about to install it.
+    if (!(await present.lock({ flockOnly: true }))) throw new BoltLockedError(dirs.db);
+    // A killed member may not have synced the snapshot's record. Without it, the newer database would leave a gap.
+    await syncLog(environment, log);
+    await installReceivedDatabase(fileSystem, dirs, path);
+    logger.info("recovered v3 backend from a received snapshot", { path, "snapshot-index": log.start.index });
+  });
+}
+
+/** --bootstrap-defrag-threshold-megabytes (etcd server/etcdserver/bootstrap.go, maybeDefragBackend). */
+async function defragmentAtStart({ backend }: OpenDatabase, thresholdMegabytes: number, logger: Logger): Promise<void> {
+  if (thresholdMegabytes === 0) return;
+  const thresholdBytes = thresholdMegabytes * 1024 * 1024;
+  const { sizeBytes, sizeInUseBytes } = backend;
+  if (sizeBytes - sizeInUseBytes >= thresholdBytes) {
+    try {
+      await backend.defragment();
+    } catch (error) {
+      // DIVERGES: etcd does not start. Nothing has changed yet, as where the disk has no room for the copy.
+      if (backend.fatalError !== undefined) throw error;
+      logger.warn("the database is not defragmented", { error: String(error) });
+    }
+    return;
+  }
+  logger.info("Skipping defragmentation", {
+    "current-db-size-bytes": sizeBytes,
+    "current-db-size": humanBytes(sizeBytes),
+    "current-db-size-in-use-bytes": sizeInUseBytes,
+    "current-db-size-in-use": humanBytes(sizeInUseBytes),
+    "bootstrap-defrag-threshold-bytes": thresholdBytes,
+    "bootstrap-defrag-threshold": humanBytes(thresholdBytes),
+  });
 }

@@ -1,11 +1,14 @@
 /** What the operator of a member that damage has stopped can do, as commands for its last log line. */
 import { randomUUID } from "node:crypto";
-import { DamageError, damageOf } from "../../base/errors/damage-error.ts";
+import { type Location, surveyDataDir } from "../../backup/survey/survey.ts";
+import { DamageError } from "../../base/errors/damage-error.ts";
+import { changing, inlineCommand, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { LostEntriesError } from "../../core/raft/lost-entries-error.ts";
+import { assess, DEFAULT_SETTINGS } from "../../core/start/findings.ts";
 import { FileError, type FileSystem } from "../../io/file-system.ts";
+import { isUnreadable } from "../../io/uncached.ts";
 import { dataDir } from "../../storage/data-dir.ts";
-import { checkStoppedLog } from "../../storage/wal/wal-check.ts";
 import type { ServerConfig } from "../config.ts";
 import { redactUrls } from "../options/secrets.ts";
 
@@ -14,42 +17,56 @@ type Settings = Pick<
   "name" | "dataDir" | "walDir" | "advertisePeerUrls" | "autoBootstrap" | "join" | "backupUrl"
 >;
 
-const quoted = (words: readonly string[]): string => `\`${shellCommand(words)}\``;
-
 /** The damage for which a member has ended or refused to start; undefined if it had another reason. */
 export function fatalDamage(error: unknown, config: Settings): DamageError | undefined {
-  if (!(error instanceof LostEntriesError)) return damageOf(error);
-  const path = dataDir(config.dataDir, config.walDir).wal;
-  return new DamageError(error.message, { part: "wal", path, offset: -1, reason: "acknowledged entries are missing" });
+  const { wal, db } = dataDir(config.dataDir, config.walDir);
+  if (error instanceof LostEntriesError)
+    return new DamageError(error.message, {
+      part: "wal",
+      path: wal,
+      offset: -1,
+      reason: "acknowledged entries are missing",
+    });
+  if (error instanceof DamageError) return error;
+  if (isUnreadable(error) && (error.path === db || error.path.endsWith(".wal"))) {
+    const { path, message } = error;
+    return new DamageError(message, { part: path === db ? "database" : "wal", path, offset: -1, reason: message });
+  }
+  return error instanceof Error ? fatalDamage(error.cause, config) : undefined;
 }
 
 /** The member's files may be unreadable, so it is not known whether it has peers: both cases are named. */
-export async function nextStep(damage: DamageError, config: Settings, fileSystem: FileSystem): Promise<string> {
+export async function nextStep(
+  damage: DamageError,
+  config: Settings,
+  machine: Omit<Location, "dirs">,
+): Promise<string> {
+  const { fileSystem } = machine;
   const dirs = dataDir(config.dataDir, config.walDir);
   // A name of its own, or `mv` would move a directory into the one from an earlier time.
   const aside = async (path: string): Promise<string> => {
     let target = `${path}.damaged`;
     for (let n = 2; await exists(fileSystem, target); n++) target = `${path}.damaged${n}`;
-    return quoted(["mv", path, target]);
+    return inlineCommand(changing`mv ${path} ${target}`);
   };
-  if (damage.part === "database" && (await hasWholeHistory(fileSystem, dirs.wal)))
+  if (damage.part === "database" && (await hasWholeHistory({ ...machine, dirs })))
     return `the WAL holds the whole history: run ${await aside(dirs.db)} and start the member again, which restores the database`;
   // Not the data directory itself, which is often a mount point.
   const moves = [await aside(dirs.member), ...(config.walDir === "" ? [] : [await aside(dirs.wal)])].join(" and ");
   const joinFlags = config.join?.length ? "--join-replace" : "--join=CLIENT_URL_OF_ANOTHER_MEMBER --join-replace";
   const rejoin = config.autoBootstrap === true ? "start it again" : `start it with \`${joinFlags}\``;
   const restore =
-    damage.part === "wal" ? "" : `, or restore a backup with ${quoted(rebuildCommand("restore", config))}`;
+    damage.part === "wal" ? "" : `, or restore a backup with ${inlineCommand(rebuildCommand("restore", config))}`;
   return (
     `if the other members have a quorum, run ${moves}, and ${rejoin}. ` +
-    `If this is the only member, recover what is intact with ${quoted(rebuildCommand("recover", config))}${restore}. ` +
+    `If this is the only member, recover what is intact with ${inlineCommand(rebuildCommand("recover", config))}${restore}. ` +
     `Then ${startOnRebuilt(config)}`
   );
 }
 
 /** For a ForeignDatabaseError. */
 export function foreignDatabaseStep(config: Settings): string {
-  const restore = quoted(rebuildCommand("restore", { ...config, backupUrl: "" }));
+  const restore = inlineCommand(rebuildCommand("restore", { ...config, backupUrl: "" }));
   const oldLog = config.walDir === "" ? "" : ", and a restored member cannot use its old --wal-dir";
   return (
     `copying a snapshot over the database does not restore it${oldLog}. Put this member's own database back, ` +
@@ -63,7 +80,7 @@ function startOnRebuilt({ walDir }: Settings): string {
   return `start the member on that directory${walDir === "" ? "" : `, with ${shellCommand([`--wal-dir=${renewed(walDir)}`])}`}`;
 }
 
-function rebuildCommand(way: "recover" | "restore", config: Settings): string[] {
+function rebuildCommand(way: "recover" | "restore", config: Settings): PrintedCommand {
   const { root } = dataDir(config.dataDir, config.walDir);
   const peerUrls = config.advertisePeerUrls.map(({ text }) => text);
   const target = [
@@ -76,23 +93,19 @@ function rebuildCommand(way: "recover" | "restore", config: Settings): string[] 
   if (way === "recover") {
     const walDir = config.walDir === "" ? [] : [`--source-wal-dir=${config.walDir}`];
     const backup = archive === undefined ? [] : [`--backup-url=${archive}`];
-    return ["etcdutl", "recover", root, ...walDir, ...backup, ...target];
+    return changing`etcdutl recover ${root} ${walDir} ${backup} ${target}`;
   }
+  const cluster = `--initial-cluster=${peerUrls.map((url) => `${config.name}=${url}`).join(",")}`;
+  if (archive !== undefined) return changing`etcdutl backup restore ${archive} ${target} ${cluster}`;
   // With new IDs the old WAL is refused, and with a raised revision watchers reload. `backup restore` does both itself.
-  const renewal = [
-    `--initial-cluster-token=restored-${randomUUID()}`,
-    "--bump-revision=1000000000",
-    "--mark-compacted",
-  ];
-  const source =
-    archive === undefined ? ["snapshot", "restore", "SNAPSHOT_FILE", ...renewal] : ["backup", "restore", archive];
-  const cluster = peerUrls.map((url) => `${config.name}=${url}`).join(",");
-  return ["etcdutl", ...source, ...target, `--initial-cluster=${cluster}`];
+  return changing`etcdutl snapshot restore SNAPSHOT_FILE --initial-cluster-token=restored-${randomUUID()}
+    --bump-revision=1000000000 --mark-compacted ${target} ${cluster}`;
 }
 
-async function hasWholeHistory(fileSystem: FileSystem, walDirectory: string): Promise<boolean> {
-  const log = await checkStoppedLog(fileSystem, walDirectory).catch(unlessFileError);
-  return log?.ok === true && log.start.index === 0;
+/** Without the database, nothing might show any more that the log is short. */
+async function hasWholeHistory(location: Location): Promise<boolean> {
+  const survey = await surveyDataDir(location, { isThorough: false }).catch(unlessFileError);
+  return survey?.log.snapshot.index === 0 && assess(survey, DEFAULT_SETTINGS).log === "whole";
 }
 
 async function exists(fileSystem: FileSystem, path: string): Promise<boolean> {

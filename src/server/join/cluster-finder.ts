@@ -5,12 +5,14 @@
 import { resolve } from "node:path";
 import { idHex } from "../../base/bytes.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
+import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import type { PeerState } from "../../core/membership/bootstrap-step.ts";
 import { type Candidate, recognize } from "../../core/membership/cluster-recognition.ts";
 import { parseUrls } from "../../core/membership/member-urls.ts";
+import type { RejoinRecord } from "../../core/start/markers.ts";
+import { markerPath } from "../../storage/marker-file.ts";
 import { type JoinEnvironment, otherPeerUrls, voterEndpoints } from "./join-environment.ts";
-import { type RejoinRecord, rejoinRecordPath } from "./rejoin-record.ts";
 import { asidePath } from "./set-aside.ts";
 
 /** Raft traffic rules out a new cluster for this long, and its sender is asked for as long. */
@@ -99,7 +101,7 @@ export class ClusterFinder {
       asideNumber === 0
         ? `its members at ${silent.join(", ")} may have data`
         : `this member's earlier data is in ${asidePath(config.dataDir, asideNumber)}`;
-    const forget = shellCommand(["rm", "-f", resolve(rejoinRecordPath(this.#environment))]);
+    const forget = shellCommand(changing`rm -f ${resolve(markerPath(this.#environment, "rejoin"))}`);
     return (
       `its cluster ${idHex(this.#known.clusterId)} does not respond, and ${evidence}. ` +
       `To allow a new cluster instead, stop this member and run: ${forget}`

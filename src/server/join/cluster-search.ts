@@ -1,6 +1,7 @@
 /** A member without data looks for its cluster until it has joined one, or all initial members agree to start one. */
 import { unreachable } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
 import { staticMembers } from "../../core/membership/bootstrap-members.ts";
 import {
   type BootstrapProposal,
@@ -8,15 +9,20 @@ import {
   type EmptyStatus,
   type PeerState,
 } from "../../core/membership/bootstrap-step.ts";
+import { sortedTexts } from "../../core/membership/member.ts";
 import { urlsMapText } from "../../core/membership/member-urls.ts";
+import type { Markers } from "../../core/start/facts.ts";
 import { sleep } from "../../io/clock.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { prepareDataDir } from "../../storage/data-dir.ts";
+import { removeMarker, writeMarker } from "../../storage/marker-file.ts";
 import type { InitialCluster } from "../bootstrap/bootstrap.ts";
-import { saveRecord } from "./bootstrap-record.ts";
+import type { MemberConfig } from "../member-config.ts";
+import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
 import { ClusterFinder, TRAFFIC_VETO_MS } from "./cluster-finder.ts";
 import { Enrollment, type EnrollmentResult } from "./enrollment.ts";
 import { firstPoint, requireSameSource } from "./first-state.ts";
 import { type EmptyMember, type JoinEnvironment, voterEndpoints } from "./join-environment.ts";
-import type { RejoinRecord } from "./rejoin-record.ts";
 import { waitLog } from "./wait-log.ts";
 
 const SURVEY_RETRY_MS = 200;
@@ -30,12 +36,51 @@ export type SearchResult =
   | { readonly kind: "joined"; readonly cluster: InitialCluster }
   | { readonly kind: "start"; readonly proposal: BootstrapProposal };
 
-export class ClusterSearch implements EmptyMember {
+/**
+ * Has no time limit. `loss`: why this directory must not found a cluster. Rejects with BootstrapError, or when the disk
+ * or the archive fails.
+ */
+export async function searchCluster(
+  environment: JoinEnvironment,
+  markers: Markers,
+  loss: string | undefined,
+): Promise<SearchResult & { readonly actions: readonly MaintenanceAction[] }> {
+  const { config, fileSystem, dirs, logger, peers } = environment;
+  requireUsableFlags(config);
+  // Before the cluster is changed: an unwritable directory is no wiped member.
+  await prepareDataDir(fileSystem, dirs, logger);
+  const search = new ClusterSearch(environment, markers, loss);
+  const stopListening = await peers.listen(search);
+  try {
+    const result = await search.run();
+    await removeMarker(environment, result.kind === "start" ? "rejoin" : "bootstrap");
+    return { ...result, actions: search.enrollment.actions };
+  } finally {
+    await stopListening();
+  }
+}
+
+function requireUsableFlags(config: MemberConfig): void {
+  if (config.discoverySrv !== "" || config.discovery.endpoints.length > 0)
+    throw new BootstrapError("--join and --initial-cluster-state=auto cannot be combined with discovery");
+  if (config.autoBootstrap !== true || config.join.length > 0) return;
+  const planned = staticMembers(config.initialCluster, config.initialClusterToken);
+  if (!planned.ok) throw new BootstrapError(`--initial-cluster has a duplicate URL: ${planned.reason}`);
+  const listed = config.initialCluster.get(config.name);
+  const advertised = sortedTexts(urlTexts(config.advertisePeerUrls)).join();
+  if (listed !== undefined && sortedTexts(listed).join() !== advertised)
+    throw new BootstrapError(
+      `--initial-cluster has ${config.name}=${listed.join()}, but --initial-advertise-peer-urls is ${advertised}`,
+    );
+}
+
+class ClusterSearch implements EmptyMember {
   readonly enrollment: Enrollment;
   readonly #environment: JoinEnvironment;
   readonly #finder: ClusterFinder;
   readonly #instance: string;
   readonly #isInitialMember: boolean;
+  readonly #loss: string | undefined;
   /** Stored in the data directory. */
   #accepted: BootstrapProposal | undefined;
   /** Offered or accepted by this process. A stored proposal is not offered again: the archive may have changed. */
@@ -44,15 +89,16 @@ export class ClusterSearch implements EmptyMember {
   #isDecided: boolean;
   #retryMs: number;
 
-  constructor(environment: JoinEnvironment, accepted: BootstrapProposal | undefined, record: RejoinRecord | undefined) {
+  constructor(environment: JoinEnvironment, { bootstrap, rejoin }: Markers, loss: string | undefined) {
     const { config, random, clock } = environment;
     this.#environment = environment;
-    this.#finder = new ClusterFinder(environment, record);
+    this.#finder = new ClusterFinder(environment, rejoin.value);
     this.#instance = idHex(random.u64());
     this.enrollment = new Enrollment(environment, this.#instance);
     this.#isInitialMember =
       config.autoBootstrap === true && config.join.length === 0 && config.initialCluster.has(config.name);
-    this.#accepted = accepted;
+    this.#loss = loss;
+    this.#accepted = bootstrap.value?.hasRun === false && loss === undefined ? bootstrap.value.proposal : undefined;
     this.#reported = undefined;
     this.#quietUntilMs = clock.now() + (config.initialCluster.size > 1 ? LISTEN_FIRST_MS : LISTEN_ALONE_MS);
     this.#isDecided = false;
@@ -61,7 +107,8 @@ export class ClusterSearch implements EmptyMember {
 
   status(): EmptyStatus {
     const { config, clock } = this.#environment;
-    const takesPart = this.#isInitialMember && !this.#isDecided && clock.now() >= this.#quietUntilMs;
+    const takesPart =
+      this.#isInitialMember && this.#loss === undefined && !this.#isDecided && clock.now() >= this.#quietUntilMs;
     return {
       name: config.name,
       instance: this.#instance,
@@ -75,7 +122,6 @@ export class ClusterSearch implements EmptyMember {
     this.#quietUntilMs = this.#environment.clock.now() + TRAFFIC_VETO_MS;
   }
 
-  /** Has no time limit. Rejects with BootstrapError, or when the disk or the archive fails. */
   async run(): Promise<SearchResult> {
     const { config, clock } = this.#environment;
     const logWait = waitLog(this.#environment, "waiting to join or start a cluster");
@@ -111,6 +157,7 @@ export class ClusterSearch implements EmptyMember {
 
   async #bootstrap(peers: ReadonlyMap<string, PeerState>): Promise<EnrollmentResult | SearchResult> {
     if (!this.#isInitialMember) return { kind: "wait", reason: "no member of --initial-cluster runs a cluster" };
+    if (this.#loss !== undefined) return { kind: "wait", reason: this.#loss };
     const own = this.status();
     if (own.configuration === "")
       return { kind: "wait", reason: "members of an existing cluster may be dialing this one" };
@@ -137,7 +184,7 @@ export class ClusterSearch implements EmptyMember {
   }
 
   async #accept(proposal: BootstrapProposal): Promise<EnrollmentResult> {
-    await saveRecord(this.#environment, { proposal, hasRun: false });
+    await writeMarker(this.#environment, "bootstrap", { proposal, hasRun: false });
     this.#accepted = proposal;
     this.#reported = proposal;
     return { kind: "progress" };

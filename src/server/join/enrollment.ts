@@ -6,11 +6,12 @@ import { urlTexts } from "../../base/go/go-url.ts";
 import { type Joiner, type JoinStep, joinStep } from "../../core/membership/join-step.ts";
 import type { Member } from "../../core/membership/member.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { writeMarker } from "../../storage/marker-file.ts";
 import type { InitialCluster } from "../bootstrap/bootstrap.ts";
 import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
 import { findUrlOwner, type JoinEnvironment, mayReplace, otherPeerUrls } from "./join-environment.ts";
 import { etcdctlCommand } from "./printed-commands.ts";
-import { rejoinRecordOf, saveRejoinRecord } from "./rejoin-record.ts";
+import { rejoinRecordOf } from "./set-aside.ts";
 
 export type EnrollmentResult =
   | { readonly kind: "joined"; readonly cluster: InitialCluster }
@@ -123,7 +124,11 @@ export class Enrollment {
     const environment = this.#environment;
     const record = await rejoinRecordOf(environment, clusterId);
     const formerIds = [...new Set([...record.formerIds, formerId])];
-    await saveRejoinRecord(environment, { ...record, peerUrls: otherPeerUrls(members, environment.config), formerIds });
+    await writeMarker(environment, "rejoin", {
+      ...record,
+      peerUrls: otherPeerUrls(members, environment.config),
+      formerIds,
+    });
   }
 
   async #removePredecessor(endpoint: string, id: bigint): Promise<void> {

@@ -6,6 +6,7 @@
  */
 import { resolve } from "node:path";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import type { BootstrapProposal } from "../../core/membership/bootstrap-step.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
@@ -13,7 +14,7 @@ import { readSmallFile, writeSmallFile } from "../../storage/small-file.ts";
 import type { JoinArchive, JoinEnvironment } from "./join-environment.ts";
 
 /** A snapshot's point is `sha256:DIGEST`. */
-export function isSnapshotPoint(point: string): boolean {
+function isSnapshotPoint(point: string): boolean {
   return point.startsWith("sha256:");
 }
 
@@ -39,6 +40,17 @@ export async function requireSameSource(environment: JoinEnvironment, point: str
     throw new BootstrapError("only some initial members see a backup: all must share one archive at --backup-url");
   if (!isBackup && (await snapshotPoint(environment)) !== point)
     throw new BootstrapError("all initial members must have the same file at --initial-cluster-from-snapshot");
+}
+
+/** Writes the data directory of an initial member from the source that all have agreed on. */
+export async function restoreFirstState(environment: JoinEnvironment, proposal: BootstrapProposal): Promise<void> {
+  const point = proposal.restorePoint;
+  const source = sourceOf(environment, point);
+  environment.logger.warn(`starting a new cluster from the ${isSnapshotPoint(point) ? "snapshot" : "backup"}`, {
+    reason: "every initial member has confirmed that it is empty",
+    "restore-point": point,
+  });
+  await source.restore(point, proposal.token);
 }
 
 /** Call it before the member first runs. Rejects with BootstrapError. */
@@ -70,7 +82,7 @@ async function snapshotPoint(environment: JoinEnvironment): Promise<string> {
   throw new BootstrapError(
     "all initial members are empty, but a cluster has already started from --initial-cluster-from-snapshot. " +
       "Check that the volumes are mounted. To go back to the snapshot and lose all later writes, run: " +
-      shellCommand(["rm", markPath(environment)]),
+      shellCommand(changing`rm ${markPath(environment)}`),
   );
 }
 

@@ -5,17 +5,18 @@
 import { idHex } from "../../base/bytes.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { hasRoom } from "../../core/space/space-policy.ts";
+import type { RejoinRecord } from "../../core/start/markers.ts";
 import { AlarmAction, AlarmRequest, AlarmType } from "../../proto/generated/rpc.ts";
+import { type MarkerLocation, removeMarker } from "../../storage/marker-file.ts";
 import { raiseNoSpace } from "../apply/no-space-alarm.ts";
 import type { Member } from "../member.ts";
 import { type Job, periodicJob } from "../upkeep/job.ts";
 import { spaceUsage } from "../upkeep/space/space-usage.ts";
-import { type RecordLocation, type RejoinRecord, removeRejoinRecord } from "./rejoin-record.ts";
 
 const CHECK_MS = 2000;
 
 /** Also removes the rejoin record, once the member votes and no such alarm is left. */
-export function formerAlarmsJob(location: RecordLocation, member: Member, record: RejoinRecord): Job {
+export function formerAlarmsJob(location: MarkerLocation, member: Member, record: RejoinRecord): Job {
   const isInherited = (id: bigint): boolean =>
     member.config.autoMaintenance &&
     record.formerIds.includes(id) &&
@@ -30,7 +31,7 @@ export function formerAlarmsJob(location: RecordLocation, member: Member, record
     const ids = alarmedIds().filter(isInherited);
     if (ids.length === 0) {
       isDone = true;
-      await removeRejoinRecord(location);
+      await removeMarker(location, "rejoin");
       return;
     }
     if (member.state.alarms.isRaised(AlarmType.CORRUPT) || member.misplacement !== undefined) return;

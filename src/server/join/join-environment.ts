@@ -4,6 +4,7 @@ import type { EmptyStatus, PeerState } from "../../core/membership/bootstrap-ste
 import type { Joiner } from "../../core/membership/join-step.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { FetchedCluster } from "../../net/peer/peer-requests.ts";
+import type { DataDir } from "../../storage/data-dir.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { Outside } from "../member-environment.ts";
 
@@ -31,6 +32,8 @@ export interface JoinPeers {
   probe(peerUrl: string): Promise<PeerState>;
   /** Whether this release can run beside these members. */
   isCompatible(members: readonly Member[]): Promise<boolean>;
+  /** Whether other initial members already run the cluster that this configuration founds. */
+  isClusterRunning?(): Promise<boolean>;
 }
 
 export interface JoinArchive {
@@ -45,6 +48,7 @@ export interface JoinArchive {
 
 export interface JoinEnvironment extends Outside {
   readonly config: MemberConfig;
+  readonly dirs: DataDir;
   readonly admin: ClusterAdmin;
   readonly peers: JoinPeers;
   /** Undefined without --backup-url. */

@@ -2,7 +2,7 @@
 import { type Clock, sleep } from "../../io/clock.ts";
 import { closePorts, type ReservedPorts } from "../listeners.ts";
 import type { MemberConfig } from "../member-config.ts";
-import type { StartPorts } from "./joining-start.ts";
+import type { StartPorts } from "../start/inquiry.ts";
 
 /** Each member dials a missing peer every 100 ms. The first start of a lone founder takes this much longer. */
 const DIAL_WAIT_MS = 250;

@@ -6,49 +6,43 @@
  */
 import { idHex } from "../../base/bytes.ts";
 import { sleep } from "../../io/clock.ts";
+import type { FetchedCluster } from "../../net/peer/peer-requests.ts";
 import { makeDurableDirectory } from "../../storage/data-dir.ts";
-import type { MemberConfig } from "../member-config.ts";
+import { writeMarker } from "../../storage/marker-file.ts";
+import { whileListening } from "../repair/peer-search.ts";
 import { ClusterFinder } from "./cluster-finder.ts";
 import { type JoinEnvironment, otherPeerUrls } from "./join-environment.ts";
-import { rejoinRecordOf, saveRejoinRecord } from "./rejoin-record.ts";
+import { rejoinRecordOf } from "./set-aside.ts";
 
 const LISTEN_MS = 2000;
 const SURVEY_MS = 100;
 
-export function isLoneFounder(config: MemberConfig): boolean {
-  const isStatic = config.discoverySrv === "" && config.discovery.endpoints.length === 0;
-  const isPlain = config.autoBootstrap !== true && config.join.length === 0 && !config.forceNewCluster;
-  const listsOnlyItself = config.initialCluster.size === 1 && config.initialCluster.has(config.name);
-  const hasPeerPort = config.listenPeerUrls.length > 0;
-  return config.initialClusterState === "new" && isStatic && isPlain && listsOnlyItself && hasPeerPort;
-}
-
-/**
- * For a lone founder without data: listens for members of its old cluster. If it recognizes one, it writes the rejoin
- * record, which keeps this and later starts from founding another.
- */
-export async function findOldCluster(environment: JoinEnvironment): Promise<boolean> {
-  const { clock, config, fileSystem, logger, peers } = environment;
+/** For a lone founder without data: listens for members of its old cluster. */
+export function findOldCluster(environment: JoinEnvironment): Promise<FetchedCluster | undefined> {
+  const { clock } = environment;
   const finder = new ClusterFinder(environment, undefined);
-  const status = { name: config.name, instance: "", configuration: "", proposal: undefined };
-  const stopListening = await peers.listen({ status: () => status, onRaftTraffic: (urls) => finder.onDialed(urls) });
-  try {
+  return whileListening(environment, async (dialers) => {
     for (const endMs = clock.now() + LISTEN_MS; clock.now() < endMs; ) {
       await sleep(clock, SURVEY_MS);
+      for (const url of dialers) finder.onDialed([url]);
       const found = await finder.find(undefined);
-      if (found.kind !== "own") continue;
-      const { clusterId, members } = found.cluster;
-      logger.warn("this member's cluster is still running, so it starts no new one", {
-        reason: "the data directory is empty, and a member of that cluster has dialed this one",
-        "cluster-id": idHex(clusterId),
-      });
-      await makeDurableDirectory(fileSystem, config.dataDir);
-      const record = await rejoinRecordOf(environment, clusterId);
-      await saveRejoinRecord(environment, { ...record, peerUrls: otherPeerUrls(members, config) });
-      return true;
+      if (found.kind === "own") return found.cluster;
     }
-    return false;
-  } finally {
-    await stopListening();
-  }
+    return undefined;
+  });
+}
+
+/** Writes the rejoin record, which keeps this and later starts from founding another cluster. */
+export async function rememberCluster(
+  environment: JoinEnvironment,
+  { clusterId, members }: FetchedCluster,
+): Promise<void> {
+  const { config, fileSystem, logger } = environment;
+  logger.warn("this member's cluster is still running, so it starts no new one", {
+    reason: "the data directory is empty, and a member of that cluster has dialed this one",
+    "cluster-id": idHex(clusterId),
+  });
+  await makeDurableDirectory(fileSystem, config.dataDir);
+  const record = await rejoinRecordOf(environment, clusterId);
+  await writeMarker(environment, "rejoin", { ...record, peerUrls: otherPeerUrls(members, config) });
 }

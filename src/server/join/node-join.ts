@@ -1,6 +1,7 @@
 /** The environment of a join, with real sockets and a real archive. */
 
 import { rm } from "node:fs/promises";
+import { dataDir } from "../../storage/data-dir.ts";
 import type { ServerTls } from "../../tls/server-tls.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { Outside } from "../member-environment.ts";
@@ -13,6 +14,7 @@ export function nodeJoinEnvironment(config: MemberConfig, outside: Outside, tls:
   return {
     ...outside,
     config,
+    dirs: dataDir(config.dataDir, config.walDir),
     admin: grpcClusterAdmin(config, outside.clock, outside.secondOpinions),
     peers: httpJoinPeers(config, outside, tls),
     archive: config.backupUrl === "" ? undefined : workerArchive(config, outside),

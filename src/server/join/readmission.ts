@@ -7,25 +7,15 @@
  */
 import { idHex } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
-import { isJsonObject, parseBigJson } from "../../base/text/big-json.ts";
-import { parseIdHex } from "../../core/membership/member.ts";
+import type { Owner } from "../../core/start/facts.ts";
+import { type IncarnationRecord, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { passFileError } from "../../io/discard.ts";
-import { readSmallFile, writeSmallFile } from "../../storage/small-file.ts";
+import { readMarker, writeMarker } from "../../storage/marker-file.ts";
 import type { Member } from "../member.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { Job } from "../upkeep/job.ts";
 import type { JoinEnvironment } from "./join-environment.ts";
-import { type FormerIdentity, SET_ASIDE_FOLDER, setDataAside } from "./set-aside.ts";
-
-const RECORD = "member/incarnation.json";
-
-interface IncarnationRecord {
-  /** Empty if the data is older than the flag. */
-  readonly incarnation: string;
-  readonly clusterId: bigint;
-  readonly memberId: bigint;
-  readonly isRemoved: boolean;
-}
+import { setDataAside } from "./set-aside.ts";
 
 /** Keeps the record current. `isNew`: this process has just obtained the member's ID. */
 export async function incarnationJob(environment: JoinEnvironment, member: Member, isNew: boolean): Promise<Job> {
@@ -47,21 +37,19 @@ export async function incarnationJob(environment: JoinEnvironment, member: Membe
   };
 }
 
-export async function recordRemoval(
-  environment: JoinEnvironment,
-  { clusterId, memberId }: Omit<FormerIdentity, "members">,
-): Promise<void> {
-  if (environment.config.joinIncarnation === "") return;
-  const incarnation = (await load(environment, environment.config.dataDir))?.incarnation ?? "";
+export async function recordRemoval(environment: JoinEnvironment, { clusterId, memberId }: Owner): Promise<void> {
+  const { joinIncarnation } = environment.config;
+  if (joinIncarnation === "") return;
+  const stored = await readMarker(environment, "incarnation").catch(passFileError);
+  // A damaged record must not pass for one of another incarnation.
+  const incarnation = stored?.state === "absent" ? "" : (stored?.value?.incarnation ?? joinIncarnation);
   await save(environment, { incarnation, clusterId, memberId, isRemoved: true });
 }
 
-/** Sets the data aside if its member was removed in another incarnation. Resolves to whether it did. */
-export async function readmit(environment: JoinEnvironment): Promise<boolean> {
-  const { config, logger } = environment;
-  if (!mayBeReadmitted(config)) return false;
-  const record = await load(environment, config.dataDir);
-  if (record?.isRemoved !== true || record.incarnation === config.joinIncarnation) return false;
+/** Sets aside the data of a member that was removed in another incarnation. */
+export async function readmit(environment: JoinEnvironment, record: Owner): Promise<void> {
+  const { logger } = environment;
+  await recordRemoval(environment, record);
   await deleteSupersededCopies(environment, record.clusterId);
   const path = await setDataAside(environment, { ...record, members: [] }, [], { wasRemoved: true });
   logger.warn("set this member's data aside", {
@@ -69,7 +57,6 @@ export async function readmit(environment: JoinEnvironment): Promise<boolean> {
     path,
     "previous-member-id": idHex(record.memberId),
   });
-  return true;
 }
 
 /** A member that knows no other would found a second cluster. */
@@ -85,7 +72,7 @@ async function deleteSupersededCopies(environment: JoinEnvironment, clusterId: b
   if (removeTree === undefined || (await fileSystem.stat(folder)) === undefined) return;
   for (const name of (await fileSystem.list(folder)).filter((each) => /^\d+$/.test(each))) {
     const path = `${folder}/${name}`;
-    const record = await load(environment, path);
+    const record = (await readMarker({ fileSystem, dirs: { root: path } }, "incarnation").catch(passFileError))?.value;
     if (record?.isRemoved !== true || record.clusterId !== clusterId) continue;
     if (config.walDir !== "") await removeTree(`${config.walDir}/${SET_ASIDE_FOLDER}/${name}`);
     // The record goes last: until then, a crash leads here again.
@@ -94,21 +81,10 @@ async function deleteSupersededCopies(environment: JoinEnvironment, clusterId: b
   }
 }
 
-async function load({ fileSystem }: JoinEnvironment, root: string): Promise<IncarnationRecord | undefined> {
-  const parsed = parseBigJson((await readSmallFile(fileSystem, `${root}/${RECORD}`).catch(passFileError)) ?? "");
-  if (!parsed.ok || !isJsonObject(parsed.value)) return undefined;
-  const { incarnation, isRemoved } = parsed.value;
-  const [clusterId, memberId] = [parsed.value.clusterId, parsed.value.memberId].map((id) =>
-    typeof id === "string" ? parseIdHex(id) : undefined,
-  );
-  if (typeof incarnation !== "string" || clusterId === undefined || memberId === undefined) return undefined;
-  return { incarnation, clusterId, memberId, isRemoved: isRemoved === true };
-}
-
 /** A full disk must not stop a member for this file. */
-async function save({ fileSystem, config, logger }: JoinEnvironment, record: IncarnationRecord): Promise<void> {
-  const json = JSON.stringify({ ...record, clusterId: idHex(record.clusterId), memberId: idHex(record.memberId) });
-  await writeSmallFile(fileSystem, `${config.dataDir}/${RECORD}`, json).catch((error: unknown) => {
+async function save(environment: JoinEnvironment, record: IncarnationRecord): Promise<void> {
+  const { logger } = environment;
+  await writeMarker(environment, "incarnation", record).catch((error: unknown) => {
     passFileError(error);
     logger.warn("failed to record --join-incarnation", { error: reasonOf(error) });
   });

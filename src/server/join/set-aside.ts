@@ -7,20 +7,16 @@
  * The rejoin record announces the move, so a start after a crash completes it and never runs on half of the data.
  */
 import { resolve } from "node:path";
-import { idHex } from "../../base/bytes.ts";
+import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import type { Member } from "../../core/membership/member.ts";
-import { withClosing } from "../../io/closing.ts";
+import { type RejoinRecord, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { passFileError } from "../../io/discard.ts";
 import type { FileSystem } from "../../io/file-system.ts";
-import { BoltLockedError } from "../../storage/bolt/errors.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
-import { dataDir, makeDurableDirectory } from "../../storage/data-dir.ts";
-import { readSmallFile } from "../../storage/small-file.ts";
-import { removeRecord } from "./bootstrap-record.ts";
-import { loadRejoinRecord, type RejoinRecord, rejoinRecordOf, saveRejoinRecord } from "./rejoin-record.ts";
+import { type DataDir, makeDurableDirectory, requireUnlocked } from "../../storage/data-dir.ts";
+import { type MarkerLocation, readMarker, removeMarker, writeMarker } from "../../storage/marker-file.ts";
 
-export const SET_ASIDE_FOLDER = "set-aside";
 /** A fault that repeats must not fill the disk. */
 const COPIES_MAX = 3;
 
@@ -34,6 +30,7 @@ export interface FormerIdentity {
 
 interface Location {
   readonly fileSystem: FileSystem;
+  readonly dirs: DataDir;
   readonly config: { readonly dataDir: string; readonly walDir: string };
 }
 
@@ -49,32 +46,34 @@ export async function setDataAside(
   cause: Pick<RejoinRecord, "wasRemoved"> = {},
 ): Promise<string> {
   const { fileSystem, config } = location;
-  const dirs = dataDir(config.dataDir, config.walDir);
+  await makeDurableDirectory(fileSystem, config.dataDir);
   const asideNumber = await nextNumber(location);
-  await requireUnlocked(fileSystem, dirs.db);
-  const marker = await readSmallFile(fileSystem, `${dirs.member}/quota-alarm`).catch(passFileError);
+  await requireUnlocked(location);
+  const marker = await readMarker(location, "quotaAlarm").catch(passFileError);
   const before = await rejoinRecordOf(location, clusterId);
   const record: RejoinRecord = {
     clusterId,
     peerUrls,
     formerIds: [...before.formerIds, memberId],
-    unalarmedIds: marker === idHex(memberId) ? before.unalarmedIds : [...before.unalarmedIds, memberId],
+    unalarmedIds: marker?.value === memberId ? before.unalarmedIds : [...before.unalarmedIds, memberId],
     asideNumber,
     isMoving: true,
     ...cause,
   };
-  await saveRejoinRecord(location, record);
-  await move(location, record);
+  await writeMarker(location, "rejoin", record);
+  await finishSettingAside(location, record);
   return asidePath(config.dataDir, asideNumber);
 }
 
-/** Completes a move that a crash interrupted. Call it before anything else looks at the data directory. */
-export async function finishSettingAside(location: Location): Promise<void> {
-  const record = await loadRejoinRecord(location);
-  if (record?.isMoving === true) await move(location, record);
+/** The stored record if it is of this cluster, or else an empty one. */
+export async function rejoinRecordOf(location: MarkerLocation, clusterId: bigint): Promise<RejoinRecord> {
+  const { value: stored } = await readMarker(location, "rejoin");
+  if (stored?.clusterId === clusterId) return stored;
+  return { clusterId, peerUrls: [], formerIds: [], unalarmedIds: [], asideNumber: 0, isMoving: false };
 }
 
-async function move(location: Location, record: RejoinRecord): Promise<void> {
+/** Also completes a move that a crash interrupted. */
+export async function finishSettingAside(location: Location, record: RejoinRecord): Promise<void> {
   const { fileSystem, config } = location;
   const moveEntries = async (root: string, matches: (name: string) => boolean): Promise<void> => {
     const target = asidePath(root, record.asideNumber);
@@ -88,8 +87,8 @@ async function move(location: Location, record: RejoinRecord): Promise<void> {
   // A --wal-dir inside member/ has moved with it.
   if (config.walDir !== "" && (await fileSystem.stat(config.walDir)) !== undefined)
     await moveEntries(config.walDir, (name) => name.endsWith(".wal"));
-  await removeRecord(location);
-  await saveRejoinRecord(location, { ...record, isMoving: false });
+  await removeMarker(location, "bootstrap");
+  await writeMarker(location, "rejoin", { ...record, isMoving: false });
 }
 
 async function nextNumber({ fileSystem, config }: Location): Promise<number> {
@@ -104,12 +103,6 @@ async function nextNumber({ fileSystem, config }: Location): Promise<number> {
   const oldest = roots.map((root) => resolve(asidePath(root, Math.min(...taken))));
   throw new BootstrapError(
     `cannot rejoin: this member has set its data aside ${taken.size} times. Find the cause, ` +
-      `then delete the oldest copy and start again: ${shellCommand(["rm", "-rf", ...oldest])}`,
+      `then delete the oldest copy and start again: ${shellCommand(changing`rm -rf ${oldest}`)}`,
   );
-}
-
-async function requireUnlocked(fileSystem: FileSystem, path: string): Promise<void> {
-  if ((await fileSystem.stat(path)) === undefined) return;
-  const file = await fileSystem.open(path, "write");
-  if (!(await withClosing(file, () => file.lock({ flockOnly: true })))) throw new BoltLockedError(path);
 }

@@ -5,6 +5,7 @@ import { WriterThread } from "../../backup/writer/worker-writer.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
 import { urlsMapText } from "../../core/membership/member-urls.ts";
+import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { removeFilesNamed } from "../../io/discard.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
@@ -12,7 +13,6 @@ import { makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { Outside } from "../member-environment.ts";
 import type { JoinArchive } from "./join-environment.ts";
-import { SET_ASIDE_FOLDER } from "./set-aside.ts";
 
 export function workerArchive(config: MemberConfig, outside: Outside): JoinArchive {
   return workerSource(config, outside, { method: "firstStart", flag: "--backup-url", url: config.backupUrl });

@@ -5,18 +5,10 @@
  *   <data>/set-aside/db-N       damaged databases; the newest two are kept
  */
 import { humanBytes } from "../../base/text/human-bytes.ts";
-import { decodeMeta, SEALED_META_BYTES } from "../../codec/bolt/meta.ts";
-import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
-import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
-import type { DatabaseFacts } from "../../core/repair/database-fit.ts";
+import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { withClosing } from "../../io/closing.ts";
 import { IncrementalSync } from "../../io/incremental-sync.ts";
-import { DEFAULT_PAGE_BYTES } from "../../storage/bolt/empty-database.ts";
-import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { type DataDir, makeDurableDirectory } from "../../storage/data-dir.ts";
-import { traceOfEarlierRun } from "../bootstrap/earlier-run.ts";
-import { entryCheck } from "../entry-check.ts";
-import { SET_ASIDE_FOLDER } from "../join/set-aside.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import { RepairRefusal } from "./repair-environment.ts";
 
@@ -26,21 +18,9 @@ const COPIES_MAX = 2;
 /** Left free for the WAL's next segment. */
 const RESERVE_BYTES = 64 << 20;
 const SYNC_BYTES = 32 << 20;
-/** Both etcd and we create a database with at most this many pages, and transactions 0 and 1. */
-const NEW_FILE_PAGES = 4;
 
 export function stagedPath(dirs: DataDir): string {
   return `${dirs.member}/repair.db`;
-}
-
-/** Verifies every page and entry, as a start does. Rejects with the storage's errors. */
-export async function readDatabaseFacts({ fileSystem, clock }: Location, path: string): Promise<DatabaseFacts> {
-  const database = await OfflineBolt.open({ fileSystem, clock, path, lock: false, visit: entryCheck(path) });
-  return await withClosing(database, async () => ({
-    ...loadConsistentIndex(database.reader),
-    members: [...loadMembers(database.reader).values()],
-    removedIds: loadRemovedIds(database.reader),
-  }));
 }
 
 export async function writeStaged(
@@ -70,11 +50,12 @@ export async function makeRoom(location: Location, bytes: number): Promise<void>
   if (!(await fits())) throw new RepairRefusal(`it needs ${humanBytes(bytes + RESERVE_BYTES)} of free disk space`);
 }
 
-/** A crash in between leaves a member without a database, which the next start repairs. */
-export async function installStaged(location: Location): Promise<string | undefined> {
+/** A crash in between leaves a member without a database, which the next start repairs. `damagedPath`: see `DatabaseFacts`. */
+export async function installStaged(location: Location, damagedPath: string): Promise<string | undefined> {
   const { fileSystem, dirs } = location;
   const file = await fileSystem.open(stagedPath(dirs), "write");
   await withClosing(file, () => file.datasync());
+  if (damagedPath !== dirs.db) await fileSystem.rename(damagedPath, dirs.db);
   const aside = await setDatabaseAside(location);
   await makeDurableDirectory(fileSystem, dirs.snap);
   await fileSystem.rename(stagedPath(dirs), dirs.db);
@@ -95,25 +76,6 @@ export async function setDatabaseAside(location: Location): Promise<string | und
   await fileSystem.syncDirectory(dirs.snap);
   for (const number of numbers.slice(0, 1 - COPIES_MAX)) await removeCopy(location, number);
   return path;
-}
-
-/** Whether the database is a part of a new, empty one. */
-export async function isUnfinishedNewFile({ fileSystem, dirs }: Location): Promise<boolean> {
-  if ((await fileSystem.stat(dirs.db)) === undefined) return false;
-  if ((await traceOfEarlierRun(fileSystem, dirs)) !== undefined) return false;
-  const file = await fileSystem.open(dirs.db, "read");
-  return await withClosing(file, async () => {
-    let pageSize = DEFAULT_PAGE_BYTES;
-    for (const slot of [0, 1]) {
-      const bytes = new Uint8Array(SEALED_META_BYTES);
-      await file.read(bytes, slot * pageSize);
-      const result = decodeMeta(bytes);
-      if (!result.ok) continue;
-      if (result.meta.txid > 1 || result.meta.pageCount > NEW_FILE_PAGES) return false;
-      pageSize = result.meta.pageSize;
-    }
-    return (await file.size()) <= NEW_FILE_PAGES * pageSize;
-  });
 }
 
 function asideFolder(dirs: DataDir): string {

@@ -1,40 +1,40 @@
-/** Replaces a damaged database beside a whole WAL. The member keeps its ID, and its next start replays the log. */
+/**
+ * Makes the replacement for a damaged database beside a usable WAL: a base from the first source that fits, and the
+ * WAL's committed entries replayed onto it. The replay is that of `etcdutl recover`, so it changes nothing but the file.
+ */
+import { ReplayedDatabase } from "../../backup/replay/replayed-database.ts";
+import { surveyDatabase } from "../../backup/survey/database-survey.ts";
+import type { Survey } from "../../backup/survey/survey.ts";
 import { unreachable } from "../../base/assert.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
-import {
-  type DatabaseFacts,
-  databaseRefusal,
-  isFromEarlierStart,
-  type LogPosition,
-  type OwnLog,
-  rolesAt,
-} from "../../core/repair/database-fit.ts";
+import { databaseRefusal, type OwnLog } from "../../core/repair/database-fit.ts";
 import { type DatabaseSource, databaseSources } from "../../core/repair/repair-plan.ts";
+import type { DatabaseContents, Owner } from "../../core/start/facts.ts";
 import { sleep } from "../../io/clock.ts";
+import { withClosing } from "../../io/closing.ts";
+import { entryCheck } from "../entry-check.ts";
+import { otherPeerUrls } from "../join/join-environment.ts";
 import { waitLog } from "../join/wait-log.ts";
-import { installStaged, readDatabaseFacts, stagedPath } from "./database-files.ts";
-import {
-  type Owner,
-  stageEmpty,
-  stageFromBackup,
-  stageFromPeer,
-  stagePreviousTransaction,
-} from "./database-sources.ts";
+import { minLeaseTtlSeconds } from "../member-config.ts";
+import { stagedPath } from "./database-files.ts";
+import { stageEmpty, stageFromBackup, stageFromPeer, stageOwnTransaction } from "./database-sources.ts";
 import { readOwnLog } from "./own-log.ts";
 import { PEER_PATIENCE_MS, PEER_RETRY_MS, whileListening } from "./peer-search.ts";
 import { type RepairEnvironment, RepairRefusal } from "./repair-environment.ts";
 
-/** A verified database that fitted the log when it was made. It is at `stagedPath()`, unless it is `outdated`. */
+/** A verified database at `stagedPath()`, which fitted the log when it was made. */
 export interface Replacement {
   readonly source: DatabaseSource;
-  readonly facts: DatabaseFacts;
+  readonly facts: DatabaseContents;
 }
 
-export interface DatabaseRepair {
-  readonly source: DatabaseSource;
-  /** See `RepairRecord`. */
-  readonly replayTo: number;
-  readonly asidePath: string | undefined;
+interface Search {
+  readonly owner: Owner;
+  readonly peerUrls: Iterable<string>;
+  /** Why each source has failed. */
+  readonly reasons: Map<DatabaseSource, string>;
+  /** Otherwise the log is still growing, and only the base is made. */
+  readonly replays: boolean;
 }
 
 /** For a member that goes on running meanwhile. Rejects with a RepairRefusal that gives each source's reason. */
@@ -43,52 +43,40 @@ export function prepareReplacement(
   owner: Owner,
   peerUrls: readonly string[],
 ): Promise<Replacement> {
-  return firstFitting(environment, { owner, peerUrls, reasons: new Map() }, databaseSources(true));
+  return firstFitting(
+    environment,
+    { owner, peerUrls, reasons: new Map(), replays: false },
+    databaseSources("unusable"),
+  );
 }
 
 /** For a stopped member. `prepared` is used if it still fits. Rejects with RepairRefusal or FileError. */
-export async function repairDatabase(
+export function findReplacement(
   environment: RepairEnvironment,
-  prepared: Replacement | undefined,
-): Promise<DatabaseRepair> {
-  const { owner, newest, hasPeers } = summaryOf(await readOwnLog(environment, Number.MAX_SAFE_INTEGER));
-  const stillFitting = prepared && (await requireFit(environment, prepared).catch(passRefusal));
-  const { source, facts } =
-    stillFitting ??
-    (await whileListening(environment, async (peerUrls) => {
-      const search = { owner, peerUrls, reasons: new Map() };
-      const endMs = environment.clock.now() + (hasPeers ? PEER_PATIENCE_MS : 0);
-      const logWait = waitLog(environment, "waiting for a healthy member to repair the database from");
-      for (let sources = databaseSources(prepared !== undefined); ; sources = ["peer"]) {
-        try {
-          return await firstFitting(environment, search, sources);
-        } catch (error) {
-          if (!(error instanceof RepairRefusal) || environment.clock.now() >= endMs) throw error;
-          logWait(error.message);
-        }
-        await sleep(environment.clock, PEER_RETRY_MS);
+  { log, database }: Survey,
+  { hasPeers, prepared }: { readonly hasPeers: boolean; readonly prepared: Replacement | undefined },
+): Promise<Replacement> {
+  const { clock, config } = environment;
+  return whileListening(environment, async (peerUrls) => {
+    const kept = prepared && (await finish(environment, prepared.source, true).catch(() => undefined));
+    if (kept !== undefined) return kept;
+    for (const url of otherPeerUrls(database.members, config)) peerUrls.add(url);
+    const search: Search = { owner: log.owner!, peerUrls, reasons: new Map(), replays: true };
+    const endMs = clock.now() + (hasPeers ? PEER_PATIENCE_MS : 0);
+    const logWait = waitLog(environment, "waiting for a healthy member to repair the database from");
+    // A file that is intact and current was outvoted, or is damaged only on the disk.
+    const isOutdated = database.state === "intact" && database.index < log.snapshot.index;
+    const own = isOutdated ? "outdated" : database.problem === undefined ? "unusable" : "damaged";
+    for (let sources = databaseSources(own); ; sources = ["peer"]) {
+      try {
+        return await firstFitting(environment, search, sources);
+      } catch (error) {
+        if (!(error instanceof RepairRefusal) || clock.now() >= endMs) throw error;
+        logWait(error.message);
       }
-    }));
-  if (source === "outdated" && !hasPeers && environment.config.backupUrl === "" && isFromEarlierStart(facts, newest))
-    throw new RepairRefusal(
-      "its database is intact, but from before an earlier start: somebody may have copied it there",
-    );
-  const asidePath = source === "outdated" ? undefined : await installStaged(environment);
-  return { source, asidePath, replayTo: facts.index < newest.index ? newest.index : 0 };
-}
-
-function summaryOf(log: OwnLog): { owner: Owner; newest: LogPosition; hasPeers: boolean } {
-  const { memberId, clusterId, start } = log;
-  const hasPeers = [...rolesAt(log, Number.POSITIVE_INFINITY)].some(([id, isLearner]) => id !== memberId && !isLearner);
-  // A member that has just joined has no entries yet.
-  return { owner: { memberId, clusterId }, newest: start, hasPeers: hasPeers || log.commit === 0 };
-}
-
-interface Search {
-  readonly owner: Owner;
-  readonly peerUrls: Iterable<string>;
-  /** Why each source has failed. */
-  readonly reasons: Map<DatabaseSource, string>;
+      await sleep(clock, PEER_RETRY_MS);
+    }
+  });
 }
 
 async function firstFitting(
@@ -108,42 +96,45 @@ async function firstFitting(
   throw new RepairRefusal([...search.reasons].map(([source, reason]) => `${source}: ${reason}`).join("; "));
 }
 
-async function replacementFrom(
-  environment: RepairEnvironment,
-  { owner, peerUrls }: Search,
-  source: DatabaseSource,
-): Promise<Replacement> {
-  const { dirs } = environment;
-  const accept = async (path: string = stagedPath(dirs)): Promise<Replacement> =>
-    requireFit(environment, { source, facts: await readDatabaseFacts(environment, path) });
+function replacementFrom(environment: RepairEnvironment, search: Search, source: DatabaseSource): Promise<Replacement> {
+  const accept = (): Promise<Replacement> => finish(environment, source, search.replays);
   switch (source) {
-    case "outdated":
-      return accept(dirs.db);
     case "log":
-      return stageEmpty(environment).then(() => accept());
+      return stageEmpty(environment).then(accept);
     case "peer":
-      return stageFromPeer(environment, owner, peerUrls, accept);
+      return stageFromPeer(environment, search.owner, search.peerUrls, accept);
+    case "outdated":
     case "previous-transaction":
-      return stagePreviousTransaction(environment).then(() => accept());
+      return stageOwnTransaction(environment, { needsChecksums: source !== "outdated" }).then(accept);
     case "backup":
-      return stageFromBackup(environment, owner).then(() => accept());
+      return stageFromBackup(environment, search.owner).then(accept);
     default:
       return unreachable(source);
   }
 }
 
-async function requireFit(environment: RepairEnvironment, replacement: Replacement): Promise<Replacement> {
-  const { source, facts } = replacement;
+/** Verifies every page and entry of the staged base, as a start does, and that the log continues it. */
+async function finish(environment: RepairEnvironment, source: DatabaseSource, replays: boolean): Promise<Replacement> {
+  const { dirs } = environment;
+  const facts = await surveyDatabase(environment, stagedPath(dirs), { isThorough: true, entryCheck });
+  if (facts.state !== "intact") throw new RepairRefusal(facts.problem ?? "the copy is missing");
   const log = await readOwnLog(environment, facts.index);
-  // The system's cache may hide what a read from the disk has shown.
-  if (source === "outdated" && log.snapshots.length === 0) throw new RepairRefusal("the database is not outdated");
-  if (source === "outdated" && facts.index === 0) throw new RepairRefusal("the database is empty");
-  const refusal = databaseRefusal(log, facts, source);
+  const refusal = facts.unsupported ?? databaseRefusal(log, facts, source);
   if (refusal !== undefined) throw new RepairRefusal(refusal);
-  return replacement;
+  const entries = log.entries.filter(({ index }) => index > facts.index && index <= log.commit);
+  if (replays && entries.length > 0) await replay(environment, entries);
+  return { source, facts };
 }
 
-function passRefusal(error: unknown): undefined {
-  if (!(error instanceof RepairRefusal)) throw error;
-  return undefined;
+async function replay(environment: RepairEnvironment, entries: OwnLog["entries"]): Promise<void> {
+  const { config, dirs } = environment;
+  const database = await ReplayedDatabase.open(environment, stagedPath(dirs), { learnersMax: config.maxLearners });
+  await withClosing(database, async () => {
+    const { backend } = database;
+    database.setMinLeaseTtl(minLeaseTtlSeconds(config));
+    await database.apply(entries);
+    await backend.commit();
+    // The file has the largest size of its history, which may exceed the quota.
+    if (backend.sizeInUseBytes < 0.9 * backend.sizeBytes) await backend.defragment();
+  });
 }

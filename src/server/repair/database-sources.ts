@@ -2,49 +2,45 @@
 
 import { anchorAfter, anchorsDiffer, UNKNOWN_ANCHOR } from "../../backup/archive/entries.ts";
 import { loadOrigin } from "../../backup/lineage/origin.ts";
-import { fileChunks, withoutChecksum } from "../../backup/replay/snapshot-checksum.ts";
+import { withoutChecksum } from "../../backup/replay/snapshot-checksum.ts";
+import { DamagedDatabase, wholeTransactions } from "../../backup/salvage/damaged-database.ts";
+import { copyTransaction } from "../../backup/salvage/exact-rebuild.ts";
 import { idHex } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
-import { decodeMeta } from "../../codec/bolt/meta.ts";
 import { hashStanding } from "../../core/corruption/voter-hashes.ts";
 import type { Member } from "../../core/membership/member.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
-import type { OwnLog } from "../../core/repair/database-fit.ts";
+import type { Owner } from "../../core/start/facts.ts";
 import { sleep } from "../../io/clock.ts";
-import { withClosing } from "../../io/closing.ts";
 import { DEFAULT_PAGE_BYTES, emptyDatabase } from "../../storage/bolt/empty-database.ts";
+import { entryCheck } from "../entry-check.ts";
 import { makeRoom, stagedPath, writeStaged } from "./database-files.ts";
 import { readOwnLog } from "./own-log.ts";
 import { memberLists, PEER_RETRY_MS } from "./peer-search.ts";
 import { type RepairEnvironment, RepairRefusal } from "./repair-environment.ts";
 
-export type Owner = Pick<OwnLog, "memberId" | "clusterId">;
-
-export function stageEmpty(environment: RepairEnvironment): Promise<void> {
-  return writeStaged(environment, [emptyDatabase(DEFAULT_PAGE_BYTES, Object.values(Bucket))]);
+export async function stageEmpty(environment: RepairEnvironment): Promise<void> {
+  await makeRoomLikeOwn(environment);
+  await writeStaged(environment, [emptyDatabase(DEFAULT_PAGE_BYTES, Object.values(Bucket))]);
 }
 
-/** A copy without the newer meta page. Only checksums can show that no later commit has overwritten the older tree. */
-export async function stagePreviousTransaction(environment: RepairEnvironment): Promise<void> {
-  const file = await environment.fileSystem.open(environment.dirs.db, "read");
-  await withClosing(file, async () => {
-    const { value: head = new Uint8Array(0) } = await fileChunks(file).next();
-    const first = decodeMeta(head);
-    const second = first.ok ? decodeMeta(head.subarray(first.meta.pageSize)) : first;
-    if (!first.ok || !second.ok) throw new RepairRefusal("the database lacks a second valid meta page");
-    const newerSlot = second.meta.txid > first.meta.txid ? 1 : 0;
-    const { rootChecksum, pageSize } = newerSlot === 1 ? first.meta : second.meta;
-    if (rootChecksum === undefined) throw new RepairRefusal("it has no checksums");
-    async function* chunks(): AsyncGenerator<Uint8Array> {
-      let isFirst = true;
-      for await (const chunk of fileChunks(file)) {
-        yield isFirst ? chunk.fill(0, newerSlot * pageSize, (newerSlot + 1) * pageSize) : chunk;
-        isFirst = false;
-      }
-    }
-    await makeRoom(environment, await file.size());
-    await writeStaged(environment, chunks());
+/** The newest whole transaction of its own file. Only checksums can show that no later commit has overwritten one. */
+export async function stageOwnTransaction(
+  environment: RepairEnvironment,
+  { needsChecksums }: { readonly needsChecksums: boolean },
+): Promise<void> {
+  const { fileSystem, dirs } = environment;
+  await DamagedDatabase.with(fileSystem, { path: dirs.db, entryCheck }, async (database) => {
+    if (needsChecksums && !database.hasChecksums) throw new RepairRefusal("it has no checksums");
+    const [transaction] = wholeTransactions(database);
+    if (transaction === undefined) throw new RepairRefusal("none of its transactions is whole");
+    await makeRoomLikeOwn(environment);
+    await copyTransaction({ environment, path: stagedPath(dirs) }, transaction);
   });
+}
+
+async function makeRoomLikeOwn(environment: RepairEnvironment): Promise<void> {
+  await makeRoom(environment, (await environment.fileSystem.stat(environment.dirs.db))?.size ?? 0);
 }
 
 /** From the first other voter that gives its database and is not in doubt. `accept` rejects if the copy does not fit. */
@@ -103,7 +99,7 @@ export async function stageFromBackup(environment: RepairEnvironment, { clusterI
   if (backup === undefined) throw new RepairRefusal("--backup-url is not set");
   const origin = await loadOrigin(fileSystem, dirs.root);
   const history = origin?.kind === "history" ? origin.history : undefined;
-  await makeRoom(environment, (await fileSystem.stat(dirs.db))?.size ?? 0);
+  await makeRoomLikeOwn(environment);
   const built = await backup.build({ clusterId: idHex(clusterId), history }, stagedPath(dirs));
   const { entries, start } = await readOwnLog(environment, built.index);
   // An archive that goes beyond the log is refused by its index.

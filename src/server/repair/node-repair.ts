@@ -5,7 +5,6 @@ import type { Clock } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { PeerRequests } from "../../net/peer/peer-requests.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
-import { dataDir } from "../../storage/data-dir.ts";
 import type { ServerTls } from "../../tls/server-tls.ts";
 import { nodeJoinEnvironment } from "../join/node-join.ts";
 import type { MemberConfig } from "../member-config.ts";
@@ -36,7 +35,6 @@ export function nodeRepairEnvironment(
         closed.aborted ? Promise.reject(new BootstrapError("the server is closed")) : join.peers.probe(url),
     },
     closed,
-    dirs: dataDir(config.dataDir, config.walDir),
     backup: config.backupUrl === "" ? undefined : workerRepairArchive(config, clock, closed),
     async hashKv(peerUrls, clusterId, revision) {
       const dialer = peerDialer(config, { ...outside, logger: SILENT_LOGGER }, tls.dialPeers);

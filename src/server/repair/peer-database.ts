@@ -2,8 +2,10 @@
  * Downloads the database of another member. Our members give it on the peer port, without a quorum or a login. etcd and
  * earlier releases have only the Snapshot call on the client port, which needs both.
  */
+
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { type Settlement, settlement } from "../../base/settlement.ts";
+import type { Owner } from "../../core/start/facts.ts";
 import type { Clock } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { DATABASE_STALL_MS } from "../../net/peer/database-copies.ts";
@@ -17,7 +19,7 @@ import { withJoinChannel } from "../join/grpc-cluster-admin.ts";
 import { type MemberConfig, requestTimeoutMs } from "../member-config.ts";
 import type { Outside } from "../member-environment.ts";
 import { peerDialer } from "../peers.ts";
-import { type DatabaseOwner, type DatabaseSource, type PeerDatabase, RepairRefusal } from "./repair-environment.ts";
+import { type DatabaseSource, type PeerDatabase, RepairRefusal } from "./repair-environment.ts";
 
 const QUEUED_BYTES_MAX = 8 << 20;
 const NO_BYTES = new Uint8Array(0);
@@ -34,7 +36,7 @@ interface DownloadParts {
 export async function withPeerDatabase<T>(
   parts: DownloadParts,
   source: DatabaseSource,
-  owner: DatabaseOwner,
+  owner: Owner,
   use: (database: PeerDatabase) => Promise<T>,
 ): Promise<T> {
   const { config, outside, tls, closed } = parts;
@@ -63,7 +65,7 @@ export async function withPeerDatabase<T>(
 function withSnapshotCall<T>(
   { config, outside, closed }: DownloadParts,
   endpoint: string,
-  { clusterId }: DatabaseOwner,
+  { clusterId }: Owner,
   use: (database: PeerDatabase) => Promise<T>,
 ): Promise<T> {
   return withJoinChannel(endpoint, { ...outside, config }, (channel) =>

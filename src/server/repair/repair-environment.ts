@@ -1,17 +1,12 @@
 /** Everything outside its process that a repair uses. Real: `node-repair.ts`. Simulated: `test/sim/repair`. */
 import type { ArchivedDatabase, ArchiveQuery } from "../../backup/repair/archived-database.ts";
 import type { Member } from "../../core/membership/member.ts";
+import type { Owner } from "../../core/start/facts.ts";
 import type { DataDir } from "../../storage/data-dir.ts";
 import type { JoinEnvironment } from "../join/join-environment.ts";
 import type { PeerRequests } from "../peer-transport.ts";
 
 export type DatabaseSource = Pick<Member, "id" | "peerURLs" | "clientURLs">;
-
-/** The member that is being repaired. */
-export interface DatabaseOwner {
-  readonly memberId: bigint;
-  readonly clusterId: bigint;
-}
 
 export interface PeerDatabase {
   readonly sizeBytes: number;
@@ -29,7 +24,6 @@ export interface RepairArchive {
 }
 
 export interface RepairEnvironment extends JoinEnvironment {
-  readonly dirs: DataDir;
   /** Aborted when the server is closed. */
   readonly closed: Pick<AbortSignal, "throwIfAborted">;
   readonly hashKv: PeerRequests["hashKv"];
@@ -37,11 +31,7 @@ export interface RepairEnvironment extends JoinEnvironment {
    * Calls `use` with the database of `source`, which is of the owner's cluster: from its peer port, or from the client
    * port of etcd or an earlier release. After a failure it may call `use` again, for another URL.
    */
-  withPeerDatabase<T>(
-    source: DatabaseSource,
-    owner: DatabaseOwner,
-    use: (database: PeerDatabase) => Promise<T>,
-  ): Promise<T>;
+  withPeerDatabase<T>(source: DatabaseSource, owner: Owner, use: (database: PeerDatabase) => Promise<T>): Promise<T>;
   /** Undefined without --backup-url. */
   readonly backup: RepairArchive | undefined;
 }

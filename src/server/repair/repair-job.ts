@@ -1,6 +1,6 @@
 /**
  * A running member's part in its repair. It goes on voting until a replacement for its database is ready and the
- * others can spare it. It then ends with a {@link RepairStop}, and `self-repair.ts` does the rest.
+ * others can spare it. It then ends with a {@link RepairStop}, and `start/member-loop.ts` does the rest.
  */
 import { DamageError } from "../../base/errors/damage-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -14,12 +14,10 @@ import { handOverLeadership } from "../raft/leadership-transfer.ts";
 import { type Job, periodicJob } from "../upkeep/job.ts";
 import { stagedPath } from "./database-files.ts";
 import { prepareReplacement, type Replacement } from "./database-repair.ts";
-import { keepsLogMark, saveFirstLogMark, saveLogMark } from "./log-mark.ts";
 import { renewLog, scrubBeforeRenewal } from "./log-renewal.ts";
 import { type RepairEnvironment, RepairRefusal } from "./repair-environment.ts";
 
 const CHECK_MS = 500;
-const MARK_MS = 10_000;
 /** Whoever has moved the files by mistake gets this long to move them back. */
 const MISPLACED_MS = 15_000;
 /** A read error gets this long to pass by itself. */
@@ -189,30 +187,4 @@ export class RepairJob implements Job {
     this.#logWait(refusal);
     return false;
   }
-}
-
-/** Keeps `log-mark.ts`'s file current. Undefined if this member has none. */
-export function logMarkJob(environment: RepairEnvironment, member: Member): Job | undefined {
-  if (member.config.unsafeNoFsync) return undefined;
-  let marked = 0;
-  let saving = Promise.resolve();
-  const saveFirst = (): void => {
-    saving = saveFirstLogMark(environment, member.memberId).catch(passFileError);
-  };
-  if (!keepsLogMark(member.config)) return { start: saveFirst, stop: () => saving };
-  const save = async (): Promise<void> => {
-    const { storage } = member.stored;
-    const index = Math.min(member.appliedIndex, storage.lastIndex());
-    // A durable entry of an earlier term may be about to be replaced by the one that was applied.
-    if (index <= marked || storage.term(index) !== member.header.raftTerm || member.misplacement !== undefined) return;
-    await saveLogMark(environment, member.memberId, index);
-    marked = index;
-  };
-  // A full disk leaves the earlier mark, which is still true.
-  const saveNext = (): Promise<void> => {
-    saving = saving.then(save).catch(passFileError);
-    return saving;
-  };
-  const job = periodicJob(member, { periodMs: MARK_MS, failureMessage: "failed to mark the WAL's end" }, saveNext);
-  return { start: () => job.start(), stop: () => Promise.all([job.stop(), saveNext()]).then(() => undefined) };
 }

@@ -133,7 +133,7 @@ export async function openLog(
 }
 
 /** The problem of a log that ends before an entry that it is known to have held. */
-export function tooShort(end: ReadEnd, lastIndex: number, reach: number): WalProblem | undefined {
+function tooShort(end: ReadEnd, lastIndex: number, reach: number): WalProblem | undefined {
   if ((end.problem !== undefined && end.problem.kind !== "torn") || lastIndex >= reach) return undefined;
   const reason = `the log ends here with entry ${lastIndex}, entry ${reach} was in it`;
   return { kind: "short", path: end.path, offset: end.offset, reason };

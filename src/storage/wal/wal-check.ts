@@ -1,47 +1,55 @@
 /** Looks for damage in a log without changing it: in a stopped member's directory, or in the segments of a running one. */
 import type { ByteRange } from "../../base/errors/damage-error.ts";
+import type { WalSnapshot } from "../../codec/wal/record-data.ts";
 import { closeAll } from "../../io/closing.ts";
 import type { FileReader, FileSystem } from "../../io/file-system.ts";
 import { isUnreadable, uncached } from "../../io/uncached.ts";
 import { watchedReads } from "../bolt/failed-reads.ts";
 import { crc32c } from "../crc32c.ts";
-import { newestSnapshotEntry } from "./newest-snapshot.ts";
-import { tooShort } from "./opened-log.ts";
-import { type RecordVisitor, readSegments } from "./segment-reader.ts";
+import { newestSnapshotEntry, type ReadTail } from "./newest-snapshot.ts";
+import { type ReadEnd, type RecordVisitor, readSegments } from "./segment-reader.ts";
 import type { DurableSegment } from "./segment-writer.ts";
 import type { WalProblem } from "./wal-problem.ts";
-import { ContentsCollector, reading, selectSegments, type WalStart } from "./wal-reader.ts";
+import { ContentsCollector, reading, selectSegments, type WalContents, type WalStart } from "./wal-reader.ts";
 
-const LOG_START: WalStart = { index: 0, term: 0 };
+const LOG_START: WalSnapshot = { index: 0, term: 0, confState: undefined };
 const NO_VISITOR: RecordVisitor = { record: () => undefined };
 
-export type StoppedLog =
-  /** `start`: its newest snapshot. */
-  | { readonly ok: true; readonly start: WalStart; readonly lastIndex: number }
-  | { readonly ok: false; readonly problem: WalProblem };
+export interface IntactLog {
+  readonly ok: true;
+  /** Its newest snapshot. */
+  readonly start: WalSnapshot;
+  readonly contents: WalContents;
+  readonly end: ReadEnd;
+  /** Spares `Wal.open()` a second read. */
+  readonly tail: ReadTail | undefined;
+}
+
+export type StoppedLog = IntactLog | { readonly ok: false; readonly problem: WalProblem };
 
 /**
- * Reads the segments that a start needs, from the disk. A torn last write is no problem, unless the log then ends
- * before `requiredIndex`. Rejects with FileError.
+ * Reads the segments that a start needs. A torn last write is no problem. `isThorough`: from the disk, past the
+ * system's cache. `expected`: the snapshot that is probably the newest. Rejects with FileError.
  */
 export async function checkStoppedLog(
   fileSystem: FileSystem,
   directory: string,
-  requiredIndex = 0,
+  { isThorough = true, expected }: { readonly isThorough?: boolean; readonly expected?: WalStart | undefined } = {},
 ): Promise<StoppedLog> {
-  const newest = await newestSnapshotEntry(fileSystem, directory, LOG_START);
+  const newest = await newestSnapshotEntry(fileSystem, directory, expected ?? LOG_START);
   if (!newest.ok) return newest;
-  const start = newest.snapshot ?? LOG_START;
+  const { snapshot: start = LOG_START, tail } = newest;
+  if (tail !== undefined && !isThorough)
+    return { ok: true, start, contents: tail.collector.contents(), end: tail.end, tail };
   const selected = await selectSegments(fileSystem, directory, start.index);
   if (!selected.ok) return selected;
   return await reading(fileSystem, selected.paths, async (opened) => {
-    const segments = opened.map(({ file, path }) => ({ path, file: uncached(file) }));
+    const segments = isThorough ? opened.map(({ file, path }) => ({ path, file: uncached(file) })) : undefined;
     const collector = new ContentsCollector(start);
-    const end = await readSegments(segments, crc32c, collector).finally(() => closeAll(segments));
-    const { lastIndex } = collector;
-    const damage = end.problem?.kind === "torn" ? undefined : end.problem;
-    const problem = tooShort(end, lastIndex, requiredIndex) ?? damage ?? collector.missing(directory);
-    return problem === undefined ? { ok: true, start, lastIndex } : { ok: false, problem };
+    const end = await readSegments(segments ?? opened, crc32c, collector).finally(() => closeAll(segments ?? []));
+    const problem = (end.problem?.kind === "torn" ? undefined : end.problem) ?? collector.missing(directory);
+    if (problem !== undefined) return { ok: false, problem };
+    return { ok: true, start, contents: collector.contents(), end, tail: undefined };
   });
 }
 

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { damageOf } from "../../../src/base/errors/damage-error.ts";
+import { RawNode } from "../../../src/core/raft/raw-node.ts";
 import { CorruptionChecker } from "../../../src/server/upkeep/corruption-checker.ts";
 import { WalDamagedError } from "../../../src/storage/wal/wal-problem.ts";
 import { damageText, dropChecksums, LIES, lieAboutWrites } from "../bit-rot.ts";
@@ -194,8 +195,8 @@ test("a member whose WAL is damaged, lost or rolled back rejoins under a new ID"
     assert.deepEqual(cluster.methods.get(victim.name), ["rejoin", "rejoin", "rejoin"]);
   }));
 
-test("a member that has lost entries forms no majority with a laggard", async () => {
-  const story = (unsafeNoFsync: boolean) => async (cluster: HealingCluster) => {
+test("a member that has lost entries forms no majority with a laggard", async (t) => {
+  const story = (hasMark: boolean) => async (cluster: HealingCluster) => {
     await cluster.fill(10);
     const leader = cluster.leader!;
     const [victim, laggard] = cluster.nodes.filter((node) => node !== leader) as [SimulatedNode, SimulatedNode];
@@ -203,16 +204,20 @@ test("a member that has lost entries forms no majority with a laggard", async ()
     await cluster.fill(10, leader);
     cluster.network.isolate(leader);
     cluster.network.rejoin(laggard);
-    cluster.flags.set(victim, { unsafeNoFsync });
-    await cluster.whileStopped(victim, (disk) => zeroLastEntries(disk, cluster.acknowledged.at(-5)!));
+    await cluster.whileStopped(victim, async (disk) => {
+      await zeroLastEntries(disk, cluster.acknowledged.at(-5)!);
+      if (!hasMark) await disk.remove(`${DIRS.member}/wal-mark`);
+    });
     await cluster.run(15_000);
     cluster.network.rejoin(leader);
     await cluster.requireHealed();
   };
   const config = { walSegmentBytes: 256 * 1024 };
+  await healing({ config }, story(true));
+  // Only its database shows it.
   await healing({ config }, story(false));
-  // A member without syncs reads no mark.
-  await assert.rejects(healing({ config }, story(true)), violates(/another entry|another history|other changes/));
+  t.mock.method(RawNode.prototype, "abstain", () => undefined);
+  await assert.rejects(healing({ config }, story(false)), violates(/another entry|another history|other changes/));
 });
 
 /** As in a database that etcd wrote. */

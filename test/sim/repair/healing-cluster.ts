@@ -1,18 +1,13 @@
-/** A cluster whose members repair their own files, in their process, as `repairing-server.ts` has them do. */
+/** A cluster whose members repair their own files. */
 import { utf8 } from "../../../src/base/bytes.ts";
+import { damageOf } from "../../../src/base/errors/damage-error.ts";
 import { GrpcCode } from "../../../src/base/errors/grpc-code.ts";
 import { RequestField } from "../../../src/core/apply/raft-request.ts";
 import { KVService, PutRequest, RangeRequest, RangeResponse } from "../../../src/proto/generated/rpc.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../src/server/default-config.ts";
-import { mayJoin, planStart } from "../../../src/server/join/joining-start.ts";
-import type { MemberConfig } from "../../../src/server/member-config.ts";
-import type { Outside } from "../../../src/server/member-environment.ts";
-import type { RepairEnvironment } from "../../../src/server/repair/repair-environment.ts";
-import { SelfRepair } from "../../../src/server/repair/self-repair.ts";
 import { type DataDir, dataDir } from "../../../src/storage/data-dir.ts";
 import type { ClusterOptions } from "../cluster.ts";
 import type { SimulatedDisk } from "../disk.ts";
-import { memberNetwork } from "../member-network.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";
 import { beginCall } from "../served-calls.ts";
@@ -48,18 +43,10 @@ export class HealingCluster extends RepairCluster {
   readonly exited: Map<SimulatedNode, unknown> = new Map();
   /** The method of each repair, by node. */
   readonly methods: Map<string, string[]> = new Map();
-  readonly #repairs = new Map<SimulatedNode, SelfRepair>();
   #keys = 0;
 
   constructor(options: ClusterOptions) {
     super(options);
-    for (const node of this.nodes) {
-      const { onStart } = node;
-      node.onStart = (running) => {
-        onStart?.(running);
-        this.#repairs.get(node)!.attach(running.member, { mayRestart: true });
-      };
-    }
     const add = this.log.add.bind(this.log);
     this.log.add = (line) => {
       if (line.message === "repaired this member")
@@ -69,52 +56,17 @@ export class HealingCluster extends RepairCluster {
   }
 
   override start(node: SimulatedNode): void {
-    this.#repairs.delete(node);
     this.exited.delete(node);
-    this.#startInProcess(node);
+    super.start(node);
   }
 
-  #startInProcess(node: SimulatedNode): void {
-    const config = { ...node.config, ...this.flags.get(node) };
-    const network = memberNetwork(this.network, node);
-    const planJoin = async (_: MemberConfig, outside: Outside): ReturnType<typeof planStart> => {
-      const environment = this.#environment(node, config, outside);
-      if (!this.#repairs.has(node)) this.#repairs.set(node, new SelfRepair(environment));
-      await this.#repairs.get(node)!.beforeStart();
-      return mayJoin(config) ? planStart(environment, { isDialed: async () => false, release() {} }) : undefined;
-    };
-    let hasEnded = false;
-    const onEnd = async (reason: unknown): Promise<void> => {
-      const [repair, { process }] = [this.#repairs.get(node)!, node];
-      if (hasEnded) return;
-      hasEnded = true;
-      if (!repair.concerns(reason)) this.findings.report(`${node.name} ended: ${(reason as Error).stack}`);
-      await new Promise<void>((resolve) => process.setTimer(1, resolve));
-      // A damaged database may fail its last commit.
-      await node.stopInProcess().catch(() => undefined);
-      if (!process.alive) return;
-      if (await repair.repair(reason)) this.#startInProcess(node);
-      else this.exited.set(node, reason);
-    };
-    node.onEnd = (reason) => void onEnd(reason);
-    node.start({ network, config, planJoin }).catch(onEnd);
+  protected override onExit(node: SimulatedNode, reason: unknown): void {
+    if (damageOf(reason) === undefined) super.onExit(node, reason);
+    else this.exited.set(node, reason);
   }
 
-  #environment(node: SimulatedNode, config: MemberConfig, outside: Outside): RepairEnvironment {
-    const { requests } = memberNetwork(this.network, node);
-    return {
-      ...outside,
-      config,
-      dirs: DIRS,
-      closed: new AbortController().signal,
-      admin: this.joins.admin(node),
-      peers: this.joins.peers(node),
-      archive: undefined,
-      backup: undefined,
-      hashKv: (...args) => requests.hashKv(...args),
-      withPeerDatabase: async (source, owner, use) => use(await this.joins.database(node, source, owner)),
-    };
-  }
+  /** A member with damaged files may be removed, and its cluster may lack a majority with data. */
+  protected override onStarted(): void {}
 
   /** Writes a new key through one member, and reads all keys from another. */
   override write(through?: SimulatedNode): void {

@@ -3,8 +3,9 @@
 import type { PeerState } from "../../../src/core/membership/bootstrap-step.ts";
 import { tokenClaim } from "../../../src/core/membership/cluster-recognition.ts";
 import { createMember, memberId } from "../../../src/core/membership/member.ts";
+import type { Owner } from "../../../src/core/start/facts.ts";
 import type { ClusterAdmin, EmptyMember, JoinPeers } from "../../../src/server/join/join-environment.ts";
-import type { DatabaseOwner, DatabaseSource, PeerDatabase } from "../../../src/server/repair/repair-environment.ts";
+import type { DatabaseSource, PeerDatabase } from "../../../src/server/repair/repair-environment.ts";
 import type { RunningMember } from "../../../src/server/running-member.ts";
 import { openDatabaseCopy } from "../../../src/server/snapshot/database-copy.ts";
 import type { SimulatedCluster } from "../cluster.ts";
@@ -74,7 +75,7 @@ export class JoinNetwork {
   }
 
   /** The database from the source's peer port, in one chunk. */
-  database(node: SimulatedNode, source: DatabaseSource, owner: DatabaseOwner): Promise<PeerDatabase> {
+  database(node: SimulatedNode, source: DatabaseSource, owner: Owner): Promise<PeerDatabase> {
     return this.#request(node, node.name, source.peerURLs[0]!, async ({ running }) => {
       if (running === undefined) throw new Error("connection refused");
       const { member } = running;

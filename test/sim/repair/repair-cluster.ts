@@ -5,14 +5,12 @@
  */
 import { quorumOf } from "../../../src/core/membership/reconfig-check.ts";
 import { MemberRemovedError } from "../../../src/net/peer/peer-error.ts";
-import { RecordedRemovalError } from "../../../src/server/bootstrap/own-membership.ts";
 import type { JoinEnvironment } from "../../../src/server/join/join-environment.ts";
-import { mayJoin, planStart, prepareRestart } from "../../../src/server/join/joining-start.ts";
-import { identityOf } from "../../../src/server/join/rejoin.ts";
-import type { FormerIdentity } from "../../../src/server/join/set-aside.ts";
 import type { MemberConfig } from "../../../src/server/member-config.ts";
-import type { Outside } from "../../../src/server/member-environment.ts";
+import type { MemberNetwork } from "../../../src/server/member-parts.ts";
+import type { RepairEnvironment } from "../../../src/server/repair/repair-environment.ts";
 import type { RunningMember } from "../../../src/server/running-member.ts";
+import { RecordedRemovalError } from "../../../src/server/start/refusal.ts";
 import { type ClusterOptions, CONFIG, SimulatedCluster } from "../cluster.ts";
 import type { SimulatedDisk } from "../disk.ts";
 import { memberNetwork } from "../member-network.ts";
@@ -40,6 +38,7 @@ export class RepairCluster extends SimulatedCluster {
   readonly #wipedIds = new Set<bigint>();
   /** May be removed although a disk holds them: it was unmounted, or an operator has asked for it. */
   readonly #releasedIds = new Set<bigint>();
+  readonly #watched = new Set<SimulatedNode>();
   #clusterId: bigint | undefined = undefined;
   #writes = 0;
 
@@ -48,47 +47,44 @@ export class RepairCluster extends SimulatedCluster {
     super({ ...options, config: { ...config, autoBootstrap: true, autoMaintenance: true, ...options.config } });
   }
 
-  /** `former`: the identity that the node's last life was refused under, as `startEtcdServer()` passes it on. */
-  override start(node: SimulatedNode, former?: FormerIdentity): void {
-    const config = { ...node.config, ...this.flags.get(node) };
-    const plan = async (_: MemberConfig, outside: Outside): ReturnType<typeof planStart> => {
-      const usual = {
-        ...outside,
-        config,
+  override start(node: SimulatedNode): void {
+    const network = this.networkOf(node);
+    const environment = (given: RepairEnvironment): RepairEnvironment => {
+      const usual: RepairEnvironment = {
+        ...given,
         admin: this.joins.admin(node),
         peers: this.joins.peers(node),
-        archive: undefined,
+        hashKv: (...args) => network.requests.hashKv(...args),
+        withPeerDatabase: async (source, owner, use) => use(await this.joins.database(node, source, owner)),
       };
-      const environment = { ...usual, ...this.change?.(usual, node, this) };
-      if (former !== undefined && !(await prepareRestart(environment, former))) throw new MemberRemovedError();
-      return planStart(environment, { isDialed: async () => this.joins.dialers(node).length > 0, release() {} });
+      return { ...usual, ...this.change?.(usual, node, this) };
     };
-    const joins = mayJoin(config);
-    const restart = (identity: FormerIdentity): void => {
-      const { process } = node;
-      // Not within the event that ended it.
-      process.setTimer(1, () => {
-        node.kill({ powerLoss: false });
-        this.start(node, identity);
-      });
-    };
+    if (!this.#watched.has(node)) {
+      const { onStart } = node;
+      this.#watched.add(node);
+      node.onStart = (running) => {
+        onStart?.(running);
+        this.onStarted(node, running);
+      };
+    }
     this.stayingOut.delete(node);
-    node.onEnd = (reason) => {
-      if (!(reason instanceof MemberRemovedError)) this.findings.report(`${node.name} ended: ${String(reason)}`);
-      else if (joins && node.running?.member.isPublished === false) restart(identityOf(node.running.member));
-      else this.stayingOut.add(node);
-    };
-    node.start({ network: memberNetwork(this.network, node), config, planJoin: joins ? plan : undefined }).then(
-      (running) => this.#started(node, running),
-      (error: unknown) => {
-        if (error instanceof MemberRemovedError) this.stayingOut.add(node);
-        else if (joins && error instanceof RecordedRemovalError) restart(error.identity);
-        else this.findings.report(`${node.name} does not start: ${String(error)}`);
-      },
-    );
+    node.onEnd = (reason) => this.onExit(node, reason);
+    const ports = { environment, isDialed: async () => this.joins.dialers(node).length > 0 };
+    node
+      .start({ network, config: this.flags.get(node) ?? {}, ports })
+      .catch((error: unknown) => this.onExit(node, error));
   }
 
-  #started(node: SimulatedNode, { member }: RunningMember): void {
+  protected networkOf(node: SimulatedNode): MemberNetwork {
+    return memberNetwork(this.network, node);
+  }
+
+  protected onExit(node: SimulatedNode, reason: unknown): void {
+    if (reason instanceof MemberRemovedError || reason instanceof RecordedRemovalError) this.stayingOut.add(node);
+    else this.findings.report(`${node.name} ended, or does not start: ${(reason as Error).stack}`);
+  }
+
+  protected onStarted(node: SimulatedNode, { member }: RunningMember): void {
     const { findings } = this;
     this.#clusterId ??= member.clusterId;
     findings.check(member.clusterId === this.#clusterId, () => `${node.name} is in a second cluster`);

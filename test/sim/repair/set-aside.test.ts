@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { finishSettingAside, setDataAside } from "../../../src/server/join/set-aside.ts";
-import { makeDurableDirectory } from "../../../src/storage/data-dir.ts";
+import { dataDir, makeDurableDirectory } from "../../../src/storage/data-dir.ts";
+import { readMarker } from "../../../src/storage/marker-file.ts";
 import { readSmallFile, writeSmallFile } from "../../../src/storage/small-file.ts";
 import { SimulatedClock } from "../clock.ts";
 import { SimulatedDisk } from "../disk.ts";
@@ -10,6 +11,7 @@ import { SeededRandom } from "../random.ts";
 
 const FORMER = { clusterId: 1n, memberId: 2n, members: [] };
 const config = { dataDir: "data", walDir: "log" };
+const dirs = dataDir(config.dataDir, config.walDir);
 const FILES = ["data/member/snap/db", "log/0.wal", "log/1.wal"];
 const ASIDE = ["data/set-aside/1/member/snap/db", "log/set-aside/1/0.wal", "log/set-aside/1/1.wal"];
 
@@ -41,9 +43,11 @@ test("after a crash at any step, the data is whole in its old place or in the ne
     before.dieAt(before.operations + operation, () => {
       isDead = true;
     });
-    await run(clock, setDataAside({ fileSystem: before, config }, FORMER, []), () => isDead);
+    await run(clock, setDataAside({ fileSystem: before, config, dirs }, FORMER, []), () => isDead);
     const disk = before.crash({ powerLoss: operation % 3 > 0 });
-    await run(clock, finishSettingAside({ fileSystem: disk, config }));
+    const location = { fileSystem: disk, config, dirs };
+    const record = (await run(clock, readMarker(location, "rejoin")))!.value;
+    if (record?.isMoving === true) await run(clock, finishSettingAside(location, record));
     const found = await run(clock, Promise.all([...FILES, ...ASIDE].map((path) => readSmallFile(disk, path))));
     const none = FILES.map(() => undefined);
     const isMoved = found![0] === undefined;
@@ -56,7 +60,7 @@ test("after a crash at any step, the data is whole in its old place or in the ne
 test("a fourth copy is refused, and so is data that a process has locked", async () => {
   const clock = new SimulatedClock();
   const disk = new SimulatedDisk({ clock, random: new SeededRandom(1) });
-  const setAside = () => setDataAside({ fileSystem: disk, config }, FORMER, []);
+  const setAside = () => setDataAside({ fileSystem: disk, config, dirs }, FORMER, []);
   const story = async (): Promise<void> => {
     await fillDisk(disk);
     const file = await disk.open(FILES[0]!, "write");

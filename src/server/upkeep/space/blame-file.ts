@@ -1,26 +1,24 @@
 /** `member/quota-blame`: whom the quota guard refuses, so that a restart does not admit a runaway again. */
 import { type Blame, parseBlame } from "../../../core/space/blame.ts";
 import { passFileError } from "../../../io/discard.ts";
-import { readSmallFile, removeSmallFile, writeSmallFile } from "../../../storage/small-file.ts";
+import { readMarker, removeMarker, writeMarker } from "../../../storage/marker-file.ts";
 import type { MemberEnvironment } from "../../member-environment.ts";
 
 type Environment = Pick<MemberEnvironment, "fileSystem" | "dirs">;
 
 export class BlameFile {
-  readonly #fileSystem: Environment["fileSystem"];
-  readonly #path: string;
+  readonly #location: Environment;
   #blame: Blame | undefined = undefined;
   /** Changes of the file, in order. If one fails, or the file is damaged, the blame just does not survive a restart. */
   #changes: Promise<void> = Promise.resolve();
 
   constructor({ fileSystem, dirs }: Environment) {
-    this.#fileSystem = fileSystem;
-    this.#path = `${dirs.member}/quota-blame`;
+    this.#location = { fileSystem, dirs };
   }
 
   /** Call before the member starts. */
   async load(): Promise<void> {
-    const text = await readSmallFile(this.#fileSystem, this.#path).catch(passFileError);
+    const text = (await readMarker(this.#location, "quotaBlame").catch(passFileError))?.value;
     this.#blame = typeof text === "string" ? parseBlame(text) : undefined;
   }
 
@@ -38,8 +36,8 @@ export class BlameFile {
     this.#blame = blame;
     const change = (): Promise<void> =>
       blame === undefined
-        ? removeSmallFile(this.#fileSystem, this.#path)
-        : writeSmallFile(this.#fileSystem, this.#path, JSON.stringify(blame));
+        ? removeMarker(this.#location, "quotaBlame")
+        : writeMarker(this.#location, "quotaBlame", JSON.stringify(blame));
     this.#changes = this.#changes.then(change).catch(passFileError);
   }
 }

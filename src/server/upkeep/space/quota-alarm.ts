@@ -2,11 +2,10 @@
  * Tells the NOSPACE alarm that this member's quota raised from one that an operator set. The two are the same in the
  * log and the database, so the member writes a marker file before it proposes its own, and removes it afterwards.
  */
-import { idHex } from "../../../base/bytes.ts";
 import type { AlarmStore } from "../../../core/alarm/alarm-store.ts";
 import { passFileError } from "../../../io/discard.ts";
 import { type AlarmMember, AlarmType } from "../../../proto/generated/rpc.ts";
-import { readSmallFile, removeSmallFile, writeSmallFile } from "../../../storage/small-file.ts";
+import { readMarker, removeMarker, writeMarker } from "../../../storage/marker-file.ts";
 import type { MemberEnvironment } from "../../member-environment.ts";
 
 /** A proposal that is not applied by then, on a member that is up to date, is lost. */
@@ -30,7 +29,6 @@ interface Claim {
 export class QuotaAlarm {
   readonly #member: AlarmedMember;
   readonly #environment: Environment;
-  readonly #path: string;
   #claim: Claim | undefined;
   /** Changes of the marker, in order. If one fails, the claim just does not survive a restart. */
   #marker: Promise<void>;
@@ -38,15 +36,15 @@ export class QuotaAlarm {
   constructor(member: AlarmedMember, environment: Environment) {
     this.#member = member;
     this.#environment = environment;
-    this.#path = `${environment.dirs.member}/quota-alarm`;
     this.#claim = undefined;
     this.#marker = Promise.resolve();
   }
 
   /** Call before the member applies entries. */
   async load(): Promise<void> {
-    const { fileSystem, clock } = this.#environment;
-    if ((await readSmallFile(fileSystem, this.#path).catch(passFileError)) !== idHex(this.#member.memberId)) return;
+    const { clock } = this.#environment;
+    if ((await readMarker(this.#environment, "quotaAlarm").catch(passFileError))?.value !== this.#member.memberId)
+      return;
     this.#claim = { sinceMs: clock.now(), seen: undefined };
     this.observe();
   }
@@ -62,9 +60,9 @@ export class QuotaAlarm {
 
   /** The quota is exceeded. Resolves when the alarm may be proposed. */
   claim(): Promise<void> {
-    const { fileSystem, clock } = this.#environment;
+    const { clock } = this.#environment;
     if (this.#claim === undefined)
-      this.#change(() => writeSmallFile(fileSystem, this.#path, idHex(this.#member.memberId)));
+      this.#change(() => writeMarker(this.#environment, "quotaAlarm", this.#member.memberId));
     this.#claim = { sinceMs: clock.now(), seen: undefined };
     return this.#marker;
   }
@@ -91,7 +89,7 @@ export class QuotaAlarm {
 
   #release(): void {
     this.#claim = undefined;
-    this.#change(() => removeSmallFile(this.#environment.fileSystem, this.#path));
+    this.#change(() => removeMarker(this.#environment, "quotaAlarm"));
   }
 
   #change(change: () => Promise<void>): void {

@@ -1,0 +1,69 @@
+/**
+ * The one reader of a stopped data directory (ADR 0061): a start, `verify`, `recover` and `--from` all judge its facts.
+ * It changes nothing and takes no lock. A file counts as faulty only if a second read agrees.
+ */
+import { databaseFileName, parseSnapshotFileName } from "../../codec/snap/snapshot-file.ts";
+import { type DatabaseFacts, type Facts, type FileState, isFaulty, type Markers } from "../../core/start/facts.ts";
+import { MARKERS, type MarkerValues } from "../../core/start/markers.ts";
+import type { Clock } from "../../io/clock.ts";
+import { DISPLACED_SUFFIX, type FileSystem } from "../../io/file-system.ts";
+import { type DataDir, dataDir, RESTORE_MARK } from "../../storage/data-dir.ts";
+import { readMarker } from "../../storage/marker-file.ts";
+import type { IntactLog } from "../../storage/wal/wal-check.ts";
+import type { EntryCheck } from "../salvage/damaged-database.ts";
+import { surveyDatabase } from "./database-survey.ts";
+import { surveyLog } from "./log-survey.ts";
+
+export interface Location {
+  readonly fileSystem: FileSystem;
+  readonly clock: Clock;
+  readonly dirs: DataDir;
+}
+
+export interface Survey extends Facts {
+  /** Undefined unless the log is intact. It holds the entries, so do not keep a survey for long. */
+  readonly readLog: IntactLog | undefined;
+}
+
+export interface SurveyOptions {
+  /**
+   * Reads every page of the database, and the WAL past the system's cache. Otherwise only the database's small buckets
+   * are read, unless they show a fault: a start verifies the rest while it builds its index.
+   */
+  readonly isThorough: boolean;
+  readonly entryCheck?: EntryCheck | undefined;
+}
+
+/** Rejects with FileError for errors other than EIO on a read, and with BoltUnsupportedError. */
+export async function surveyDataDir(location: Location, options: SurveyOptions): Promise<Survey> {
+  const { fileSystem, dirs } = location;
+  const snapNames = (await fileSystem.stat(dirs.snap))?.isDirectory ? await fileSystem.list(dirs.snap) : undefined;
+  const expected = snapNames?.map(parseSnapshotFileName).findLast((file) => file !== undefined);
+  const { read: readLog, ...log } = await confirmed(() => surveyLog(location, { ...options, expected }));
+  const databaseAt = (path: string): Promise<DatabaseFacts> => confirmed(() => surveyDatabase(location, path, options));
+  const isDisplaced = snapNames?.includes(`db${DISPLACED_SUFFIX}`) === true && !snapNames.includes("db");
+  let database = await databaseAt(isDisplaced ? dirs.db + DISPLACED_SUFFIX : dirs.db);
+  // A crash between the receipt of a snapshot and its installation.
+  const received = databaseFileName(log.snapshot.index);
+  if (database.index < log.snapshot.index && snapNames?.includes(received) === true)
+    database = await databaseAt(`${dirs.snap}/${received}`);
+  const markers: Partial<Record<keyof MarkerValues, unknown>> = {};
+  for (const name of Object.keys(MARKERS) as (keyof MarkerValues)[])
+    markers[name] = await confirmed(() => readMarker(location, name));
+  const isRestoring = (await fileSystem.stat(`${dirs.root}/${RESTORE_MARK}`)) !== undefined;
+  const hiddenLog = await surveyHiddenLog(location);
+  return { dirs, log, readLog, database, markers: markers as Markers, snapNames, isRestoring, hiddenLog };
+}
+
+async function surveyHiddenLog(location: Location): Promise<Facts["hiddenLog"]> {
+  const dirs = dataDir(location.dirs.root, "");
+  if (dirs.wal === location.dirs.wal) return undefined;
+  const { state, snapshot } = await surveyLog({ ...location, dirs }, { isThorough: false, expected: undefined });
+  if (state === "absent") return undefined;
+  return { path: dirs.wal, snapshotIndex: state === "intact" ? snapshot.index : undefined };
+}
+
+async function confirmed<T extends { readonly state: FileState }>(read: () => Promise<T>): Promise<T> {
+  const first = await read();
+  return isFaulty(first) ? await read() : first;
+}

@@ -1,0 +1,103 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createMember } from "../membership/member.ts";
+import type { DatabaseFacts, Facts, LogFacts, Marker } from "./facts.ts";
+import { assess, DEFAULT_SETTINGS } from "./findings.ts";
+import { LOST, MARKERS, type WalMark } from "./markers.ts";
+
+const [OWN, OTHER] = [0xan, 0xbn];
+const ABSENT = { state: "absent", value: undefined } as const;
+const DAMAGED = { state: "damaged", value: undefined } as const;
+const markOf = (fields: Partial<WalMark>): Marker<WalMark> => ({
+  state: "intact",
+  value: { memberId: OWN, heldIndex: 0, receivedIndex: 0, isInDoubt: false, ...fields },
+});
+
+interface Changes {
+  readonly ids?: readonly bigint[];
+  readonly log?: Partial<LogFacts>;
+  readonly database?: Partial<DatabaseFacts>;
+  readonly mark?: Marker<WalMark>;
+}
+
+/** A healthy member of two, with a snapshot at entry 10 and all files at entry 20. */
+function factsOf({ ids = [OWN, OTHER], log, database, mark = markOf({ heldIndex: 20 }) }: Changes): Facts {
+  const markers = Object.fromEntries(Object.keys(MARKERS).map((name) => [name, ABSENT]));
+  return {
+    dirs: { root: "d", member: "d/member", wal: "d/member/wal", snap: "d/member/snap", db: "d/member/snap/db" },
+    log: {
+      ...{ state: "intact", problem: undefined, owner: { memberId: OWN, clusterId: 1n }, end: "0.wal at byte 9" },
+      ...{ snapshot: { index: 10, term: 2 }, lastIndex: 20, commit: 15, joinedIndex: 10, isRestored: false },
+      roles: new Map(ids.map((id) => [id, false])),
+      ...log,
+    },
+    database: {
+      ...{ state: "intact", problem: undefined, path: "db", unsupported: undefined, metaProblem: undefined },
+      ...{ index: 20, term: 2, removedIds: new Set(), corruptIds: [], isSealed: true, isUnfinished: false },
+      members: ids.map((id) => createMember({ id })),
+      ...database,
+    },
+    markers: { ...markers, walMark: mark } as Facts["markers"],
+    snapNames: [],
+    isRestoring: false,
+    hiddenLog: undefined,
+  };
+}
+
+const found = (changes: Changes) => assess(factsOf(changes), DEFAULT_SETTINGS);
+const BROKEN = { state: "damaged", problem: "a wrong byte" } as const;
+const GONE = { state: "absent", index: 0, term: 0, members: [] } as const;
+
+test("a log counts as whole exactly if no file that is left proves or questions a later entry", () => {
+  const marks = [ABSENT, DAMAGED, ...[0, 15, 20, 25, LOST].map((heldIndex) => markOf({ heldIndex }))];
+  for (const ids of [[OWN], [OWN, OTHER]])
+    for (const lastIndex of [15, 20, 25])
+      for (const index of [0, 5, 15, 20, 25])
+        for (const mark of marks)
+          for (const state of ["intact", "damaged", "unreadable"] as const) {
+            const database = { index, state, problem: state === "intact" ? undefined : "broken" };
+            const { log } = found({ ids, log: { lastIndex }, database, mark });
+            const isProven = Math.max(index, mark.value?.heldIndex ?? 0) > lastIndex;
+            const isQuestioned = mark.state === "damaged" && index < 10;
+            const name = JSON.stringify([ids.length, lastIndex, database, mark.state, mark.value?.heldIndex]);
+            assert.equal(log === "whole", !isProven && !isQuestioned, name);
+            assert.ok(ids.length > 1 || log !== "doubtful", `the only voter has nobody to catch up with: ${name}`);
+          }
+});
+
+test("a database from a peer may be ahead of the log, and a doubt outlasts its cause", () => {
+  const ahead = { database: { index: 25 } };
+  assert.equal(found(ahead).mark?.isInDoubt, true);
+  assert.equal(found({ ...ahead, mark: markOf({ receivedIndex: 25 }) }).log, "whole");
+  assert.equal(found({ ...ahead, mark: markOf({ receivedIndex: 24 }) }).log, "doubtful");
+  assert.equal(found({ mark: markOf({ isInDoubt: true }) }).log, "doubtful");
+});
+
+test("the mark of another member, or from before a restore, proves nothing", () => {
+  assert.equal(found({ mark: markOf({ memberId: OTHER, heldIndex: 99 }) }).log, "whole");
+  const restored = { log: { isRestored: true }, mark: markOf({ heldIndex: 99 }) };
+  assert.deepEqual([found(restored).log, found(restored).origin], ["whole", "restored"]);
+  assert.equal(found({ ...restored, database: GONE }).log, "short");
+});
+
+test("a database that lacks the member is another cluster's once it should have it, damaged or not", () => {
+  const members = [createMember({ id: OTHER })];
+  assert.match(found({ database: { members } }).problem!.text, /another cluster: its members are b, .* is member a$/);
+  assert.equal(found({ database: { members, ...BROKEN } }).origin, "foreign");
+  assert.equal(found({ database: { members }, log: { joinedIndex: 21 } }).origin, "own");
+  for (const state of [{}, BROKEN])
+    assert.equal(found({ database: { members, removedIds: new Set([OWN]), ...state } }).standing, "removed");
+});
+
+test("a database that lacks one entry of the snapshot is damaged", () => {
+  assert.equal(found({ database: { index: 10 } }).database, "intact");
+  assert.match(found({ database: { index: 9 } }).problem!.text, /does not match with snapshot/);
+  for (const state of [{}, BROKEN])
+    assert.equal(found({ ids: [OWN], database: { index: 9, term: 1, ...state } }).origin, "earlier");
+});
+
+test("without a log and data, any mark shows that the member has run", () => {
+  const empty = { log: { state: "absent", owner: undefined }, database: GONE } as const;
+  const logs = [ABSENT, DAMAGED, markOf({})].map((mark) => found({ ...empty, mark }).log);
+  assert.deepEqual(logs, ["none", "erased", "erased"]);
+});

@@ -1,0 +1,161 @@
+/**
+ * Our own small files in a data directory, which etcd ignores: their places and contents. `storage/marker-file.ts` adds
+ * the checksums. A parser returns undefined for a text that no release has written.
+ */
+import { idHex } from "../../base/bytes.ts";
+import { isJsonObject, type ParsedJson, parseBigJson } from "../../base/text/big-json.ts";
+import type { BootstrapProposal } from "../membership/bootstrap-step.ts";
+import { parseIdHex } from "../membership/member.ts";
+import type { Repair, RepairMethod } from "../repair/repair-plan.ts";
+
+export const SET_ASIDE_FOLDER = "set-aside";
+
+/** A lost write at the end of the WAL looks like its end. The mark shows that there was more. */
+export interface WalMark {
+  readonly memberId: bigint;
+  /** A committed entry that the WAL has held, or {@link LOST}. */
+  readonly heldIndex: number;
+  /** The database came from a peer at this index, so it may be ahead of the WAL up to here. */
+  readonly receivedIndex: number;
+  /** The WAL may have lost entries, and the member has not caught up with a leader since. */
+  readonly isInDoubt: boolean;
+}
+
+/** The leader has shown that entries are missing. A later leader could not, so the verdict has to last. */
+export const LOST: number = Number.MAX_SAFE_INTEGER;
+
+/** The proposal that a member has accepted. It stays until the new cluster has a quorum. */
+export interface BootstrapRecord {
+  readonly proposal: BootstrapProposal;
+  /** The member may have voted. Without its log, it must not start from this proposal again. */
+  readonly hasRun: boolean;
+}
+
+/**
+ * What a member knows of its cluster between two identities. It is written before the member changes the cluster or
+ * moves its data, and stays until it votes again and the alarms of its earlier identities have ended.
+ */
+export interface RejoinRecord {
+  readonly clusterId: bigint;
+  /** Of the other members, which --initial-cluster may not list. */
+  readonly peerUrls: readonly string[];
+  /** Earlier identities of this member. */
+  readonly formerIds: readonly bigint[];
+  /** Those of them whose data showed that their quota had raised no alarm. */
+  readonly unalarmedIds: readonly bigint[];
+  /** The number of the folder that holds the data that was set aside; 0 if there is none. */
+  readonly asideNumber: number;
+  /** The data may not have reached that folder yet. */
+  readonly isMoving: boolean;
+  /** That data is a removed member's, and so no reason to wait for its cluster. */
+  readonly wasRemoved?: boolean;
+}
+
+/** The last --join-incarnation in which the data was a member's. Empty if the data is older than the flag. */
+export interface IncarnationRecord {
+  readonly incarnation: string;
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+  readonly isRemoved: boolean;
+}
+
+export interface MarkerValues {
+  readonly walMark: WalMark;
+  readonly bootstrap: BootstrapRecord;
+  readonly rejoin: RejoinRecord;
+  readonly incarnation: IncarnationRecord;
+  /** The file outlives the member's ID. */
+  readonly repairs: { readonly repairs: readonly Repair[] };
+  /** The member whose quota, not an operator, raised NOSPACE. */
+  readonly quotaAlarm: bigint;
+  /** JSON, see `server/upkeep/space/blame-file.ts`. */
+  readonly quotaBlame: string;
+  /** JSON, see `backup/lineage/origin.ts`. */
+  readonly origin: string;
+}
+
+interface Format<T> {
+  /** Within the data directory. */
+  readonly path: string;
+  parse(text: string): T | undefined;
+  format(value: T): string;
+}
+
+type JsonObject = { readonly [key: string]: ParsedJson | undefined };
+
+export const MARKERS: { readonly [Name in keyof MarkerValues]: Format<MarkerValues[Name]> } = {
+  walMark: {
+    path: "member/wal-mark",
+    parse(text) {
+      const [, id, held, received = "0", doubt] = /^(\w+) (\d+)(?: (\d+) (sure|doubt))?$/.exec(text) ?? [];
+      const memberId = idOf(id);
+      if (memberId === undefined) return undefined;
+      return { memberId, heldIndex: Number(held), receivedIndex: Number(received), isInDoubt: doubt === "doubt" };
+    },
+    format: (mark) =>
+      `${idHex(mark.memberId)} ${mark.heldIndex} ${mark.receivedIndex} ${mark.isInDoubt ? "doubt" : "sure"}`,
+  },
+  bootstrap: json("bootstrap.json", (fields) => {
+    const proposal = proposalFromJson(fields.proposal);
+    return proposal && { proposal, hasRun: fields.hasRun !== false };
+  }),
+  rejoin: json("rejoin.json", (fields): RejoinRecord | undefined => {
+    const clusterId = idOf(fields.clusterId);
+    const ids = (list: ParsedJson | undefined): bigint[] => itemsOf(list).flatMap((item) => idOf(item) ?? []);
+    if (clusterId === undefined) return undefined;
+    return {
+      clusterId,
+      peerUrls: itemsOf(fields.peerUrls).filter((item) => typeof item === "string"),
+      formerIds: ids(fields.formerIds),
+      unalarmedIds: ids(fields.unalarmedIds),
+      asideNumber: typeof fields.asideNumber === "number" ? fields.asideNumber : 0,
+      isMoving: fields.isMoving === true,
+      wasRemoved: fields.wasRemoved === true,
+    };
+  }),
+  incarnation: json("member/incarnation.json", (fields) => {
+    const [clusterId, memberId] = [idOf(fields.clusterId), idOf(fields.memberId)];
+    if (typeof fields.incarnation !== "string" || clusterId === undefined || memberId === undefined) return undefined;
+    return { incarnation: fields.incarnation, clusterId, memberId, isRemoved: fields.isRemoved === true };
+  }),
+  repairs: json(`${SET_ASIDE_FOLDER}/repairs.json`, (fields): MarkerValues["repairs"] => ({
+    repairs: itemsOf(fields.repairs).flatMap((item) =>
+      isJsonObject(item) && typeof item.timeMs === "number" && typeof item.method === "string"
+        ? [{ timeMs: item.timeMs, method: item.method as RepairMethod }]
+        : [],
+    ),
+  })),
+  quotaAlarm: { path: "member/quota-alarm", parse: idOf, format: idHex },
+  quotaBlame: jsonText("member/quota-blame"),
+  origin: jsonText("member/backup-origin"),
+};
+
+export function proposalFromJson(value: ParsedJson | undefined): BootstrapProposal | undefined {
+  if (value === undefined || !isJsonObject(value)) return undefined;
+  const { token, restorePoint } = value;
+  return typeof token === "string" && typeof restorePoint === "string" ? { token, restorePoint } : undefined;
+}
+
+/** IDs are stored as hexadecimal strings. */
+function json<T>(path: string, read: (fields: JsonObject) => T | undefined): Format<T> {
+  return {
+    path,
+    parse(text) {
+      const parsed = parseBigJson(text);
+      return parsed.ok && isJsonObject(parsed.value) ? read(parsed.value) : undefined;
+    },
+    format: (value) => JSON.stringify(value, (_key, each: unknown) => (typeof each === "bigint" ? idHex(each) : each)),
+  };
+}
+
+function jsonText(path: string): Format<string> {
+  return { path, parse: (text) => (parseBigJson(text).ok ? text : undefined), format: (text) => text };
+}
+
+function idOf(value: ParsedJson | undefined): bigint | undefined {
+  return typeof value === "string" ? parseIdHex(value) : undefined;
+}
+
+function itemsOf(value: ParsedJson | undefined): readonly ParsedJson[] {
+  return Array.isArray(value) ? (value as readonly ParsedJson[]) : [];
+}

@@ -1,0 +1,149 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FINDINGS } from "./findings.ts";
+import { type Decision, decide, FLAGS, QUESTIONS, ROWS, type Situation } from "./start-table.ts";
+
+type Outcome = Exclude<Decision, { action: "wait" }>;
+
+/** Every combination of findings and flags. `visit` gets one object, which changes after it returns. */
+function forAll(visit: (situation: Situation) => void): void {
+  const columns = Object.entries({ ...FINDINGS, ...FLAGS });
+  const situation: Record<string, unknown> = Object.fromEntries(
+    Object.keys(QUESTIONS).map((name) => [name, undefined]),
+  );
+  const fill = (at: number): void => {
+    if (at === columns.length) visit(situation as Situation);
+    else
+      for (const value of columns[at]![1]) {
+        situation[columns[at]![0]] = value;
+        fill(at + 1);
+      }
+  };
+  fill(0);
+}
+
+/** Every way in which the questions of a situation can be answered. */
+function forAllAnswers(situation: Situation, visit: (outcome: Outcome) => void): void {
+  const decision = decide(situation);
+  if (decision.action !== "wait") {
+    visit(decision);
+    return;
+  }
+  const answers = situation as Record<string, unknown>;
+  assert.equal(answers[decision.question], undefined, "no question is asked twice");
+  for (const answer of QUESTIONS[decision.question]) {
+    answers[decision.question] = answer;
+    forAllAnswers(situation, visit);
+  }
+  answers[decision.question] = undefined;
+}
+
+/** 3: it votes, or is on its way to. 2: it needs a leader that was elected without it. 1: it gives up its ID. */
+function boldness({ action }: Outcome, { log }: Situation): number {
+  if (action === "repair") return log === "whole" ? 3 : 2;
+  const ranks: Partial<Record<Outcome["action"], number>> = {
+    found: 3,
+    restore: 3,
+    force: 3,
+    restart: 3,
+    "catch-up": 2,
+    refuse: 0,
+  };
+  return ranks[action] ?? 1;
+}
+
+function check(condition: boolean, rule: string, situation: Situation, outcome: Outcome): void {
+  if (!condition) assert.fail(`${rule}: ${JSON.stringify({ ...situation, ...outcome })}`);
+}
+
+test("every combination of findings, flags and answers has a row, keeps the rules, and every row is reached", () => {
+  const reached = new Set<string>();
+  forAll((situation) =>
+    forAllAnswers(situation, (outcome) => {
+      const { action, reason } = outcome;
+      const { pending, log, database, origin, standing, force, repairs, replaces } = situation;
+      const holds = (rule: string, condition: boolean): void => check(condition, rule, situation, outcome);
+      const isEmpty = log === "none" || log === "erased";
+      reached.add(action + reason);
+      if (["found", "join", "restart", "catch-up", "force", "repair"].includes(action)) {
+        holds("nothing runs on unfinished work", pending === "none" && log !== "misplaced");
+        holds("a lost log is never used", log !== "lost");
+      }
+      if (action === "restart" || action === "catch-up" || action === "repair") {
+        holds("a short log is used only by force", log !== "short" && !force);
+        holds("only its own data is used", origin !== "foreign" && origin !== "earlier" && situation.known !== true);
+        holds("a removed member stays out", standing === "member" || standing === "alone");
+      }
+      if (action === "restart") holds("a log in doubt has no vote", log === "whole" && situation.outrun !== true);
+      if (action === "found" || action === "restore") holds("no cluster is founded where one has run", log === "none");
+      if (action === "found") holds("no rival is founded", situation.dialed !== true && situation.archived !== true);
+      if (action === "join") holds("only an empty member joins", isEmpty);
+      if (action === "force") holds("force spares a running majority", force && situation.quorum !== true);
+      if (action === "repair") holds("a repair needs a copy", repairs === "on" && situation.copy === true);
+      if (action === "rejoin" && standing !== "readmitted")
+        holds("data is given up only to a quorum", replaces && !force && situation.place === "held");
+      if (action === "abandon")
+        holds(
+          "or to a backup that has it all",
+          standing === "alone" && situation.restores && situation.covered === true,
+        );
+      const isSound = pending === "none" && log === "whole" && origin === "own" && !force && situation.outrun !== true;
+      if (!isSound || (standing !== "member" && standing !== "alone")) return;
+      if (database === "intact") holds("intact files always start", action === "restart");
+      if (database === "damaged" && repairs === "on")
+        holds("an intact copy is enough", action === (situation.copy === true ? "repair" : "refuse"));
+    }),
+  );
+  assert.deepEqual(
+    ROWS.filter(([, action, reason]) => !reached.has(action + reason)),
+    [],
+  );
+});
+
+test("a member with intact files and no backup to compare asks nobody", () => {
+  const healthy = { pending: "none", log: "whole", database: "intact", origin: "own", force: false, restores: false };
+  const pairs = Object.entries(healthy) as [keyof Situation, unknown][];
+  forAll((situation) => {
+    if (pairs.some(([name, value]) => situation[name] !== value) || !["member", "alone"].includes(situation.standing))
+      return;
+    assert.equal(decide(situation).action, "restart");
+  });
+});
+
+/** Each value with the next graver one. */
+const FURTHER_FAULTS: readonly (readonly [keyof Situation, string, string])[] = [
+  ["log", "none", "erased"],
+  ["log", "whole", "doubtful"],
+  ["log", "doubtful", "short"],
+  ["log", "short", "lost"],
+  ["database", "intact", "missing"],
+  ["database", "missing", "damaged"],
+  ["origin", "own", "restored"],
+  ["origin", "own", "earlier"],
+  ["origin", "own", "foreign"],
+  ["repairs", "on", "spent"],
+];
+
+test("a further fault never makes a member bolder, whatever the peers and the archive say", () => {
+  forAll((situation) => {
+    // Unfinished work is decided first, on nothing else.
+    if (situation.pending !== "none") return;
+    for (const [name, before, after] of FURTHER_FAULTS) {
+      if (situation[name] !== before) continue;
+      forAllAnswers(situation, (outcome) => {
+        const worse = { ...situation, [name]: after };
+        const limit = boldness(outcome, situation);
+        // It may still give up its ID where it would have stopped: that is never a risk to a write.
+        forAllAnswers(worse, (next) => {
+          if (situation.outrun !== true)
+            check(
+              boldness(next, worse) <= Math.max(limit, 1),
+              `${name} was ${before}, and ${outcome.action}`,
+              worse,
+              next,
+            );
+        });
+      });
+    }
+  });
+});

@@ -1,0 +1,83 @@
+import { assert, unreachable } from "../../base/assert.ts";
+import { idHex } from "../../base/bytes.ts";
+import type { RepairMethod } from "../../core/repair/repair-plan.ts";
+import { type Change } from "../../core/start/start-table.ts";
+import { removeMarker, writeMarker } from "../../storage/marker-file.ts";
+import { restoreFirstState, sourceOf } from "../join/first-state.ts";
+import { otherPeerUrls } from "../join/join-environment.ts";
+import { rememberCluster } from "../join/lone-founder.ts";
+import { readmit } from "../join/readmission.ts";
+import { finishSettingAside, setDataAside } from "../join/set-aside.ts";
+import { installStaged, setDatabaseAside } from "../repair/database-files.ts";
+import { whileListening } from "../repair/peer-search.ts";
+import type { RepairEnvironment } from "../repair/repair-environment.ts";
+
+import type { Memory, Round } from "./start-step.ts";
+
+export interface Repaired {
+  readonly method: RepairMethod;
+  readonly damage: string;
+  readonly asidePath?: string | undefined;
+}
+
+export async function change(
+  environment: RepairEnvironment,
+  action: Change,
+  reason: string,
+  { survey, found, inquiry, ports, memory }: Round,
+): Promise<{ readonly memory: Memory; readonly repaired?: Repaired }> {
+  const { config, logger } = environment;
+  const { identity, cluster, search, replacement } = inquiry;
+  const repaired = (method: RepairMethod, asidePath?: string) => ({
+    memory: {},
+    repaired: { method, damage: (found.problem?.text ?? found.databaseProblem)!, asidePath },
+  });
+  switch (action) {
+    case "resume":
+      await finishSettingAside(environment, survey.markers.rejoin.value!);
+      return { memory: {} };
+    case "discard":
+      if (found.pending === "none") return repaired("first-start", await setDatabaseAside(environment));
+      await sourceOf(environment, survey.markers.bootstrap.value!.proposal.restorePoint).discardRestore();
+      return { memory: {} };
+    case "remember":
+      await rememberCluster(environment, cluster!);
+      return { memory: {} };
+    case "restore":
+      assert(search?.kind === "start", "a restore follows an agreement");
+      ports.release();
+      // Probes must find the process alive meanwhile.
+      await whileListening(environment, () => restoreFirstState(environment, search.proposal));
+      return { memory: { actions: ["restore"] } };
+    case "distrust":
+      return { memory: { ...memory, damage: { part: "wal", text: inquiry.obstacle! } } };
+    case "repair": {
+      // First, because the damaged database may be the only evidence against the log.
+      const receivedIndex = replacement!.source === "peer" ? replacement!.facts.index : 0;
+      await writeMarker(environment, "walMark", { ...found.mark!, receivedIndex });
+      return repaired(replacement!.source, await installStaged(environment, survey.database.path));
+    }
+    case "rejoin": {
+      if (found.standing === "readmitted")
+        return readmit(environment, survey.markers.incarnation.value ?? identity).then(() => ({ memory: {} }));
+      const cause = found.standing === "removed" ? reason : found.logProblem;
+      const path = await setDataAside(environment, identity, otherPeerUrls(cluster!.members, config));
+      logger.warn("set this member's data aside", {
+        reason: cause,
+        path,
+        "previous-member-id": idHex(identity.memberId),
+      });
+      return found.standing === "removed" ? { memory: {} } : repaired("rejoin");
+    }
+    case "abandon": {
+      const path = await setDataAside(environment, identity, []);
+      // It would keep the next start waiting for a cluster that was only this member.
+      await removeMarker(environment, "rejoin");
+      const message = "set this member's data aside to restore the backup, which may lack the last writes";
+      logger.warn(message, { reason: found.logProblem, path });
+      return repaired("restore");
+    }
+    default:
+      return unreachable(action);
+  }
+}

@@ -1,0 +1,208 @@
+/** Answers the questions of `core/start/start-table.ts` for one survey, and keeps the details that an action needs. */
+import { parseOrigin } from "../../backup/lineage/origin.ts";
+import type { Survey } from "../../backup/survey/survey.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
+import type { Member } from "../../core/membership/member.ts";
+import { quorumOf } from "../../core/membership/reconfig-check.ts";
+import { placeHolder } from "../../core/membership/rejoin-safety.ts";
+import type { Assessment } from "../../core/start/findings.ts";
+import type { Answers, Question } from "../../core/start/start-table.ts";
+import { sleep } from "../../io/clock.ts";
+import type { FetchedCluster } from "../../net/peer/peer-requests.ts";
+import { emptyStartRefusal } from "../backup/empty-start.ts";
+import { searchCluster } from "../join/cluster-search.ts";
+import { otherPeerUrls } from "../join/join-environment.ts";
+import { findOldCluster } from "../join/lone-founder.ts";
+import { awaitPlace, placeOf } from "../join/rejoin.ts";
+import type { FormerIdentity } from "../join/set-aside.ts";
+import { findReplacement, type Replacement } from "../repair/database-repair.ts";
+import { memberLists, PEER_PATIENCE_MS, PEER_RETRY_MS, whileListening } from "../repair/peer-search.ts";
+import { type RepairEnvironment, RepairRefusal } from "../repair/repair-environment.ts";
+
+/** Members dial a missing peer every 100 ms, so those that the files do not name show themselves within this time. */
+const ALONE_PATIENCE_MS = 2000;
+/** For peers that start at the same moment. Restored ones do not respond yet, so each waits this long, once. */
+const RESTORED_PATIENCE_MS = 2000;
+const RESTORED_RETRY_MS = 100;
+
+/** The member's ports. While they are reserved, connections wait there. */
+export interface StartPorts {
+  /** Waits briefly for a connection to a peer port. */
+  isDialed(): Promise<boolean>;
+  /** A search has listeners of its own, and may take long: refused clients go on to other members. */
+  release(): void;
+}
+
+export interface InquiryParts {
+  readonly environment: RepairEnvironment;
+  readonly ports: StartPorts;
+  readonly survey: Survey;
+  readonly found: Assessment;
+  /** Of the member that has just ended in this process. */
+  readonly ran: FormerIdentity | undefined;
+  /** What that member has staged for its repair. */
+  readonly prepared: Replacement | undefined;
+}
+
+export class Inquiry {
+  readonly answers: Partial<Answers>;
+  /** Whose data the directory holds. An unknown ID is 0. */
+  identity: FormerIdentity;
+  /** Why the last answer rules its action out. */
+  obstacle: string | undefined;
+  cluster: FetchedCluster | undefined;
+  search: Awaited<ReturnType<typeof searchCluster>> | undefined;
+  replacement: Replacement | undefined;
+  readonly #parts: InquiryParts;
+
+  constructor(parts: InquiryParts) {
+    const { environment, survey, ran } = parts;
+    const { config } = environment;
+    const { members } = survey.database;
+    const holder = placeHolder(placeOf(config), members);
+    const memberId = survey.markers.walMark.value?.memberId ?? holder?.id ?? 0n;
+    this.answers = {};
+    this.identity = ran ?? { clusterId: 0n, memberId, ...survey.log.owner, members };
+    this.obstacle = this.cluster = this.search = this.replacement = undefined;
+    this.#parts = parts;
+  }
+
+  /** Rejects with BootstrapError, or when the disk or the archive fails. */
+  async ask(question: Question): Promise<void> {
+    const ways: { readonly [Name in Question]: () => Promise<Answers[Name]> } = {
+      dialed: () => this.#isDialed(),
+      search: () => this.#search(),
+      archived: async () => this.#obstructs(await emptyStartRefusal(this.#parts.environment)),
+      quorum: () => this.#hasQuorum(),
+      place: () => this.#place(),
+      outrun: () => this.#isOutrun(),
+      covered: () => this.#isCovered(),
+      copy: () => this.#hasCopy(),
+      known: () => this.#isKnown(),
+    };
+    Object.assign(this.answers, { [question]: await ways[question]() });
+  }
+
+  #obstructs(obstacle: string | undefined): boolean {
+    this.obstacle = obstacle;
+    return obstacle !== undefined;
+  }
+
+  async #isDialed(): Promise<boolean> {
+    const { environment, ports } = this.#parts;
+    if (!(await ports.isDialed())) return false;
+    ports.release();
+    this.cluster = await findOldCluster(environment);
+    return this.cluster !== undefined;
+  }
+
+  async #search(): Promise<Answers["search"]> {
+    const { environment, ports, survey, found } = this.#parts;
+    ports.release();
+    this.search = await searchCluster(environment, survey.markers, found.logProblem);
+    if (this.search.kind === "joined") return "joined";
+    return this.search.proposal.restorePoint === "" ? "empty" : "backup";
+  }
+
+  /** This member's entry in the list of each other voter of its cluster that responds. */
+  async #seenByPeers(): Promise<(Member | undefined)[]> {
+    const { config, peers } = this.#parts.environment;
+    const { clusterId, memberId, members } = this.identity;
+    const voters = members.filter(({ id, isLearner }) => id !== memberId && !isLearner);
+    const states = await Promise.all(
+      voters.map(async (voter) => {
+        const all = await Promise.all(otherPeerUrls([voter], config).map((url) => peers.probe(url)));
+        return all.find((state) => state.kind === "member" && state.clusterId === clusterId);
+      }),
+    );
+    return states.flatMap((state) =>
+      state?.kind === "member" ? [state.members.find(({ id }) => id === memberId)] : [],
+    );
+  }
+
+  /** A copy of the data at another address is no danger to the cluster that it was taken from. */
+  async #hasQuorum(): Promise<boolean> {
+    const own = urlTexts(this.#parts.environment.config.advertisePeerUrls);
+    const dialing = (await this.#seenByPeers()).filter((entry) => entry?.peerURLs.some((url) => own.includes(url)));
+    return dialing.length >= quorumOf(this.identity.members.filter(({ isLearner }) => !isLearner).length);
+  }
+
+  /** A member has client URLs only once it has run, and a restore removes them. */
+  async #isKnown(): Promise<boolean> {
+    const { clock } = this.#parts.environment;
+    let isOver = false;
+    const asking = async (): Promise<boolean> => {
+      for (; !isOver; await sleep(clock, RESTORED_RETRY_MS)) {
+        const seen = await this.#seenByPeers();
+        if (seen.length > 0) return seen.some((entry) => entry !== undefined && entry.clientURLs.length > 0);
+      }
+      return false;
+    };
+    const isKnown = await Promise.race([asking(), sleep(clock, RESTORED_PATIENCE_MS).then(() => false)]);
+    isOver = true;
+    return isKnown;
+  }
+
+  async #place(): Promise<Answers["place"]> {
+    const { environment, ports, found } = this.#parts;
+    const { clock, config, logger } = environment;
+    const { clusterId, memberId, members } = this.identity;
+    // Without a WAL the cluster ID is lost, and the member's own ID identifies the cluster.
+    const isOwn = (list: FetchedCluster): boolean =>
+      clusterId === 0n ? list.members.some(({ id }) => id === memberId) : list.clusterId === clusterId;
+    const patienceMs = { removed: 0, readmitted: 0, alone: ALONE_PATIENCE_MS, member: PEER_PATIENCE_MS }[
+      found.standing
+    ];
+    ports.release();
+    return await whileListening(environment, async (dialers, instance) => {
+      const listed = async (): Promise<FetchedCluster[]> =>
+        (await memberLists(environment, [...otherPeerUrls(members, config), ...dialers])).filter(isOwn);
+      const endMs = clock.now() + patienceMs;
+      while ((await listed()).length === 0) {
+        if (clock.now() >= endMs) return "silent";
+        await sleep(clock, PEER_RETRY_MS);
+      }
+      // The wait for a quorum has no time limit, so its log lines name the way out.
+      const hint = "if the quorum is lost for good, stop all members, and run `etcdutl recover` on their directories";
+      const waiting = found.standing === "removed" ? logger : logger.with({ damage: found.logProblem, hint });
+      this.cluster = await awaitPlace({ ...environment, logger: waiting }, listed, instance);
+      if (this.cluster === undefined) return "none";
+      this.identity = { ...this.identity, clusterId: this.cluster.clusterId };
+      return "held";
+    });
+  }
+
+  /** No leader tells the only member that its volume was rolled back, but its backup does. */
+  async #isOutrun(): Promise<boolean> {
+    const { environment, survey } = this.#parts;
+    const { log, dirs, markers } = survey;
+    const origin = parseOrigin(markers.origin.value);
+    // A learner ships too, and may simply be ahead.
+    if (origin?.kind !== "history" || log.roles.size > 1) return false;
+    const end = await environment.backup?.endOf(origin.history).catch((error: unknown) => {
+      environment.logger.warn("cannot compare the WAL with the backup", { error: String(error) });
+      return undefined;
+    });
+    const text = `wal: ${dirs.wal}: the log ends with entry ${log.lastIndex}, but its backup has entry ${end}`;
+    return this.#obstructs(end !== undefined && log.lastIndex < end ? text : undefined);
+  }
+
+  async #isCovered(): Promise<boolean> {
+    const { archive, backup, dirs } = this.#parts.environment;
+    if (archive === undefined || backup === undefined) return !this.#obstructs("--backup-url is not set");
+    // Rejects unless there is one newest state.
+    return !this.#obstructs(await backup.restoreLoss(dirs, await archive.newestPoint()));
+  }
+
+  async #hasCopy(): Promise<boolean> {
+    const { environment, ports, survey, found, prepared } = this.#parts;
+    ports.release();
+    try {
+      this.replacement = await findReplacement(environment, survey, { hasPeers: found.standing !== "alone", prepared });
+      return true;
+    } catch (error) {
+      if (!(error instanceof RepairRefusal)) throw error;
+      return !this.#obstructs(error.message);
+    }
+  }
+}

@@ -1,0 +1,157 @@
+/** Turns a decision to run the member into the arguments of `runMember()`, and the jobs that its start leaves it. */
+import { assert } from "../../base/assert.ts";
+import { idHex } from "../../base/bytes.ts";
+import type { BootstrapProposal } from "../../core/membership/bootstrap-step.ts";
+import type { Repair } from "../../core/repair/repair-plan.ts";
+import { isFaulty, type Markers } from "../../core/start/facts.ts";
+import type { MarkerValues } from "../../core/start/markers.ts";
+import type { Launch } from "../../core/start/start-table.ts";
+import { passFileError } from "../../io/discard.ts";
+import { DISPLACED_SUFFIX } from "../../io/file-system.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { markerPath, readMarker, removeMarker, writeMarker } from "../../storage/marker-file.ts";
+import type { StoredData } from "../bootstrap/open-data-dir.ts";
+import { markSnapshotUsed } from "../join/first-state.ts";
+import { formerAlarmsJob } from "../join/former-alarms.ts";
+import { mayReplace } from "../join/join-environment.ts";
+import { incarnationJob } from "../join/readmission.ts";
+import { successorWatch } from "../join/rejoin.ts";
+import { rejoinCheck } from "../join/rejoin-check.ts";
+import { requireNoRival } from "../join/rival-check.ts";
+import { SelfPromotion } from "../join/self-promotion.ts";
+import type { MemberConfig } from "../member-config.ts";
+import type { MemberNetwork } from "../member-parts.ts";
+import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
+import type { RepairEnvironment } from "../repair/repair-environment.ts";
+import type { RunningMember } from "../running-member.ts";
+import { searches } from "./start-flags.ts";
+import type { Round } from "./start-step.ts";
+
+export interface LaunchPlan {
+  /** With the state and the token to start from. */
+  readonly config: MemberConfig & { readonly givenClusterToken?: string };
+  /** The member's network, with what this start has found out already. */
+  network(usual: MemberNetwork): MemberNetwork;
+  readonly stored: StoredData | undefined;
+  readonly repairs: readonly Repair[];
+  /** Must resolve before the member starts. Clients are served once `ready` resolves. */
+  attach(running: Pick<RunningMember, "member" | "corruption">): Promise<{ readonly ready: Promise<void> }>;
+}
+
+export async function planLaunch(environment: RepairEnvironment, launch: Launch, round: Round): Promise<LaunchPlan> {
+  const { config, logger } = environment;
+  const { survey, inquiry, memory } = round;
+  const { markers } = survey;
+  const { search } = inquiry;
+  const stored = launch === "found" || launch === "join" ? undefined : await storedData(environment, launch, round);
+  const proposal =
+    stored === undefined ? (search?.kind === "start" ? search.proposal : undefined) : markers.bootstrap.value?.proposal;
+  const actions = [...(memory.actions ?? []), ...(search?.actions ?? [])];
+  if (search?.kind === "start") {
+    logger.info("starting a new cluster", { reason: "every initial member has confirmed that it is empty" });
+    actions.push("bootstrap");
+  }
+  if (stored !== undefined && environment.snapshot !== undefined && searches(config) && actions.length === 0)
+    logger.warn("ignoring --initial-cluster-from-snapshot", { reason: "this member has data" });
+  const erasedId = round.found.log === "erased" ? markers.walMark.value?.memberId : undefined;
+  // Beside the new log it would count as evidence.
+  if (launch === "found" && markers.walMark.state !== "absent") await removeMarker(environment, "walMark");
+  const state =
+    proposal === undefined
+      ? ({ initialClusterState: "existing" } as const)
+      : ({
+          initialClusterState: "new",
+          initialClusterToken: proposal.token,
+          givenClusterToken: config.initialClusterToken,
+        } as const);
+  const joined = search?.kind === "joined" ? search.cluster : undefined;
+  const hasMark = markers.walMark.state !== "absent";
+  return {
+    config: searches(config) ? { ...config, ...state } : config,
+    network: (usual) => ({
+      ...usual,
+      // The search has made the checks of a first start.
+      ...(searches(config) ? { verifyFirstStart: async () => config.initialCluster } : {}),
+      async joinExisting(planned) {
+        const cluster = joined ?? (await usual.joinExisting(planned));
+        if (cluster.localId === erasedId)
+          throw new BootstrapError(`member ${idHex(erasedId)} has already been bootstrapped, and has lost its data`);
+        if (hasMark) await removeMarker(environment, "walMark");
+        return cluster;
+      },
+    }),
+    stored,
+    repairs: markers.repairs.value?.repairs ?? [],
+    attach: attachment(environment, { markers, proposal, actions }),
+  };
+}
+
+async function storedData(
+  environment: RepairEnvironment,
+  launch: Launch,
+  { survey, found }: Round,
+): Promise<StoredData> {
+  const { readLog, database, log, dirs } = survey;
+  assert(readLog !== undefined && found.mark !== undefined, "a member restarts on an intact log");
+  assert(found.mark.isInDoubt === (launch === "catch-up"), "a member whose log is in doubt has no vote");
+  // The operator has chosen this log, whatever it lacks.
+  const mark = launch === "force" ? { ...found.mark, heldIndex: 0, receivedIndex: 0 } : found.mark;
+  if (launch === "catch-up")
+    environment.logger.warn("this member does not vote until it has caught up with a leader", {
+      reason: found.logProblem,
+      hint: "start the other members. If they cannot form a quorum, stop all, and run `etcdutl recover` on their directories",
+    });
+  // Before the log grows, which hides the reason for the doubt. A full disk keeps the log from growing too.
+  if (mark.isInDoubt || launch === "force") await writeMarker(environment, "walMark", mark).catch(passFileError);
+  const isReceived = database.path !== dirs.db && database.path !== dirs.db + DISPLACED_SUFFIX;
+  return {
+    log: { start: readLog.start, tail: readLog.tail },
+    receivedPath: isReceived ? database.path : undefined,
+    requiredIndex: Math.min(database.index, log.lastIndex),
+    mark,
+  };
+}
+
+interface Outcome {
+  readonly markers: Markers;
+  readonly proposal: BootstrapProposal | undefined;
+  readonly actions: readonly MaintenanceAction[];
+}
+
+function attachment(environment: RepairEnvironment, { markers, proposal, actions }: Outcome): LaunchPlan["attach"] {
+  const { config, admin } = environment;
+  return async ({ member, corruption }) => {
+    await dropFaultyMarkers(environment, markers);
+    member.upkeep.add(rejoinCheck(member, config, searches(config) ? admin : undefined));
+    if (!searches(config)) return { ready: member.ready };
+    for (const action of actions) member.metrics.maintenance.count(action);
+    // A learner would fail the requests of clients.
+    const promotion = new SelfPromotion(environment, member, () => corruption.compareWithVoters());
+    member.upkeep.add(promotion, mayReplace(config) ? successorWatch(environment, member) : undefined);
+    // A search may have written it.
+    const { value: record } = await readMarker(environment, "rejoin");
+    if (record?.clusterId === member.clusterId) member.upkeep.add(formerAlarmsJob(environment, member, record));
+    else if (record !== undefined) await removeMarker(environment, "rejoin");
+    const isPod = config.joinIncarnation !== "";
+    if (isPod) member.upkeep.add(await incarnationJob(environment, member, actions.length > 0));
+    const ready =
+      isPod && actions.length === 0
+        ? promotion.voting.then(() => requireNoRival(environment, member))
+        : promotion.voting;
+    if (proposal === undefined) return { ready };
+    await markSnapshotUsed(environment, proposal);
+    await writeMarker(environment, "bootstrap", { proposal, hasRun: true });
+    return { ready: ready.then(() => removeMarker(environment, "bootstrap")).catch(passFileError) };
+  };
+}
+
+/** The decision has counted them. The mark and the incarnation are written again, and the origin stays as a trace. */
+async function dropFaultyMarkers(environment: RepairEnvironment, markers: Markers): Promise<void> {
+  for (const name of Object.keys(markers) as (keyof MarkerValues)[]) {
+    if (!isFaulty(markers[name])) continue;
+    environment.logger.warn("a marker file is damaged; check the disk", { path: markerPath(environment, name) });
+    if (name === "walMark" || name === "incarnation" || name === "origin") continue;
+    // A search may have written it anew.
+    if (isFaulty(await readMarker(environment, name))) await removeMarker(environment, name).catch(passFileError);
+  }
+}

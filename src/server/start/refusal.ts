@@ -1,0 +1,89 @@
+/** The error with which a start is refused. Its type tells the program which commands to print. */
+import { resolve } from "node:path";
+import { idHex } from "../../base/bytes.ts";
+import { DamageError } from "../../base/errors/damage-error.ts";
+import { changing } from "../../base/text/printed-command.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import { type Facts, isFaulty } from "../../core/start/facts.ts";
+import type { Situation } from "../../core/start/start-table.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { RESTORE_MARK } from "../../storage/data-dir.ts";
+import { markerPath } from "../../storage/marker-file.ts";
+import { mayReplace } from "../join/join-environment.ts";
+import { mayBeReadmitted, recordRemoval } from "../join/readmission.ts";
+import type { RepairEnvironment } from "../repair/repair-environment.ts";
+import { searches } from "./start-flags.ts";
+import type { Round } from "./start-step.ts";
+
+/** The member's own database records its removal. */
+export class RecordedRemovalError extends BootstrapError {}
+
+/** The database is another cluster's, as when a snapshot file was copied over it. No repair may undo that unasked. */
+export class ForeignDatabaseError extends BootstrapError {}
+
+export async function refusalOf(environment: RepairEnvironment, round: Round): Promise<Error> {
+  const { survey, found, inquiry, memory } = round;
+  const { dirs } = survey;
+  const { answers, identity } = inquiry;
+  const name = `member ${idHex(identity.memberId)}`;
+  // DIVERGES: etcd would begin an empty cluster, whose clients take all their keys for deleted.
+  if (found.pending === "restore")
+    return new BootstrapError(
+      `${dirs.root}/${RESTORE_MARK}: a restore has failed here, or still runs: repeat it, or empty the directory`,
+    );
+  if (found.log === "misplaced") return new BootstrapError(found.logProblem);
+  if (found.database === "unsupported") return new BootstrapError(found.databaseProblem);
+  if (answers.archived === true) return new BootstrapError(inquiry.obstacle);
+  // DIVERGES: in etcd the others exit as removed when they next reach this member.
+  if (answers.quorum === true)
+    return new BootstrapError(
+      `--force-new-cluster: the other members of the cluster of ${name} are running and have a quorum. ` +
+        "Start without that flag to go on with them, or stop them first to give up their data",
+    );
+  if (answers.known === true)
+    return new BootstrapError(
+      `${dirs.root} was restored, but the other members still run with the data from before, and know ${name}. ` +
+        "To restore the cluster, stop them and restore them too. To keep their data, start this member on an empty " +
+        "directory, with --join=CLIENT_URL_OF_ANOTHER_MEMBER and --join-replace",
+    );
+  const { forceNewCluster } = environment.config;
+  if (found.origin === "foreign" && !forceNewCluster) return new ForeignDatabaseError(found.databaseProblem);
+  if (found.standing === "removed" && !forceNewCluster) {
+    await stayOut(environment, round);
+    const text = `${name} has been permanently removed from the cluster; its data directory (${dirs.root}) must be removed`;
+    return memory.isRemoved === true ? memory.failure! : new RecordedRemovalError(text);
+  }
+  const { part, text } = found.problem!;
+  const place = { part, path: part === "wal" ? dirs.wal : dirs.db, offset: -1, reason: text };
+  return new BootstrapError(text, { cause: new DamageError(text, place) });
+}
+
+export function repairHint({ repairs }: Situation, facts: Facts): string | undefined {
+  if (repairs !== "spent") return undefined;
+  const { repairs: record } = facts.markers;
+  const past = isFaulty(record)
+    ? "the record of its repairs is damaged"
+    : `it was repaired ${record.value?.repairs.length} times within 24 hours`;
+  return `${past}: replace the disk, or allow more with ${shellCommand(changing`rm ${markerPath(facts, "repairs")}`)}`;
+}
+
+async function stayOut(environment: RepairEnvironment, { inquiry: { identity } }: Round): Promise<void> {
+  const { config, logger } = environment;
+  if (!searches(config)) return;
+  await recordRemoval(environment, identity);
+  const move = (root: string, pattern: string): string => {
+    const target = resolve(root, `removed-${idHex(identity.memberId)}`);
+    // The pattern stays unquoted.
+    const source = `${shellCommand(changing`mv ${resolve(root)}`)}/${pattern}`;
+    return `${shellCommand(changing`mkdir ${target}`)} && ${source} ${shellCommand([target])}`;
+  };
+  const moves = [...(config.walDir === "" ? [] : [move(config.walDir, "*.wal")]), move(config.dataDir, "member")];
+  logger.warn("this member was removed from its cluster, and stays out", {
+    reason: mayReplace(config)
+      ? "no peer shows a successor with its name and peer URLs"
+      : "only --join-replace lets it rejoin by itself",
+    hint: mayBeReadmitted(config)
+      ? "to make it a member again, delete its pod, or start it with another --join-incarnation"
+      : `to make it a member again, start it after: ${moves.join(" && ")}`,
+  });
+}

@@ -1,0 +1,43 @@
+/** Reduces a member's configuration to the values that `core/start` decides on. */
+import type { Facts } from "../../core/start/facts.ts";
+import { repairsLeft, type Settings } from "../../core/start/findings.ts";
+import type { Flags } from "../../core/start/start-table.ts";
+import { mayReplace } from "../join/join-environment.ts";
+import { mayBeReadmitted } from "../join/readmission.ts";
+import type { MemberConfig } from "../member-config.ts";
+
+export function startSettings(config: MemberConfig): Settings {
+  return {
+    forcesNewCluster: config.forceNewCluster,
+    replaces: mayReplace(config),
+    listsOnlyItself: listsOnlyItself(config),
+    hasBackup: config.backupUrl !== "",
+    incarnation: mayBeReadmitted(config) ? config.joinIncarnation : undefined,
+  };
+}
+
+export function startFlags(config: MemberConfig, { markers }: Facts, nowMs: number): Flags {
+  return {
+    state: searches(config) ? "search" : isLoneFounder(config) ? "lone" : config.initialClusterState,
+    force: config.forceNewCluster,
+    repairs: config.autoMaintenance ? repairsLeft(markers.repairs, nowMs) : "off",
+    replaces: mayReplace(config),
+    restores: config.autoBootstrap === true && config.initialClusterFromBackup && listsOnlyItself(config),
+    guarded: config.backupRefuseEmptyStart && config.backupUrl !== "",
+  };
+}
+
+export function searches(config: MemberConfig): boolean {
+  return config.join.length > 0 || config.autoBootstrap === true;
+}
+
+/** The first member of a cluster that may have grown since (ADR 0056). Between two identities it acts as under `auto`. */
+export function isLoneFounder(config: MemberConfig): boolean {
+  const isStatic = config.discoverySrv === "" && config.discovery.endpoints.length === 0;
+  const isPlain = config.initialClusterState === "new" && !searches(config) && !config.forceNewCluster;
+  return isStatic && isPlain && listsOnlyItself(config) && config.listenPeerUrls.length > 0;
+}
+
+function listsOnlyItself({ initialCluster, join, name }: MemberConfig): boolean {
+  return join.length === 0 && initialCluster.size === 1 && initialCluster.has(name);
+}

@@ -1,0 +1,102 @@
+/**
+ * Keeps `member/wal-mark` current, and gives a member whose WAL was in doubt its vote back (ADR 0061). A failed write
+ * leaves the earlier mark, which is still true. etcd ignores the file, and only makes the log longer.
+ */
+import { LOST, type WalMark } from "../../core/start/markers.ts";
+import { passFileError } from "../../io/discard.ts";
+import { type MarkerLocation, overwriteWalMark, writeMarker } from "../../storage/marker-file.ts";
+import type { Member } from "../member.ts";
+import { type Job, timerJob } from "../upkeep/job.ts";
+
+/** A kill loses this much of the mark. */
+const WRITE_MS = 1000;
+/** A power failure loses this much. A sync competes with the WAL's. */
+const SYNC_MS = 10_000;
+
+export class WalMarkKeeper implements Job {
+  readonly #location: MarkerLocation;
+  readonly #member: Member;
+  readonly #timer: Job;
+  #mark: WalMark;
+  /** Undefined until this process has written the file. */
+  #written: WalMark | undefined;
+  #synced: WalMark | undefined;
+  #syncedMs: number;
+  /** The write that is under way, or the last one. */
+  #saving: Promise<void>;
+  #isSaving: boolean;
+
+  /** Before the member takes a message from its peers. */
+  constructor(location: MarkerLocation, member: Member, mark: WalMark) {
+    this.#location = location;
+    this.#member = member;
+    this.#timer = timerJob(member.clock, { periodMs: WRITE_MS, runsAtStart: true }, () => {
+      if (!this.#isSaving) void this.#save(member.clock.now() - this.#syncedMs >= SYNC_MS);
+    });
+    this.#mark = mark;
+    this.#written = this.#synced = undefined;
+    this.#syncedMs = member.clock.now();
+    this.#saving = Promise.resolve();
+    this.#isSaving = false;
+    member.node.abstain(mark.isInDoubt);
+  }
+
+  start(): void {
+    const member = this.#member;
+    this.#timer.start();
+    if (!this.#mark.isInDoubt) return;
+    // It has applied an entry that it proposed in this life, so its log has all that the leader had before.
+    void member.ready.then(async () => {
+      if (member.isStopping) return;
+      this.#mark = { ...this.#mark, isInDoubt: false };
+      member.node.abstain(false);
+      member.logger.info("this member has caught up with the leader, and votes again");
+      await this.#save(true);
+    });
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.#timer.stop(), this.#save(true)]);
+  }
+
+  /** The leader has counted on entries that this log lacks. */
+  markLost(): Promise<void> {
+    this.#mark = { ...this.#mark, heldIndex: LOST };
+    return this.#save(true);
+  }
+
+  #save(syncs: boolean): Promise<void> {
+    this.#advance();
+    this.#saving = this.#saving.then(() => this.#write(syncs)).catch(passFileError);
+    return this.#saving;
+  }
+
+  #advance(): void {
+    const { appliedIndex, header, stored } = this.#member;
+    const lastIndex = stored.storage.lastIndex();
+    const index = Math.min(appliedIndex, lastIndex);
+    // A durable entry of an earlier term may be about to be replaced by the one that was applied.
+    const isHeld = index > this.#mark.heldIndex && index >= stored.storage.firstIndex() - 1;
+    if (isHeld && stored.storage.term(index) === header.raftTerm) this.#mark = { ...this.#mark, heldIndex: index };
+    if (this.#mark.isInDoubt) return;
+    // The leader's snapshot may come with a database that is ahead of it.
+    const receivedIndex = this.#member.consistentIndex;
+    if (receivedIndex > Math.max(lastIndex, this.#mark.receivedIndex)) this.#mark = { ...this.#mark, receivedIndex };
+  }
+
+  async #write(syncs: boolean): Promise<void> {
+    const { config, clock, misplacement } = this.#member;
+    const mark = this.#mark;
+    // Without syncs the mark could outlast the entries that it names.
+    if (config.unsafeNoFsync || misplacement !== undefined || mark === (syncs ? this.#synced : this.#written)) return;
+    this.#isSaving = true;
+    try {
+      if (this.#written === undefined) await writeMarker(this.#location, "walMark", mark);
+      else await overwriteWalMark(this.#location, mark, { syncs });
+      if (syncs || this.#written === undefined) [this.#synced, this.#syncedMs] = [mark, clock.now()];
+      this.#written = mark;
+    } finally {
+      this.#isSaving = false;
+    }
+  }
+}
