@@ -1,7 +1,7 @@
 import { assert, unreachable } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
 import type { RepairMethod } from "../../core/repair/repair-plan.ts";
-import { type Change } from "../../core/start/start-table.ts";
+import type { Change } from "../../core/start/start-table.ts";
 import { removeMarker, writeMarker } from "../../storage/marker-file.ts";
 import { restoreFirstState, sourceOf } from "../join/first-state.ts";
 import { otherPeerUrls } from "../join/join-environment.ts";

@@ -17,6 +17,8 @@ export class WalMarkKeeper implements Job {
   readonly #location: MarkerLocation;
   readonly #member: Member;
   readonly #timer: Job;
+  /** Under --unsafe-no-fsync the file is written only to end a doubt. */
+  readonly #isOff: boolean;
   #mark: WalMark;
   /** Undefined until this process has written the file. */
   #written: WalMark | undefined;
@@ -33,6 +35,7 @@ export class WalMarkKeeper implements Job {
     this.#timer = timerJob(member.clock, { periodMs: WRITE_MS, runsAtStart: true }, () => {
       if (!this.#isSaving) void this.#save(member.clock.now() - this.#syncedMs >= SYNC_MS);
     });
+    this.#isOff = member.config.unsafeNoFsync && !mark.isInDoubt;
     this.#mark = mark;
     this.#written = this.#synced = undefined;
     this.#syncedMs = member.clock.now();
@@ -66,7 +69,8 @@ export class WalMarkKeeper implements Job {
   }
 
   #save(syncs: boolean): Promise<void> {
-    this.#advance();
+    // Without syncs the mark could outlast the entries that it names.
+    if (!this.#member.config.unsafeNoFsync) this.#advance();
     this.#saving = this.#saving.then(() => this.#write(syncs)).catch(passFileError);
     return this.#saving;
   }
@@ -85,10 +89,9 @@ export class WalMarkKeeper implements Job {
   }
 
   async #write(syncs: boolean): Promise<void> {
-    const { config, clock, misplacement } = this.#member;
+    const { clock, misplacement } = this.#member;
     const mark = this.#mark;
-    // Without syncs the mark could outlast the entries that it names.
-    if (config.unsafeNoFsync || misplacement !== undefined || mark === (syncs ? this.#synced : this.#written)) return;
+    if (this.#isOff || misplacement !== undefined || mark === (syncs ? this.#synced : this.#written)) return;
     this.#isSaving = true;
     try {
       if (this.#written === undefined) await writeMarker(this.#location, "walMark", mark);
