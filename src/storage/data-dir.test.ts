@@ -5,7 +5,7 @@ import { SimulatedDisk } from "../../test/sim/disk.ts";
 import { SeededRandom } from "../../test/sim/random.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
 import { removeLeftovers } from "./bolt/database-path.ts";
-import { dataDir, prepareDataDir, RESTORE_MARK, removeUnfinished } from "./data-dir.ts";
+import { dataDir, prepareDataDir, removeUnfinished } from "./data-dir.ts";
 
 test("the folders of a new member outlast a power loss, those that --wal-dir is in too", async () => {
   const dirs = dataDir("/disks/one/etcd", "/disks/two/etcd/wal");
@@ -36,19 +36,6 @@ test("so do those that a killed first start has made, where the folder of the lo
     const found = await clock.runUntil(disk.crash().stat(dirs.snap));
     assert.equal(found?.isDirectory, true, `killed at operation ${operation}, seed ${seed}`);
   }
-});
-
-test("the mark of a restore refuses a start only where there is no log", async () => {
-  const dirs = dataDir("/etcd", "");
-  const clock = new SimulatedClock();
-  const disk = new SimulatedDisk({ clock, random: new SeededRandom(1) });
-  const create = (path: string) => clock.runUntil(disk.open(path, "truncate").then((file) => file.close()));
-  const prepare = () => clock.runUntil(prepareDataDir(disk, dirs, SILENT_LOGGER));
-  await clock.runUntil(disk.makeDirectory(dirs.wal));
-  await create(`${dirs.root}/${RESTORE_MARK}`);
-  await assert.rejects(prepare(), /a restore has failed here/);
-  await create(`${dirs.wal}/0000000000000000-0000000000000000.wal`);
-  assert.equal(await prepare(), true);
 });
 
 test("folders that an operator has named like temporary files stay, and are no reason not to start", async () => {

@@ -23,8 +23,8 @@ const RESTORE = ["snapshot", "restore", "snapshot.db", "--data-dir"];
 const DATABASE = "data/member/snap/db";
 
 /** With "restore", a start is refused. */
-async function pendingAtStart(fileSystem: SimulatedDisk): Promise<string> {
-  const location = { fileSystem, clock: new NodeClock(), dirs: dataDir("data", "") };
+async function pendingAtStart(fileSystem: SimulatedDisk, root: string): Promise<string> {
+  const location = { fileSystem, clock: new NodeClock(), dirs: dataDir(root, "") };
   return assess(await surveyDataDir(location, { isThorough: false }), DEFAULT_SETTINGS).pending;
 }
 const COMMANDS = [
@@ -134,7 +134,8 @@ test("a restore that is killed, or loses power, leaves no empty cluster behind, 
       const disk = dying.crash({ powerLoss });
       const etcdutl = etcdutlOn(disk);
       if ((await disk.stat(dirs.root)) === undefined || (await disk.list(dirs.root)).length === 0) continue;
-      if ((await disk.stat(dirs.db)) === undefined) assert.equal(await pendingAtStart(disk), "restore", where);
+      if ((await disk.stat(dirs.db)) === undefined)
+        assert.equal(await pendingAtStart(disk, dirs.root), "restore", where);
       if ((await disk.stat(dirs.member)) === undefined) {
         repeats++;
         assert.deepEqual(await etcdutl(...RESTORE, "other"), { code: 0, text: "" }, where);
@@ -151,7 +152,7 @@ test("a restore has marked its directory durably before it copies anything, also
     const disk = new SimulatedDisk({ clock: { setTimer: atOnce }, random: new SeededRandom(seed) });
     await disk.makeDirectory("data");
     await RestoreStaging.claim(disk, "data");
-    assert.equal(await pendingAtStart(disk.crash()), "restore");
+    assert.equal(await pendingAtStart(disk.crash(), "data"), "restore");
   }
 });
 

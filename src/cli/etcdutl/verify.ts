@@ -142,5 +142,6 @@ async function judge(bolt: OfflineBolt): Promise<Verdict> {
       ? "not covered by checksums yet; its structure is sound"
       : "ok, checksums verified";
   const meta = damagedMeta === undefined ? "" : `; one meta page is invalid (${damagedMeta.reason}), the other counts`;
-  return { isDamaged: false, text: coverage + meta };
+  const seal = reader.file.hadDamagedSeal ? "; the seal of a meta page is damaged, and a start writes it again" : "";
+  return { isDamaged: false, text: coverage + meta + seal };
 }

@@ -101,3 +101,8 @@ test("without a log and data, any mark shows that the member has run", () => {
   const logs = [ABSENT, DAMAGED, markOf({})].map((mark) => found({ ...empty, mark }).log);
   assert.deepEqual(logs, ["none", "erased", "erased"]);
 });
+
+test("the mark of a restore counts only where there is no log", () => {
+  const pending = (changes: Changes) => assess({ ...factsOf(changes), isRestoring: true }, DEFAULT_SETTINGS).pending;
+  assert.deepEqual([pending({}), pending({ log: { state: "absent" } })], ["none", "restore"]);
+});
