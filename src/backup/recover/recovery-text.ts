@@ -1,5 +1,7 @@
 /** What `etcdutl recover` prints: the plan, and the steps that follow it. */
+
 import { idHex } from "../../base/bytes.ts";
+import { changing } from "../../base/text/printed-command.ts";
 import { wrappedCommand, wrappedText } from "../../base/text/wrapped-text.ts";
 import type { Member } from "../../core/membership/member.ts";
 import { lossSentences } from "../salvage/loss-report.ts";
@@ -111,7 +113,7 @@ export function nextStepsText({ chosen }: RecoveryPlan, member: NewMember, reach
 
 function startCommand({ name, peerURLs }: Pick<Member, "name" | "peerURLs">, flags: readonly string[]): string {
   return wrappedCommand(
-    ["etcd", `--name=${name}`, `--initial-advertise-peer-urls=${peerURLs.join(",")}`, ...flags],
+    changing`etcd --name=${name} --initial-advertise-peer-urls=${peerURLs.join(",")} ${flags}`,
     "    ",
   );
 }

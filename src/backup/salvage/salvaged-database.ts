@@ -1,4 +1,5 @@
 /** Writes a new database from what is intact in a damaged one, and works out what is lost. */
+import { changing, inlineCommand } from "../../base/text/printed-command.ts";
 import { loadAuthEnabled, loadRoles, loadUsers } from "../../core/auth/auth-records.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
@@ -133,7 +134,7 @@ function otherLosses({ buckets, applied }: Transaction, isOld: boolean): string[
   const notes: string[] = [];
   if (isLost(Bucket.Auth))
     notes.push(
-      `The authentication switch is lost. ${state} If it was on, run \`etcdctl auth enable\` before clients connect.`,
+      `The authentication switch is lost. ${state} If it was on, run ${inlineCommand(changing`etcdctl auth enable`)} before clients connect.`,
     );
   else if (isOld)
     notes.push(

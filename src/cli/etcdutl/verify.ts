@@ -6,6 +6,7 @@ import { type CommandSurroundings, requireFile, type ToolEnvironment } from "../
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
+import { changing, inlineCommand } from "../../base/text/printed-command.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { isFaulty } from "../../core/start/facts.ts";
 import { type Assessment, assess, DEFAULT_SETTINGS, repairsLeft } from "../../core/start/findings.ts";
@@ -48,7 +49,8 @@ export async function runVerify(
   if (!Object.values(verdicts).some(({ isDamaged }) => isDamaged)) return;
   throw new ToolError(`${goQuote(path)} is damaged`).withHint(
     isDirectory
-      ? "replace the member with `etcd --join URL --join-replace` on an empty directory. For the only member, use `etcdutl recover` or a backup."
+      ? `if the member refuses to start and the others have a quorum, replace it with ${inlineCommand(changing`etcd --join URL --join-replace`)} on an empty directory. ` +
+          "Without a quorum, use `etcdutl recover` or a backup."
       : "copy the backup again from its source, or use an earlier one. `snapshot restore --salvage` takes what is intact.",
   );
 }

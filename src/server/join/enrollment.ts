@@ -3,6 +3,8 @@ import { unreachable } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
+import { changing } from "../../base/text/printed-command.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
 import { type Joiner, type JoinStep, joinStep } from "../../core/membership/join-step.ts";
 import type { Member } from "../../core/membership/member.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
@@ -10,7 +12,7 @@ import { writeMarker } from "../../storage/marker-file.ts";
 import type { InitialCluster } from "../bootstrap/bootstrap.ts";
 import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
 import { findUrlOwner, type JoinEnvironment, mayReplace, otherPeerUrls } from "./join-environment.ts";
-import { etcdctlCommand } from "./printed-commands.ts";
+import { etcdctlWords } from "./printed-commands.ts";
 import { rejoinRecordOf } from "./set-aside.ts";
 
 export type EnrollmentResult =
@@ -111,11 +113,8 @@ export class Enrollment {
   #removalAdvice(endpoint: string, id: bigint | undefined): string {
     if (id === undefined) return "";
     const { config } = this.#environment;
-    const command = etcdctlCommand(config, { endpoint, needsLogin: config.joinUser !== "" }, [
-      "member",
-      "remove",
-      idHex(id),
-    ]);
+    const etcdctl = etcdctlWords(config, { endpoint, needsLogin: config.joinUser !== "" });
+    const command = shellCommand(changing`${etcdctl} member remove ${idHex(id)}`);
     return `, or, if that member is gone for good, run: ${command}`;
   }
 

@@ -1,5 +1,4 @@
 /** Commands in a member's log. They carry the endpoint and the credentials, so that they work when pasted. */
-import { shellCommand } from "../../base/text/shell-quote.ts";
 import type { MemberConfig } from "../member-config.ts";
 
 /** The certificates that this member presents and trusts at the cluster's client URLs. Paths may be empty. */
@@ -14,18 +13,9 @@ export function joinTlsFiles(config: MemberConfig): { cacert: string; cert: stri
 }
 
 /**
- * An etcdctl command for an administrator on this machine; with a user, etcdctl asks for the password.
+ * The first words of an etcdctl command for an administrator on this machine. With a user, it asks for the password.
  * `needsLogin`: authentication is enabled, and the member's certificate is not known to have the root role.
  */
-export function etcdctlCommand(
-  config: MemberConfig,
-  target: { readonly endpoint: string; readonly needsLogin: boolean },
-  words: readonly string[],
-): string {
-  return shellCommand([...etcdctlWords(config, target), ...words]);
-}
-
-/** The start of such a command, for `reading` or `changing`. */
 export function etcdctlWords(
   config: MemberConfig,
   { endpoint, needsLogin }: { readonly endpoint: string; readonly needsLogin: boolean },
