@@ -11,9 +11,17 @@ import { AlarmType } from "../../proto/generated/rpc.ts";
 import { readMeta } from "../../storage/bolt/bolt-open.ts";
 import { wasNeverCreated } from "../../storage/bolt/database-path.ts";
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
-import { OfflineBolt } from "../../storage/bolt/offline.ts";
-import { DamagedDatabase, isWhole, readerOf } from "../salvage/damaged-database.ts";
-import type { Location, SurveyOptions } from "./survey.ts";
+import { OfflineBolt, type OfflineOptions } from "../../storage/bolt/offline.ts";
+import { DamagedDatabase, type EntryCheck, isWhole, readerOf } from "../salvage/damaged-database.ts";
+
+export interface SurveyOptions {
+  /**
+   * Reads every page of the database, and the WAL past the system's cache. Otherwise only the database's small buckets
+   * are read, unless they show a fault: a start verifies the rest while it builds its index.
+   */
+  readonly isThorough: boolean;
+  readonly entryCheck?: EntryCheck | undefined;
+}
 
 const SMALL_BUCKETS = [Bucket.Meta, Bucket.Members, Bucket.MembersRemoved, Bucket.Cluster, Bucket.Alarm];
 /** Both etcd and we create a database with at most this many pages, and transactions 0 and 1. */
@@ -21,7 +29,7 @@ const NEW_FILE_PAGES = 4;
 const NO_CONTENTS: DatabaseContents = { index: 0, term: 0, members: [], removedIds: new Set() };
 
 export async function surveyDatabase(
-  { fileSystem, clock }: Omit<Location, "dirs">,
+  { fileSystem, clock }: Pick<OfflineOptions, "fileSystem" | "clock">,
   path: string,
   { isThorough, entryCheck }: SurveyOptions,
 ): Promise<DatabaseFacts> {

@@ -11,11 +11,11 @@ import { isUnreadable } from "../../io/uncached.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import type { ConfState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../../storage/crc32c.ts";
+import type { DataDir } from "../../storage/data-dir.ts";
 import { readSegments } from "../../storage/wal/segment-reader.ts";
 import { checkStoppedLog, type IntactLog } from "../../storage/wal/wal-check.ts";
 import { problemText } from "../../storage/wal/wal-problem.ts";
 import { reading, walExists } from "../../storage/wal/wal-reader.ts";
-import type { Location } from "./survey.ts";
 
 const NO_LOG: LogFacts = {
   state: "absent",
@@ -32,7 +32,7 @@ const NO_LOG: LogFacts = {
 
 /** `expected`: the snapshot that the log probably has as its newest. */
 export async function surveyLog(
-  { fileSystem, dirs }: Omit<Location, "clock">,
+  { fileSystem, dirs }: { readonly fileSystem: FileSystem; readonly dirs: DataDir },
   options: { readonly isThorough: boolean; readonly expected: LogPosition | undefined },
 ): Promise<LogFacts & { readonly read?: IntactLog }> {
   if (!(await walExists(fileSystem, dirs.wal))) return NO_LOG;

@@ -10,8 +10,7 @@ import { DISPLACED_SUFFIX, type FileSystem } from "../../io/file-system.ts";
 import { type DataDir, dataDir, RESTORE_MARK } from "../../storage/data-dir.ts";
 import { readMarker } from "../../storage/marker-file.ts";
 import type { IntactLog } from "../../storage/wal/wal-check.ts";
-import type { EntryCheck } from "../salvage/damaged-database.ts";
-import { surveyDatabase } from "./database-survey.ts";
+import { type SurveyOptions, surveyDatabase } from "./database-survey.ts";
 import { surveyLog } from "./log-survey.ts";
 
 export interface Location {
@@ -23,15 +22,6 @@ export interface Location {
 export interface Survey extends Facts {
   /** Undefined unless the log is intact. It holds the entries, so do not keep a survey for long. */
   readonly readLog: IntactLog | undefined;
-}
-
-export interface SurveyOptions {
-  /**
-   * Reads every page of the database, and the WAL past the system's cache. Otherwise only the database's small buckets
-   * are read, unless they show a fault: a start verifies the rest while it builds its index.
-   */
-  readonly isThorough: boolean;
-  readonly entryCheck?: EntryCheck | undefined;
 }
 
 /** Rejects with FileError for errors other than EIO on a read, and with BoltUnsupportedError. */

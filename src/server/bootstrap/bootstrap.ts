@@ -2,9 +2,7 @@
  * From a data directory to a raft node that can run (etcd server/etcdserver/bootstrap.go).
  *
  * - No log yet: the member of a new cluster starts from --initial-cluster; one that joins learns members and cluster ID from its peers.
- * - A log: its metadata says who we are; the newest valid snapshot record says from where to read; the members come from the database.
- *
- * Nothing is overwritten when something does not fit: the error names what and where.
+ * - A log: its metadata says who we are; the survey says from where to read; the members come from the database.
  */
 import { idHex, utf8 } from "../../base/bytes.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
@@ -15,12 +13,14 @@ import { memberText } from "../../core/membership/member.ts";
 import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
 import { MemoryStorage } from "../../core/raft/memory-storage.ts";
 import { type Entry, EntryType, type HardState, NONE, type Peer } from "../../core/raft/types.ts";
+import type { WalMark } from "../../core/start/markers.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { AppliedEntry } from "../../storage/wal/opened-log.ts";
 import { repairWal } from "../../storage/wal/repair.ts";
 import { Wal } from "../../storage/wal/wal.ts";
+import type { IntactLog } from "../../storage/wal/wal-check.ts";
 import type { WalOptions } from "../../storage/wal/wal-options.ts";
 import { problemText, WalDamagedError } from "../../storage/wal/wal-problem.ts";
 import type { WalContents } from "../../storage/wal/wal-reader.ts";
@@ -29,7 +29,16 @@ import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
 import { correctMembers } from "./correct-members.ts";
 import { forcedChanges, forceRefusal } from "./force-new-cluster.ts";
-import type { StoredData } from "./open-data-dir.ts";
+
+/** What a member goes on from. A first start has none. */
+export interface StoredData {
+  readonly log: Pick<IntactLog, "start" | "tail">;
+  /** The database that came with the log's snapshot, if it has yet to replace the present one. */
+  readonly receivedPath: string | undefined;
+  /** The log held this entry when it was surveyed, and the database has it. */
+  readonly requiredIndex: number;
+  readonly mark: WalMark;
+}
 
 export interface BootstrappedRaft {
   readonly wal: Wal;

@@ -1,26 +1,14 @@
 /** Opens the database and the WAL for a start that has been decided (etcd server/etcdserver/bootstrap.go). */
 import { humanBytes } from "../../base/text/human-bytes.ts";
-import type { WalMark } from "../../core/start/markers.ts";
 import { closeAfterFailure, withClosing } from "../../io/closing.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import { BoltLockedError } from "../../storage/bolt/errors.ts";
 import { type DataDir, prepareDataDir, removeUnfinished } from "../../storage/data-dir.ts";
-import type { IntactLog } from "../../storage/wal/wal-check.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { MemberNetwork } from "../member-parts.ts";
 import { type OpenDatabase, openDatabase } from "../member-state.ts";
-import { type BootstrappedRaft, bootstrapNew, bootstrapRestart, syncLog } from "./bootstrap.ts";
-
-/** What a member goes on from. A first start has none. */
-export interface StoredData {
-  readonly log: Pick<IntactLog, "start" | "tail">;
-  /** The database that came with the log's snapshot, if it has yet to replace the present one. */
-  readonly receivedPath: string | undefined;
-  /** The log held this entry when it was surveyed, and the database has it. */
-  readonly requiredIndex: number;
-  readonly mark: WalMark;
-}
+import { type BootstrappedRaft, bootstrapNew, bootstrapRestart, type StoredData, syncLog } from "./bootstrap.ts";
 
 /** Rejects with BootstrapError, or with the typed errors of the storage. */
 export async function openDataDir(

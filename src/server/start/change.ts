@@ -1,3 +1,4 @@
+/** The actions of `core/start/start-table.ts` that change files. Each can be interrupted, and a new survey follows. */
 import { assert, unreachable } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
 import type { RepairMethod } from "../../core/repair/repair-plan.ts";
@@ -10,9 +11,8 @@ import { readmit } from "../join/readmission.ts";
 import { finishSettingAside, setDataAside } from "../join/set-aside.ts";
 import { installStaged, setDatabaseAside } from "../repair/database-files.ts";
 import { whileListening } from "../repair/peer-search.ts";
-import type { RepairEnvironment } from "../repair/repair-environment.ts";
 
-import type { Memory, Round } from "./start-step.ts";
+import type { Inquiry, Memory } from "./inquiry.ts";
 
 export interface Repaired {
   readonly method: RepairMethod;
@@ -21,11 +21,11 @@ export interface Repaired {
 }
 
 export async function change(
-  environment: RepairEnvironment,
   action: Change,
   reason: string,
-  { survey, found, inquiry, ports, memory }: Round,
+  inquiry: Inquiry,
 ): Promise<{ readonly memory: Memory; readonly repaired?: Repaired }> {
+  const { environment, survey, found, ports, memory } = inquiry.round;
   const { config, logger } = environment;
   const { identity, cluster, search, replacement } = inquiry;
   const repaired = (method: RepairMethod, asidePath?: string) => ({

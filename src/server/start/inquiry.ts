@@ -5,7 +5,7 @@ import { urlTexts } from "../../base/go/go-url.ts";
 import type { Member } from "../../core/membership/member.ts";
 import { quorumOf } from "../../core/membership/reconfig-check.ts";
 import { placeHolder } from "../../core/membership/rejoin-safety.ts";
-import type { Assessment } from "../../core/start/findings.ts";
+import type { Assessment, Observed } from "../../core/start/findings.ts";
 import type { Answers, Question } from "../../core/start/start-table.ts";
 import { sleep } from "../../io/clock.ts";
 import type { FetchedCluster } from "../../net/peer/peer-requests.ts";
@@ -15,6 +15,7 @@ import { otherPeerUrls } from "../join/join-environment.ts";
 import { findOldCluster } from "../join/lone-founder.ts";
 import { awaitPlace, placeOf } from "../join/rejoin.ts";
 import type { FormerIdentity } from "../join/set-aside.ts";
+import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
 import { findReplacement, type Replacement } from "../repair/database-repair.ts";
 import { memberLists, PEER_PATIENCE_MS, PEER_RETRY_MS, whileListening } from "../repair/peer-search.ts";
 import { type RepairEnvironment, RepairRefusal } from "../repair/repair-environment.ts";
@@ -33,15 +34,24 @@ export interface StartPorts {
   release(): void;
 }
 
-export interface InquiryParts {
+/** What earlier rounds in this process have learned. */
+export interface Memory extends Observed {
+  /** Why the last member has ended, or has not started. */
+  readonly failure?: Error;
+  /** The identity of that member, and what it has staged for its repair. */
+  readonly ran?: FormerIdentity | undefined;
+  readonly prepared?: Replacement | undefined;
+  /** For the counters of the member, which does not exist yet. */
+  readonly actions?: readonly MaintenanceAction[];
+}
+
+/** All that one round of a start knows. */
+export interface Round {
   readonly environment: RepairEnvironment;
   readonly ports: StartPorts;
   readonly survey: Survey;
   readonly found: Assessment;
-  /** Of the member that has just ended in this process. */
-  readonly ran: FormerIdentity | undefined;
-  /** What that member has staged for its repair. */
-  readonly prepared: Replacement | undefined;
+  readonly memory: Memory;
 }
 
 export class Inquiry {
@@ -53,18 +63,18 @@ export class Inquiry {
   cluster: FetchedCluster | undefined;
   search: Awaited<ReturnType<typeof searchCluster>> | undefined;
   replacement: Replacement | undefined;
-  readonly #parts: InquiryParts;
+  readonly round: Round;
 
-  constructor(parts: InquiryParts) {
-    const { environment, survey, ran } = parts;
+  constructor(round: Round) {
+    const { environment, survey, memory } = round;
     const { config } = environment;
     const { members } = survey.database;
     const holder = placeHolder(placeOf(config), members);
     const memberId = survey.markers.walMark.value?.memberId ?? holder?.id ?? 0n;
     this.answers = {};
-    this.identity = ran ?? { clusterId: 0n, memberId, ...survey.log.owner, members };
+    this.identity = memory.ran ?? { clusterId: 0n, memberId, ...survey.log.owner, members };
     this.obstacle = this.cluster = this.search = this.replacement = undefined;
-    this.#parts = parts;
+    this.round = round;
   }
 
   /** Rejects with BootstrapError, or when the disk or the archive fails. */
@@ -72,7 +82,7 @@ export class Inquiry {
     const ways: { readonly [Name in Question]: () => Promise<Answers[Name]> } = {
       dialed: () => this.#isDialed(),
       search: () => this.#search(),
-      archived: async () => this.#obstructs(await emptyStartRefusal(this.#parts.environment)),
+      archived: async () => this.#obstructs(await emptyStartRefusal(this.round.environment)),
       quorum: () => this.#hasQuorum(),
       place: () => this.#place(),
       outrun: () => this.#isOutrun(),
@@ -89,7 +99,7 @@ export class Inquiry {
   }
 
   async #isDialed(): Promise<boolean> {
-    const { environment, ports } = this.#parts;
+    const { environment, ports } = this.round;
     if (!(await ports.isDialed())) return false;
     ports.release();
     this.cluster = await findOldCluster(environment);
@@ -97,7 +107,7 @@ export class Inquiry {
   }
 
   async #search(): Promise<Answers["search"]> {
-    const { environment, ports, survey, found } = this.#parts;
+    const { environment, ports, survey, found } = this.round;
     ports.release();
     this.search = await searchCluster(environment, survey.markers, found.logProblem);
     if (this.search.kind === "joined") return "joined";
@@ -106,7 +116,7 @@ export class Inquiry {
 
   /** This member's entry in the list of each other voter of its cluster that responds. */
   async #seenByPeers(): Promise<(Member | undefined)[]> {
-    const { config, peers } = this.#parts.environment;
+    const { config, peers } = this.round.environment;
     const { clusterId, memberId, members } = this.identity;
     const voters = members.filter(({ id, isLearner }) => id !== memberId && !isLearner);
     const states = await Promise.all(
@@ -122,14 +132,14 @@ export class Inquiry {
 
   /** A copy of the data at another address is no danger to the cluster that it was taken from. */
   async #hasQuorum(): Promise<boolean> {
-    const own = urlTexts(this.#parts.environment.config.advertisePeerUrls);
+    const own = urlTexts(this.round.environment.config.advertisePeerUrls);
     const dialing = (await this.#seenByPeers()).filter((entry) => entry?.peerURLs.some((url) => own.includes(url)));
     return dialing.length >= quorumOf(this.identity.members.filter(({ isLearner }) => !isLearner).length);
   }
 
   /** A member has client URLs only once it has run, and a restore removes them. */
   async #isKnown(): Promise<boolean> {
-    const { clock } = this.#parts.environment;
+    const { clock } = this.round.environment;
     let isOver = false;
     const asking = async (): Promise<boolean> => {
       for (; !isOver; await sleep(clock, RESTORED_RETRY_MS)) {
@@ -144,7 +154,7 @@ export class Inquiry {
   }
 
   async #place(): Promise<Answers["place"]> {
-    const { environment, ports, found } = this.#parts;
+    const { environment, ports, found } = this.round;
     const { clock, config, logger } = environment;
     const { clusterId, memberId, members } = this.identity;
     // Without a WAL the cluster ID is lost, and the member's own ID identifies the cluster.
@@ -174,7 +184,7 @@ export class Inquiry {
 
   /** No leader tells the only member that its volume was rolled back, but its backup does. */
   async #isOutrun(): Promise<boolean> {
-    const { environment, survey } = this.#parts;
+    const { environment, survey } = this.round;
     const { log, dirs, markers } = survey;
     const origin = parseOrigin(markers.origin.value);
     // A learner ships too, and may simply be ahead.
@@ -188,17 +198,20 @@ export class Inquiry {
   }
 
   async #isCovered(): Promise<boolean> {
-    const { archive, backup, dirs } = this.#parts.environment;
+    const { archive, backup, dirs } = this.round.environment;
     if (archive === undefined || backup === undefined) return !this.#obstructs("--backup-url is not set");
     // Rejects unless there is one newest state.
     return !this.#obstructs(await backup.restoreLoss(dirs, await archive.newestPoint()));
   }
 
   async #hasCopy(): Promise<boolean> {
-    const { environment, ports, survey, found, prepared } = this.#parts;
+    const { environment, ports, survey, found, memory } = this.round;
     ports.release();
     try {
-      this.replacement = await findReplacement(environment, survey, { hasPeers: found.standing !== "alone", prepared });
+      this.replacement = await findReplacement(environment, survey, {
+        hasPeers: found.standing !== "alone",
+        prepared: memory.prepared,
+      });
       return true;
     } catch (error) {
       if (!(error instanceof RepairRefusal)) throw error;

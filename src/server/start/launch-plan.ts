@@ -10,7 +10,7 @@ import { passFileError } from "../../io/discard.ts";
 import { DISPLACED_SUFFIX } from "../../io/file-system.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { markerPath, readMarker, removeMarker, writeMarker } from "../../storage/marker-file.ts";
-import type { StoredData } from "../bootstrap/open-data-dir.ts";
+import type { StoredData } from "../bootstrap/bootstrap.ts";
 import { markSnapshotUsed } from "../join/first-state.ts";
 import { formerAlarmsJob } from "../join/former-alarms.ts";
 import { mayReplace } from "../join/join-environment.ts";
@@ -24,8 +24,8 @@ import type { MemberNetwork } from "../member-parts.ts";
 import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
 import type { RepairEnvironment } from "../repair/repair-environment.ts";
 import type { RunningMember } from "../running-member.ts";
+import type { Inquiry, Round } from "./inquiry.ts";
 import { searches } from "./start-flags.ts";
-import type { Round } from "./start-step.ts";
 
 export interface LaunchPlan {
   /** With the state and the token to start from. */
@@ -38,12 +38,12 @@ export interface LaunchPlan {
   attach(running: Pick<RunningMember, "member" | "corruption">): Promise<{ readonly ready: Promise<void> }>;
 }
 
-export async function planLaunch(environment: RepairEnvironment, launch: Launch, round: Round): Promise<LaunchPlan> {
+export async function planLaunch(launch: Launch, inquiry: Inquiry): Promise<LaunchPlan> {
+  const { environment, survey, found, memory } = inquiry.round;
   const { config, logger } = environment;
-  const { survey, inquiry, memory } = round;
   const { markers } = survey;
   const { search } = inquiry;
-  const stored = launch === "found" || launch === "join" ? undefined : await storedData(environment, launch, round);
+  const stored = launch === "found" || launch === "join" ? undefined : await storedData(launch, inquiry.round);
   const proposal =
     stored === undefined ? (search?.kind === "start" ? search.proposal : undefined) : markers.bootstrap.value?.proposal;
   const actions = [...(memory.actions ?? []), ...(search?.actions ?? [])];
@@ -53,7 +53,7 @@ export async function planLaunch(environment: RepairEnvironment, launch: Launch,
   }
   if (stored !== undefined && environment.snapshot !== undefined && searches(config) && actions.length === 0)
     logger.warn("ignoring --initial-cluster-from-snapshot", { reason: "this member has data" });
-  const erasedId = round.found.log === "erased" ? markers.walMark.value?.memberId : undefined;
+  const erasedId = found.log === "erased" ? markers.walMark.value?.memberId : undefined;
   // Beside the new log it would count as evidence.
   if (launch === "found" && markers.walMark.state !== "absent") await removeMarker(environment, "walMark");
   const state =
@@ -86,11 +86,7 @@ export async function planLaunch(environment: RepairEnvironment, launch: Launch,
   };
 }
 
-async function storedData(
-  environment: RepairEnvironment,
-  launch: Launch,
-  { survey, found }: Round,
-): Promise<StoredData> {
+async function storedData(launch: Launch, { environment, survey, found }: Round): Promise<StoredData> {
   const { readLog, database, log, dirs } = survey;
   assert(readLog !== undefined && found.mark !== undefined, "a member restarts on an intact log");
   assert(found.mark.isInDoubt === (launch === "catch-up"), "a member whose log is in doubt has no vote");

@@ -18,9 +18,9 @@ import type { RepairEnvironment } from "../repair/repair-environment.ts";
 import { RepairJob, RepairStop } from "../repair/repair-job.ts";
 import type { RunningMember } from "../running-member.ts";
 import type { Repaired } from "./change.ts";
-import type { StartPorts } from "./inquiry.ts";
+import type { Memory, StartPorts } from "./inquiry.ts";
 import type { LaunchPlan } from "./launch-plan.ts";
-import { type Memory, startStep } from "./start-step.ts";
+import { startStep } from "./start-step.ts";
 
 /** Damage that a survey cannot find counts if it ends a second member within this time. */
 const RELAPSE_MS = 60_000;

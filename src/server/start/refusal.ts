@@ -4,7 +4,7 @@ import { idHex } from "../../base/bytes.ts";
 import { DamageError } from "../../base/errors/damage-error.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
-import { type Facts, isFaulty } from "../../core/start/facts.ts";
+import { type Facts, isFaulty, type Owner } from "../../core/start/facts.ts";
 import type { Situation } from "../../core/start/start-table.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { RESTORE_MARK } from "../../storage/data-dir.ts";
@@ -12,8 +12,8 @@ import { markerPath } from "../../storage/marker-file.ts";
 import { mayReplace } from "../join/join-environment.ts";
 import { mayBeReadmitted, recordRemoval } from "../join/readmission.ts";
 import type { RepairEnvironment } from "../repair/repair-environment.ts";
+import type { Inquiry } from "./inquiry.ts";
 import { searches } from "./start-flags.ts";
-import type { Round } from "./start-step.ts";
 
 /** The member's own database records its removal. */
 export class RecordedRemovalError extends BootstrapError {}
@@ -21,8 +21,8 @@ export class RecordedRemovalError extends BootstrapError {}
 /** The database is another cluster's, as when a snapshot file was copied over it. No repair may undo that unasked. */
 export class ForeignDatabaseError extends BootstrapError {}
 
-export async function refusalOf(environment: RepairEnvironment, round: Round): Promise<Error> {
-  const { survey, found, inquiry, memory } = round;
+export async function refusalOf(inquiry: Inquiry): Promise<Error> {
+  const { environment, survey, found, memory } = inquiry.round;
   const { dirs } = survey;
   const { answers, identity } = inquiry;
   const name = `member ${idHex(identity.memberId)}`;
@@ -49,7 +49,7 @@ export async function refusalOf(environment: RepairEnvironment, round: Round): P
   const { forceNewCluster } = environment.config;
   if (found.origin === "foreign" && !forceNewCluster) return new ForeignDatabaseError(found.databaseProblem);
   if (found.standing === "removed" && !forceNewCluster) {
-    await stayOut(environment, round);
+    await stayOut(environment, identity);
     const text = `${name} has been permanently removed from the cluster; its data directory (${dirs.root}) must be removed`;
     return memory.isRemoved === true ? memory.failure! : new RecordedRemovalError(text);
   }
@@ -67,7 +67,7 @@ export function repairHint({ repairs }: Situation, facts: Facts): string | undef
   return `${past}: replace the disk, or allow more with ${shellCommand(changing`rm ${markerPath(facts, "repairs")}`)}`;
 }
 
-async function stayOut(environment: RepairEnvironment, { inquiry: { identity } }: Round): Promise<void> {
+async function stayOut(environment: RepairEnvironment, identity: Owner): Promise<void> {
   const { config, logger } = environment;
   if (!searches(config)) return;
   await recordRemoval(environment, identity);

@@ -1,38 +1,20 @@
 /** One round of a start: surveys the data directory, lets `core/start/start-table.ts` decide, and acts. */
 import { type Survey, surveyDataDir } from "../../backup/survey/survey.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
-import { type Assessment, assess, type Observed } from "../../core/start/findings.ts";
+import { assess } from "../../core/start/findings.ts";
 import { decide, type Launch, type Situation } from "../../core/start/start-table.ts";
 import { requireUnlocked } from "../../storage/data-dir.ts";
 import { entryCheck } from "../entry-check.ts";
-import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
 import type { RepairEnvironment } from "../repair/repair-environment.ts";
 import { change, type Repaired } from "./change.ts";
-import { Inquiry, type InquiryParts, type StartPorts } from "./inquiry.ts";
+import { Inquiry, type Memory, type StartPorts } from "./inquiry.ts";
 import { type LaunchPlan, planLaunch } from "./launch-plan.ts";
 import { refusalOf, repairHint } from "./refusal.ts";
 import { isLoneFounder, startFlags, startSettings } from "./start-flags.ts";
 
-/** What earlier rounds in this process have learned. */
-export interface Memory extends Observed, Partial<Pick<InquiryParts, "ran" | "prepared">> {
-  /** Why the last member has ended, or has not started. */
-  readonly failure?: Error;
-  /** For the counters of the member, which does not exist yet. */
-  readonly actions?: readonly MaintenanceAction[];
-}
-
 export type Step =
   | { readonly kind: "launch"; readonly plan: LaunchPlan }
   | { readonly kind: "changed"; readonly memory: Memory; readonly repaired?: Repaired };
-
-/** All that one round knows. */
-export interface Round {
-  readonly survey: Survey;
-  readonly found: Assessment;
-  readonly inquiry: Inquiry;
-  readonly ports: StartPorts;
-  readonly memory: Memory;
-}
 
 /** Rejects with the refusal, or when the disk, the archive or the cluster fails. */
 export async function startStep(given: RepairEnvironment, ports: StartPorts, memory: Memory): Promise<Step> {
@@ -40,28 +22,27 @@ export async function startStep(given: RepairEnvironment, ports: StartPorts, mem
   const environment = withEffectiveConfig(given, survey, memory);
   const { config, clock, logger } = environment;
   const found = assess(survey, startSettings(config), memory);
-  const inquiry = new Inquiry({ environment, ports, survey, found, ran: memory.ran, prepared: memory.prepared });
+  const inquiry = new Inquiry({ environment, ports, survey, found, memory });
   const known = { ...found, ...startFlags(config, survey, clock.wallNow()) };
   const isRepair = needsRepair(known);
   // The files of a member that is running look damaged.
   if (found.problem !== undefined || found.pending !== "none") await requireUnlocked(environment);
   if (isRepair) logger.warn("repairing this member", { damage: found.problem?.text });
-  const round = { survey, found, inquiry, ports, memory };
   let refusal: string;
   try {
     let decision = decide(known);
     for (; decision.action === "wait"; decision = decide({ ...known, ...inquiry.answers }))
       await inquiry.ask(decision.question);
     const { action, reason } = decision;
-    if (isLaunch(action)) return { kind: "launch", plan: await planLaunch(environment, action, round) };
-    if (action !== "refuse") return { kind: "changed", ...(await change(environment, action, reason, round)) };
+    if (isLaunch(action)) return { kind: "launch", plan: await planLaunch(action, inquiry) };
+    if (action !== "refuse") return { kind: "changed", ...(await change(action, reason, inquiry)) };
     refusal = inquiry.obstacle === undefined ? reason : `${reason}: ${inquiry.obstacle}`;
   } catch (error) {
     if (!isRepair) throw error;
     refusal = reasonOf(error);
   }
   if (isRepair) logger.error("this member cannot repair itself", { reason: refusal, hint: repairHint(known, survey) });
-  throw await refusalOf(environment, round);
+  throw await refusalOf(inquiry);
 }
 
 function withEffectiveConfig(environment: RepairEnvironment, survey: Survey, memory: Memory): RepairEnvironment {
