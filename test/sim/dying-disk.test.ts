@@ -128,12 +128,15 @@ test("a start that cannot read a page of its database again keeps nothing open",
   await runLife(node, [...puts, ...grants], life);
   await world.runUntil(node.stopInProcess());
   life.from = life.progress.answered;
-  for (let skip = 0; ; skip++) {
-    node.disk.inject({ operations: ["readSync"], skip, code: "EIO" });
-    const failure = await startRunStop(made);
-    if (failure === undefined && skip > 0) break;
-    assert.match(String(failure), /snap\/db: input\/output error/);
+  let [skip, isStruck] = [0, true];
+  for (; isStruck; skip++) {
+    isStruck = false;
+    node.disk.inject({ operations: ["readSync"], skip, code: "EIO", onStrike: () => (isStruck = true) });
+    assert.equal(await startRunStop(made), undefined, "an error that passes stops no start");
   }
+  assert.ok(skip > 1);
+  node.disk.inject({ operations: ["readSync"], code: "EIO", times: Number.POSITIVE_INFINITY });
+  assert.match(String(await startRunStop(made)), /snap\/db: input\/output error/);
 });
 
 test("a follower whose disk fails while it takes a snapshot keeps nothing open, and catches up afterwards", async (t) => {

@@ -9,7 +9,7 @@ import { unreachable } from "../../base/assert.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { databaseRefusal, type OwnLog } from "../../core/repair/database-fit.ts";
 import { type DatabaseSource, databaseSources } from "../../core/repair/repair-plan.ts";
-import type { DatabaseContents, Owner } from "../../core/start/facts.ts";
+import { type DatabaseContents, isFaulty, type Owner } from "../../core/start/facts.ts";
 import { sleep } from "../../io/clock.ts";
 import { withClosing } from "../../io/closing.ts";
 import { entryCheck } from "../entry-check.ts";
@@ -64,9 +64,10 @@ export function findReplacement(
     const search: Search = { owner: log.owner!, peerUrls, reasons: new Map(), replays: true };
     const endMs = clock.now() + (hasPeers ? PEER_PATIENCE_MS : 0);
     const logWait = waitLog(environment, "waiting for a healthy member to repair the database from");
-    // A file that is intact and current was outvoted, or is damaged only on the disk.
+    // The file of a member that has stopped itself may be outvoted, which its checksums do not show.
+    const isUsable = prepared === undefined;
     const isOutdated = database.state === "intact" && database.index < log.snapshot.index;
-    const own = isOutdated ? "outdated" : database.problem === undefined ? "unusable" : "damaged";
+    const own = isUsable && isOutdated ? "outdated" : isUsable && isFaulty(database) ? "damaged" : "unusable";
     for (let sources = databaseSources(own); ; sources = ["peer"]) {
       try {
         return await firstFitting(environment, search, sources);

@@ -199,7 +199,7 @@ test("no defragmentation starts on a nearly full disk; without that rule the sim
   await assert.rejects(simulate(story), /the copy took the log's space/);
 });
 
-test("every member reports differing hashes without an alarm, until the damaged member is replaced", () =>
+test("every member reports differing hashes without an alarm, until the damaged member has repaired itself", () =>
   simulate(
     async (cluster, leader) => {
       const victim = cluster.nodes.find((node) => node !== leader)!;
@@ -216,12 +216,14 @@ test("every member reports differing hashes without an alarm, until the damaged 
       assert.ok(damageText(victim.disk, "a value that rots") > 0);
       cluster.start(victim);
       await cluster.requireRepaired();
-      assert.deepEqual(await reportsAfterCompaction(), [true, true, true]);
+      assert.deepEqual(
+        await reportsAfterCompaction(),
+        cluster.nodes.map((node) => node !== victim),
+      );
+      assert.equal(logged(cluster, "repaired this member").length, 1);
       const named = logged(cluster, "hashes differ").map(({ fields }) => fieldText(fields["differing-member-ids"]));
       assert.deepEqual(named, Array(3).fill(victim.running!.member.memberId.toString(16)));
       assert.deepEqual(stateOf(leader).alarms.get(AlarmType.NONE), []);
-      cluster.wipe(victim);
-      await cluster.requireRepaired();
       assert.deepEqual(await reportsAfterCompaction(), [false, false, false]);
     },
     { members: 3 },
