@@ -163,7 +163,7 @@ function excuseOf({ size, isFirstLate }: Plan, own: readonly Fault[], member: nu
   if (volume === "restored" && !has(...WAL_LOST, ...DATABASE_LOST) && (size === 1 || has("forced")))
     return "the operator has restored it";
   // The faults that follow put old files there.
-  if (volume === "unmounted volume" && has("short WAL")) return "the old files agree with each other";
+  if (volume !== undefined && has("short WAL")) return "the WAL, the database and the mark are all old or gone";
   if (volume === "unmounted volume" && size === 1 && !has("old database"))
     return "the only member's directory is empty";
   return undefined;

@@ -73,7 +73,7 @@ class PairCluster extends RepairCluster {
     const { disk } = node;
     // A bad sector belongs to a file, and goes aside with it.
     const parts = this.unreadable.get(node) ?? [];
-    for (const path of parts) disk.inject({ operations: ["read"], path, code: "EIO", times: Number.POSITIVE_INFINITY });
+    for (const path of parts) disk.inject({ operations: ["read", "readSync"], path, code: "EIO", times: Number.POSITIVE_INFINITY });
     const rename = disk.rename.bind(disk);
     disk.rename = (from, to) => {
       if (to.includes("set-aside/") && !to.endsWith(".json")) {

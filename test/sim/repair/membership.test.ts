@@ -154,5 +154,5 @@ test("a member that finds its database but no log is not taken for a wiped one",
     cluster.start(node);
     await cluster.run(30_000);
   });
-  await assert.rejects(run, /n1 does not start: .*no segment file/);
+  await assert.rejects(run, /n1 has ended or does not start: .*no segment file/);
 });

@@ -81,7 +81,7 @@ export class RepairCluster extends SimulatedCluster {
 
   protected onExit(node: SimulatedNode, reason: unknown): void {
     if (reason instanceof MemberRemovedError || reason instanceof RecordedRemovalError) this.stayingOut.add(node);
-    else this.findings.report(`${node.name} ended, or does not start: ${(reason as Error).stack}`);
+    else this.findings.report(`${node.name} has ended or does not start: ${(reason as Error).stack}`);
   }
 
   protected onStarted(node: SimulatedNode, { member }: RunningMember): void {
