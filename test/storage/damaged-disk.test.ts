@@ -132,7 +132,7 @@ test("etcdutl verify tells intact, uncovered and damaged files apart", { timeout
   };
   assert.match(
     await verify(dataDir),
-    /^0 database: ok, checksums verified\nwal: ok, checksums verified up to entry \d+\n$/,
+    /^0 database: ok, checksums verified\nwal: ok, checksums verified up to entry \d+\nstart: .* would restart \(.*\n$/,
   );
   writeFileSync(`${backup}.gz`, gzipSync(readFileSync(backup)));
   for (const path of [backup, `${backup}.gz`]) assert.equal(await verify(path), "0 database: ok, checksums verified\n");
@@ -149,8 +149,8 @@ test("etcdutl verify tells intact, uncovered and damaged files apart", { timeout
 });
 
 for (const [size, expected] of [
-  [1, /^1 database: ok.*\nwal: damaged: .*the only voter has applied entry/],
-  [2, /^0 database: ok.*\nwal: ok.*the database is ahead/],
+  [1, /^1 database: ok.*\nwal: damaged: .*the only voter has applied entry.*\nstart: .* would refuse/],
+  [2, /^1 database: ok.*\nwal: damaged: .*the database has applied entry.*\nstart: .*without a vote/],
 ] as const)
   test(`etcdutl verify judges the rolled-back WAL of one voter of ${size} as a start does`, { timeout }, async (t) => {
     const cluster = await LocalCluster.start(size, { walSegmentBytes: 1 << 20 });
@@ -164,10 +164,14 @@ for (const [size, expected] of [
     const id = cluster.members[0]!.server!.running.member.memberId.toString(16);
     await cluster.stopMember(0);
     cpSync(`${dataDir}-old.wal`, segmentOf(dataDir));
+    rmSync(join(dataDir, "member/wal-mark"));
     const { code, stdout } = await etcdutl("verify", dataDir);
     assert.match(`${code} ${stdout}`, expected);
+    // As a follower of etcd leaves it.
+    writeFileSync(databaseOf(dataDir), withoutChecksums(readFileSync(databaseOf(dataDir))));
+    assert.equal((await etcdutl("verify", dataDir)).code, size === 1 ? 1 : 0);
     writeFileSync(join(dataDir, "member/wal-mark"), `${id} 1000`);
-    assert.equal((await etcdutl("verify", dataDir)).code, 1);
+    assert.match((await etcdutl("verify", dataDir)).stdout, /wal: damaged: .*\nstart: .* would refuse/);
   });
 
 test("a damaged database beside a WAL with the whole history: the named command brings it back", {

@@ -250,7 +250,7 @@ test("a database of a later storage version is refused", async () => {
 
 test("a first start that ended before anything was in the log is made again", async () => {
   const dataDir = copyOf(await plain);
-  rmSync(join(dataDir, DB));
+  for (const path of [DB, "member/wal-mark"]) rmSync(join(dataDir, path));
   // A new log begins with a checksum, the member's identity and an empty snapshot; a length and padding stand before each.
   const log = readFileSync(join(dataDir, WAL));
   let end = 0;

@@ -17,7 +17,7 @@ test("a log of etcd 3.5 is applied, and the storage version follows", { timeout:
   mkdirSync(join(dataDir, "member/wal"), { recursive: true, mode: 0o700 });
   copyFileSync(join(repository, "test/golden/wal/of-3.5", SEGMENT), join(dataDir, "member/wal", SEGMENT));
   for (const start of ["first", "second"]) {
-    await using etcd = await startEtcd({ dataDir, name: "m1" });
+    await using etcd = await startEtcd({ dataDir, name: "m1", config: { v2Deprecation: ["write-only-drop-data"] } });
     const client = new EtcdClient({ endpoints: [etcd.clientUrl] });
     try {
       assert.equal((await client.get("k35"))?.value, "e35", start);

@@ -223,7 +223,7 @@ test("a member that has run begins no empty cluster when both its files are lost
   writeFileSync(database, head);
   assert.match(await refusal(), /snap.db/);
   for (const trace of ["backup-origin", "snap/0000000000000002-000000000000000b.snap"]) {
-    rmSync(database);
+    rmSync(database, { force: true });
     writeFileSync(at(trace), "");
     assert.ok((await refusal()).includes(`${trace} shows`), trace);
     rmSync(at(trace));

@@ -39,6 +39,10 @@ function edit({ files }: Prepared, path: string | undefined, change: (bytes: Buf
   files.set(path!, change(bytes) ?? bytes);
 }
 
+function spoilReads({ files, unreadable }: Prepared, ending: string): void {
+  if ([...files.keys()].some((path) => path.endsWith(ending))) unreadable.push(ending);
+}
+
 function flipAll(bytes: Buffer, text: string): undefined {
   for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1)) bytes[at]! ^= 0x20;
 }
@@ -67,7 +71,7 @@ const FAULTS: Record<string, (member: Prepared, images: Images) => void> = {
   "cut database": (member) => edit(member, DATABASE, (bytes) => bytes.subarray(0, 3 * 4096)),
   "zeroed database": (member) => edit(member, DATABASE, (bytes) => bytes.fill(0)),
   "missing database": (member) => void member.files.delete(DATABASE),
-  "unreadable database": (member) => void member.unreadable.push(DATABASE),
+  "unreadable database": (member) => spoilReads(member, DATABASE),
   "WAL byte": (member) =>
     edit(member, [...member.files.keys()].filter(isSegment).sort().at(-1), (bytes) => {
       // Within the head's metadata record, which is never a torn write.
@@ -75,7 +79,7 @@ const FAULTS: Record<string, (member: Prepared, images: Images) => void> = {
       return undefined;
     }),
   "missing WAL": (member) => replace(member, new Map(), isSegment),
-  "unreadable WAL": (member) => void member.unreadable.push(".wal"),
+  "unreadable WAL": (member) => spoilReads(member, ".wal"),
   "mark bit": (member) =>
     edit(member, MARK, (bytes) => {
       bytes[bytes.indexOf(" ") + 1]! ^= 8;
@@ -153,9 +157,16 @@ export function expectationOf(plan: Plan): Expectation {
   return { excuse, serving: keepsLog(victim) || (isAuto && !needsOperator) ? [0, 1, 2] : [0, 2] };
 }
 
-function excuseOf({ size, isFirstLate }: Plan, own: readonly Fault[], member: number): string | undefined {
+function excuseOf(
+  { size, isAuto, faults, isFirstLate }: Plan,
+  own: readonly Fault[],
+  member: number,
+): string | undefined {
   const volume = own.findLast((fault) => fault !== "forced" && OPERATOR.includes(fault));
   const has = (...list: readonly Fault[]): boolean => own.some((fault) => list.includes(fault));
+  // A cluster from `auto` has a random ID, so a restore makes another one, which serves once it has a quorum.
+  const hasQuorum = has("forced") || faults.filter((each) => each.includes("restored")).length > 1;
+  if (volume === "restored" && isAuto && hasQuorum) return "the operator has restored it";
   // Nobody that has the last writes runs when this member starts.
   const isUnwatched = size === 1 || (isFirstLate && member === 1) || member === 0;
   if (!isUnwatched) return undefined;
