@@ -73,8 +73,8 @@ const OPENS: Findings["database"][] = ["intact", "missing"];
 export const ROWS: readonly Row[] = [
   // Unfinished work, and files that do not belong together.
   [{ pending: "move" }, "resume", "setting the data aside was interrupted"],
-  [{ pending: "own-restore" }, "discard", "its own restore was interrupted, and it has never run"],
-  [{ pending: "restore" }, "refuse", "a restore has failed here, or still runs"],
+  [{ pending: "own-restore", state: "search" }, "discard", "its own restore was interrupted, and it has never run"],
+  [{ pending: ["own-restore", "restore"] }, "refuse", "a restore has failed here, or still runs"],
   [{ standing: "readmitted" }, "rejoin", "its cluster has removed it, and --join-incarnation has changed"],
   [{ log: "misplaced" }, "refuse", "--wal-dir does not hold the log of this database"],
   [{ database: "unsupported" }, "refuse", "this release cannot open the database"],

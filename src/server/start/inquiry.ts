@@ -71,8 +71,9 @@ export class Inquiry {
     const { members } = survey.database;
     const holder = placeHolder(placeOf(config), members);
     const memberId = survey.markers.walMark.value?.memberId ?? holder?.id ?? 0n;
+    const clusterId = survey.markers.rejoin.value?.clusterId ?? 0n;
     this.answers = {};
-    this.identity = memory.ran ?? { clusterId: 0n, memberId, ...survey.log.owner, members };
+    this.identity = memory.ran ?? { clusterId, memberId, ...survey.log.owner, members };
     this.obstacle = this.cluster = this.search = this.replacement = undefined;
     this.round = round;
   }

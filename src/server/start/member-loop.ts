@@ -176,12 +176,13 @@ export class MemberLoop implements EtcdServer {
   /** Throws `failure` unless the next survey may lead on from it. */
   #afterFailure(failure: Error, { ran }: Pick<Memory, "ran">): Memory {
     const { config, clock } = this.#environment;
+    // The table would force the same start again.
+    if (config.forceNewCluster) throw failure;
     if (failure instanceof MemberRemovedError) return { ran, failure, isRemoved: true };
     const found = fatalDamage(failure, config);
     if (found === undefined) throw failure;
     const isCertain = failure instanceof RepairStop || failure instanceof LostEntriesError;
     const isRelapse = clock.now() - this.#retriedMs < RELAPSE_MS;
-    if (isRelapse && config.forceNewCluster) throw failure;
     if (!isCertain) this.#retriedMs = Number.POSITIVE_INFINITY;
     const damage = isCertain || isRelapse ? { part: found.part, text: found.message } : undefined;
     return { ran, failure, damage, prepared: failure instanceof RepairStop ? failure.replacement : undefined };

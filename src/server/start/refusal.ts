@@ -27,7 +27,7 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
   const { answers, identity } = inquiry;
   const name = `member ${idHex(identity.memberId)}`;
   // DIVERGES: etcd would begin an empty cluster, whose clients take all their keys for deleted.
-  if (found.pending === "restore")
+  if (found.pending !== "none")
     return new BootstrapError(
       `${dirs.root}/${RESTORE_MARK}: a restore has failed here, or still runs: repeat it, or empty the directory`,
     );

@@ -18,7 +18,8 @@ export type Step =
 
 /** Rejects with the refusal, or when the disk, the archive or the cluster fails. */
 export async function startStep(given: RepairEnvironment, ports: StartPorts, memory: Memory): Promise<Step> {
-  const survey = await surveyDataDir(given, { isThorough: memory.failure !== undefined, entryCheck });
+  const isThorough = memory.failure !== undefined && memory.isRemoved !== true;
+  const survey = await surveyDataDir(given, { isThorough, entryCheck });
   const environment = withEffectiveConfig(given, survey, memory);
   const { config, clock, logger } = environment;
   const found = assess(survey, startSettings(config), memory);
