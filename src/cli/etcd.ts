@@ -115,6 +115,13 @@ async function endIfDamaged(
   config: ServerConfig,
   { logger, ...machine }: { fileSystem: FileSystem; clock: NodeClock; logger: ServerLogger },
 ): Promise<void> {
+  if (error instanceof ForeignDatabaseError) {
+    logger.fatal("the member's database is another cluster's, and it stops", {
+      error: error.message,
+      "next-step": await foreignDatabaseStep(config, machine.fileSystem),
+    });
+    process.exit(1);
+  }
   const damage = fatalDamage(error, config);
   if (damage === undefined) return;
   logger.fatal("the member's data is damaged, and it stops", {
@@ -137,13 +144,6 @@ function endAfterFailure(reason: unknown, config: ServerConfig, logger: ServerLo
 /** Says why the server did not start and what to do, and ends the program. */
 function endAfterFailedStart(error: unknown, config: ServerConfig, logger: ServerLogger): never {
   const { discovery } = config;
-  if (error instanceof ForeignDatabaseError) {
-    logger.fatal("the member's database is another cluster's, and it stops", {
-      error: error.message,
-      "next-step": foreignDatabaseStep(config),
-    });
-    process.exit(1);
-  }
   if (error instanceof DiscoveryError) {
     logger.warn("failed to bootstrap; discovery token was already used", {
       "discovery-token": discovery.token,

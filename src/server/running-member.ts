@@ -110,7 +110,7 @@ export async function runMember(
   }
   const services = memberServices(member, { passwords, tokens, requests: network.requests });
   const { corruption, endStreams, gate } = services;
-  const firstMark = { memberId: raft.memberId, heldIndex: 0, receivedIndex: 0, isInDoubt: false };
+  const firstMark = { memberId: raft.memberId, heldIndex: 0, receivedIndex: 0, doubtIndex: 0 };
   const walMark = new WalMarkKeeper({ ...machine, dirs }, member, options.stored?.mark ?? firstMark);
   member.upkeep.add(corruption, walMark);
   if (config.autoMaintenance) {

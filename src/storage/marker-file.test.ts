@@ -6,7 +6,7 @@ import type { MarkerValues } from "../core/start/markers.ts";
 import { markerPath, overwriteWalMark, readMarker, writeMarker } from "./marker-file.ts";
 
 const VALUES: MarkerValues = {
-  walMark: { memberId: 0xabn, heldIndex: 155, receivedIndex: 0, isInDoubt: false },
+  walMark: { memberId: 0xabn, heldIndex: 155, receivedIndex: 0, doubtIndex: 0 },
   bootstrap: { proposal: { token: "t", restorePoint: "" }, hasRun: false },
   rejoin: {
     clusterId: 1n,
@@ -67,7 +67,7 @@ test("a mark is overwritten in place by a shorter one, and EIO makes it unreadab
     memberId: 2n ** 64n - 1n,
     heldIndex: largest,
     receivedIndex: largest,
-    isInDoubt: true,
+    doubtIndex: largest,
   });
   await overwriteWalMark(location, VALUES.walMark, { syncs: false });
   assert.deepEqual((await readMarker(location, "walMark")).value, VALUES.walMark);

@@ -1,7 +1,7 @@
 /**
  * Reads and writes the markers of `core/start/markers.ts`. Each ends with the CRC32C of its text:
  *
- *   8e9e05c52164694d 155 0 sure crc32c:1c291ca3
+ *   8e9e05c52164694d 155 0 0 crc32c:1c291ca3
  *   {"kind":"empty","checksum":"crc32c:5d2b6f4a"}        earlier releases ignore the field
  *
  * A file of an earlier release has neither word, and is intact if it can be parsed.
@@ -23,7 +23,7 @@ export interface MarkerLocation {
 }
 
 /** A marker that is no JSON is padded to this length, so that it can be overwritten in place. */
-const PADDED_BYTES = 80;
+const PADDED_BYTES = 96;
 
 export function markerPath({ dirs }: Pick<MarkerLocation, "dirs">, name: Name): string {
   return `${dirs.root}/${MARKERS[name].path}`;

@@ -108,7 +108,6 @@ async function runPlan(plan: Plan): Promise<void> {
       const { files, isForced } = prepare(images[at]!, plan.faults[at]!);
       if (isForced) forced.add(at);
       rmSync(dataDir, { recursive: true });
-      if (files.size > 0) mkdirSync(join(dataDir, "member/snap"), { recursive: true, mode: 0o700 });
       for (const [path, bytes] of files) {
         mkdirSync(dirname(join(dataDir, path)), { recursive: true });
         writeFileSync(join(dataDir, path), bytes);

@@ -174,6 +174,26 @@ for (const [size, expected] of [
     assert.match((await etcdutl("verify", dataDir)).stdout, /wal: damaged: .*\nstart: .* would refuse/);
   });
 
+test("recover reports what a start holds against the WAL", { timeout }, async (t) => {
+  const { dataDir, config } = await stoppedMember(t);
+  const id = readFileSync(join(dataDir, "member/wal-mark"), "utf8").split(" ")[0];
+  const target = [
+    "--name=a",
+    `--data-dir=${dataDir}.new`,
+    `--initial-advertise-peer-urls=${config.advertisePeerUrls[0]!.text}`,
+  ];
+  const plan = async (mark: string): Promise<string> => {
+    writeFileSync(join(dataDir, "member/wal-mark"), mark);
+    const { stdout, stderr } = await etcdutl("recover", dataDir, ...target);
+    return (stdout + stderr).replace(/\s+/g, " ");
+  };
+  assert.match(await plan(`${id} 1 0 0`), /No acknowledged write/);
+  for (const mark of [`${id} 1000 0 0`, `${id} 1 0 1000`])
+    assert.match(await plan(mark), /to 1000, which .* had, are lost/);
+  rmSync(databaseOf(dataDir));
+  assert.match(await plan("\0"), /The last writes in .* the damaged member.wal-mark/);
+});
+
 test("a damaged database beside a WAL with the whole history: the named command brings it back", {
   timeout,
 }, async (t) => {
@@ -214,7 +234,9 @@ test("another cluster's snapshot was copied over the database: the named command
   cpSync(other.backup, databaseOf(member.dataDir));
   assert.match((await etcdutl("verify", member.dataDir)).stdout, /^database: damaged: .*is of another cluster/);
   await assert.rejects(member.cluster.startMember(0), ForeignDatabaseError);
-  const [, command] = /`etcdutl (snapshot restore [^`]+)`/.exec(foreignDatabaseStep(member.config))!;
+  const [, command] = /`etcdutl (snapshot restore [^`]+)`/.exec(
+    await foreignDatabaseStep(member.config, new NodeFileSystem()),
+  )!;
   const { code, stderr } = await etcdutl(...command!.replace("SNAPSHOT_FILE", other.backup).split(" "));
   assert.equal(code, 0, stderr);
   assert.equal(await member.valueAfterStart(`${member.dataDir}.new`), VALUE);
@@ -247,7 +269,8 @@ test("a restored member refuses its old --wal-dir, and each way out serves the s
   for (let starts = 0; starts < 2; starts++)
     assert.equal(await withClient({ dataDir: restored, walDir: `${walDir}-copied` }), VALUE);
 
-  const step = foreignDatabaseStep({ ...config, walDir });
+  const step = await foreignDatabaseStep({ ...config, walDir }, new NodeFileSystem());
+  assert.match(step, /have a quorum, first add `--join=.*then run `mv .*Only if this is the only member/);
   const [, command] = /`etcdutl (snapshot restore [^`]+)`/.exec(step)!;
   assert.equal((await etcdutl(...command!.replace("SNAPSHOT_FILE", backup).split(" "))).code, 0);
   await assert.rejects(cluster.startMember(0, { dataDir: `${dataDir}.new`, walDir }), ForeignDatabaseError);

@@ -228,8 +228,9 @@ test("a member that has run begins no empty cluster when both its files are lost
     assert.ok((await refusal()).includes(`${trace} shows`), trace);
     rmSync(at(trace));
   }
-  // With etcd this is a reset too.
   rmSync(at("snap"), { recursive: true });
+  assert.match(await refusal(), /wal-mark shows that this member has run/);
+  rmSync(at(""), { recursive: true });
   await cluster.startMember(0);
   assert.equal(await value(), undefined);
 });

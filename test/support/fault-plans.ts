@@ -79,6 +79,7 @@ const FAULTS: Record<string, (member: Prepared, images: Images) => void> = {
       return undefined;
     }),
   "missing WAL": (member) => replace(member, new Map(), isSegment),
+  "missing snap folder": (member) => replace(member, new Map(), (path) => path.startsWith("member/snap/")),
   "unreadable WAL": (member) => spoilReads(member, ".wal"),
   "mark bit": (member) =>
     edit(member, MARK, (bytes) => {
@@ -108,7 +109,13 @@ const NAMES = Object.keys(FAULTS);
 const OPERATOR: readonly Fault[] = ["old volume", "unmounted volume", "restored", "forced"];
 const WAL_LOST: readonly Fault[] = ["WAL byte", "missing WAL", "unreadable WAL"];
 const HARMLESS: readonly Fault[] = ["seal bit", "mark bit", "missing mark"];
-const DATABASE_LOST: readonly Fault[] = ["zeroed database", "missing database", "unreadable database", "cut database"];
+const DATABASE_LOST: readonly Fault[] = [
+  "zeroed database",
+  "missing database",
+  "unreadable database",
+  "cut database",
+  "missing snap folder",
+];
 
 export function allPlans(): Plan[] {
   const singles = NAMES.map((fault) => [fault]);

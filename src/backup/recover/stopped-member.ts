@@ -12,6 +12,7 @@ import { goQuote } from "../../base/go/go-quote.ts";
 import type { ConsistentIndex } from "../../core/apply/consistent-index.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { DatabaseFacts } from "../../core/start/facts.ts";
+import { assess, DEFAULT_SETTINGS } from "../../core/start/findings.ts";
 import { LOST } from "../../core/start/markers.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
 import { joinPath } from "../../io/join-path.ts";
@@ -129,9 +130,14 @@ async function readFiles(
   const logProblem = log.state === "absent" ? `wal: ${dirs.wal}: no segment file` : log.problem;
   const missing = facts.state === "absent" ? `${dirs.db}: the file is missing` : undefined;
   const damage = facts.problem ?? missing;
-  const mark = markers.walMark.value;
-  const isOwnMark = mark !== undefined && mark.memberId === (log.owner ?? mark).memberId && !log.isRestored;
-  const markedIndex = isOwnMark && mark.heldIndex !== LOST ? mark.heldIndex : 0;
+  // What a start holds against an intact log.
+  const found = assess(survey, DEFAULT_SETTINGS);
+  const isOwnMark = log.owner === undefined || log.owner.memberId === markers.walMark.value?.memberId;
+  const mark = isOwnMark && found.log !== "whole" ? markers.walMark.value : undefined;
+  const markedIndex = mark === undefined ? 0 : Math.max(mark.heldIndex === LOST ? 0 : mark.heldIndex, mark.doubtIndex);
+  // Then the database has what the log lacks.
+  const isExplained = facts.index > log.lastIndex && mark?.heldIndex !== LOST;
+  const doubt = readLog === undefined || isExplained || found.log === "misplaced" ? undefined : found.logProblem;
   let database: Database = databaseOf(facts);
   if (readLog !== undefined && damage === undefined && facts.index >= log.snapshot.index) {
     const { applied, tail } = splitLog({ ...readLog.contents, start: readLog.start }, database.applied);
@@ -142,7 +148,7 @@ async function readFiles(
     });
     // Otherwise the log only seemed to end: zeros in its middle look like a torn write.
     if (Math.max(runs.commitIndex, markedIndex) <= files.last.index)
-      return { ...files, identity: log.owner, log: runs };
+      return { ...files, identity: log.owner, log: runs, logProblem: doubt };
   }
   const runs = await LogRuns.read(fileSystem, dirs.wal);
   const logEnd = readLog === undefined ? runs.lastIndex : log.lastIndex;
@@ -167,7 +173,7 @@ async function readFiles(
     identity: runs.metadata && ownerOf(runs.metadata),
     log: runs,
     knownIndex,
-    logProblem: isShort ? (logProblem ?? gap) : tail?.endsLog ? undefined : logProblem,
+    logProblem: isShort ? (logProblem ?? gap) : tail?.endsLog ? doubt : (logProblem ?? doubt),
     damage,
     repair: rebuilt && `its database is damaged (${damage}), and was ${rebuilt.method}`,
     loss: rebuilt?.loss,

@@ -42,7 +42,10 @@ export function failureAdvice(error: unknown, config: ServerConfig): Advice | un
 }
 
 export function removalStep(config: ServerConfig): string {
-  return `to add it again, run ${moveAside(config, "removed")}, and start it with \`${JOIN}\``;
+  return (
+    `to add it again, first add \`${JOIN}\` to its flags: without that, an empty member may found a second cluster. ` +
+    `Then run ${moveAside(config, "removed")}, and start it`
+  );
 }
 
 /** Not the data directory itself, which is often a mount point. */

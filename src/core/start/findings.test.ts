@@ -10,7 +10,7 @@ const ABSENT = { state: "absent", value: undefined } as const;
 const DAMAGED = { state: "damaged", value: undefined } as const;
 const markOf = (fields: Partial<WalMark>): Marker<WalMark> => ({
   state: "intact",
-  value: { memberId: OWN, heldIndex: 0, receivedIndex: 0, isInDoubt: false, ...fields },
+  value: { memberId: OWN, heldIndex: 0, receivedIndex: 0, doubtIndex: 0, ...fields },
 });
 
 interface Changes {
@@ -67,10 +67,12 @@ test("a log counts as whole exactly if no file that is left proves or questions 
 
 test("a database from a peer may be ahead of the log, and a doubt outlasts its cause", () => {
   const ahead = { database: { index: 25 } };
-  assert.equal(found(ahead).mark?.isInDoubt, true);
+  assert.equal(found(ahead).mark?.doubtIndex, 25);
   assert.equal(found({ ...ahead, mark: markOf({ receivedIndex: 25 }) }).log, "whole");
   assert.equal(found({ ...ahead, mark: markOf({ receivedIndex: 24 }) }).log, "doubtful");
-  assert.equal(found({ mark: markOf({ isInDoubt: true }) }).log, "doubtful");
+  assert.equal(found({ mark: markOf({ doubtIndex: 20 }) }).log, "doubtful");
+  const forced = { ...DEFAULT_SETTINGS, forcesNewCluster: true };
+  assert.equal(assess(factsOf({ mark: markOf({ doubtIndex: 25 }) }), forced).log, "lost");
 });
 
 test("the mark of another member, or from before a restore, proves nothing", () => {
@@ -100,6 +102,9 @@ test("without a log and data, any mark shows that the member has run", () => {
   const empty = { log: { state: "absent", owner: undefined }, database: GONE } as const;
   const logs = [ABSENT, DAMAGED, markOf({})].map((mark) => found({ ...empty, mark }).log);
   assert.deepEqual(logs, ["none", "erased", "erased"]);
+  const withoutFolders = (heldIndex: number) =>
+    assess({ ...factsOf({ ...empty, mark: markOf({ heldIndex }) }), snapNames: undefined }, DEFAULT_SETTINGS).log;
+  assert.deepEqual([withoutFolders(0), withoutFolders(5)], ["none", "erased"]);
 });
 
 test("the mark of a restore counts only where there is no log", () => {

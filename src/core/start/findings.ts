@@ -89,6 +89,7 @@ export function assess(facts: Facts, settings: Settings, observed: Observed = {}
   const part = isLogFirst && (!isData || observed.damage?.part === "wal") ? "wal" : "database";
   const text = isLogFirst ? logText : databaseProblem;
   const memberId = facts.log.owner?.memberId;
+  const doubtIndex = Math.max(mark?.doubtIndex ?? 0, facts.database.index, 1);
   return {
     pending: pendingOf(facts),
     log,
@@ -101,7 +102,7 @@ export function assess(facts: Facts, settings: Settings, observed: Observed = {}
     mark:
       memberId === undefined
         ? undefined
-        : { heldIndex: 0, receivedIndex: 0, ...mark, memberId, isInDoubt: log === "doubtful" },
+        : { heldIndex: 0, receivedIndex: 0, ...mark, memberId, doubtIndex: log === "doubtful" ? doubtIndex : 0 },
   };
 }
 
@@ -145,22 +146,21 @@ function judgeLog(
     ];
   // etcd applies the first members of a new cluster while it writes them, and nothing is acknowledged by then.
   const hasOnlyMembers = database.index <= database.members.length && database.term <= RESTORE_TERM;
-  const isAhead = database.index > log.lastIndex && !hasOnlyMembers;
+  // An earlier start may have seen another database.
+  const appliedIndex = Math.max(hasOnlyMembers ? 0 : database.index, mark?.doubtIndex ?? 0);
+  const isAhead = appliedIndex > log.lastIndex;
   // Nobody is left to send the rest, and new entries would be taken for those that the database has.
   const hasNoPeer = isAlone(facts) || settings.forcesNewCluster;
   if (isAhead && hasNoPeer)
-    return [
-      "lost",
-      `wal: ${log.end}: the log ends here with entry ${log.lastIndex}, entry ${database.index} was in it`,
-    ];
+    return ["lost", `wal: ${log.end}: the log ends here with entry ${log.lastIndex}, entry ${appliedIndex} was in it`];
   if (damage?.part === "wal") return ["short", damage.text];
   const end = `wal: ${dirs.wal}: the log ends with entry ${log.lastIndex}`;
   if (mark?.heldIndex === LOST) return ["short", `${end}, but the leader has counted on later ones`];
   if (mark !== undefined && mark.heldIndex > log.lastIndex)
     return ["short", `${end}, but entry ${mark.heldIndex} was in it`];
-  if (isAhead && database.index > (mark?.receivedIndex ?? 0))
-    return ["doubtful", `${end}, but the database has applied entry ${database.index}`];
-  if (mark?.isInDoubt === true)
+  if (isAhead && appliedIndex > (mark?.receivedIndex ?? 0))
+    return ["doubtful", `${end}, but the database has applied entry ${appliedIndex}`];
+  if (mark !== undefined && mark.doubtIndex > 0)
     return [hasNoPeer ? "short" : "doubtful", `${end}, and an earlier start found that it may have lost later ones`];
   // Either marker may have said that entries are lost. Then only the database can vouch for the log.
   const marker = (["walMark", "rejoin"] as const).find((name) => isFaulty(markers[name]));
@@ -176,7 +176,7 @@ function judgeAbsentLog(facts: Facts, settings: Settings): [Findings["log"], str
       "misplaced",
       `wal: ${dirs.wal}: no segment file, but ${hiddenLog.path} has a log: if it was just restored, move its files there`,
     ];
-  const trace = traceOfRun(facts, settings);
+  const trace = traceOfRun(facts);
   if (isFaulty(database) && !(database.isUnfinished && trace === undefined)) return ["lost", database.problem!];
   if (database.index > 0)
     return [
@@ -192,11 +192,12 @@ function judgeAbsentLog(facts: Facts, settings: Settings): [Findings["log"], str
 }
 
 /** The path of a file that is written only once a WAL exists. */
-function traceOfRun({ dirs, markers, snapNames }: Facts, { replaces }: Settings): string | undefined {
+function traceOfRun({ dirs, markers, snapNames }: Facts): string | undefined {
   const snapshot = snapNames?.find((name) => name.endsWith(".snap"));
   if (snapshot !== undefined) return `${dirs.snap}/${snapshot}`;
-  // Deleting both of etcd's folders resets a member, as in etcd.
-  const isMarked = markers.walMark.state !== "absent" && (snapNames !== undefined || replaces);
+  // Beside a mark without an entry, deleting both of etcd's folders resets a member.
+  const isReset = markers.walMark.value?.heldIndex === 0 && snapNames === undefined;
+  const isMarked = markers.walMark.state !== "absent" && !isReset;
   const name =
     markers.origin.state !== "absent"
       ? "origin"

@@ -17,8 +17,8 @@ export interface WalMark {
   readonly heldIndex: number;
   /** The database came from a peer at this index, so it may be ahead of the WAL up to here. */
   readonly receivedIndex: number;
-  /** The WAL may have lost entries, and the member has not caught up with a leader since. */
-  readonly isInDoubt: boolean;
+  /** Not 0 if the WAL may have lost entries, at least up to this one, and the member has not caught up since. */
+  readonly doubtIndex: number;
 }
 
 /** The leader has shown that entries are missing. A later leader could not, so the verdict has to last. */
@@ -87,13 +87,12 @@ export const MARKERS: { readonly [Name in keyof MarkerValues]: Format<MarkerValu
   walMark: {
     path: "member/wal-mark",
     parse(text) {
-      const [, id, held, received = "0", doubt] = /^(\w+) (\d+)(?: (\d+) (sure|doubt))?$/.exec(text) ?? [];
+      const [, id, held, received = "0", doubt = "0"] = /^(\w+) (\d+)(?: (\d+) (\d+))?$/.exec(text) ?? [];
       const memberId = idOf(id);
       if (memberId === undefined) return undefined;
-      return { memberId, heldIndex: Number(held), receivedIndex: Number(received), isInDoubt: doubt === "doubt" };
+      return { memberId, heldIndex: Number(held), receivedIndex: Number(received), doubtIndex: Number(doubt) };
     },
-    format: (mark) =>
-      `${idHex(mark.memberId)} ${mark.heldIndex} ${mark.receivedIndex} ${mark.isInDoubt ? "doubt" : "sure"}`,
+    format: (mark) => `${idHex(mark.memberId)} ${mark.heldIndex} ${mark.receivedIndex} ${mark.doubtIndex}`,
   },
   bootstrap: json("bootstrap.json", (fields) => {
     const proposal = proposalFromJson(fields.proposal);

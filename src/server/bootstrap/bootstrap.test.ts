@@ -21,7 +21,7 @@ function foundersAfterCut(initialClusterState: "new" | "existing"): Promise<numb
   const environment = (state: string) =>
     ({ ...parts, config: { ...flags, initialClusterState: state } }) as unknown as MemberEnvironment;
   const database = { backend: new MemoryBackend(), consistent: { index: 0, term: 0 } } as unknown as OpenDatabase;
-  const mark = { memberId: 0n, heldIndex: 0, receivedIndex: 0, isInDoubt: false };
+  const mark = { memberId: 0n, heldIndex: 0, receivedIndex: 0, doubtIndex: 0 };
   const log = { start: { index: 0, term: 0, confState: undefined }, tail: undefined };
   const stored = { log, mark, receivedPath: undefined, requiredIndex: 0 };
   const startTwice = async (): Promise<number> => {

@@ -175,7 +175,7 @@ async function restartFromLog(
     "commit-index": hardState.commit,
   });
   // It may have voted in the last term that it is known to have seen, and must not do so a second time.
-  if (mark.isInDoubt && (hardState.vote === NONE || database.consistent.term > hardState.term))
+  if (mark.doubtIndex > 0 && (hardState.vote === NONE || database.consistent.term > hardState.term))
     hardState = { ...hardState, term: Math.max(hardState.term, database.consistent.term), vote: memberId };
   const storage = new MemoryStorage();
   // The configuration of raft is that of the database: entries it has seen are not applied to raft again.

@@ -43,34 +43,44 @@ export async function nextStep(
 ): Promise<string> {
   const { fileSystem } = machine;
   const dirs = dataDir(config.dataDir, config.walDir);
-  // A name of its own, or `mv` would move a directory into the one from an earlier time.
-  const aside = async (path: string): Promise<string> => {
-    let target = `${path}.damaged`;
-    for (let n = 2; await exists(fileSystem, target); n++) target = `${path}.damaged${n}`;
-    return inlineCommand(changing`mv ${path} ${target}`);
-  };
   if (damage.part === "database" && (await hasWholeHistory({ ...machine, dirs })))
-    return `the WAL holds the whole history: run ${await aside(dirs.db)} and start the member again, which restores the database`;
-  // Not the data directory itself, which is often a mount point.
-  const moves = [await aside(dirs.member), ...(config.walDir === "" ? [] : [await aside(dirs.wal)])].join(" and ");
-  const joinFlags = config.join?.length ? "--join-replace" : "--join=CLIENT_URL_OF_ANOTHER_MEMBER --join-replace";
-  const rejoin = config.autoBootstrap === true ? "start it again" : `start it with \`${joinFlags}\``;
+    return `the WAL holds the whole history: run ${await moveAside(fileSystem, dirs.db)} and start the member again, which restores the database`;
   const restore =
     damage.part === "wal" ? "" : `, or restore a backup with ${inlineCommand(rebuildCommand("restore", config))}`;
   return (
-    `if the other members have a quorum, run ${moves}, and ${rejoin}. ` +
+    `${await replacementStep(config, fileSystem)}. ` +
     `If this is the only member, recover what is intact with ${inlineCommand(rebuildCommand("recover", config))}${restore}. ` +
     `Then ${startOnRebuilt(config)}`
   );
 }
 
+/** The flags come first: a supervisor may start the member as soon as its directory is empty. */
+async function replacementStep(config: Settings, fileSystem: FileSystem): Promise<string> {
+  const { member, wal } = dataDir(config.dataDir, config.walDir);
+  // Not the data directory itself, which is often a mount point.
+  const moves = await Promise.all(
+    (config.walDir === "" ? [member] : [member, wal]).map((path) => moveAside(fileSystem, path)),
+  );
+  const joinFlags = config.join?.length ? "--join-replace" : "--join=CLIENT_URL_OF_ANOTHER_MEMBER --join-replace";
+  const flags = config.autoBootstrap === true ? "" : `first add \`${joinFlags}\` to this member's flags, then `;
+  return `if the other members have a quorum, ${flags}run ${moves.join(" and ")}, and start it again`;
+}
+
+/** To a name of its own, or `mv` would move a directory into the one from an earlier time. */
+async function moveAside(fileSystem: FileSystem, path: string): Promise<string> {
+  let target = `${path}.damaged`;
+  for (let n = 2; await exists(fileSystem, target); n++) target = `${path}.damaged${n}`;
+  return inlineCommand(changing`mv ${path} ${target}`);
+}
+
 /** For a ForeignDatabaseError. */
-export function foreignDatabaseStep(config: Settings): string {
+export async function foreignDatabaseStep(config: Settings, fileSystem: FileSystem): Promise<string> {
   const restore = inlineCommand(rebuildCommand("restore", { ...config, backupUrl: "" }));
   const oldLog = config.walDir === "" ? "" : ", and a restored member cannot use its old --wal-dir";
   return (
-    `copying a snapshot over the database does not restore it${oldLog}. Put this member's own database back, ` +
-    `or run ${restore} and ${startOnRebuilt(config)}`
+    `copying a snapshot over the database does not restore it${oldLog}. Put this member's own database back, or, ` +
+    `${await replacementStep(config, fileSystem)}. Only if this is the only member, or all others are stopped for good, ` +
+    `run ${restore} and ${startOnRebuilt(config)}`
   );
 }
 

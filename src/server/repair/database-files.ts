@@ -17,6 +17,7 @@ type Location = Pick<MemberEnvironment, "fileSystem" | "clock" | "logger" | "dir
 const COPIES_MAX = 2;
 /** Left free for the WAL's next segment. */
 const RESERVE_BYTES = 64 << 20;
+const WRITE_BYTES = 1 << 20;
 const SYNC_BYTES = 32 << 20;
 
 export function stagedPath(dirs: DataDir): string {
@@ -31,12 +32,19 @@ export async function writeStaged(
   await withClosing(file, async () => {
     const syncs = new IncrementalSync(() => file.datasync(), SYNC_BYTES);
     await withClosing(syncs, async () => {
-      let at = 0;
+      // A socket gives a few kilobytes at a time, and each write is a trip to the thread pool.
+      let [at, parts, bytes] = [0, [] as Uint8Array[], 0];
+      const flush = async (): Promise<void> => {
+        await file.writev(parts, at);
+        await syncs.wrote(bytes);
+        [at, parts, bytes] = [at + bytes, [], 0];
+      };
       for await (const chunk of chunks) {
-        await file.writev([chunk], at);
-        at += chunk.length;
-        await syncs.wrote(chunk.length);
+        parts.push(new Uint8Array(chunk));
+        bytes += chunk.length;
+        if (bytes >= WRITE_BYTES) await flush();
       }
+      if (bytes > 0) await flush();
     });
   });
 }

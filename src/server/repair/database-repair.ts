@@ -35,6 +35,8 @@ interface Search {
   readonly reasons: Map<DatabaseSource, string>;
   /** Otherwise the log is still growing, and only the base is made. */
   readonly replays: boolean;
+  /** The member is known to have had this entry, so the replacement or the log must have it. */
+  readonly requiredIndex: number;
 }
 
 /** For a member that goes on running meanwhile. Rejects with a RepairRefusal that gives each source's reason. */
@@ -45,7 +47,7 @@ export function prepareReplacement(
 ): Promise<Replacement> {
   return firstFitting(
     environment,
-    { owner, peerUrls, reasons: new Map(), replays: false },
+    { owner, peerUrls, reasons: new Map(), replays: false, requiredIndex: 0 },
     databaseSources("unusable"),
   );
 }
@@ -54,14 +56,15 @@ export function prepareReplacement(
 export function findReplacement(
   environment: RepairEnvironment,
   { log, database }: Survey,
-  { hasPeers, prepared }: { readonly hasPeers: boolean; readonly prepared: Replacement | undefined },
+  options: { readonly hasPeers: boolean; readonly requiredIndex: number; readonly prepared: Replacement | undefined },
 ): Promise<Replacement> {
   const { clock, config } = environment;
+  const { hasPeers, requiredIndex, prepared } = options;
   return whileListening(environment, async (peerUrls) => {
-    const kept = prepared && (await finish(environment, prepared.source, true).catch(() => undefined));
+    const search: Search = { owner: log.owner!, peerUrls, reasons: new Map(), replays: true, requiredIndex };
+    const kept = prepared && (await finish(environment, prepared.source, search).catch(() => undefined));
     if (kept !== undefined) return kept;
     for (const url of otherPeerUrls(database.members, config)) peerUrls.add(url);
-    const search: Search = { owner: log.owner!, peerUrls, reasons: new Map(), replays: true };
     const endMs = clock.now() + (hasPeers ? PEER_PATIENCE_MS : 0);
     const logWait = waitLog(environment, "waiting for a healthy member to repair the database from");
     // The file of a member that has stopped itself may be outvoted, which its checksums do not show.
@@ -98,7 +101,7 @@ async function firstFitting(
 }
 
 function replacementFrom(environment: RepairEnvironment, search: Search, source: DatabaseSource): Promise<Replacement> {
-  const accept = (): Promise<Replacement> => finish(environment, source, search.replays);
+  const accept = (): Promise<Replacement> => finish(environment, source, search);
   switch (source) {
     case "log":
       return stageEmpty(environment).then(accept);
@@ -115,13 +118,20 @@ function replacementFrom(environment: RepairEnvironment, search: Search, source:
 }
 
 /** Verifies every page and entry of the staged base, as a start does, and that the log continues it. */
-async function finish(environment: RepairEnvironment, source: DatabaseSource, replays: boolean): Promise<Replacement> {
+async function finish(
+  environment: RepairEnvironment,
+  source: DatabaseSource,
+  { replays, requiredIndex }: Search,
+): Promise<Replacement> {
   const { dirs } = environment;
   const facts = await surveyDatabase(environment, stagedPath(dirs), { isThorough: true, entryCheck });
   if (facts.state !== "intact") throw new RepairRefusal(facts.problem ?? "the copy is missing");
   const log = await readOwnLog(environment, facts.index);
   const refusal = facts.unsupported ?? databaseRefusal(log, facts, source);
   if (refusal !== undefined) throw new RepairRefusal(refusal);
+  // It would replace the database that shows the loss, also to etcd and to `etcdutl recover`.
+  if (Math.max(facts.index, log.start.index + log.entries.length) < requiredIndex)
+    throw new RepairRefusal(`neither it nor the WAL has entry ${requiredIndex}, which this member had applied`);
   const entries = log.entries.filter(({ index }) => index > facts.index && index <= log.commit);
   if (replays && entries.length > 0) await replay(environment, entries);
   return { source, facts };

@@ -89,6 +89,10 @@ async function requireUndisputed(
 function download(environment: RepairEnvironment, owner: Owner, source: Member): Promise<void> {
   return environment.withPeerDatabase(source, owner, async (database) => {
     await makeRoom(environment, database.sizeBytes);
+    environment.logger.info("copying the database of a peer", {
+      "remote-peer-id": idHex(source.id),
+      bytes: database.sizeBytes,
+    });
     await writeStaged(environment, withoutChecksum(database.chunks()));
   });
 }

@@ -53,7 +53,7 @@ export async function change(
       return { memory: { ...memory, damage: { part: "wal", text: inquiry.obstacle! } } };
     case "repair": {
       // First, because the damaged database may be the only evidence against the log.
-      const receivedIndex = replacement!.source === "peer" ? replacement!.facts.index : 0;
+      const receivedIndex = replacement!.source === "peer" && found.log === "whole" ? replacement!.facts.index : 0;
       await writeMarker(environment, "walMark", { ...found.mark!, receivedIndex });
       return repaired(replacement!.source, await installStaged(environment, survey.database.path));
     }

@@ -211,6 +211,7 @@ export class Inquiry {
     try {
       this.replacement = await findReplacement(environment, survey, {
         hasPeers: found.standing !== "alone",
+        requiredIndex: found.mark?.doubtIndex ?? 0,
         prepared: memory.prepared,
       });
       return true;

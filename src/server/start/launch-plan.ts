@@ -89,16 +89,20 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry): Promise<Laun
 async function storedData(launch: Launch, { environment, survey, found }: Round): Promise<StoredData> {
   const { readLog, database, log, dirs } = survey;
   assert(readLog !== undefined && found.mark !== undefined, "a member restarts on an intact log");
-  assert(found.mark.isInDoubt === (launch === "catch-up"), "a member whose log is in doubt has no vote");
+  assert(found.mark.doubtIndex > 0 === (launch === "catch-up"), "a member whose log is in doubt has no vote");
   // The operator has chosen this log, whatever it lacks.
   const mark = launch === "force" ? { ...found.mark, heldIndex: 0, receivedIndex: 0 } : found.mark;
+  if (launch === "force" && found.logProblem !== undefined)
+    environment.logger.warn("--force-new-cluster goes on with a WAL that may lack writes", {
+      reason: found.logProblem,
+    });
   if (launch === "catch-up")
     environment.logger.warn("this member does not vote until it has caught up with a leader", {
       reason: found.logProblem,
       hint: "start the other members. If they cannot form a quorum, stop all, and run `etcdutl recover` on their directories",
     });
   // Before the log grows, which hides the reason for the doubt. A full disk keeps the log from growing too.
-  if (mark.isInDoubt || launch === "force") await writeMarker(environment, "walMark", mark).catch(passFileError);
+  if (mark.doubtIndex > 0 || launch === "force") await writeMarker(environment, "walMark", mark).catch(passFileError);
   const isReceived = database.path !== dirs.db && database.path !== dirs.db + DISPLACED_SUFFIX;
   return {
     log: { start: readLog.start, tail: readLog.tail },

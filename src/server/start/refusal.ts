@@ -43,8 +43,8 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
   if (answers.known === true)
     return new BootstrapError(
       `${dirs.root} was restored, but the other members still run with the data from before, and know ${name}. ` +
-        "To restore the cluster, stop them and restore them too. To keep their data, start this member on an empty " +
-        "directory, with --join=CLIENT_URL_OF_ANOTHER_MEMBER and --join-replace",
+        "To restore the cluster, stop them and restore them too. To keep their data, give this member " +
+        "--join=CLIENT_URL_OF_ANOTHER_MEMBER and --join-replace, and then an empty directory",
     );
   const { forceNewCluster } = environment.config;
   if (found.origin === "foreign" && !forceNewCluster) return new ForeignDatabaseError(found.databaseProblem);
@@ -78,12 +78,14 @@ async function stayOut(environment: RepairEnvironment, identity: Owner): Promise
     return `${shellCommand(changing`mkdir ${target}`)} && ${source} ${shellCommand([target])}`;
   };
   const moves = [...(config.walDir === "" ? [] : [move(config.walDir, "*.wal")]), move(config.dataDir, "member")];
+  // Otherwise it would found a second cluster, at once if a supervisor restarts it.
+  const isListed = config.join.length > 0 || config.initialCluster.size > 1;
   logger.warn("this member was removed from its cluster, and stays out", {
     reason: mayReplace(config)
       ? "no peer shows a successor with its name and peer URLs"
       : "only --join-replace lets it rejoin by itself",
     hint: mayBeReadmitted(config)
       ? "to make it a member again, delete its pod, or start it with another --join-incarnation"
-      : `to make it a member again, start it after: ${moves.join(" && ")}`,
+      : `to make it a member again, ${isListed ? "" : "first add --join=CLIENT_URL_OF_ANOTHER_MEMBER to its flags, then "}start it after: ${moves.join(" && ")}`,
   });
 }

@@ -35,23 +35,23 @@ export class WalMarkKeeper implements Job {
     this.#timer = timerJob(member.clock, { periodMs: WRITE_MS, runsAtStart: true }, () => {
       if (!this.#isSaving) void this.#save(member.clock.now() - this.#syncedMs >= SYNC_MS);
     });
-    this.#isOff = member.config.unsafeNoFsync && !mark.isInDoubt;
+    this.#isOff = member.config.unsafeNoFsync && mark.doubtIndex === 0;
     this.#mark = mark;
     this.#written = this.#synced = undefined;
     this.#syncedMs = member.clock.now();
     this.#saving = Promise.resolve();
     this.#isSaving = false;
-    member.node.abstain(mark.isInDoubt);
+    member.node.abstain(mark.doubtIndex > 0);
   }
 
   start(): void {
     const member = this.#member;
     this.#timer.start();
-    if (!this.#mark.isInDoubt) return;
+    if (this.#mark.doubtIndex === 0) return;
     // It has applied an entry that it proposed in this life, so its log has all that the leader had before.
     void member.ready.then(async () => {
       if (member.isStopping) return;
-      this.#mark = { ...this.#mark, isInDoubt: false };
+      this.#mark = { ...this.#mark, doubtIndex: 0 };
       member.node.abstain(false);
       member.logger.info("this member has caught up with the leader, and votes again");
       await this.#save(true);
@@ -82,7 +82,7 @@ export class WalMarkKeeper implements Job {
     // A durable entry of an earlier term may be about to be replaced by the one that was applied.
     const isHeld = index > this.#mark.heldIndex && index >= stored.storage.firstIndex() - 1;
     if (isHeld && stored.storage.term(index) === header.raftTerm) this.#mark = { ...this.#mark, heldIndex: index };
-    if (this.#mark.isInDoubt) return;
+    if (this.#mark.doubtIndex > 0) return;
     // The leader's snapshot may come with a database that is ahead of it.
     const receivedIndex = this.#member.consistentIndex;
     if (receivedIndex > Math.max(lastIndex, this.#mark.receivedIndex)) this.#mark = { ...this.#mark, receivedIndex };

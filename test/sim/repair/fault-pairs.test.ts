@@ -17,6 +17,7 @@ const ALWAYS = [
   "database byte | database byte (the first is late, default flags)",
   "unreadable database (the first is late, default flags)",
   "mark bit (alone, auto)",
+  "missing WAL + missing snap folder (alone, default flags)",
   "restored (the first is late, default flags)",
   "forced (the victim is late, default flags)",
 ];

@@ -73,7 +73,8 @@ class PairCluster extends RepairCluster {
     const { disk } = node;
     // A bad sector belongs to a file, and goes aside with it.
     const parts = this.unreadable.get(node) ?? [];
-    for (const path of parts) disk.inject({ operations: ["read", "readSync"], path, code: "EIO", times: Number.POSITIVE_INFINITY });
+    for (const path of parts)
+      disk.inject({ operations: ["read", "readSync"], path, code: "EIO", times: Number.POSITIVE_INFINITY });
     const rename = disk.rename.bind(disk);
     disk.rename = (from, to) => {
       if (to.includes("set-aside/") && !to.endsWith(".json")) {
@@ -172,7 +173,6 @@ async function imageOf(disk: SimulatedDisk, folder: string): Promise<Image> {
 }
 
 async function install(disk: SimulatedDisk, { files }: Prepared): Promise<void> {
-  if (files.size > 0) await makeDurableDirectory(disk, "data/member/snap");
   for (const [path, bytes] of files) {
     await makeDurableDirectory(disk, parentOf(`data/${path}`));
     await overwrite(disk, `data/${path}`, 0, bytes);
