@@ -124,9 +124,15 @@ export function identityFlags(member: MemberSurvey): string[] {
   ];
 }
 
+/** The IDs for which an alarm of this type is raised. */
+export function alarmedIds(survey: Survey, type: "NOSPACE" | "CORRUPT"): string[] {
+  const alarms = responding(survey).flatMap(({ state }) => state.alarms);
+  return [...new Set(alarms.filter((alarm) => alarm.type === type).map(({ memberId }) => memberId))];
+}
+
 /** For NOSPACE. `alarm disarm` clears every alarm, and without its CORRUPT alarm a member would serve wrong data. */
 export function clearNoSpaceStep(survey: Survey, etcdctl: Etcdctl, text: string): Step {
-  if (responding(survey).some(({ state }) => state.alarms.some(({ type }) => type === "CORRUPT")))
+  if (alarmedIds(survey, "CORRUPT").length > 0)
     return {
       text: "Do not clear the alarm yet: that would clear CORRUPT too. Follow the steps of alarm-corrupt first.",
     };
@@ -138,8 +144,24 @@ export function snapshotName({ atMs }: Survey, subject: string): string {
   return `${subject}-${new Date(atMs).toISOString().replace(/[-:]|\.\d+/g, "")}.db`;
 }
 
-/** `lead` begins the sentence, such as "If its data is lost,". */
+/** A replacement removes the stopped member and adds a new one. The other voters must commit both by themselves. */
+export function isReplaceable(survey: Survey, member: MemberSurvey): boolean {
+  const voters = survey.members.filter(({ isLearner }) => !isLearner);
+  const others = voters.filter((other) => other !== member && isAvailable(survey, other));
+  const isDown = !isResponding(member) && !isAvailable(survey, member) && !isAvailabilityUnknown(survey, member);
+  // A cluster that serves while the member is down has such a quorum, whichever voters were seen.
+  const servesWithout = isDown && responding(survey).some(isServing);
+  return survey.hasMemberList && (servesWithout || others.length > voters.length / 2);
+}
+
+/** `lead` begins the sentence, such as "If its data is lost,". Advises against a replacement that cannot work. */
 export function replaceStep(survey: Survey, member: MemberSurvey, lead: string): Step {
+  if (!isReplaceable(survey, member))
+    return {
+      text:
+        `Do not stop or empty ${nameOf(member)}: a replacement needs a quorum of the other voters, and none was seen. ` +
+        "Bring back those that are down, or add a third voter to two. Then run doctor again.",
+    };
   const url = workingEndpoint(survey, member);
   const isTls = survey.endpoints.some((endpoint) => endpoint.url === url && endpoint.port.isTls);
   const given = /^(https?|unixs?):/.test(url) ? url : `${isTls ? "https" : "http"}://${url}`;

@@ -135,6 +135,32 @@ test("hashes are compared only from the same compaction, and only a majority nam
   assert.equal(report(hashed("1", 7), hashed("2", 8)).findings[0]!.summary, "the members' data differs");
 });
 
+test("under CORRUPT, only a majority's hash has a member replaced, and only equal hashes clear the alarm", () => {
+  /** One hash for each voter; 0 for one that is down. */
+  const advice = (memberId: string, ...hashes: number[]): string[] => {
+    const members = hashes.map((hash, at): MemberSurvey => {
+      const up = member(String(at + 1), "", { alarms: [{ memberId, type: "CORRUPT" }] });
+      if (hash === 0) return { ...up, state: undefined, endpoint: undefined };
+      return { ...up, hash: { ok: true, value: { hash, compactRevision: 1, revision: 9 } } };
+    });
+    const { findings } = diagnose({ atMs: NOW_MS, clusterId: "0", endpoints: [], hasMemberList: true, members });
+    return findings
+      .filter(({ code }) => code === "alarm-corrupt" || code === "hash-mismatch")
+      .flatMap(({ remedy }) => remedy.flatMap(({ command }) => command?.[command[0] === "etcd" ? 1 : 2] ?? []));
+  };
+  assert.deepEqual(advice("1", 7), ["alarm"]);
+  assert.deepEqual(advice("2", 7, 8), ["doctor", "snapshot", "snapshot"]);
+  assert.deepEqual(advice("2", 7, 8, 0), ["doctor", "snapshot", "snapshot"]);
+  assert.deepEqual(advice("2", 7, 8, 9), ["doctor", "snapshot", "snapshot", "snapshot"]);
+  assert.deepEqual(advice("2", 7, 0, 0), ["doctor"]);
+  assert.deepEqual(advice("2", 7, 8, 7), ["doctor", "snapshot", "--name=m2"]);
+  assert.deepEqual(advice("2", 8, 7, 7), ["doctor", "snapshot", "--name=m1"]);
+  assert.deepEqual(advice("2", 7, 0, 7), ["doctor", "--name=m2"]);
+  assert.deepEqual(advice("0", 7, 0, 7), ["doctor"]);
+  assert.deepEqual(advice("2", 7, 7, 0), ["alarm"]);
+  assert.deepEqual(advice("replaced", 7, 7, 7), ["alarm"]);
+});
+
 test("a difference that the members found is reported without hashing", () => {
   assert.deepEqual(codes(member("1", "etcd_ts_maintenance_hash_mismatch 0")), []);
   assert.deepEqual(codes(member("1", "etcd_ts_maintenance_hash_mismatch 1")), ["compaction-hash-mismatch"]);
@@ -156,9 +182,9 @@ test("a member that could not come back after losing its data is named", () => {
 
 test("a replacement gets a login if there are users, unless the members' usual flags have one", () => {
   const lastFlag = (metrics: string): string | undefined => {
-    const alarms = [{ memberId: "1", type: "CORRUPT" }];
-    const { findings } = report(member("1", metrics, { alarms }), member("2", metrics), member("3", metrics));
-    return findings[0]!.remedy[1]!.command!.at(-1);
+    const errors = ["etcdserver: this member's disk is damaged: db: page 4"];
+    const { findings } = report(member("1", metrics, { errors }), member("2", metrics), member("3", metrics));
+    return findings[0]!.remedy[0]!.command!.at(-1);
   };
   const checked = ["credentials", "client-urls"]
     .map((reason) => `etcd_ts_maintenance_rejoin_risk{reason="${reason}"} 0\n`)

@@ -68,7 +68,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
   backup: checkBackup,
 };
 
-export function diagnose(survey: Survey, etcdctl: Etcdctl = (url) => ["etcdctl", `--endpoints=${url}`]): Report {
+const plainEtcdctl: Etcdctl = (url, user) => ["etcdctl", `--endpoints=${url}`, ...(user ? [`--user=${user}`] : [])];
+
+export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl): Report {
   const findings: (Finding & { check: string })[] = [];
   const checks = Object.entries(CHECKS).map(([name, check]): CheckReport => {
     const results = [...check(survey, etcdctl)];

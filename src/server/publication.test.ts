@@ -46,3 +46,12 @@ test("a member that is refused at once, as while it installs a snapshot, says so
   for (; clock.now() < 10_000; clock.advance(50)) await new Promise(setImmediate);
   assert.equal(warn.mock.callCount(), 2);
 });
+
+test("a publication that is too large names the flag, and not the quorum", async (t) => {
+  const warn = t.mock.fn();
+  const request = () => Promise.reject(etcdError("RequestTooLarge"));
+  const host = { ...MEMBER, clock: new HandClock(), onApplied: new Set(), logger: { warn }, proposer: { request } };
+  void publish(host as unknown as MemberHost);
+  await new Promise(setImmediate);
+  assert.match(JSON.stringify(warn.mock.calls[0]!.arguments), /"next-step":"its name .* --max-request-bytes/);
+});

@@ -1,5 +1,6 @@
 /** A member tells the cluster its name and client URLs; only then it counts as started (etcd server/etcdserver/server.go, publishV3). */
 import { idHex } from "../base/bytes.ts";
+import { EtcdError } from "../base/errors/etcd-error.ts";
 import { reasonOf } from "../base/errors/failure-reason.ts";
 import { goDurationTextMs } from "../base/go/go-duration.ts";
 import { urlTexts } from "../base/go/go-url.ts";
@@ -17,6 +18,9 @@ const RETRY_MS = 50;
 const WAITING_STEP =
   "it serves no client until it has caught up with a quorum. Start the other members. If they run, check the peer " +
   "URLs, the firewall and the peer certificates: other warnings in this log name the failure";
+const TOO_LARGE_STEP =
+  "its name and client URLs exceed --max-request-bytes, so it serves no client. Restart it with a higher value, or " +
+  "without the flag";
 
 /** Tries until it is told; resolves to false when the member stopped before. `advertiseClientUrls`: others than the configured ones. */
 export async function publish(
@@ -48,7 +52,7 @@ export async function publish(
           ...told,
           "publish-timeout": timeout,
           error: reasonOf(error),
-          "next-step": WAITING_STEP,
+          "next-step": error instanceof EtcdError && error.kind === "RequestTooLarge" ? TOO_LARGE_STEP : WAITING_STEP,
         });
       }
       await sleep(clock, RETRY_MS);

@@ -131,13 +131,13 @@ test("snapshot save and txn give up when they cannot connect, and watch says why
   assert.equal(watch.exitCode, null);
 });
 
-test("a full database is answered with the commands that free it", async () => {
+test("a full database is answered with doctor for the same endpoint, and no changing command", async () => {
   await using etcd = await startEtcd({ config: { quotaBackendBytes: 100_000 } });
   const { code, stderr } = await etcdctl(etcd.clientUrl, "put a", "x".repeat(200_000));
   assert.equal(code, 1);
   assert.match(
     stderr,
-    /^Error: etcdserver: mvcc: database space exceeded\nHint: .*compaction.*defrag.*alarm disarm.*\n$/,
+    /^Error: etcdserver: mvcc: database space exceeded\nHint: [^`]*quota[^`]*disk[^`]*`etcdctl --endpoints=\S+ doctor`[^`]*\n$/,
   );
 });
 

@@ -23,7 +23,7 @@ const REVIEWED = join(repository, "test/golden/changing-commands.txt");
 /** These make the first words of a command, the process's own arguments, or a file name. */
 const NOT_COMMANDS: readonly string[] = [
   "src/cli/etcd.ts",
-  "src/cli/etcdctl/commands/doctor/doctor.ts",
+  "src/cli/etcdctl/connection/pasted-etcdctl.ts",
   "src/cli/proxy/proxy-main.ts",
   "src/console/ui/keys/export.tsx",
   "src/doctor/report.ts",

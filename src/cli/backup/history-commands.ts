@@ -54,10 +54,12 @@ export function repeatedCommand(
   return args.some((arg) => arg.startsWith("-")) ? [...path, ...words, "--", ...args] : [...path, ...args, ...words];
 }
 
-function flagWord(flag: Flag): string {
+/** The parser reads the word back as the same value, except that a password is left out. */
+export function flagWord(flag: Flag): string {
   const { spec, value } = flag;
   if (value === true) return `--${spec.name}`;
-  if (Array.isArray(value)) return `--${spec.name}=${value.map(csvField).join(",")}`;
+  // A list of one empty text must not read as an empty list.
+  if (Array.isArray(value)) return `--${spec.name}=${value.map((text) => csvField(text) || '""').join(",")}`;
   return `--${spec.name}=${spec.name === "user" ? flag.valueText().split(":", 1)[0] : flag.valueText()}`;
 }
 

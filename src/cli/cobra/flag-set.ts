@@ -129,7 +129,8 @@ export class Flag {
   /** The value as Go prints it (`ETCDCTL_X=value` of --debug). */
   valueText(): string {
     if (Array.isArray(this.value)) return `[${this.value.join(",")}]`;
-    return this.spec.kind === "duration" ? goDurationText(this.value as bigint) : String(this.value);
+    const { kind } = this.spec;
+    return kind === "duration" || kind === "longDuration" ? goDurationText(this.value as bigint) : String(this.value);
   }
 }
 

@@ -61,6 +61,8 @@ test("a setting that cannot work is named by the start and by --check-config, an
       /first start fails/,
     ],
     [["--quota-backend-bytes=8"], /less than an empty database/],
+    [["--quota-backend-bytes=20000"], /little or no room for keys/],
+    [["--max-request-bytes=10"], /never serves/],
     [["--max-txn-ops=0"], /refuses every transaction/],
     [["--max-request-bytes=0"], /refuses every write/],
     [["--auto-compaction-mode=revision", "--auto-compaction-retention=1h"], /is a duration/],

@@ -1,5 +1,5 @@
 /** Finds settings that have no effect or look mistyped. They never stop a start, but they fail `--check-config`. */
-import { isSecure } from "../../base/go/go-url.ts";
+import { isSecure, urlTexts } from "../../base/go/go-url.ts";
 import { closestNames } from "../../base/text/closest-names.ts";
 import { embeddedDefault, OPTIONS, settingOf, type TableOption } from "../../server/options/option-table.ts";
 import { environmentName } from "../flags/flag-definition.ts";
@@ -134,6 +134,10 @@ function unusedTlsReason(name: string, draft: ConfigDraft): string | undefined {
 
 /** The smallest database file: four pages. */
 const DATABASE_BYTES_MIN = 4 * 4096;
+/** A member's own records take several more pages before the first key. */
+const QUOTA_BYTES_MIN = 16 * 4096;
+/** The IDs and field tags of the request in which a member publishes its name and client URLs, rounded up. */
+const PUBLICATION_OVERHEAD_BYTES = 48;
 
 /** Values that are accepted, but do not do what they seem to. Continues a sentence whose subject is the setting. */
 function harmfulValue(name: string, draft: ConfigDraft): string | undefined {
@@ -141,12 +145,20 @@ function harmfulValue(name: string, draft: ConfigDraft): string | undefined {
   switch (name) {
     case "max-txn-ops":
       return draft.maxTxnOps === 0 ? "is 0, which refuses every transaction with an operation" : undefined;
-    case "max-request-bytes":
-      return draft.maxRequestBytes === 0 ? "is 0, which refuses every write" : undefined;
-    case "quota-backend-bytes":
-      return draft.quotaBackendBytes > 0 && draft.quotaBackendBytes < DATABASE_BYTES_MIN
-        ? `is ${draft.quotaBackendBytes} bytes, less than an empty database: add a unit, as in 8GiB`
+    case "max-request-bytes": {
+      if (draft.maxRequestBytes === 0) return "is 0, which refuses every write";
+      const published = [draft.name, ...urlTexts(draft.advertiseClientUrls)].join("  ");
+      return draft.maxRequestBytes < PUBLICATION_OVERHEAD_BYTES + Buffer.byteLength(published)
+        ? `is ${draft.maxRequestBytes} bytes, and a member that cannot publish its name and URLs in one request never serves: add a unit, as in 2MiB`
         : undefined;
+    }
+    case "quota-backend-bytes": {
+      const bytes = draft.quotaBackendBytes;
+      if (bytes <= 0 || bytes >= QUOTA_BYTES_MIN) return undefined;
+      const size =
+        bytes < DATABASE_BYTES_MIN ? "less than an empty database" : "which leaves little or no room for keys";
+      return `is ${bytes} bytes, ${size}: add a unit, as in 8GiB`;
+    }
     case "auto-compaction-retention":
       return autoCompaction.mode === "revision" && /[1-9].*[hms]$/.test(autoCompaction.retention)
         ? "is a duration, whose nanoseconds auto-compaction-mode=revision takes as revisions to keep: use the mode periodic"

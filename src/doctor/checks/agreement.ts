@@ -29,7 +29,7 @@ export function* checkHashes(survey: Survey, etcdctl: Etcdctl): Results {
     evidence: [`${MISMATCH} is set on ${namesOf(witnesses)}`],
     remedy: [
       {
-        text: "Their logs name the member that differs: replace it. To compare the present data:",
+        text: "Their logs name the member that differed. Replace it only if doctor reports hash-mismatch for it too. To compare the present data:",
         command: reading`${etcdctl(workingEndpoint(survey))} endpoint hashkv --cluster`,
       },
     ],
@@ -43,13 +43,11 @@ function* compareHashes(survey: Survey, etcdctl: Etcdctl): Results {
     yield { skipped: isAlone ? "there is no second voter to compare with" : "no hashes were requested" };
     return;
   }
-  const hashed: Hashed[] = [];
   for (const member of members) {
-    if (member.hash?.ok === true) hashed.push({ ...member.hash.value, member });
-    else yield { skipped: `${nameOf(member)}: ${member.hash?.reason ?? (member.isLearner ? "learner" : "lagging")}` };
+    if (member.hash?.ok !== true)
+      yield { skipped: `${nameOf(member)}: ${member.hash?.reason ?? (member.isLearner ? "learner" : "lagging")}` };
   }
-  // A hash covers the revisions since the last compaction.
-  const comparable = grouped(hashed, ({ compactRevision }) => compactRevision);
+  const comparable = comparableHashes(survey);
   if (comparable.length > 1) yield { skipped: "the members' hashes start at different compaction revisions" };
   for (const hashes of comparable) {
     const groups = grouped(hashes, ({ hash }) => hash);
@@ -57,10 +55,26 @@ function* compareHashes(survey: Survey, etcdctl: Etcdctl): Results {
   }
 }
 
+/** A hash covers the revisions since the last compaction. The largest group comes first. */
+function comparableHashes(survey: Survey): Hashed[][] {
+  const hashed = responding(survey).flatMap((member) => (member.hash?.ok ? { ...member.hash.value, member } : []));
+  return grouped(hashed, ({ compactRevision }) => compactRevision);
+}
+
+export function hashesDiffer(survey: Survey): boolean {
+  return comparableHashes(survey).some((hashes) => hashes.some(({ hash }) => hash !== hashes[0]!.hash));
+}
+
+/** The voters that share a hash, if they are a majority. Otherwise empty. */
+export function agreeingMajority(survey: Survey): MemberSurvey[] {
+  const [largest = []] = grouped(comparableHashes(survey)[0] ?? [], ({ hash }) => hash);
+  const voters = survey.members.filter(({ isLearner }) => !isLearner);
+  return survey.hasMemberList && largest.length > voters.length / 2 ? largest.map(({ member }) => member) : [];
+}
+
 function mismatch(survey: Survey, groups: readonly Hashed[][], etcdctl: Etcdctl): Finding {
   const [largest = [], ...rest] = groups.map((group) => group.map(({ member }) => member));
-  const voters = survey.members.filter(({ isLearner }) => !isLearner);
-  const odd = survey.hasMemberList && largest.length > voters.length / 2 ? rest.flat() : [];
+  const odd = agreeingMajority(survey).includes(largest[0]!) ? rest.flat() : [];
   const fileOf = ({ id }: MemberSurvey): string => snapshotName(survey, `member-${id}`);
   const save = (member: MemberSurvey) => ({
     text: `Save the data of ${nameOf(member)}:`,
@@ -76,7 +90,12 @@ function mismatch(survey: Survey, groups: readonly Hashed[][], etcdctl: Etcdctl)
     remedy:
       odd.length > 0
         ? odd.flatMap((member) => [save(member), replaceStep(survey, member, "Stop it, and")])
-        : [...[...largest, ...rest.flat()].map(save), { text: "No majority agrees. Compare the files to choose one." }],
+        : [
+            ...[...largest, ...rest.flat()].map(save),
+            {
+              text: "No majority agrees, so empty no member. Bring back the voters that are down, or compare the data to choose one.",
+            },
+          ],
   };
 }
 

@@ -7,7 +7,7 @@ import { checkDamage } from "./damage.ts";
 
 function surveyed(name: string, disk: "damaged" | "intact" | "down"): MemberSurvey {
   const errors = disk === "damaged" ? ["etcdserver: this member's disk is damaged: db: page 4"] : [];
-  const state = disk === "down" ? undefined : stateFromStatus(StatusResponse.create({ errors }));
+  const state = disk === "down" ? undefined : stateFromStatus(StatusResponse.create({ errors, leader: 1n }));
   const [url, refused] = [`http://${name}:2379`, failure("refused", "connection refused")];
   const port = { url, isTls: false, isOpen: true, certificates: refused };
   return {
@@ -28,6 +28,14 @@ test("a damaged member is to be replaced only while an intact voter responds", (
   assert.match(textWith("damaged"), /all voters are damaged, so they keep serving what is intact/);
   assert.match(textWith("down"), /keep serving what is intact.*do not respond: c/);
   for (const third of ["damaged", "down"] as const) assert.doesNotMatch(textWith(third), /--join/);
+});
+
+test("a damaged member is not to be replaced while the quorum needs it", () => {
+  for (const more of [[], [surveyed("c", "down")]]) {
+    const text = JSON.stringify(findingsOf(surveyed("a", "damaged"), surveyed("b", "intact"), ...more));
+    assert.match(text, /Do not stop or empty a/);
+    assert.doesNotMatch(text, /--join/);
+  }
 });
 
 test("the last step for a damaged only member needs neither a snapshot nor a backup", () => {

@@ -33,7 +33,7 @@ export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
         ? rescueSteps(survey, member, etcdctl)
         : isLastResort
           ? lastResortSteps(survey, member, silent, etcdctl)
-          : [replaceStep(survey, member, "Check its disk. While the others have a quorum, stop it, and")],
+          : [replaceStep(survey, member, "Check its disk. Stop it, keep its data directory, and")],
     };
   }
 }

@@ -6,6 +6,7 @@ import {
   isAvailable,
   isConnected,
   isHung,
+  isReplaceable,
   isServing,
   movedMembersStep,
   nameOf,
@@ -74,7 +75,6 @@ function silentMember(survey: Survey, member: MemberSurvey, endpoint: EndpointSu
       ]
     : finding.remedy;
   const serving = responding(survey).filter(isServing);
-  // Replacing a member needs a quorum.
   if (serving.length === 0) return { ...finding, remedy };
   const witnesses = serving.filter((peer) => isConnected(peer, member) === false);
   return {
@@ -83,7 +83,7 @@ function silentMember(survey: Survey, member: MemberSurvey, endpoint: EndpointSu
       summary: `member ${nameOf(member)} is unreachable, also for its peers: it is down or cut off`,
       evidence: [...finding.evidence, `not connected to it: ${namesOf(witnesses)}`],
     }),
-    remedy: [...remedy, replaceStep(survey, member, "If its data is lost,")],
+    remedy: isReplaceable(survey, member) ? [...remedy, replaceStep(survey, member, "If its data is lost,")] : remedy,
   };
 }
 
@@ -159,6 +159,6 @@ function accessDenied({ url, list }: EndpointSurvey, etcdctl: Etcdctl): Finding 
     severity: "warning",
     summary: `${url} denied access, so this report is incomplete`,
     evidence: list.ok ? [] : [list.reason],
-    remedy: [{ text: "Log in as a user with the root role:", command: reading`${etcdctl(url)} --user=root doctor` }],
+    remedy: [{ text: "Log in as a user with the root role:", command: reading`${etcdctl(url, "root")} doctor` }],
   };
 }

@@ -73,7 +73,8 @@ test("the cure for NOSPACE does not clear a CORRUPT alarm", () => {
     const disarming = [checkAlarms, checkSpace]
       .flatMap((check) => [...check(survey, () => ["etcdctl"])])
       .flatMap((each) => ("code" in each && commands(each).includes("etcdctl alarm disarm") ? each.code : []));
-    assert.deepEqual(disarming, ["alarm-corrupt"]);
+    assert.deepEqual(disarming, []);
+    assert.doesNotMatch(JSON.stringify([...checkSpace(survey, () => ["etcdctl"])]), /"compaction"/);
   }
 });
 
@@ -110,16 +111,27 @@ test("where the members drop no history at the quota, doctor does not say to wai
   assert.doesNotMatch(JSON.stringify(restricted(0)), /Then wait/);
 });
 
+/** The commands for NOSPACE on a file of 80 MB. `metric` says whether the disk is full. */
+function noSpaceAdvice(metric: string, dbSizeQuota: number, historyBytes: number, dbSizeInUse = 8e7): string[] {
+  const status = stateFromStatus(StatusResponse.create({ leader: 1n, dbSize: 8e7, dbSizeInUse, dbSizeQuota }));
+  const state = { ...status, alarms: [{ type: "NOSPACE", memberId: "1" }] };
+  const metrics = { ok: true, value: parseMetrics(`${metric}\n${resource("/a/b/", 1e6, historyBytes)}`) };
+  const survey = { members: [{ id: "1", name: "m1", state, endpoint: { url: "m1", metrics } }] } as unknown as Survey;
+  const [finding] = checkAlarms(survey, () => ["etcdctl"]);
+  return commands(finding as Finding).map((command) => command.split(" ")[1]!);
+}
+
 test("a full disk gets the compaction only for history, and the defragmentation for that or for free pages", () => {
-  const advice = (dbSizeInUse: number, historyBytes: number): string[] => {
-    const status = stateFromStatus(StatusResponse.create({ leader: 1n, dbSize: 8e7, dbSizeInUse, dbSizeQuota: 2e8 }));
-    const state = { ...status, alarms: [{ type: "NOSPACE", memberId: "1" }] };
-    const endpoint = { url: "m1", metrics: { ok: true, value: parseMetrics(resource("/a/b/", 1e6, historyBytes)) } };
-    const survey = { members: [{ id: "1", name: "m1", state, endpoint }] } as unknown as Survey;
-    const [finding] = checkAlarms(survey, () => ["etcdctl"]);
-    return commands(finding as Finding).map((command) => command.split(" ")[1]!);
-  };
-  assert.deepEqual(advice(8e7, 7e7), ["-h", "compaction", "defrag", "alarm"]);
-  assert.deepEqual(advice(1e6, 0), ["-h", "defrag", "alarm"]);
-  assert.deepEqual(advice(8e7, 0), ["-h", "alarm"]);
+  assert.deepEqual(noSpaceAdvice("etcd_ts_disk_full 1", 2e8, 7e7), ["-h", "compaction", "defrag"]);
+  assert.deepEqual(noSpaceAdvice("etcd_ts_disk_full 1", 2e8, 0, 1e6), ["-h", "defrag"]);
+  assert.deepEqual(noSpaceAdvice("etcd_ts_disk_full 1", 2e8, 0), ["-h"]);
+});
+
+test("the member's report decides between the disk and the quota, and without one both are named", () => {
+  assert.deepEqual(noSpaceAdvice("etcd_ts_disk_full 1", 9e7, 0), ["-h"]);
+  assert.deepEqual(noSpaceAdvice("etcd_ts_disk_full 0", 9e7, 0), ["defrag", "alarm"]);
+  assert.deepEqual(noSpaceAdvice("etcd_ts_disk_full 0", 9e7, 7e7), ["compaction", "defrag", "alarm"]);
+  assert.deepEqual(noSpaceAdvice("etcd_ts_disk_full 0", 2e8, 7e7), ["alarm"]);
+  assert.deepEqual(noSpaceAdvice("", 9e7, 0), ["-h", "defrag", "alarm"]);
+  assert.deepEqual(noSpaceAdvice("", 2e8, 0), ["-h", "alarm"]);
 });

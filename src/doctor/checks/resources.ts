@@ -3,7 +3,7 @@
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { parseObjectKey } from "../../kubernetes/object-key.ts";
-import { clearNoSpaceStep, metricsOf, namesOf, responding, workingEndpoint } from "../cluster-facts.ts";
+import { alarmedIds, clearNoSpaceStep, metricsOf, namesOf, responding, workingEndpoint } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Step } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
 import { prefixArgument, type ResourceSpace, resourceSpaces, storedBytes } from "../resource-metrics.ts";
@@ -43,10 +43,17 @@ export function holdsMuchHistory(member: RespondingMember): boolean {
   return historyBytesOf(member) > HISTORY_SHARE_MIN * member.state.sizeBytes;
 }
 
+/** Also true for a member that does not tell its history. */
+export function mayHoldMuchHistory(member: RespondingMember): boolean {
+  return resourcesOf(member).length === 0 || holdsMuchHistory(member);
+}
+
 export function compactionStep(survey: Survey, members: readonly RespondingMember[], etcdctl: Etcdctl): Step {
+  if (alarmedIds(survey, "CORRUPT").length > 0)
+    return { text: "The CORRUPT alarm blocks a compaction. Follow the steps of alarm-corrupt first." };
   const revision = Math.max(...members.map(({ state }) => state.revision));
   return {
-    text: "If no client needs past revisions, discard them:",
+    text: "If no client needs past revisions, compact. This discards all history, which undelete and revert need:",
     command: changing`${etcdctl(workingEndpoint(survey))} compaction --physical --command-timeout=10m ${revision}`,
   };
 }

@@ -2,9 +2,20 @@
 import { DAMAGED_PREFIX } from "../../base/errors/damage-refusal.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
-import { clearNoSpaceStep, nameOf, replaceStep, responding, snapshotName, workingEndpoint } from "../cluster-facts.ts";
+import {
+  alarmedIds,
+  clearNoSpaceStep,
+  isStockEtcd,
+  metricsOf,
+  nameOf,
+  namesOf,
+  responding,
+  snapshotName,
+} from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
+import { metricValue } from "../metrics.ts";
 import type { MemberState, RespondingMember, Survey } from "../survey.ts";
+import { corruptAlarm } from "./corrupt-alarm.ts";
 import { guardOffTexts, hasKubernetes } from "./guard-off.ts";
 import {
   compactionStep,
@@ -14,6 +25,7 @@ import {
   historyBytesOf,
   holdsMuchHistory,
   largestResources,
+  mayHoldMuchHistory,
   restriction,
 } from "./resources.ts";
 
@@ -24,12 +36,9 @@ const FRAGMENTED_BYTES_MIN = 100 << 20;
 
 export function* checkAlarms(survey: Survey, etcdctl: Etcdctl): Results {
   const members = responding(survey);
-  const alarms = members.flatMap(({ state }) => state.alarms);
-  const raised = (type: string): string[] => [
-    ...new Set(alarms.filter((alarm) => alarm.type === type).map(({ memberId }) => memberId)),
-  ];
-  if (raised("NOSPACE").length > 0) yield noSpace(survey, raised("NOSPACE"), etcdctl);
-  for (const id of raised("CORRUPT")) yield corrupt(survey, id, etcdctl);
+  const noSpaceIds = alarmedIds(survey, "NOSPACE");
+  if (noSpaceIds.length > 0) yield noSpace(survey, noSpaceIds, etcdctl);
+  for (const id of alarmedIds(survey, "CORRUPT")) yield corruptAlarm(survey, id, etcdctl);
   for (const member of members.filter(({ state }) => state.errors.some((text) => !text.startsWith(DAMAGED_PREFIX))))
     yield {
       code: "member-error",
@@ -53,67 +62,81 @@ function noSpace(survey: Survey, ids: readonly string[], etcdctl: Etcdctl): Find
   const members = responding(survey);
   const full = members.filter(({ state }) => exceedsShare(state, state.sizeBytes));
   const names = ids.map((id) => survey.members.find((member) => member.id === id)?.name || id);
-  const alarmed = members.filter(({ id }) => ids.includes(id));
-  const steps = full.length > 0 ? shrinkSteps(survey, full, etcdctl) : fullDiskSteps(survey, alarmed, etcdctl);
-  const disarmFirst = disarmFirstStep(survey, etcdctl);
+  const diskFull = members.filter(isDiskFull);
   return {
     code: "alarm-nospace",
     severity: "critical",
     summary: "the NOSPACE alarm blocks writes",
-    evidence: [`raised for ${names.join(", ")}`, ...members.map(sizeText), ...largestResources(full)],
-    remedy:
-      disarmFirst === undefined
-        ? [...steps, clearNoSpaceStep(survey, etcdctl, "Then clear the alarms:")]
-        : [disarmFirst, { text: "Then follow the other steps of quota-restricted." }],
+    evidence: [
+      `raised for ${names.join(", ")}`,
+      ...diskFull.map((member) => `${nameOf(member)} reports that its disk is full`),
+      ...members.map(sizeText),
+      ...largestResources(full),
+    ],
+    remedy: diskFull.length > 0 ? fullDiskSteps(survey, diskFull, etcdctl) : quotaSteps(survey, ids, etcdctl),
   };
 }
 
+/** Undefined if the member does not tell. Stock etcd exits on a full disk. */
+function isDiskFull(member: RespondingMember): boolean | undefined {
+  if (isStockEtcd(member)) return false;
+  const value = metricValue(metricsOf(member) ?? new Map(), "etcd_ts_disk_full");
+  return value === undefined ? undefined : value > 0;
+}
+
 function fullDiskSteps(survey: Survey, members: readonly RespondingMember[], etcdctl: Etcdctl): Step[] {
-  const check = {
-    text: "No database is near its quota. If a disk is full, free space on it or enlarge it. To check, on that member's machine:",
-    command: reading`df -h DATA_DIR`,
-  };
+  return [
+    diskStep(`Free space on the disk of ${namesOf(members)}, or enlarge it. Delete no file of the member.`),
+    ...reclaimSteps(survey, members, etcdctl, "If the disk holds nothing else, shrink the database."),
+    { text: "The alarm of a full disk ends by itself once there is space. If one stays, run doctor again." },
+  ];
+}
+
+/** No member reports a full disk. */
+function quotaSteps(survey: Survey, ids: readonly string[], etcdctl: Etcdctl): Step[] {
+  const disarmFirst = disarmFirstStep(survey, etcdctl);
+  if (disarmFirst !== undefined) return [disarmFirst, { text: "Then follow the other steps of quota-restricted." }];
+  const members = responding(survey);
+  const alarmed = members.filter(({ id }) => ids.includes(id));
+  const mayBeDisk = alarmed.some((member) => isDiskFull(member) === undefined);
+  const guess = "The cause may be the quota or a full disk: the member does not tell which.";
+  const disk = mayBeDisk ? [diskStep(`${guess} If the disk is full, free space on it or enlarge it.`)] : [];
+  const clear = clearNoSpaceStep(survey, etcdctl, "Then clear the alarms:");
+  const full = members.filter(({ state }) => exceedsShare(state, state.sizeBytes));
+  if (full.length > 0) return [...disk, ...shrinkSteps(survey, full, etcdctl), clear];
+  const large = alarmed.filter(({ state }) => mayBeDisk || state.sizeBytes > (state.quotaBytes ?? 0) / 2);
+  return [
+    ...disk,
+    {
+      text:
+        "No database is near its quota. Perhaps one write was larger than the rest of the quota, or the alarm has " +
+        "outlived its cause. If such writes must fit, raise --quota-backend-bytes.",
+    },
+    ...reclaimSteps(survey, large, etcdctl, "If that is no option, shrink the database."),
+    clear,
+  ];
+}
+
+function diskStep(text: string): Step {
+  return { text: `${text} To check, on that member's machine:`, command: reading`df -h DATA_DIR` };
+}
+
+/** Empty unless a member is known to hold much history or many free pages. */
+function reclaimSteps(survey: Survey, members: readonly RespondingMember[], etcdctl: Etcdctl, lead: string): Step[] {
   const withHistory = members.filter(holdsMuchHistory);
   const shrinkable = members.filter((member) => withHistory.includes(member) || isMostlyFree(member.state));
-  if (shrinkable.length === 0) return [check];
+  if (shrinkable.length === 0) return [];
   const history = withHistory.map(
     (member) => ` ${nameOf(member)} holds ${humanBytes(historyBytesOf(member))} of history.`,
   );
   return [
-    check,
-    {
-      text: `If it is full and holds nothing else, shrink the database. Delete no file of the member.${history.join("")}`,
-    },
+    { text: lead + history.join("") },
     ...(withHistory.length > 0 ? [compactionStep(survey, withHistory, etcdctl)] : []),
     ...defragmentSteps(shrinkable, etcdctl),
     {
       text: "These need a little space, for which the member deletes old WAL segments. If they fail, enlarge the disk.",
     },
   ];
-}
-
-function corrupt(survey: Survey, id: string, etcdctl: Etcdctl): Finding {
-  const member = survey.members.find((each) => each.id === id);
-  return {
-    code: "alarm-corrupt",
-    severity: "critical",
-    summary: "the CORRUPT alarm blocks reads and writes",
-    evidence: [`raised for ${member === undefined ? `member ID ${id}` : nameOf(member)}`],
-    remedy: [
-      {
-        text: "Find the member whose data differs:",
-        command: reading`${etcdctl(workingEndpoint(survey))} endpoint hashkv --cluster`,
-      },
-      member === undefined
-        ? { text: "Replace that member." }
-        : replaceStep(survey, member, `If it is ${nameOf(member)}, stop it and`),
-      disarmStep(survey, etcdctl),
-    ],
-  };
-}
-
-function disarmStep(survey: Survey, etcdctl: Etcdctl): Step {
-  return { text: "Then clear the alarms:", command: changing`${etcdctl(workingEndpoint(survey))} alarm disarm` };
 }
 
 export function* checkSpace(survey: Survey, etcdctl: Etcdctl): Results {
@@ -169,9 +192,9 @@ function shrinkSteps(survey: Survey, members: readonly RespondingMember[], etcdc
   // Nobody is told to drop history where defragmentation is enough.
   if (members.every(({ state }) => isMostlyFree(state))) return defragmentSteps(members, etcdctl);
   return [
-    compactionStep(survey, members, etcdctl),
+    ...(members.some(mayHoldMuchHistory) ? [compactionStep(survey, members, etcdctl)] : []),
     ...defragmentSteps(members, etcdctl),
-    { text: "If the file stays large, delete keys or raise --quota-backend-bytes." },
+    { text: "If the file stays large, raise --quota-backend-bytes, or delete keys and run doctor again." },
   ];
 }
 

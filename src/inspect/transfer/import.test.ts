@@ -154,3 +154,12 @@ test("the plan warns if Kubernetes objects get lower resource versions", async (
   assert.doesNotMatch(await warnings(1), /resource versions/);
   assert.equal(await warnings(900_000, record("/plain", "1")), "");
 });
+
+test("the plan warns if it writes the API server's own records", async () => {
+  const [ranges, compactor] = ["/registry/ranges/serviceips", "compact_rev_key"];
+  for (const key of [ranges, compactor]) await client.put(key, "9");
+  const warnings = async (value: string): Promise<string> =>
+    (await plan(record(ranges, value) + record(compactor, value))).warnings.join();
+  assert.match(await warnings("1"), /compact_rev_key is written.*1 allocation record/);
+  assert.equal(await warnings("9"), "");
+});

@@ -2,7 +2,9 @@
  * Plans and writes an import. Both passes compare the file with the cluster batch by batch, so memory does not grow with
  * the file, and a repeated import writes only the keys that still differ. No old revision is read: a compaction does no harm.
  */
+
 import { equalBytes } from "../../base/bytes.ts";
+import { rawText } from "../../base/text/raw-text.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import { op } from "../../client/kv/operation.ts";
 import {
@@ -141,6 +143,8 @@ class Tally {
   #detached = 0;
   #keptLeases = 0;
   #hasObjects = false;
+  #hasCompactorKey = false;
+  #allocations = 0;
 
   add(item: ImportItem): void {
     this.counts[item.action]++;
@@ -149,6 +153,9 @@ class Tally {
     else if (item.isLeased) this.#detached++;
     if (this.largestWrite === undefined || txnBytes(item.after) > txnBytes(this.largestWrite))
       this.largestWrite = writeOf(item);
+    const key = rawText(item.key);
+    if (key === "compact_rev_key") this.#hasCompactorKey = true;
+    if (item.action === "change" && /\/ranges\/\w*service(ips|nodeports)$/.test(key)) this.#allocations++;
     if (this.#hasObjects) return;
     const { uid, encryption } = storedObject(item.after, []);
     this.#hasObjects = uid !== "" || encryption !== undefined;
@@ -160,6 +167,14 @@ class Tally {
       [skip > 0, `${skip} key(s) had a lease and are skipped; --leases=detach writes them without it`],
       [this.#detached > 0, `${this.#detached} key(s) lose their lease, and will not expire`],
       [this.#keptLeases > 0, `${this.#keptLeases} changed key(s) keep their current lease, and expire with it`],
+      [
+        this.#hasCompactorKey,
+        "compact_rev_key is written: the API server's record of its last compaction gets the file's revision, which may be older or from another cluster",
+      ],
+      [
+        this.#allocations > 0,
+        `${this.#allocations} allocation record(s) under ranges/ are overwritten: until the API server has repaired them, it may hand out Service IPs and node ports that are in use`,
+      ],
       [
         this.#hasObjects,
         "Kubernetes objects are written without admission control and without the checks of undelete and revert",

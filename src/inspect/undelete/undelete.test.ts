@@ -209,3 +209,14 @@ test("writing a Service back warns that its node port is not reserved; its expor
   assert.deepEqual(manifestsOf(await planned("web")).warnings, []);
   assert.doesNotMatch((await planned("headless")).warnings.join(), /node port/);
 });
+
+test("the default prefix is not preferred to another API server's, beside it or below it", async () => {
+  const landmarks = { "namespaces/kube-system": "a", "namespaces/default": "b" };
+  await put({ "configmaps/namespaces/kube-system": "no landmark" });
+  assert.equal((await plan({ namespace: "shop" })).existing, 1);
+  for (const root of ["/team/registry/", "/registry/prod/"]) {
+    await put(landmarks, root);
+    await assert.rejects(plan({ namespace: "shop" }), new RegExp(`--kubernetes-prefix: .*${root}`));
+    await client.delete({ prefix: root });
+  }
+});

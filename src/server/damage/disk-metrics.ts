@@ -8,6 +8,9 @@ export function damageFamilies(families: MetricFamilies, member: MemberHost): vo
   families.gauge("etcd_ts_disk_damaged", "1 if this member has found damage in its database or its WAL.", () =>
     (["database", "wal"] as const).map((part) => ({ labels: { part }, value: Number(damage[part] !== undefined) })),
   );
+  families.gauge("etcd_ts_disk_full", "1 while this member refuses writes because its disk is full.", () =>
+    Number(member.outOfSpace),
+  );
   families.gauge("etcd_ts_disk_recent_repairs", "Repairs of this member's files within the last 24 hours.", () => {
     const methods = recentRepairs(damage.repairs, member.clock.wallNow()).map(({ method }) => method);
     const count = (method: string): number => methods.filter((each) => each === method).length;

@@ -2,7 +2,7 @@
  * The cause and the next step for errors whose text, which is etcd's, names neither. A hint only adds a line, so it
  * can go by the messages of the system, of TLS and of the server.
  */
-import { changing, inlineCommand } from "../../../base/text/printed-command.ts";
+import { inlineCommand, reading } from "../../../base/text/printed-command.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
 import {
   type ConnectionFailure,
@@ -31,10 +31,7 @@ const ERROR_RULES: Rules = [
   ],
   [
     /database space exceeded/,
-    "the database file has reached --quota-backend-bytes or filled its disk, and deleting keys does not shrink it. Run " +
-      inlineCommand(changing`etcdctl compaction --physical REVISION`) +
-      " (`etcdctl endpoint status -w json` shows the revision), " +
-      `${inlineCommand(changing`etcdctl defrag --cluster`)}, then ${inlineCommand(changing`etcdctl alarm disarm`)}.`,
+    "the database may have reached --quota-backend-bytes, or a member's disk may be full. `etcdctl doctor` looks for the cause and prints the fix.",
   ],
   [
     /context deadline exceeded|etcdserver: request timed out(?!, leader transfer)/,
@@ -69,11 +66,16 @@ export function blamedSilence(reason: string | undefined, silences: readonly Sil
   return silences.find((each) => each.reason.startsWith("connected")) ?? silences[0];
 }
 
-/** `reason` is the text after `Error:`. Commands that list their failures by endpoint have none. */
-export function errorHint(reason: string, limits: ClientLimits): string | undefined {
+/**
+ * `reason` is the text after `Error:`. Commands that list their failures by endpoint have none. `etcdctl` has the user's
+ * connection flags, without which doctor might examine another cluster.
+ */
+export function errorHint(reason: string, limits: ClientLimits, etcdctl?: readonly string[]): string | undefined {
   if (/unexpected (HTTP status code|content-type)/.test(reason))
     return `the endpoint ${connectionAdvice({ endpoint: "", reason, usesTls: false })}`;
-  return limitHint(reason, limits) ?? match(ERROR_RULES, reason) ?? refusalHint(reason);
+  const hint = limitHint(reason, limits) ?? match(ERROR_RULES, reason) ?? refusalHint(reason);
+  if (etcdctl === undefined) return hint;
+  return hint?.replace("`etcdctl doctor`", () => inlineCommand(reading`${etcdctl} doctor`));
 }
 
 export function connectionHint(silence: Silence): string {

@@ -19,6 +19,7 @@ import { Connection, type ConnectionConfig, SEND_BYTES_MAX } from "./connection.
 import type { Deadline } from "./deadline.ts";
 import { blamedSilence, connectionHint, errorHint, type Silence } from "./failure-hint.ts";
 import type { ClientLimits } from "./limit-hints.ts";
+import { pastedEtcdctl } from "./pasted-etcdctl.ts";
 import type { SecureFlags } from "./tls-files.ts";
 
 export interface Session {
@@ -79,6 +80,7 @@ export async function clientSettings(invocation: Invocation): Promise<ClientSett
     sendBytesMax: flags.number("max-request-bytes") > 0 ? flags.number("max-request-bytes") : SEND_BYTES_MAX,
     receiveBytesMax: flags.number("max-recv-bytes") > 0 ? flags.number("max-recv-bytes") : 2 ** 31 - 1,
   };
+  etcdctl = pastedEtcdctl(invocation)(endpoints.map((url) => url.replace(/\/\/[^/]*@/, "//")).join(","));
   const config = (others?: readonly string[]): ConnectionConfig => ({
     endpoints: others ?? endpoints,
     dialTimeoutMs: flags.durationMs("dial-timeout"),
@@ -98,11 +100,12 @@ export async function clientSettings(invocation: Invocation): Promise<ClientSett
 /** The latest failure of each endpoint that did not respond to this process. */
 let silences: Silence[] = [];
 let limits: ClientLimits = { sendBytesMax: 0, receiveBytesMax: 0 };
+let etcdctl: readonly string[] | undefined;
 
 /** The hint for a command that ends with this reason. */
 export async function explainFailure(reason: string | undefined): Promise<string | undefined> {
   const silence = blamedSilence(reason, silences);
-  if (silence === undefined) return errorHint(reason ?? "", limits);
+  if (silence === undefined) return errorHint(reason ?? "", limits, etcdctl);
   return connectionHint(silence.reason.startsWith("connected") ? silence : await examined(silence));
 }
 

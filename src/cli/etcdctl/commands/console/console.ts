@@ -9,9 +9,9 @@ import type { Invocation } from "../../../cobra/command.ts";
 import { consoleSettings, interruption } from "../../../console-flags.ts";
 import { processSurroundings } from "../../../etcdutl/process-surroundings.ts";
 import { clientOptions } from "../../connection/flag-client.ts";
+import { pastedEtcdctl } from "../../connection/pasted-etcdctl.ts";
 import { badArgs } from "../../connection/session.ts";
 import { surveyBackup } from "../doctor/archive-age.ts";
-import { pastedEtcdctl } from "../doctor/doctor.ts";
 import { Inspection } from "../inspect/inspection.ts";
 
 /** The default of doctor's --backup-max-age. */

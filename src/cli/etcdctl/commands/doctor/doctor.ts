@@ -1,21 +1,19 @@
 /** Runs `etcdctl doctor`. */
 
 import { parseArchiveUrl } from "../../../../backup/store/archive-url.ts";
-import type { Etcdctl } from "../../../../doctor/finding.ts";
 import { reportJson, reportText } from "../../../../doctor/printer.ts";
 import { diagnose } from "../../../../doctor/report.ts";
 import { Surveyor } from "../../../../doctor/surveyor.ts";
 import { withClosing } from "../../../../io/closing.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
-import { environmentName } from "../../../flags/flag-definition.ts";
 import { writeOut } from "../../../print/output.ts";
 import { clientOptions } from "../../connection/flag-client.ts";
+import { pastedEtcdctl } from "../../connection/pasted-etcdctl.ts";
 import { badArgs } from "../../connection/session.ts";
 import { surveyBackup } from "./archive-age.ts";
 
 const EXIT_CODES = { warning: ExitCode.ServerError, critical: ExitCode.ClusterNotHealthy };
-const CONNECTION_FLAGS = ["cacert", "cert", "key", "insecure-transport", "insecure-skip-tls-verify", "user"];
 
 export async function runDoctor(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
@@ -36,17 +34,4 @@ export async function runDoctor(invocation: Invocation): Promise<void> {
   const report = diagnose({ ...survey, archive }, pastedEtcdctl(invocation));
   writeOut(format === "json" ? reportJson(report) : reportText(report));
   if (report.status !== "healthy") throw new CommandExit(EXIT_CODES[report.status], undefined);
-}
-
-/** Repeats the user's connection flags, without the password. etcdctl refuses a flag whose variable is set too. */
-export function pastedEtcdctl({ flags }: Invocation): Etcdctl {
-  const isInEnvironment = (name: string): boolean => Boolean(process.env[environmentName("ETCDCTL", name)]);
-  const given = CONNECTION_FLAGS.filter((name) => flags.changed(name) && !isInEnvironment(name)).map((name) => {
-    const value = flags.lookup(name)!.valueText();
-    return `--${name}=${name === "user" ? value.split(":", 1)[0] : value}`;
-  });
-  return (url) =>
-    isInEnvironment("endpoints")
-      ? ["env", `ETCDCTL_ENDPOINTS=${url}`, "etcdctl", ...given]
-      : ["etcdctl", `--endpoints=${url}`, ...given];
 }

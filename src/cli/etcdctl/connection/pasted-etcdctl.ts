@@ -1,0 +1,34 @@
+/** The first words of a printed etcdctl command that connects as the user's own command did. */
+import type { Invocation } from "../../cobra/command.ts";
+import { environmentName } from "../../flags/flag-definition.ts";
+
+const CONNECTION_FLAGS = ["cacert", "cert", "key", "insecure-transport", "insecure-skip-tls-verify", "user"];
+/** They belong to the user's own login, and would be tried for another user. */
+const SECRET_FLAGS = ["password", "auth-jwt-token"];
+
+/** Repeats the user's connection flags, without the password. etcdctl refuses a flag whose variable is set too. */
+export function pastedEtcdctl(
+  { flags }: Pick<Invocation, "flags">,
+  environment: Readonly<Record<string, string | undefined>> = process.env,
+): (endpoint: string, user?: string) => string[] {
+  const variable = (name: string): string => environmentName("ETCDCTL", name);
+  const isInEnvironment = (name: string): boolean => Boolean(environment[variable(name)]);
+  const given = CONNECTION_FLAGS.filter((name) => flags.changed(name) && !isInEnvironment(name)).map(
+    (name): [string, string] => {
+      const value = flags.lookup(name)!.valueText();
+      return [name, name === "user" ? value.split(":", 1)[0]! : value];
+    },
+  );
+  return (endpoint, user) => {
+    const values = new Map([["endpoints", endpoint], ...given]);
+    if (user !== undefined) {
+      values.set("user", user);
+      for (const name of SECRET_FLAGS.filter(isInEnvironment)) values.set(name, "");
+    }
+    const variables = [...values].flatMap(([name, value]) =>
+      isInEnvironment(name) ? `${variable(name)}=${value}` : [],
+    );
+    const words = [...values].flatMap(([name, value]) => (isInEnvironment(name) ? [] : `--${name}=${value}`));
+    return [...(variables.length > 0 ? ["env", ...variables] : []), "etcdctl", ...words];
+  };
+}
