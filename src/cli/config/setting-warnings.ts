@@ -147,7 +147,7 @@ function harmfulValue(name: string, draft: ConfigDraft): string | undefined {
       return draft.maxTxnOps === 0 ? "is 0, which refuses every transaction with an operation" : undefined;
     case "max-request-bytes": {
       if (draft.maxRequestBytes === 0) return "is 0, which refuses every write";
-      const published = [draft.name, ...urlTexts(draft.advertiseClientUrls)].join("  ");
+      const published = [draft.name, ...urlTexts(draft.advertiseClientUrls ?? [])].join("  ");
       return draft.maxRequestBytes < PUBLICATION_OVERHEAD_BYTES + Buffer.byteLength(published)
         ? `is ${draft.maxRequestBytes} bytes, and a member that cannot publish its name and URLs in one request never serves: add a unit, as in 2MiB`
         : undefined;
