@@ -25,7 +25,8 @@ import { ProcessCluster, type ProcessMember } from "./process-cluster.ts";
 const [EARLY_KEYS, ALL_KEYS] = [20, 35];
 const LATE_MS = 5000;
 const HEAL_MS = 180_000;
-const ROOT = { user: "root", password: "secret" };
+const ROOT = { username: "root", password: "secret" };
+const LOGIN = { auth: ROOT };
 
 const expectedValue = (key: string): string => `${VALUE_TEXT}${key} `.repeat(25);
 
@@ -50,14 +51,14 @@ async function makeImages(cluster: ProcessCluster): Promise<Images[]> {
   const chunks: Uint8Array[] = [];
   for await (const chunk of client.maintenance.snapshot()) chunks.push(chunk);
   writeFileSync(`${folder}/snapshot.db`, Buffer.concat(chunks));
-  await client.auth.addUser(ROOT.user, ROOT.password);
-  await client.auth.grantRole(ROOT.user, "root");
+  await client.auth.addUser(ROOT.username, ROOT.password);
+  await client.auth.grantRole(ROOT.username, "root");
   await client.auth.enable();
   await wait(2000);
   const old = members.map(({ dataDir }) => imageOf(dataDir));
   // A graceful stop hands the leadership over.
   if (members.length === 3) await cluster.stop(members[2]!, "SIGTERM");
-  await put(EARLY_KEYS, ALL_KEYS, ROOT);
+  await put(EARLY_KEYS, ALL_KEYS, LOGIN);
   await wait(3000);
   await Promise.all(members.map((member) => cluster.stop(member, "SIGKILL")));
   const list = members.map(({ name, address }) => `${name}=${address.peerUrl}`).join();
@@ -83,7 +84,7 @@ async function makeImages(cluster: ProcessCluster): Promise<Images[]> {
 
 /** Whether the member serves. Throws if it serves anything but all keys. */
 async function serves({ url, name }: ProcessMember): Promise<boolean> {
-  await using client = new EtcdClient({ endpoints: url, timeoutMs: 1000, ...ROOT });
+  await using client = new EtcdClient({ endpoints: url, timeoutMs: 1000, ...LOGIN });
   const found = await client.range({ prefix: "key" }).catch(() => undefined);
   if (found === undefined) return false;
   const right = found.kvs.filter(({ key, value }) => value === expectedValue(key));
