@@ -148,7 +148,8 @@ export class MemberLoop implements EtcdServer {
     try {
       closing.signal.throwIfAborted();
       if (config.autoMaintenance) void fileSystem.remove(stagedPath(dirs)).catch(passFileError);
-      await life.open((await attach(life.running)).ready);
+      const { ready } = await attach(life.running);
+      await life.open(ready.then(() => this.#report()));
     } catch (error) {
       failure = error as Error;
     }
@@ -157,7 +158,6 @@ export class MemberLoop implements EtcdServer {
     if (failure === undefined) {
       this.#life = life;
       if (this.#retriedMs === Number.POSITIVE_INFINITY) this.#retriedMs = environment.clock.now();
-      this.#report();
       this.#starting.resolve();
       failure = await life.ended;
     }
