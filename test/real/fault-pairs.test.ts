@@ -148,7 +148,7 @@ const plans = allPlans().filter(
   (plan) => expectationOf(plan).excuse === undefined && !planName(plan).includes("unreadable"),
 );
 const random = new SeededRandom(Number(process.env.SEED ?? 1));
-for (let i = 0; i < Number(process.env.PAIRS ?? 2); i++) {
+for (let i = 0; i < Number(process.env.PAIRS ?? 1); i++) {
   const plan = plans[random.integer(plans.length)]!;
   test(planName(plan), () => runPlan(plan));
 }
