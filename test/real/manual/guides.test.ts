@@ -23,7 +23,8 @@ test("monitoring.md", { skip }, () => {
 test("configuration.md", { skip }, () => {
   const [file] = codeBlocks("docs/guide/configuration.md", { language: "yaml" });
   const output = runShell(
-    "touch server.crt server.key ca.crt",
+    "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 365 -subj /CN=a " +
+      "-addext subjectAltName=IP:10.0.0.1,IP:127.0.0.1 -keyout server.key -out server.crt; cp server.crt ca.crt",
     writeFile("etcd.yaml", file!.replaceAll("/etc/etcd/", "")),
     guide("configuration"),
   );

@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
+import { repository } from "../../../../test/support/repository.ts";
 import { ETCD_ERRORS } from "../../../base/errors/etcd-error.ts";
 import { errorHint } from "./failure-hint.ts";
 
-const ROOT = new URL("../../../../", import.meta.url);
 const LIMITS = { sendBytesMax: 2 << 20, receiveBytesMax: 1000 };
 /** The runbook quotes an error, or a telling part of it, in backquotes in the first column of a table. */
-const QUOTED = readFileSync(new URL("docs/guide/runbook.md", ROOT), "utf8")
+const QUOTED = readFileSync(`${repository}/docs/guide/runbook.md`, "utf8")
   .split("\n")
   .flatMap((line) => (line.startsWith("| ") ? (line.split("|")[1]!.match(/`[^`]+`/g) ?? []) : []))
   .map((quote) => quote.slice(1, -1).replace(/^… /, ""));
@@ -27,11 +27,11 @@ test("each error of etcd's table has a hint or is in the runbook", () => {
 });
 
 test("each refusal whose text is written outside the table has a hint or is in the runbook", () => {
-  const files = readdirSync(new URL("src", ROOT), { recursive: true, encoding: "utf8" }).filter(
+  const files = readdirSync(`${repository}/src`, { recursive: true, encoding: "utf8" }).filter(
     (path) => /^(api|core|server|proxy|net.transport.(server|grpc))\b/.test(path) && /(?<!\.test)\.ts$/.test(path),
   );
   const texts = files.flatMap((path) => {
-    const source = readFileSync(new URL(`src/${path}`, ROOT), "utf8");
+    const source = readFileSync(`${repository}/src/${path}`, "utf8");
     const calls = source.matchAll(/(?:textError|\.refuse)\(\s*GrpcCode\.\w+,\s*(["`])(.+?)\1/g);
     return [...calls].map((call) => call[2]!.replace(/\$\{.*?\}/g, "1"));
   });
