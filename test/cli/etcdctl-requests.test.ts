@@ -159,7 +159,15 @@ test("lock runs its program at the revision of its turn, and not if its place ha
   const behindAnother = { header, succeeded: true, responses: [{}, { responseRange: { kvs: [kv] } }] };
   for (const [own, expected] of [
     [[kv], { stdout: "9\n", stderr: "", code: 0 }],
-    [[], { stdout: "", stderr: "Error: mutex: session is expired\n", code: 1 }],
+    [
+      [],
+      {
+        stdout: "",
+        stderr:
+          "Error: mutex: session is expired\nHint: the lease of the lock ended while it waited. Try again, with a longer --ttl.\n",
+        code: 1,
+      },
+    ],
   ] as const) {
     const at = await member(
       t,

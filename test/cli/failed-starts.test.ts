@@ -111,8 +111,9 @@ test("the printed steps bring back a member that has lost its data or its place"
     operated.start(b);
     const { text, pasted } = await lastLine(operated, b);
     assert.match(text, /was removed from its cluster/);
-    await operated.paste(pasted[0]!);
-    operated.start(b, joinFlags(pasted[1]!, a));
+    // The flags come first, since a supervisor may start the member as soon as it is empty.
+    await operated.paste(pasted[1]!);
+    operated.start(b, joinFlags(pasted[0]!, a));
     await operated.logged(b, JOINED);
   });
 });

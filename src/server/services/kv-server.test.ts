@@ -56,7 +56,11 @@ test("near the quota a put counts by its key and value alone, and one that has n
     (kvMethods(new OpenGate(), server).get("/etcdserverpb.KV/Put") as UnaryMethod).handle(call, put);
     assert.deepEqual(proposed, expected);
     const isRaised = expected[0] === RequestField.Alarm;
-    assert.deepEqual(logged, isRaised ? ["message exceeded backend quota; raising alarm"] : []);
+    const lines = [
+      "message exceeded backend quota; raising alarm",
+      "the quota guard is off, so all writes are refused",
+    ];
+    assert.deepEqual(logged, isRaised ? lines : []);
     await new Promise((resolve) => setImmediate(resolve));
     assert.equal(call.error?.message, isRaised ? "etcdserver: mvcc: database space exceeded" : undefined);
   }
