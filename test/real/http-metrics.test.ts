@@ -30,7 +30,9 @@ test("ours shows the families of a real etcd, and no others but those of its dis
     await load(ours.clientUrl, join(folder.path, "ours.db"));
     const theirs = families((await http1(`http://${real.endpoint}/metrics`)).body, "go_");
     const mine = families((await http1(`${ours.clientUrl}/metrics`)).body, "nodejs_");
-    const shared = [...mine.keys()].filter((name) => !/^etcd_ts_(disk|kubernetes|maintenance|quota|resource)_/.test(name));
+    const shared = [...mine.keys()].filter(
+      (name) => !/^etcd_ts_(disk|kubernetes|maintenance|quota|resource)_/.test(name),
+    );
     assert.deepEqual(shared.sort(), [...theirs.keys()].sort());
     for (const [name, family] of theirs) assert.deepEqual(mine.get(name), family, name);
     assert.ok(theirs.size > 95, `${theirs.size} families`);
