@@ -124,7 +124,7 @@ async function runPlan(plan: Plan): Promise<void> {
     for (let elapsedMs = 0; !isSettled(elapsedMs); elapsedMs = performance.now() - beginMs) {
       assert.ok(
         elapsedMs < HEAL_MS,
-        `only ${[...served]} serve: ${members.map((each) => cluster.log(each).slice(-1500))}`,
+        `only ${[...served].join()} serve: ${members.map((each) => cluster.log(each).slice(-1500)).join("\n")}`,
       );
       for (const member of members) {
         if (member.unexpectedEnd !== undefined) exited.add(member.at);
