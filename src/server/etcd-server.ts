@@ -28,7 +28,6 @@ import {
   logServing,
   type ReservedPorts,
   requireSeparate,
-  reservePorts,
 } from "./listeners.ts";
 import { type MemberConfig, memberConfig } from "./member-config.ts";
 import type { Outside } from "./member-environment.ts";
@@ -42,6 +41,7 @@ import { type RunningMember, runMember } from "./running-member.ts";
 import { logQuota, warnOfSizes } from "./size-warnings.ts";
 import type { LaunchPlan } from "./start/launch-plan.ts";
 import { type EtcdServer, type Life, MemberLoop } from "./start/member-loop.ts";
+import { limitClientWait, portReserver } from "./starting-ports.ts";
 import { createTransports, type Transports } from "./transports.ts";
 
 export type { EtcdServer };
@@ -63,7 +63,11 @@ export async function startEtcdServer(settings: ServerConfig, machine: Outside):
   const tls = prepareTls(hasData ? { ...settings, discoverySrv: "" } : settings, outside);
   requireSeparate(settings.listenClientUrls, settings.listenClientHttpUrls);
   const rootPassword = readRootPassword(settings.authRootPasswordFile ?? "");
-  const joinPorts = new JoinPorts(settings, outside.clock, () => reservePorts(settings, connectionsMax, logger));
+  const joinPorts = new JoinPorts(
+    settings,
+    outside.clock,
+    portReserver(settings, { hasData, connectionsMax }, outside),
+  );
   await joinPorts.reserved();
   try {
     const config = await configAtStart(settings, hasData, outside);
@@ -169,8 +173,8 @@ class ListeningMember implements Life {
     const { member, corruption, health, isRestarted } = this.running;
     const { client, clientHttp, metricsHttp, peer } = this.#transports;
     const { config, logger } = member;
-    const tls = this.#tls;
-    const options = { reusePort: config.socketReusePort, ports };
+    const [tls, options] = [this.#tls, { reusePort: config.socketReusePort, ports }];
+    if (isRestarted && member.state.cluster.members().length > 1) limitClientWait(config, ports, member);
     if (isRestarted && config.features.InitialCorruptCheck) await corruption.initialCheck();
     this.#peerListening = await listenAll(peer, config.listenPeerUrls, tls.peer, options);
     member.start();

@@ -53,6 +53,35 @@ test("clients connect before there is a quorum, and those that wait are served a
   assert.deepEqual(intact, ["g true", "h true"]);
 });
 
+/** How a request ends: with a status, or with the system's code for a failed connection. */
+const outcomeAt = (url: GoUrl): Promise<number | string> =>
+  fetch(`${url.text}/version`).then(
+    ({ status }) => status,
+    ({ cause }) => (cause.code === "ECONNREFUSED" ? "refused" : "closed"),
+  );
+
+test("a member that restarts without a quorum sends clients away, and still passes a TCP probe", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-starting-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const [a, b, client] = [await freeUrl(), await freeUrl(), await freeUrl()];
+  const initialCluster = `a=${a.text},b=${b.text}`;
+  const quick = { heartbeatIntervalMs: 20, electionTimeoutMs: 200 };
+  const start = (name: string, config: PartialServerConfig) =>
+    startEtcd({ name, dataDir: join(folder, name), config: { initialCluster, ...quick, ...config } });
+  const first = { ...peerAt(a), listenClientUrls: [client] };
+  for (const member of await Promise.all([start("a", first), start("b", peerAt(b))])) await member.close();
+
+  // Like the founder of a cluster that has grown, it knows of the other member only from its data.
+  const starting = start("a", { ...first, initialCluster: `a=${a.text}` });
+  await until(() => accepts(client));
+  assert.deepEqual([await outcomeAt(client), await outcomeAt(client)], ["closed", "closed"]);
+  assert.ok(await accepts(client));
+
+  await using _second = await start("b", peerAt(b));
+  await using _first = await starting;
+  assert.equal(await outcomeAt(client), 200);
+});
+
 test("a failed start frees its ports", async () => {
   const [peer, client] = [await freeUrl(), await freeUrl()];
   const config = { ...peerAt(peer), listenClientUrls: [client], initialCluster: `other=${peer.text}` };

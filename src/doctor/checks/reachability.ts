@@ -30,7 +30,9 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
     else yield { ...silentMember(survey, member, member.endpoint, etcdctl), memberId: member.id };
   }
   // A member serves no client before it has had a quorum.
-  const firstHung = responding(survey).length === 0 ? survey.endpoints.find(isHung) : undefined;
+  const mayBeStarting = (each: EndpointSurvey): boolean =>
+    isHung(each) || each.connectionFailure?.behaviour === "drops";
+  const firstHung = responding(survey).length === 0 ? survey.endpoints.find(mayBeStarting) : undefined;
   for (const endpoint of survey.endpoints) {
     if (survey.members.some((member) => member.endpoint === endpoint)) continue;
     const { state } = endpoint;

@@ -35,7 +35,8 @@ export const CLIENT_HOP: Hop = {
   useTls: "For TLS, use https:// in --endpoints, with --cacert, --cert and --key.",
   usePlain: "Try http:// in --endpoints.",
   dropCauses:
-    'The member may have reached its limit on open files: it then logs "too many open connections" with the client that ' +
+    "The member may still be starting, which needs a quorum: read its log, and start stopped members. " +
+    'It may have reached its limit on open files: it then logs "too many open connections" with the client that ' +
     `holds the most. Stop that client, or raise the limit (LimitNOFILE). Or ${NO_BACKEND}.`,
 };
 

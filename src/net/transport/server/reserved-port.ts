@@ -4,6 +4,7 @@
  * left: a probe must not keep a descriptor, and an abandoned request should not run later.
  */
 import { createServer, type Server, type Socket } from "node:net";
+import type { Clock, Timer } from "../../../io/clock.ts";
 
 /** A waiting connection is no longer read once it has sent this much. */
 const BUFFERED_BYTES_MAX = 16 * 1024;
@@ -20,9 +21,11 @@ export class ReservedPort {
   readonly server: Server;
   /** Each waiting socket, with the function that puts its bytes back. */
   readonly #waiting: Map<Socket, () => void>;
+  #waitLimit: Timer | undefined;
 
   constructor({ connectionsMax, mayWait }: WaitingRules) {
     this.#waiting = new Map();
+    this.#waitLimit = undefined;
     this.server = createServer({ noDelay: true }, (socket) => this.#hold(socket, mayWait));
     this.server.maxConnections = connectionsMax;
   }
@@ -48,8 +51,17 @@ export class ReservedPort {
     });
   }
 
+  /** After `waitMs`, closes the waiting connections, and each new one until it is served. The first limit counts. */
+  limitWait(clock: Clock, waitMs: number): void {
+    this.#waitLimit ??= clock.setTimer(waitMs, () => {
+      this.server.removeAllListeners("connection").on("connection", (socket) => socket.destroy());
+      for (const socket of this.#waiting.keys()) socket.destroy();
+    });
+  }
+
   /** Passes the waiting connections, and all later ones, to `accept`. The caller takes over the server's errors. */
   serve(accept: (socket: Socket) => void): void {
+    this.#waitLimit?.cancel();
     this.server.removeAllListeners("error").removeAllListeners("connection").on("connection", accept);
     for (const [socket, release] of this.#waiting) {
       if (socket.destroyed) continue;
@@ -62,6 +74,7 @@ export class ReservedPort {
 
   /** Stops listening, and closes the connections that still wait. */
   close(): void {
+    this.#waitLimit?.cancel();
     this.server.close();
     for (const socket of this.#waiting.keys()) socket.destroy();
   }
