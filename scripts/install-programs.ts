@@ -9,6 +9,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import {
+  APPLICATION_GROUPS,
   CLUSTER_GROUPS,
   exposePrograms,
   findProgram,
@@ -111,7 +112,7 @@ async function installInTurn(names: readonly string[]): Promise<void> {
   }
 }
 
-const defaults = Object.keys(PROGRAMS).filter((name) => !CLUSTER_GROUPS.includes(name));
+const defaults = Object.keys(PROGRAMS).filter((name) => ![...CLUSTER_GROUPS, ...APPLICATION_GROUPS].includes(name));
 const wanted = process.argv.length > 2 ? process.argv.slice(2) : defaults;
 const unknown = wanted.find((name) => !Object.hasOwn(PROGRAMS, name));
 if (unknown !== undefined) {

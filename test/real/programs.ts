@@ -147,10 +147,14 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
   "node-26": { from: "npm", folder: cache("nodes/26"), packages: [`${NODE_PACKAGE}@26.15.1`] },
   etcd3: { from: "npm", folder: cache("etcd3"), packages: ["etcd3@1.1.2"] },
   python: { from: "pypi", folder: cache("python"), packages: ["aetcd==1.0.0", "etcd3gw==2.8.0"] },
+  applications: { from: "conda-forge", folder: cache("applications"), packages: ["postgresql=18.6", "nginx=1.30.0"] },
+  patroni: { from: "pypi", folder: cache("patroni"), packages: ["patroni[etcd3]==4.1.5", "psycopg[binary]==3.2.10"] },
 };
 
 /** Only `npm run test:cluster` needs these groups, so they are installed only when named. */
 export const CLUSTER_GROUPS: readonly string[] = ["containers", "containerd", "coredns", "kubernetes-1.34.0"];
+/** Likewise for `npm run test:applications`. */
+export const APPLICATION_GROUPS: readonly string[] = ["applications", "patroni"];
 
 /** Sets the variables through which this process and its children find the programs. */
 export function exposePrograms(): void {
