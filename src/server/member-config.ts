@@ -97,3 +97,8 @@ export function requestTimeoutMs(config: Pick<MemberConfig, "electionTicks" | "h
 export function minLeaseTtlSeconds(config: Pick<MemberConfig, "electionTicks" | "heartbeatIntervalMs">): number {
   return Math.ceil((Math.floor((3 * config.electionTicks) / 2) * config.heartbeatIntervalMs) / 1000);
 }
+
+/** How long a member without data waits for the other initial members to respond. */
+export function firstStartTimeoutMs(config: MemberConfig): number {
+  return config.electionTicks * config.heartbeatIntervalMs + 1000;
+}

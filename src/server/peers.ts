@@ -1,11 +1,10 @@
 /** A member's place among its peers: the network that carries raft, and what it asks them before it begins or joins a cluster. */
 import { isIP } from "node:net";
-import { idHex } from "../base/bytes.ts";
 import { type GoUrl, urlTexts } from "../base/go/go-url.ts";
 import type { Clock } from "../io/clock.ts";
 import type { Logger } from "../io/logger.ts";
 import type { PeerDialer } from "../net/peer/dialer.ts";
-import { findBootstrappedId, joinExistingCluster } from "../net/peer/join-cluster.ts";
+import { joinExistingCluster } from "../net/peer/join-cluster.ts";
 import { NodeDialer, type NodeDialerOptions } from "../net/peer/node-dialer.ts";
 import { PeerNetwork } from "../net/peer/peer-network.ts";
 import { PeerRequests } from "../net/peer/peer-requests.ts";
@@ -47,7 +46,7 @@ export function createPeers(options: {
     network: {
       requests,
       verifyFirstStart: async (planned) => {
-        await verifyFirstStart(planned, requests);
+        await verifyFirstStart(planned);
         return discoverMembers(planned, options);
       },
       joinExisting: async (planned) => {
@@ -65,24 +64,14 @@ export function createPeers(options: {
   };
 }
 
-/**
- * Checks a member without data against its configuration, and that a new cluster does not know it already. Throws BootstrapError.
- */
-async function verifyFirstStart(config: MemberConfig, requests: PeerRequests): Promise<void> {
+/** Checks a member without data against its configuration. Throws BootstrapError. */
+async function verifyFirstStart(config: MemberConfig): Promise<void> {
   const { initialCluster, initialClusterState } = config;
   const isNew = initialClusterState === "new";
   const refusal = isNew
     ? await bootstrapRefusal(config, initialCluster, resolveHost)
     : joinRefusal(config, initialCluster);
   if (refusal !== undefined) throw new BootstrapError(refusal);
-  if (!isNew || initialCluster.size <= 1) return;
-  const known = await findBootstrappedId(requests, config, firstStartTimeoutMs(config));
-  // By its ID: that is what `etcdctl member remove` wants next.
-  if (known !== undefined) throw new BootstrapError(`member ${idHex(known)} has already been bootstrapped`);
-}
-
-export function firstStartTimeoutMs(config: MemberConfig): number {
-  return config.electionTicks * config.heartbeatIntervalMs + 1000;
 }
 
 export function peerDialer(

@@ -106,8 +106,9 @@ class SimulatedPeers implements PeerTransport, Listener {
     return node?.running === undefined || node.running.member.memberId === id ? node : undefined;
   }
 
-  /** A member that was removed is told so. */
+  /** A member of another cluster is refused. One that was removed is told so. */
   #isAdmittedBy(target: SimulatedNode, running: RunningMember): boolean {
+    if (running.member.clusterId !== this.#member.clusterId) return false;
     if (running.member.state.cluster.isRemoved(this.#member.memberId)) {
       this.#network.carry(target.name, this.#node.name, 0, () => {
         if (this.#isUp) this.#node.removedByPeers();

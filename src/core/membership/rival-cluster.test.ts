@@ -1,14 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { PeerState } from "./bootstrap-step.ts";
 import { createMember } from "./member.ts";
-import { findRival } from "./rival-cluster.ts";
+import { findRival, foundersOf } from "./rival-cluster.ts";
 
 /** Each letter is a member's URL, and a capital one a learner's. */
 function rivalOf(clusterId: bigint, listed: string, responding: string) {
   const members = listed
     .split("")
     .map((url, i) => createMember({ id: BigInt(i), peerURLs: [url], isLearner: url < "a" }));
-  return findRival(1n, new Map(responding.split("").map((url) => [url, { clusterId, members }])))?.clusterId;
+  return findRival(1n, new Map(responding.split("").map((url) => [url, { kind: "member", clusterId, members }])))
+    ?.clusterId;
 }
 
 test("another cluster is a rival only if a majority of its voters responds", () => {
@@ -19,4 +21,25 @@ test("another cluster is a rival only if a majority of its voters responds", () 
   assert.equal(rivalOf(2n, "abC", "aC"), undefined);
   assert.equal(rivalOf(2n, "", "a"), undefined);
   assert.equal(rivalOf(1n, "abc", "ab"), undefined);
+});
+
+test("foundersOf() tells a cluster that has run, with or without this member, from a rival and from a stray member", () => {
+  const running = (clusterId: bigint, ids: bigint[], started: bigint[]): PeerState => ({
+    kind: "member",
+    clusterId,
+    members: ids.map((id) => createMember({ id, peerURLs: [`${id}`], clientURLs: started.includes(id) ? ["c"] : [] })),
+  });
+  const waiting = (configuration: string): PeerState => ({
+    kind: "empty",
+    status: { name: "b", instance: "1", configuration, proposal: undefined },
+  });
+  const find = (state: PeerState) => foundersOf({ clusterId: 1n, memberId: 7n }, new Map([["8", state]]));
+  assert.equal(find({ kind: "silent", reason: "" }), "none");
+  assert.equal(find(running(1n, [7n, 8n, 9n], [])), "none");
+  assert.equal(find(running(1n, [7n, 8n, 9n], [8n, 9n])), "running");
+  assert.equal(find(running(1n, [7n, 8n, 9n], [7n])), "known");
+  assert.equal(find(running(2n, [8n], [8n])), "rival");
+  assert.equal(find(running(2n, [6n, 8n, 9n], [8n])), "none");
+  assert.equal(find(waiting("restored 5")), "rival");
+  assert.equal(find(waiting("")), "none");
 });

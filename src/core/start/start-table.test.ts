@@ -46,6 +46,7 @@ function boldness({ action }: Outcome, { log }: Situation): number {
     restore: 3,
     force: 3,
     restart: 3,
+    adopt: 3,
     "catch-up": 2,
     refuse: 0,
   };
@@ -71,12 +72,21 @@ test("every combination of findings, flags and answers has a row, keeps the rule
       }
       if (action === "restart" || action === "catch-up" || action === "repair") {
         holds("a short log is used only by force", log !== "short" && !force);
-        holds("only its own data is used", origin !== "foreign" && origin !== "earlier" && situation.known !== true);
+        holds(
+          "only its own data is used",
+          origin !== "foreign" && origin !== "earlier" && situation.siblings !== "known",
+        );
         holds("a removed member stays out", standing === "member" || standing === "alone");
       }
       if (action === "restart") holds("a log in doubt has no vote", log === "whole" && situation.outrun !== true);
       if (action === "found" || action === "restore") holds("no cluster is founded where one has run", log === "none");
-      if (action === "found") holds("no rival is founded", situation.dialed !== true && situation.archived !== true);
+      if (action === "found") {
+        const { dialed, archived, founders, state } = situation;
+        holds("no rival is founded", dialed !== true && (archived !== true || founders !== "none"));
+        if (state === "new") holds("the others are asked", founders === "none" || founders === "running");
+      }
+      if (action === "force") holds("force leaves no archived write behind", situation.outrun === false);
+      if (action === "adopt") holds("only an unused restore takes another ID", origin === "restored" && !force);
       if (action === "join") holds("only an empty member joins", isEmpty);
       if (action === "force") holds("force spares a running majority", force && situation.quorum !== true);
       if (action === "repair") holds("a repair needs a copy", repairs === "on" && situation.copy === true);

@@ -27,8 +27,10 @@ export const QUESTIONS = {
   dialed: [false, true],
   /** Has it joined its cluster, or have all initial members agreed on an empty or a restored one? */
   search: ["joined", "empty", "backup"],
-  /** Does the archive hold a backup of a cluster that is not running? */
+  /** Does the archive hold a backup? */
   archived: [false, true],
+  /** Do the other initial members have no cluster, this one, this one with this member already run, or another one? */
+  founders: ["none", "running", "known", "rival"],
   /** Does a quorum of the other voters run, and list this member at its peer URLs? */
   quorum: [false, true],
   /** Does a quorum without this member hold a place for it? */
@@ -39,8 +41,8 @@ export const QUESTIONS = {
   covered: [false, true],
   /** Is there an intact database that this log continues, and space for it? */
   copy: [false, true],
-  /** Do the peers know this member from an earlier run? */
-  known: [false, true],
+  /** Do the other restored members have its cluster ID, have another one, or know this member from an earlier run? */
+  siblings: ["agreed", "other", "known"],
 } as const;
 
 type OneOf<Values extends Record<string, readonly unknown[]>> = {
@@ -55,7 +57,16 @@ export type Situation = Findings & Flags & Partial<Answers>;
 /** These run the member. `catch-up` does so without a vote, until it has caught up with a leader. */
 export type Launch = "found" | "join" | "restart" | "catch-up" | "force";
 /** These change the files, or what is known of them. A new survey follows. */
-export type Change = "resume" | "discard" | "remember" | "restore" | "distrust" | "repair" | "rejoin" | "abandon";
+export type Change =
+  | "resume"
+  | "discard"
+  | "remember"
+  | "restore"
+  | "adopt"
+  | "distrust"
+  | "repair"
+  | "rejoin"
+  | "abandon";
 
 export type Decision =
   | { readonly action: Launch | Change | "refuse"; readonly reason: string }
@@ -86,10 +97,13 @@ export const ROWS: readonly Row[] = [
   [{ log: EMPTY, state: "search", search: "joined" }, "join", "the data directory is empty"],
   [{ log: "erased" }, "refuse", "it has run here, and its data is lost"],
   [{ log: "none", state: "search", search: "backup" }, "restore", "every initial member is empty, and there is a backup"],
-  [{ log: "none", state: ["new", "lone"], guarded: true, archived: true }, "refuse", "it is empty, but there is a backup"],
+  [{ log: "none", state: ["new", "lone"], guarded: true, archived: true, founders: "none" }, "refuse", "it is empty, but there is a backup"],
+  [{ log: "none", state: "new", founders: "known" }, "refuse", "it is empty, but has already run in its cluster"],
+  [{ log: "none", state: "new", founders: "rival" }, "refuse", "it is empty, and other initial members were restored or run another cluster"],
   [{ log: "none" }, "found", "the data directory is empty"],
   // The operator has chosen this member's data, whatever it lacks.
   [{ force: true, standing: "member", quorum: true }, "refuse", "the other members have a quorum, and it would remove them"],
+  [{ force: true, log: READABLE, database: OPENS, outrun: true }, "refuse", "its backup has later entries"],
   [{ force: true, log: READABLE, database: OPENS }, "force", "--force-new-cluster is set"],
   [{ force: true }, "refuse", "--force-new-cluster needs intact files"],
   // The data is no longer this member's.
@@ -109,7 +123,8 @@ export const ROWS: readonly Row[] = [
   [{ log: LOST }, "refuse", "a restore would lose data"],
   // The WAL is usable, and the member keeps its ID.
   [{ origin: "earlier" }, "refuse", "its database is from before an earlier start: somebody may have copied it there"],
-  [{ origin: "restored", standing: "member", known: true }, "refuse", "it was restored alone, and its peers have other data"],
+  [{ origin: "restored", standing: "member", siblings: "known" }, "refuse", "it was restored alone, and its peers have other data"],
+  [{ origin: "restored", standing: "member", log: "whole", database: "intact", siblings: "other" }, "adopt", "the others have restored the same state under another cluster ID"],
   [{ database: ["damaged", "missing"], repairs: "on", copy: true }, "repair", "there is an intact copy"],
   [{ database: ["damaged", "unfinished"], repairs: "off" }, "refuse", "--auto-maintenance is off"],
   [{ database: ["damaged", "unfinished"], repairs: "spent" }, "refuse", "the day's repairs are used up"],
@@ -148,6 +163,8 @@ function assertSafe(action: Row[1], { log, database, origin, standing, place, co
     assert(OPENS.includes(database), "no member runs on a damaged database");
   if (action === "repair")
     assert((log === "whole" || log === "doubtful") && origin !== "foreign", "a repair hides no other fault");
+  if (action === "adopt")
+    assert(origin === "restored" && log === "whole", "a member that has voted keeps its cluster ID");
   if (action === "rejoin") assert(place === "held" || standing === "readmitted", "a quorum has all that is given up");
   if (action === "abandon") assert(covered === true, "the backup has all that is given up");
 }

@@ -13,8 +13,8 @@ const VERBS: Partial<Record<Decision["action"], string>> = {
 /** With the default flags of the program `etcd`. */
 export function describeStart(findings: Findings, repairs: Flags["repairs"]): string {
   const flags = { state: "new", force: false, repairs, replaces: false, restores: false, guarded: false } as const;
-  // A repair is what an operator wants to know of; the only other question concerns a restore that has gone wrong.
-  const situation: Situation = { ...findings, ...flags, known: false };
+  // A repair is what an operator wants to know of; the other questions concern a first start.
+  const situation: Situation = { ...findings, ...flags, siblings: "agreed", founders: "none" };
   const text = (answers: Partial<Situation>): string => {
     const decision = decide({ ...situation, ...answers });
     if (decision.action !== "wait") return `${VERBS[decision.action] ?? decision.action} (${decision.reason})`;

@@ -1,6 +1,6 @@
 /**
- * What a member asks of its peers before it starts for the first time: who is in the running cluster that it joins, and whether versions fit; or, in
- * a new cluster, whether the others have seen it before (etcd server/etcdserver/bootstrap.go, cluster_util.go).
+ * What a member asks of its peers before it starts for the first time: who is in the running cluster that it joins, and whether versions fit
+ * (etcd server/etcdserver/bootstrap.go, cluster_util.go).
  */
 import { parseGoUrl } from "../../base/go/go-url.ts";
 import { assignIds, learnersRefusal, staticMembers } from "../../core/membership/bootstrap-members.ts";
@@ -74,33 +74,6 @@ async function matched(
   const reason = learnersRefusal(existing.members, maxLearners);
   if (reason !== undefined) return { ok: false, reason };
   return { ok: true, clusterId: existing.clusterId, members: assigned.members, localId: self.id };
-}
-
-/** The ID of this member when those that answer know it as started: it must not start as new again. */
-export async function findBootstrappedId(
-  requests: PeerRequests,
-  options: Omit<JoinOptions, "resolve">,
-  timeoutMs: number,
-): Promise<bigint | undefined> {
-  const local = staticMembers(options.initialCluster, options.initialClusterToken);
-  if (!local.ok) return undefined;
-  const self = local.members.find((member) => member.name === options.name);
-  const others = otherUrls(options);
-  if (self === undefined || others.length === 0) return undefined;
-  const running = await requests.cluster(others, { timeoutMs, mayBeAbsent: true });
-  return running?.members.find((member) => member.id === self.id && member.clientURLs.length > 0)?.id;
-}
-
-/** Whether a peer runs the cluster that the initial members found, and that cluster has had a quorum. */
-export async function isClusterRunning(
-  requests: PeerRequests,
-  options: Omit<JoinOptions, "resolve">,
-  timeoutMs: number,
-): Promise<boolean> {
-  const planned = staticMembers(options.initialCluster, options.initialClusterToken);
-  const running = await requests.cluster(otherUrls(options), { timeoutMs, mayBeAbsent: true });
-  if (!planned.ok || running?.clusterId !== planned.clusterId) return false;
-  return running.members.some(({ clientURLs }) => clientURLs.length > 0);
 }
 
 export async function isCompatible(

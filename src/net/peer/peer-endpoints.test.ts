@@ -8,12 +8,11 @@ import { freshSeed } from "../../../test/support/seed.ts";
 import { until } from "../../../test/support/until.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { MessageStreamEncoder } from "../../codec/raft-stream/message-stream.ts";
-import { staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { createMember } from "../../core/membership/member.ts";
 import { Message, MessageType, Snapshot } from "../../core/raft/types.ts";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
-import { findBootstrappedId, joinExistingCluster } from "./join-cluster.ts";
+import { joinExistingCluster } from "./join-cluster.ts";
 import { PeerRequests } from "./peer-requests.ts";
 
 let node: PeerNode;
@@ -382,26 +381,6 @@ test("a member that joins takes the IDs of the running cluster, and is refused w
   assert.deepEqual(unequal, { ok: false, reason: "error validating peerURLs: member count is unequal" });
   const alone = await joinExistingCluster(requests(), { ...options, initialCluster: new Map([["b", [own]]]) });
   assert.ok(!alone.ok && alone.reason.startsWith("cannot fetch cluster info from peer urls"));
-  assert.equal(await findBootstrappedId(requests(), options, 1000), undefined);
-  const local = staticMembers(options.initialCluster, options.initialClusterToken);
-  assert.ok(local.ok);
-  const { id } = local.members.find((member) => member.name === "b")!;
-  node.server.clusterMembers = [createMember({ id, peerURLs: [own] })];
-  assert.equal(await findBootstrappedId(requests(), options, 1000), undefined, "it is known, but has never run");
-  node.server.clusterMembers = [createMember({ id, peerURLs: [own], clientURLs: ["http://127.0.0.1:1"] })];
-  assert.equal(await findBootstrappedId(requests(), options, 1000), id);
-});
-
-test("the first member of a new cluster does not complain that the others are not there yet", async () => {
-  const warnings: string[] = [];
-  const logger = { ...SILENT_LOGGER, warn: (message: string) => warnings.push(message) };
-  const initialCluster = new Map([
-    ["a", ["http://127.0.0.1:9"]],
-    ["b", ["http://127.0.0.1:7"]],
-  ]);
-  const options = { name: "b", initialCluster, initialClusterToken: "t", maxLearners: 1 };
-  assert.equal(await findBootstrappedId(requests(logger), options, 1000), undefined);
-  assert.deepEqual(warnings, []);
 });
 
 test("broken requests on the peer port are refused or cut off, and cost nothing afterwards (seeded)", async () => {

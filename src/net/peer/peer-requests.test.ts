@@ -24,7 +24,6 @@ test("a peer that is stopping is logged with its refusal, not as one whose answe
   assert.equal(await requests.versions([node.url]), undefined);
   assert.equal(await requests.downgradeEnabled([node.url]), undefined);
   assert.equal(await requests.cluster([node.url]), undefined);
-  assert.equal(await requests.cluster([node.url], { mayBeAbsent: true }), undefined);
   assert.deepEqual(warnings, [
     ["failed to reach the peer URL", "status 503: stopped"],
     ["failed to reach the peer URL", "status 503: stopped"],

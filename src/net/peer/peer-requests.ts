@@ -67,18 +67,11 @@ export class PeerRequests {
     this.#urls = new UrlOrder(options.isStreaming ?? (() => false));
   }
 
-  /**
-   * The members of a running cluster, from the first URL that tells. Undefined when none does, or when it knows of no members. `mayBeAbsent`: nobody
-   * needs to hear that there is none.
-   */
-  async cluster(
-    urls: readonly string[],
-    options: { readonly timeoutMs?: number; readonly mayBeAbsent?: boolean } = {},
-  ): Promise<FetchedCluster | undefined> {
+  /** The members of a running cluster, from the first URL that tells. Undefined when none does, or when it knows of no members. */
+  async cluster(urls: readonly string[]): Promise<FetchedCluster | undefined> {
     for (const url of urls) {
       const address = `${url}/members`;
-      const complaint = options.mayBeAbsent === true ? undefined : "failed to get cluster response";
-      const answer = await this.#get(address, complaint, options.timeoutMs ?? JOIN_TIMEOUT_MS);
+      const answer = await this.#get(address, "failed to get cluster response", JOIN_TIMEOUT_MS);
       if (answer === undefined) continue;
       const members = parseMembers(utf8Text(answer.body));
       if (members === undefined) {

@@ -9,10 +9,9 @@ import type { JoinEnvironment } from "../join/join-environment.ts";
 import type { MemberConfig } from "../member-config.ts";
 
 /** Undefined if a cluster may be founded. Nothing is created, so the printed restore finds the data directory vacant. */
-export async function emptyStartRefusal({ config, peers }: JoinEnvironment): Promise<string | undefined> {
+export async function emptyStartRefusal({ config }: JoinEnvironment): Promise<string | undefined> {
   const advice = await restoreAdvice(config);
-  // The other founders may have shipped a base before this one started.
-  if (advice === undefined || (await peers.isClusterRunning?.())) return undefined;
+  if (advice === undefined) return undefined;
   return (
     `${config.dataDir} has no data, but --backup-url holds a backup, and --backup-refuse-empty-start is set. ` +
     "Check that the volume is mounted. To start an empty cluster, use another --backup-url or switch that flag off. " +

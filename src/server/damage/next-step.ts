@@ -84,6 +84,11 @@ export async function foreignDatabaseStep(config: Settings, fileSystem: FileSyst
   );
 }
 
+/** For a member whose files are usable, and whose backup has more. */
+export function recoveryStep(config: Settings): string {
+  return `run ${inlineCommand(rebuildCommand("recover", config))}, and ${startOnRebuilt(config)}`;
+}
+
 const renewed = (path: string): string => `${path.replace(/\/+$/, "")}.new`;
 
 function startOnRebuilt({ walDir }: Settings): string {

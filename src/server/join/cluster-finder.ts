@@ -12,6 +12,7 @@ import { type Candidate, recognize } from "../../core/membership/cluster-recogni
 import { parseUrls } from "../../core/membership/member-urls.ts";
 import type { RejoinRecord } from "../../core/start/markers.ts";
 import { markerPath } from "../../storage/marker-file.ts";
+import { probeAll } from "../repair/peer-search.ts";
 import { type JoinEnvironment, otherPeerUrls, voterEndpoints } from "./join-environment.ts";
 import { asidePath } from "./set-aside.ts";
 
@@ -49,10 +50,10 @@ export class ClusterFinder {
 
   /** `plannedId`: of the new cluster that this member has agreed to. */
   async find(plannedId: bigint | undefined): Promise<Finding> {
-    const { config, peers } = this.#environment;
+    const { config } = this.#environment;
     const others = [...config.initialCluster].filter(([name]) => name !== config.name);
     const urls = new Set([...others.flatMap(([, listed]) => listed), ...this.#unlistedUrls()]);
-    const states = new Map(await Promise.all([...urls].map(async (url) => [url, await peers.probe(url)] as const)));
+    const states = await probeAll(this.#environment, urls);
     const seeker = {
       name: config.name,
       peerUrls: urlTexts(config.advertisePeerUrls),

@@ -10,7 +10,7 @@ import { proposalFromJson } from "../../core/start/markers.ts";
 import type { Clock } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { DialError, type PeerDialer } from "../../net/peer/dialer.ts";
-import { isClusterRunning, isCompatible } from "../../net/peer/join-cluster.ts";
+import { isCompatible } from "../../net/peer/join-cluster.ts";
 import { TOKEN_CLAIM_HEADER } from "../../net/peer/member-handler.ts";
 import { senderOf } from "../../net/peer/peer-headers.ts";
 import { PeerRequests } from "../../net/peer/peer-requests.ts";
@@ -21,7 +21,7 @@ import type { ServerTls } from "../../tls/server-tls.ts";
 import { listenAll } from "../listeners.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { Outside } from "../member-environment.ts";
-import { firstStartTimeoutMs, peerDialer } from "../peers.ts";
+import { peerDialer } from "../peers.ts";
 import type { EmptyMember, JoinPeers } from "./join-environment.ts";
 
 const PROBE_TIMEOUT_MS = 3000;
@@ -44,8 +44,6 @@ export function httpJoinPeers(config: MemberConfig, outside: Outside, tls: Serve
   return {
     probe: (url) => dialing((dialer) => probe(dialer, clock, url)),
     isCompatible: (members) => dialing((dialer) => isCompatible(requestsBy(dialer), members, 0n)),
-    isClusterRunning: () =>
-      dialing((dialer) => isClusterRunning(requestsBy(dialer), config, firstStartTimeoutMs(config))),
     async listen(member) {
       const peer = new Transport({ clock, logger, http: (exchange) => servePeer(exchange, member) });
       const health = new Transport({ clock, logger, http: serveHealth });

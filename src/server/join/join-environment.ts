@@ -32,8 +32,6 @@ export interface JoinPeers {
   probe(peerUrl: string): Promise<PeerState>;
   /** Whether this release can run beside these members. */
   isCompatible(members: readonly Member[]): Promise<boolean>;
-  /** Whether other initial members already run the cluster that this configuration founds. */
-  isClusterRunning?(): Promise<boolean>;
 }
 
 export interface JoinArchive {

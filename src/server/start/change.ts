@@ -11,8 +11,8 @@ import { readmit } from "../join/readmission.ts";
 import { finishSettingAside, setDataAside } from "../join/set-aside.ts";
 import { installStaged, setDatabaseAside } from "../repair/database-files.ts";
 import { whileListening } from "../repair/peer-search.ts";
-
 import type { Inquiry, Memory } from "./inquiry.ts";
+import { adoptClusterId } from "./restored-start.ts";
 
 export interface Repaired {
   readonly method: RepairMethod;
@@ -49,6 +49,9 @@ export async function change(
       // Probes must find the process alive meanwhile.
       await whileListening(environment, () => restoreFirstState(environment, search.proposal));
       return { memory: { actions: ["restore"] } };
+    case "adopt":
+      await adoptClusterId(environment, survey, identity.clusterId);
+      return { memory: {} };
     case "distrust":
       return { memory: { ...memory, damage: { part: "wal", text: inquiry.obstacle! } } };
     case "repair": {

@@ -2,9 +2,11 @@
 import { parseOrigin } from "../../backup/lineage/origin.ts";
 import type { Survey } from "../../backup/survey/survey.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
+import { staticMembers } from "../../core/membership/bootstrap-members.ts";
 import type { Member } from "../../core/membership/member.ts";
 import { quorumOf } from "../../core/membership/reconfig-check.ts";
 import { placeHolder } from "../../core/membership/rejoin-safety.ts";
+import { foundersOf } from "../../core/membership/rival-cluster.ts";
 import type { Assessment, Observed } from "../../core/start/findings.ts";
 import type { Answers, Question } from "../../core/start/start-table.ts";
 import { sleep } from "../../io/clock.ts";
@@ -15,16 +17,22 @@ import { otherPeerUrls } from "../join/join-environment.ts";
 import { findOldCluster } from "../join/lone-founder.ts";
 import { awaitPlace, placeOf } from "../join/rejoin.ts";
 import type { FormerIdentity } from "../join/set-aside.ts";
+import { firstStartTimeoutMs } from "../member-config.ts";
 import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
 import { findReplacement, type Replacement } from "../repair/database-repair.ts";
-import { memberLists, PEER_PATIENCE_MS, PEER_RETRY_MS, whileListening } from "../repair/peer-search.ts";
+import {
+  memberLists,
+  PEER_PATIENCE_MS,
+  PEER_RETRY_MS,
+  probeAll,
+  probeMembers,
+  whileListening,
+} from "../repair/peer-search.ts";
 import { type RepairEnvironment, RepairRefusal } from "../repair/repair-environment.ts";
+import { awaitRestoredPeers } from "./restored-start.ts";
 
 /** Members dial a missing peer every 100 ms, so those that the files do not name show themselves within this time. */
 const ALONE_PATIENCE_MS = 2000;
-/** For peers that start at the same moment. Restored ones do not respond yet, so each waits this long, once. */
-const RESTORED_PATIENCE_MS = 2000;
-const RESTORED_RETRY_MS = 100;
 
 /** The member's ports. While they are reserved, connections wait there. */
 export interface StartPorts {
@@ -84,12 +92,13 @@ export class Inquiry {
       dialed: () => this.#isDialed(),
       search: () => this.#search(),
       archived: async () => this.#obstructs(await emptyStartRefusal(this.round.environment)),
+      founders: () => this.#founders(),
       quorum: () => this.#hasQuorum(),
       place: () => this.#place(),
       outrun: () => this.#isOutrun(),
       covered: () => this.#isCovered(),
       copy: () => this.#hasCopy(),
-      known: () => this.#isKnown(),
+      siblings: () => this.#siblings(),
     };
     Object.assign(this.answers, { [question]: await ways[question]() });
   }
@@ -115,43 +124,42 @@ export class Inquiry {
     return this.search.proposal.restorePoint === "" ? "empty" : "backup";
   }
 
-  /** This member's entry in the list of each other voter of its cluster that responds. */
-  async #seenByPeers(): Promise<(Member | undefined)[]> {
-    const { config, peers } = this.round.environment;
-    const { clusterId, memberId, members } = this.identity;
-    const voters = members.filter(({ id, isLearner }) => id !== memberId && !isLearner);
-    const states = await Promise.all(
-      voters.map(async (voter) => {
-        const all = await Promise.all(otherPeerUrls([voter], config).map((url) => peers.probe(url)));
-        return all.find((state) => state.kind === "member" && state.clusterId === clusterId);
-      }),
-    );
-    return states.flatMap((state) =>
-      state?.kind === "member" ? [state.members.find(({ id }) => id === memberId)] : [],
-    );
+  async #founders(): Promise<Answers["founders"]> {
+    const { environment } = this.round;
+    const { config } = environment;
+    const planned = staticMembers(config.initialCluster, config.initialClusterToken);
+    const own = planned.ok ? planned.members.find(({ name }) => name === config.name) : undefined;
+    // The launch says what is wrong with these flags.
+    if (!planned.ok || own === undefined) return "none";
+    this.identity = { ...planned, memberId: own.id };
+    const urls = planned.members.flatMap((member) => (member === own ? [] : member.peerURLs));
+    return foundersOf(this.identity, await probeAll(environment, urls, firstStartTimeoutMs(config)));
   }
 
   /** A copy of the data at another address is no danger to the cluster that it was taken from. */
   async #hasQuorum(): Promise<boolean> {
-    const own = urlTexts(this.round.environment.config.advertisePeerUrls);
-    const dialing = (await this.#seenByPeers()).filter((entry) => entry?.peerURLs.some((url) => own.includes(url)));
-    return dialing.length >= quorumOf(this.identity.members.filter(({ isLearner }) => !isLearner).length);
+    const { environment } = this.round;
+    const { clusterId, memberId, members } = this.identity;
+    const own = urlTexts(environment.config.advertisePeerUrls);
+    const isOwn = ({ id, peerURLs }: Member): boolean => id === memberId && peerURLs.some((url) => own.includes(url));
+    const voters = members.filter(({ isLearner }) => !isLearner);
+    const states = await probeMembers(
+      environment,
+      voters.filter(({ id }) => id !== memberId),
+    );
+    const dialing = [...states.values()].filter(
+      (state) => state.kind === "member" && state.clusterId === clusterId && state.members.some(isOwn),
+    );
+    return dialing.length >= quorumOf(voters.length);
   }
 
-  /** A member has client URLs only once it has run, and a restore removes them. */
-  async #isKnown(): Promise<boolean> {
-    const { clock } = this.round.environment;
-    let isOver = false;
-    const asking = async (): Promise<boolean> => {
-      for (; !isOver; await sleep(clock, RESTORED_RETRY_MS)) {
-        const seen = await this.#seenByPeers();
-        if (seen.length > 0) return seen.some((entry) => entry !== undefined && entry.clientURLs.length > 0);
-      }
-      return false;
-    };
-    const isKnown = await Promise.race([asking(), sleep(clock, RESTORED_PATIENCE_MS).then(() => false)]);
-    isOver = true;
-    return isKnown;
+  async #siblings(): Promise<Answers["siblings"]> {
+    const { environment, ports } = this.round;
+    ports.release();
+    const step = await awaitRestoredPeers(environment, this.identity);
+    if (step.kind !== "adopt") return step.kind === "known" ? "known" : "agreed";
+    this.identity = { ...this.identity, clusterId: step.clusterId };
+    return "other";
   }
 
   async #place(): Promise<Answers["place"]> {
@@ -183,13 +191,13 @@ export class Inquiry {
     });
   }
 
-  /** No leader tells the only member that its volume was rolled back, but its backup does. */
+  /** No leader tells a member that goes on alone what it lacks, but its backup does. */
   async #isOutrun(): Promise<boolean> {
     const { environment, survey } = this.round;
     const { log, dirs, markers } = survey;
     const origin = parseOrigin(markers.origin.value);
     // A learner ships too, and may simply be ahead.
-    if (origin?.kind !== "history" || log.roles.size > 1) return false;
+    if (origin?.kind !== "history" || (log.roles.size > 1 && !environment.config.forceNewCluster)) return false;
     const end = await environment.backup?.endOf(origin.history).catch((error: unknown) => {
       environment.logger.warn("cannot compare the WAL with the backup", { error: String(error) });
       return undefined;

@@ -9,6 +9,7 @@ import type { Situation } from "../../core/start/start-table.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { RESTORE_MARK } from "../../storage/data-dir.ts";
 import { markerPath } from "../../storage/marker-file.ts";
+import { recoveryStep } from "../damage/next-step.ts";
 import { mayReplace } from "../join/join-environment.ts";
 import { mayBeReadmitted, recordRemoval } from "../join/readmission.ts";
 import type { RepairEnvironment } from "../repair/repair-environment.ts";
@@ -33,6 +34,14 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
     );
   if (found.log === "misplaced") return new BootstrapError(found.logProblem);
   if (found.database === "unsupported") return new BootstrapError(found.databaseProblem);
+  if (answers.founders === "known") return new BootstrapError(`${name} has already been bootstrapped`);
+  // DIVERGES: etcd founds a second cluster, which takes writes.
+  if (answers.founders === "rival")
+    return new BootstrapError(
+      `${dirs.root} has no data, but other members of --initial-cluster were restored, or run another cluster, so it founds none. ` +
+        "After a restore, run the line that it has printed for this member. To join them without one, add " +
+        "--join=CLIENT_URL_OF_ANOTHER_MEMBER. To begin an empty cluster, stop them first",
+    );
   if (answers.archived === true) return new BootstrapError(inquiry.obstacle);
   // DIVERGES: in etcd the others exit as removed when they next reach this member.
   if (answers.quorum === true)
@@ -40,13 +49,18 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
       `--force-new-cluster: the other members of the cluster of ${name} are running and have a quorum. ` +
         "Start without that flag to go on with them, or stop them first to give up their data",
     );
-  if (answers.known === true)
+  if (answers.siblings === "known")
     return new BootstrapError(
       `${dirs.root} was restored, but the other members still run with the data from before, and know ${name}. ` +
         "To restore the cluster, stop them and restore them too. To keep their data, give this member " +
         "--join=CLIENT_URL_OF_ANOTHER_MEMBER and --join-replace, and then an empty directory",
     );
   const { forceNewCluster } = environment.config;
+  if (answers.outrun === true && forceNewCluster)
+    return new BootstrapError(
+      `--force-new-cluster would leave acknowledged writes behind: ${inquiry.obstacle}. ` +
+        `To keep them, ${recoveryStep(environment.config)} and without that flag. To give them up, use another --backup-url`,
+    );
   if (found.origin === "foreign" && !forceNewCluster) return new ForeignDatabaseError(found.databaseProblem);
   if (found.standing === "removed" && !forceNewCluster) {
     await stayOut(environment, identity);

@@ -10,8 +10,6 @@ import { RequestField } from "../../../src/core/apply/raft-request.ts";
 import { LostEntriesError, StaleLeaderLogError } from "../../../src/core/raft/lost-entries-error.ts";
 import * as rpc from "../../../src/proto/generated/rpc.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../src/server/default-config.ts";
-import type { MemberNetwork } from "../../../src/server/member-parts.ts";
-import { BootstrapError } from "../../../src/storage/bootstrap-error.ts";
 import { makeDurableDirectory } from "../../../src/storage/data-dir.ts";
 import { FakeCall } from "../../support/fake-call.ts";
 import {
@@ -54,20 +52,6 @@ class PairCluster extends RepairCluster {
   }
 
   protected override onStarted(): void {}
-
-  /** With etcd's check that a founding member has not run before. */
-  protected override networkOf(node: SimulatedNode): MemberNetwork {
-    const verifyFirstStart: MemberNetwork["verifyFirstStart"] = async ({ initialCluster }) => {
-      const others = this.nodes.filter((other) => other !== node);
-      const states = await Promise.all(others.map(({ peerUrls }) => this.joins.peers(node).probe(peerUrls[0]!)));
-      const hasRun = ({ name, clientURLs }: { name: string; clientURLs: readonly string[] }): boolean =>
-        name === node.name && clientURLs.length > 0;
-      if (states.some((state) => state.kind === "member" && state.members.some(hasRun)))
-        throw new BootstrapError("member has already been bootstrapped");
-      return initialCluster;
-    };
-    return { ...super.networkOf(node), verifyFirstStart };
-  }
 
   override start(node: SimulatedNode): void {
     const { disk } = node;

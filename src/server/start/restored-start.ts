@@ -1,0 +1,73 @@
+/** The first start of a restored member: it waits for the others, and takes their cluster ID. `restoredStep()` decides. */
+import type { Survey } from "../../backup/survey/survey.ts";
+import { assert } from "../../base/assert.ts";
+import { idHex } from "../../base/bytes.ts";
+import { segmentFileName } from "../../codec/wal/file-name.ts";
+import {
+  hasDerivedId,
+  type RestoredMember,
+  type RestoredStep,
+  restoredStatus,
+  restoredStep,
+} from "../../core/membership/restored-step.ts";
+import { sleep } from "../../io/clock.ts";
+import { withClosing } from "../../io/closing.ts";
+import { Metadata } from "../../proto/generated/etcdserver.ts";
+import { requireUnlocked } from "../../storage/data-dir.ts";
+import { Wal } from "../../storage/wal/wal.ts";
+import { readWal } from "../../storage/wal/wal-reader.ts";
+import type { JoinEnvironment } from "../join/join-environment.ts";
+import { waitLog } from "../join/wait-log.ts";
+import { probeMembers, whileListening } from "../repair/peer-search.ts";
+
+/** With a derived ID it only has to notice peers that run already, or start at the same moment. */
+const DERIVED_PATIENCE_MS = 2000;
+const RETRY_MS = 100;
+/** For the others to see the same majority, before this member's port falls silent while it opens its database. */
+const LINGER_MS = 400;
+const STAGING_FOLDER = "adopting";
+
+export function awaitRestoredPeers(environment: JoinEnvironment, own: RestoredMember): Promise<RestoredStep> {
+  const { clock, logger } = environment;
+  const endMs = clock.now() + (hasDerivedId(own) ? DERIVED_PATIENCE_MS : Number.POSITIVE_INFINITY);
+  const others = own.members.filter(({ id }) => id !== own.memberId);
+  const hint = "stop each member that has other data or none, and run the line that the restore has printed for it";
+  const logWait = waitLog({ clock, logger: logger.with({ hint }) }, "waiting for the other restored members");
+  const wait = async (): Promise<RestoredStep> => {
+    for (; clock.now() < endMs; await sleep(clock, RETRY_MS)) {
+      const peers = await probeMembers(environment, others, endMs - clock.now());
+      const step = restoredStep(own, peers);
+      if (step.kind === "start" && [...peers.values()].some(({ kind }) => kind === "empty"))
+        await sleep(clock, LINGER_MS);
+      if (step.kind === "wait") logWait(step.reason);
+      else if (step.kind !== "adopt" || !hasDerivedId(own)) return step;
+    }
+    return { kind: "start" };
+  };
+  return whileListening(environment, wait, restoredStatus(own));
+}
+
+/** Only the WAL holds the cluster ID. It is written again beside the present one, and replaces it in one rename. */
+export async function adoptClusterId(
+  environment: JoinEnvironment,
+  { log, readLog }: Survey,
+  clusterId: bigint,
+): Promise<void> {
+  const { fileSystem, clock, logger, dirs } = environment;
+  await requireUnlocked(environment);
+  const read = await readWal(fileSystem, dirs.wal, { index: 0, term: 0 });
+  assert(read.ok && log.isRestored && readLog !== undefined, "only a restored log changes its cluster ID");
+  const directory = `${dirs.wal}/${STAGING_FOLDER}`;
+  const name = segmentFileName(0, 0);
+  await fileSystem.remove(`${directory}/${name}`);
+  const metadata = Metadata.encode({ nodeID: log.owner!.memberId, clusterID: clusterId });
+  const wal = await Wal.create({ fileSystem, clock, log: logger, directory, failsWhenFull: true }, metadata);
+  await withClosing(wal, async () => {
+    await wal.save(read.contents.hardState, read.contents.entries);
+    await wal.saveSnapshot(readLog.start);
+  });
+  await fileSystem.rename(`${directory}/${name}`, `${dirs.wal}/${name}`);
+  await fileSystem.syncDirectory(dirs.wal);
+  await environment.removeTree?.(directory);
+  logger.info("took the cluster ID of the other restored members", { "cluster-id": idHex(clusterId) });
+}
