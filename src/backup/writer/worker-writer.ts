@@ -38,6 +38,25 @@ export async function startWorkerWriter(settings: WriterSettings): Promise<Archi
   };
 }
 
+/** One call in a worker of its own, which `signal` ends early. Rejects with ToolError. */
+export async function callWorker<T>(
+  url: string,
+  method: WorkerCall["method"],
+  request: unknown,
+  signal?: AbortSignal,
+): Promise<T> {
+  const thread = new WriterThread({ url, recipients: [] });
+  const close = (): void => void thread.close();
+  signal?.addEventListener("abort", close);
+  try {
+    signal?.throwIfAborted();
+    return await thread.call<T>(method, [request]);
+  } finally {
+    signal?.removeEventListener("abort", close);
+    close();
+  }
+}
+
 export class WriterThread {
   readonly #settings: WriterSettings;
   readonly #calls: Map<number, (reply: WorkerReply) => void> = new Map();

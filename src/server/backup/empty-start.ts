@@ -1,6 +1,6 @@
 /** --backup-refuse-empty-start: a member that has lost its data does not found a new cluster beside its backup. */
 import type { FirstStartRequest } from "../../backup/restore/first-start.ts";
-import { WriterThread } from "../../backup/writer/worker-writer.ts";
+import { callWorker } from "../../backup/writer/worker-writer.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
 import { urlsMapText } from "../../core/membership/member-urls.ts";
@@ -30,16 +30,9 @@ async function restoreAdvice(config: MemberConfig): Promise<string | undefined> 
     `--initial-advertise-peer-urls=${urlTexts(config.advertisePeerUrls).join(",")}`,
     `--initial-cluster=${urlsMapText(config.initialCluster)}`,
   ];
-  const thread = new WriterThread({ url: backupUrl, recipients: [] });
-  try {
-    const request: FirstStartRequest = { kind: "advice", flags, identityFile: backupIdentityFile };
-    return await thread.call<string | undefined>("firstStart", [request]);
-  } catch (error) {
-    throw new BootstrapError(
-      `--backup-refuse-empty-start is set, and --backup-url cannot be checked for a backup: ${reasonOf(error)}`,
-      { cause: error },
-    );
-  } finally {
-    await thread.close();
-  }
+  const request: FirstStartRequest = { kind: "advice", flags, identityFile: backupIdentityFile };
+  return await callWorker<string | undefined>(backupUrl, "firstStart", request).catch((cause: unknown) => {
+    const reason = `--backup-url cannot be checked for a backup: ${reasonOf(cause)}`;
+    throw new BootstrapError(`--backup-refuse-empty-start is set, and ${reason}`, { cause });
+  });
 }

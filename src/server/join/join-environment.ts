@@ -1,4 +1,4 @@
-/** Everything outside its process that a joining member uses. Real: `node-join.ts`. Simulated: `test/sim/repair`. */
+/** Everything outside its process that a joining member uses. Real: `repair/node-repair.ts`. Simulated: `test/sim/repair`. */
 import { urlTexts } from "../../base/go/go-url.ts";
 import type { EmptyStatus, PeerState } from "../../core/membership/bootstrap-step.ts";
 import type { Joiner } from "../../core/membership/join-step.ts";

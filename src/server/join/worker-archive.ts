@@ -1,7 +1,7 @@
 /** The archive at --backup-url or a snapshot file, as a first start uses it. Each request has a backup worker of its own. */
 import { rm, rmdir } from "node:fs/promises";
 import type { FirstStartRequest, PointWithWarnings } from "../../backup/restore/first-start.ts";
-import { WriterThread } from "../../backup/writer/worker-writer.ts";
+import { callWorker } from "../../backup/writer/worker-writer.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
 import { urlsMapText } from "../../core/membership/member-urls.ts";
@@ -29,16 +29,10 @@ function workerSource(
   { method, flag, url }: { method: "firstStart" | "snapshotStart"; flag: string; url: string },
 ): JoinArchive {
   const { name, dataDir, walDir, backupIdentityFile } = config;
-  const request = async <T>(message: FirstStartRequest): Promise<T> => {
-    const thread = new WriterThread({ url, recipients: [] });
-    try {
-      return await thread.call<T>(method, [message]);
-    } catch (error) {
-      throw new BootstrapError(`cannot start a new cluster: ${flag}: ${reasonOf(error)}`, { cause: error });
-    } finally {
-      await thread.close();
-    }
-  };
+  const request = <T>(message: FirstStartRequest): Promise<T> =>
+    callWorker<T>(url, method, message).catch((cause: unknown) => {
+      throw new BootstrapError(`cannot start a new cluster: ${flag}: ${reasonOf(cause)}`, { cause });
+    });
   const requestPoint = async (message: FirstStartRequest): Promise<string> => {
     const { point, warnings } = await request<PointWithWarnings>(message);
     for (const warning of warnings) logger.warn(...warning);

@@ -1,12 +1,17 @@
-/** The environment of a repair, with real sockets and a real archive. */
-import type { ArchivedDatabase, RepairRequest } from "../../backup/repair/archived-database.ts";
-import { WriterThread } from "../../backup/writer/worker-writer.ts";
+/** The environment of a start and of a repair, with real sockets and a real archive. */
+
+import { rm } from "node:fs/promises";
+import type { RepairRequest } from "../../backup/repair/archived-database.ts";
+import { callWorker } from "../../backup/writer/worker-writer.ts";
 import type { Clock } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { PeerRequests } from "../../net/peer/peer-requests.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { dataDir } from "../../storage/data-dir.ts";
 import type { ServerTls } from "../../tls/server-tls.ts";
-import { nodeJoinEnvironment } from "../join/node-join.ts";
+import { grpcClusterAdmin } from "../join/grpc-cluster-admin.ts";
+import { httpJoinPeers } from "../join/http-join-peers.ts";
+import { workerArchive, workerSnapshot } from "../join/worker-archive.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { Outside } from "../member-environment.ts";
 import { peerDialer } from "../peers.ts";
@@ -26,14 +31,19 @@ export function nodeRepairEnvironment(
   closed: AbortSignal,
 ): RepairEnvironment {
   const { clock } = outside;
-  const join = nodeJoinEnvironment(config, outside, tls);
+  const peers = httpJoinPeers(config, outside, tls);
   return {
-    ...join,
+    ...outside,
+    config,
+    dirs: dataDir(config.dataDir, config.walDir),
+    admin: grpcClusterAdmin(config, clock, outside.secondOpinions),
     peers: {
-      ...join.peers,
-      probe: (url) =>
-        closed.aborted ? Promise.reject(new BootstrapError("the server is closed")) : join.peers.probe(url),
+      ...peers,
+      probe: (url) => (closed.aborted ? Promise.reject(new BootstrapError("the server is closed")) : peers.probe(url)),
     },
+    archive: config.backupUrl === "" ? undefined : workerArchive(config, outside),
+    snapshot: config.initialClusterFromSnapshot === "" ? undefined : workerSnapshot(config, outside),
+    removeTree: (path) => rm(path, { recursive: true, force: true }),
     closed,
     backup: config.backupUrl === "" ? undefined : workerRepairArchive(config, clock, closed),
     async hashKv(peerUrls, clusterId, revision) {
@@ -51,15 +61,16 @@ export function nodeRepairEnvironment(
 
 function workerRepairArchive(config: MemberConfig, clock: Clock, closed: AbortSignal): RepairArchive {
   const request = async <T>(message: RepairRequest, timeoutMs?: number): Promise<T> => {
-    const thread = new WriterThread({ url: config.backupUrl, recipients: [] });
-    const close = (): void => void thread.close();
-    const timer = timeoutMs === undefined ? undefined : clock.setTimer(timeoutMs, close);
-    return await untilClosed(closed, close, () => thread.call<T>("repair", [message])).finally(() => timer?.cancel());
+    const call = new AbortController();
+    const abort = (): void => call.abort();
+    const timer = timeoutMs === undefined ? undefined : clock.setTimer(timeoutMs, abort);
+    const run = (): Promise<T> => callWorker<T>(config.backupUrl, "repair", message, call.signal);
+    return await untilClosed(closed, abort, run).finally(() => timer?.cancel());
   };
   const identityFiles = config.backupIdentityFile === "" ? [] : [config.backupIdentityFile];
   return {
-    build: (query, path) => request<ArchivedDatabase>({ kind: "build", query, path, identityFiles }),
-    endOf: (history) => request<number | undefined>({ kind: "end", history }, ARCHIVE_END_TIMEOUT_MS),
-    restoreLoss: (dirs, point) => request<string | undefined>({ kind: "loss", dirs, point }),
+    build: (query, path) => request({ kind: "build", query, path, identityFiles }),
+    endOf: (history) => request({ kind: "end", history }, ARCHIVE_END_TIMEOUT_MS),
+    restoreLoss: (dirs, point) => request({ kind: "loss", dirs, point }),
   };
 }
