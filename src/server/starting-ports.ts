@@ -13,6 +13,7 @@ import type { Outside } from "./member-environment.ts";
 /** Longer than an ordinary restart, and shorter than the usual request timeouts. */
 const CLIENT_WAIT_MS = 2000;
 
+type ClientUrls = Pick<ServerConfig, "listenClientUrls" | "listenClientHttpUrls">;
 type Surroundings = Pick<Outside, "clock" | "logger">;
 
 /**
@@ -25,7 +26,7 @@ export function portReserver(
   outside: Surroundings,
 ): () => Promise<ReservedPorts> {
   const withoutClients = { ...config, listenClientUrls: [], listenClientHttpUrls: [] };
-  const searches = config.join.length > 0 || config.autoBootstrap === true;
+  const searches = (config.join ?? []).length > 0 || config.autoBootstrap === true;
   let isFirst = true;
   return async () => {
     const ports = await reservePorts(isFirst ? config : withoutClients, connectionsMax, outside.logger);
@@ -36,18 +37,18 @@ export function portReserver(
       return new Map([...ports].filter(([address]) => !clients.has(address)));
     }
     const named = parseUrlsMap(config.initialCluster);
-    const namesOthers = config.join.length > 0 || (named.ok && named.members.size > 1);
+    const namesOthers = (config.join ?? []).length > 0 || (named.ok && named.members.size > 1);
     if (config.initialClusterState === "existing" || (hasData && namesOthers)) limitClientWait(config, ports, outside);
     return ports;
   };
 }
 
 /** For a member whose peers may be serving. The ports stay open for TCP probes, which pass during a start in etcd. */
-export function limitClientWait(config: ServerConfig, ports: ReservedPorts, { clock }: Surroundings): void {
+export function limitClientWait(config: ClientUrls, ports: ReservedPorts, { clock }: Surroundings): void {
   for (const port of clientPorts(config, ports).values()) port.limitWait(clock, CLIENT_WAIT_MS);
 }
 
-function clientPorts({ listenClientUrls, listenClientHttpUrls }: ServerConfig, ports: ReservedPorts): ReservedPorts {
+function clientPorts({ listenClientUrls, listenClientHttpUrls }: ClientUrls, ports: ReservedPorts): ReservedPorts {
   const addresses = [...listenClientUrls, ...listenClientHttpUrls].map(({ host }) => host);
   return new Map([...ports].filter(([address]) => addresses.includes(address)));
 }
