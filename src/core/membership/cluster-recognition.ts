@@ -50,6 +50,11 @@ export function tokenClaim(flags: {
   return isStated && flags.join.length === 0 ? digest(token) : "";
 }
 
+/** Whether the operator has chosen this token, and the responder was not given it. */
+export function isNewToken(token: string, sighting: ClusterSighting): boolean {
+  return token !== DEFAULT_TOKEN && sighting.tokenClaim !== digest(token);
+}
+
 /** One candidate for each cluster ID. A member list may be stale, so one recognized response is enough. */
 export function recognize(seeker: Seeker, sightings: readonly ClusterSighting[]): Candidate[] {
   const planned = staticMembers(seeker.initialCluster, seeker.token);

@@ -33,13 +33,29 @@ test("foundersOf() tells a cluster that has run, with or without this member, fr
     kind: "empty",
     status: { name: "b", instance: "1", configuration, proposal: undefined },
   });
-  const find = (state: PeerState) => foundersOf({ clusterId: 1n, memberId: 7n }, new Map([["8", state]]));
+  const find = (state: PeerState, token = "etcd-cluster") =>
+    foundersOf(
+      { clusterId: 1n, own: createMember({ id: 7n, peerURLs: ["7"] }), token },
+      new Map([
+        ["8", state],
+        ["9", state],
+      ]),
+    );
   assert.equal(find({ kind: "silent", reason: "" }), "none");
   assert.equal(find(running(1n, [7n, 8n, 9n], [])), "none");
   assert.equal(find(running(1n, [7n, 8n, 9n], [8n, 9n])), "running");
   assert.equal(find(running(1n, [7n, 8n, 9n], [7n])), "known");
   assert.equal(find(running(2n, [8n], [8n])), "rival");
-  assert.equal(find(running(2n, [6n, 8n, 9n], [8n])), "none");
+  assert.equal(find(running(2n, [5n, 6n, 8n], [8n])), "none");
+  const former = (clientURLs: string[]): PeerState => ({
+    kind: "member",
+    clusterId: 2n,
+    members: ["7", "8", "9"].map((url) => createMember({ id: 10n + BigInt(url), peerURLs: [url], clientURLs })),
+  });
+  assert.deepEqual(
+    [find(former(["c"])), find(former([]), "new"), find(former(["c"]), "new")],
+    ["rival", "rival", "none"],
+  );
   assert.equal(find(waiting("restored 5")), "rival");
   assert.equal(find(waiting("")), "none");
 });

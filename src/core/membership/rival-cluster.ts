@@ -1,6 +1,7 @@
 /** Detects that two clusters could serve under the same member names, as after a start on volumes of different ages. */
 import type { PeerState } from "./bootstrap-step.ts";
-import type { ClusterSighting } from "./cluster-recognition.ts";
+import { type ClusterSighting, isNewToken } from "./cluster-recognition.ts";
+import { hasSameUrls } from "./join-step.ts";
 import type { Member } from "./member.ts";
 import { isRestoredPeer } from "./restored-step.ts";
 
@@ -22,9 +23,12 @@ export function findRival(ownClusterId: bigint, responses: Responses): ClusterSi
   });
 }
 
-/** What a member without data finds at the other members of --initial-cluster, before it founds `planned`. */
+/**
+ * What a member without data finds at the other members of --initial-cluster, before it founds `planned`. A cluster
+ * that has run with it is no rival if the operator has given it a new token: that replaces a cluster member by member.
+ */
 export function foundersOf(
-  planned: { readonly clusterId: bigint; readonly memberId: bigint },
+  planned: { readonly clusterId: bigint; readonly own: Member; readonly token: string },
   responses: Responses,
 ): "none" | "running" | "known" | "rival" {
   const states = [...responses.values()];
@@ -32,7 +36,10 @@ export function foundersOf(
   // A member has client URLs once it has run in a quorum.
   const haveRun = (some: readonly ClusterSighting[]): Member[] =>
     some.flatMap(({ members }) => members).filter(({ clientURLs }) => clientURLs.length > 0);
-  if (haveRun(sightings).some(({ id }) => id === planned.memberId)) return "known";
+  if (haveRun(sightings).some(({ id }) => id === planned.own.id)) return "known";
   if (haveRun(sightings.filter(({ clusterId }) => clusterId === planned.clusterId)).length > 0) return "running";
-  return states.some(isRestoredPeer) || findRival(planned.clusterId, responses) !== undefined ? "rival" : "none";
+  const rival = findRival(planned.clusterId, responses);
+  if (rival === undefined) return states.some(isRestoredPeer) ? "rival" : "none";
+  const wasMember = haveRun([rival]).some((member) => hasSameUrls({ peerUrls: planned.own.peerURLs }, member));
+  return wasMember && isNewToken(planned.token, rival) ? "none" : "rival";
 }

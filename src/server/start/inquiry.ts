@@ -133,7 +133,8 @@ export class Inquiry {
     if (!planned.ok || own === undefined) return "none";
     this.identity = { ...planned, memberId: own.id };
     const urls = planned.members.flatMap((member) => (member === own ? [] : member.peerURLs));
-    return foundersOf(this.identity, await probeAll(environment, urls, firstStartTimeoutMs(config)));
+    const responses = await probeAll(environment, urls, firstStartTimeoutMs(config));
+    return foundersOf({ clusterId: planned.clusterId, own, token: config.initialClusterToken }, responses);
   }
 
   /** A copy of the data at another address is no danger to the cluster that it was taken from. */
