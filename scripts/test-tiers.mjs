@@ -33,6 +33,7 @@ export const LONG = [
   "test/cli/etcdctl.test.ts",
   "test/cli/failed-connections.test.ts",
   "test/cli/failed-starts.test.ts",
+  "test/cli/one-step-restore.test.ts",
   "test/cli/operator-commands.test.ts",
   "test/cli/quotas.test.ts",
   "test/client/client-survival.test.ts",

@@ -45,7 +45,7 @@ export async function readArchiveSource(
     return { ...source, warnings: restore.warnings, state: undefined };
   const { warnings } = await buildDatabase(environment, archive, restore, options.scratchPath, {});
   const database = await readDatabase(environment, options.scratchPath);
-  // Replay skips membership changes, so the database lacks the members that were added after its base.
+  // A member that only one of the two knows may still be running.
   const members = [...new Map([...database.members, ...chosen.members].map((member) => [member.id, member])).values()];
   return {
     ...source,

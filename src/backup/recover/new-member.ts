@@ -64,7 +64,7 @@ export async function writeNewMember(
 }
 
 /** The history that the archive or the directories name. The operator has accepted what the plan says may be lost. */
-function recoveryOrigin({ archive, directories, chosen }: RecoveryPlan, revision: number): Origin {
+export function recoveryOrigin({ archive, directories, chosen }: RecoveryPlan, revision: number): Origin {
   const newestFirst = [...directories.filter((each) => each === chosen), ...directories];
   const history = archive?.history ?? newestFirst.find((each) => each.history !== undefined)?.history;
   if (history === undefined) return { kind: "snapshot" };

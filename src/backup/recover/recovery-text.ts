@@ -4,6 +4,7 @@ import { idHex } from "../../base/bytes.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { wrappedCommand, wrappedText } from "../../base/text/wrapped-text.ts";
 import type { Member } from "../../core/membership/member.ts";
+import type { OneStepOptions } from "../restore/one-step.ts";
 import { lossSentences } from "../salvage/loss-report.ts";
 import { knownLoss } from "./chosen-sources.ts";
 import type { ReachedState } from "./member-state.ts";
@@ -11,7 +12,7 @@ import type { NewMember } from "./new-member.ts";
 import type { ArchiveSource, RecoveryPlan } from "./recovery-plan.ts";
 import type { MemberFiles } from "./stopped-member.ts";
 
-export function planText(plan: RecoveryPlan, member: NewMember): string {
+export function planText(plan: RecoveryPlan, member: NewMember | OneStepOptions): string {
   const { directories, archive, chosen, clusterId } = plan;
   const sources = directories.map(directoryText);
   if (archive !== undefined) sources.push(archiveText(archive));
@@ -24,8 +25,13 @@ export function planText(plan: RecoveryPlan, member: NewMember): string {
       directory === undefined
         ? "Use the backup archive, which has the newest state."
         : `Use ${directory.dataDir}, which has the newest state. WAL entries to replay: ${chosen.entries.length}.`,
-      `Write member ${member.name} (${member.peerURLs.join(",")}) to ${member.dataDir}, ` +
-        "as a cluster of one with a new ID.",
+      "token" in member
+        ? `Write member ${member.name} to ${member.dataDir}, and set any old data there aside. The cluster gets a new ID. ` +
+          (member.seats === undefined
+            ? "It keeps its members, and needs a majority of them: if their machines are gone, add --initial-cluster."
+            : `Its members are ${member.seats.map(({ name }) => name).join(", ")}.`)
+        : `Write member ${member.name} (${member.peerURLs.join(",")}) to ${member.dataDir}, ` +
+          "as a cluster of one with a new ID.",
       `Raise the revision by ${member.revisionBump} and compact the history, so that watchers list again.`,
     ]),
     section("What may be lost", risks(plan)),

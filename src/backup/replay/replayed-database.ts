@@ -2,8 +2,8 @@
  * Offline replay: applies committed Raft entries to a copy of a database, through the server's own applier.
  *
  * Only the log decides the result. Leases never expire, and there is no quota or request size limit. Alarm entries are
- * applied, because they made the cluster refuse writes. Membership changes are skipped unless the result is for the
- * same cluster: a restore replaces the members.
+ * applied, because they made the cluster refuse writes. Membership changes are applied exactly if the result is for
+ * the same cluster, and otherwise as far as a restore needs them (`replayed-members.ts`).
  */
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -16,6 +16,7 @@ import { translateV2Request } from "../../core/apply/v2-request.ts";
 import { AuthStore, type TokenKeeper } from "../../core/auth/auth-store.ts";
 import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import type { Lease } from "../../core/lease/lease.ts";
+import { readLeaseRecords } from "../../core/lease/lease-record.ts";
 import { Lessor } from "../../core/lease/lessor.ts";
 import { RaftCluster } from "../../core/membership/cluster.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
@@ -33,6 +34,7 @@ import { AlarmType } from "../../proto/generated/rpc.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
 import { crc32c } from "../../storage/crc32c.ts";
 import { type ToolEnvironment, withOpenErrors } from "../tool-environment.ts";
+import { followAttributes, followChange } from "./replayed-members.ts";
 
 const CACHE_BYTES = 64 << 20;
 /** Bounds the write buffer: replay may never give the backend a turn of the event loop otherwise. */
@@ -44,6 +46,11 @@ export interface ReplayOptions {
   readonly skipCompactions?: boolean | undefined;
   /** Applies membership changes too, under this --max-learners. The database must have the members of its index. */
   readonly learnersMax?: number | undefined;
+}
+
+export interface LeaseCount {
+  readonly leases: number;
+  readonly keys: number;
 }
 
 /** The minimum TTL depends on the election timeout, so it can change within one log. */
@@ -63,8 +70,8 @@ export class ReplayedDatabase {
   readonly #applier: Applier;
   readonly #request: RaftRequestReader;
   readonly #skipCompactions: boolean;
-  /** Undefined if membership changes are skipped. */
-  readonly #cluster: RaftCluster | undefined;
+  readonly #cluster: RaftCluster;
+  readonly #isSameCluster: boolean;
   #index: number;
   #term: number;
   #uncommittedBytes = 0;
@@ -75,7 +82,8 @@ export class ReplayedDatabase {
     options: ReplayOptions,
   ) {
     const { index, term } = loadConsistentIndex(backend);
-    const cluster = new RaftCluster({ localId: 0n, clusterId: 0n, backend, learnersMax: options.learnersMax ?? 0 });
+    const { learnersMax = Number.POSITIVE_INFINITY } = options;
+    const cluster = new RaftCluster({ localId: 0n, clusterId: 0n, backend, learnersMax });
     cluster.recover();
     this.backend = backend;
     this.store = store;
@@ -93,7 +101,8 @@ export class ReplayedDatabase {
     });
     this.#request = new RaftRequestReader();
     this.#skipCompactions = options.skipCompactions === true;
-    this.#cluster = options.learnersMax === undefined ? undefined : cluster;
+    this.#cluster = cluster;
+    this.#isSameCluster = options.learnersMax !== undefined;
     this.#index = index;
     this.#term = term;
     backend.endBatch();
@@ -172,8 +181,10 @@ export class ReplayedDatabase {
     if (type !== EntryType.EntryNormal || entry.data.length === 0) return undefined;
     const request = this.#request;
     request.read(entry.data);
-    if (this.#cluster === undefined && (request.isV2 || request.field === RequestField.ClusterMemberAttrSet))
+    if (!this.#isSameCluster && (request.isV2 || request.field === RequestField.ClusterMemberAttrSet)) {
+      followAttributes(this.#cluster, request, entry.data);
       return undefined;
+    }
     const data = request.isV2 ? translateV2Request(request, entry.data) : entry.data;
     if (data === undefined) return undefined;
     if (data !== entry.data) request.read(data);
@@ -185,7 +196,8 @@ export class ReplayedDatabase {
 
   #changeMembers(change: ConfChange): void {
     const cluster = this.#cluster;
-    if (cluster === undefined || cluster.refuse(change) !== undefined) return;
+    if (!this.#isSameCluster) followChange(cluster, change);
+    if (!this.#isSameCluster || cluster.refuse(change) !== undefined) return;
     cluster.apply(change);
     saveConfState(this.backend, confStateOf(cluster.members()));
   }
@@ -210,6 +222,21 @@ export class ReplayedDatabase {
   clearSpaceAlarms(): void {
     for (const { memberID, alarm } of this.#alarms.get(AlarmType.NOSPACE)) this.#alarms.deactivate(memberID, alarm);
     this.backend.endBatch();
+  }
+
+  countLeases(): LeaseCount {
+    const ids = this.#leaseIds();
+    return { leases: ids.length, keys: ids.reduce((sum, id) => sum + (this.#lessor.lookup(id)?.keys?.size ?? 0), 0) };
+  }
+
+  /** Revokes all leases, and deletes their keys at one new revision. Call it after the last entry. */
+  dropLeases(): void {
+    this.store.deleteKeys(this.#leaseIds().flatMap((id) => [...this.#lessor.revoke(id)]));
+    this.backend.endBatch();
+  }
+
+  #leaseIds(): bigint[] {
+    return [...readLeaseRecords(this.backend, KEYS_PER_STEP)].flat().map(({ id }) => id);
   }
 
   /** Raises the stored revision and marks it compacted, as `snapshot restore` does. Only {@link close} may follow. */

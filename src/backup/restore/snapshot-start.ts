@@ -10,7 +10,7 @@ import { restoreSnapshot } from "../snapshot/snapshot-restore.ts";
 import type { FirstStartRequest, LoggedWarning, PointWithWarnings } from "./first-start.ts";
 
 /** Clients may have seen revisions after the snapshot's. */
-const REVISION_BUMP = 1e9;
+export const SNAPSHOT_REVISION_BUMP = 1e9;
 
 /** The point is the file's digest, so members that agree on it restore the same bytes. */
 export async function serveSnapshotStart(path: string, request: FirstStartRequest): Promise<PointWithWarnings> {
@@ -26,7 +26,7 @@ export async function serveSnapshotStart(path: string, request: FirstStartReques
       snapshotPath: path,
       skipHashCheck: false,
       initialMemoryMapBytes: 0n,
-      revisionBump: REVISION_BUMP,
+      revisionBump: SNAPSHOT_REVISION_BUMP,
     },
   );
   return { point, warnings };

@@ -29,6 +29,7 @@ import { writeScheduledCompact } from "../../core/mvcc/compaction-marks.ts";
 import { isRevisionKey, mainOf, revisionKey } from "../../core/mvcc/revision-key.ts";
 import type { StoredEntry } from "../../core/mvcc/stored-entry.ts";
 import { withClosing } from "../../io/closing.ts";
+import type { FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
 import { bootstrapRefusal } from "../../net/peer/verify-bootstrap.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
@@ -72,29 +73,34 @@ export interface RestoreOptions {
 const CACHE_BYTES = 32 << 20;
 const TERM = 1;
 
-interface RestorePlan {
+export interface RestorePlan {
   readonly members: readonly Member[];
   readonly clusterId: bigint;
   readonly local: Member;
 }
 
 /** Writes the database, without a checksum, to `stagedPath` in the data directory. */
-type Fill = (stagedPath: string) => Promise<void>;
+export type Fill = (stagedPath: string) => Promise<void>;
 
 /** Throws ToolError with the original's text. A packed snapshot needs no space outside the data directory. */
 export function restoreSnapshot(environment: ToolEnvironment, options: RestoreOptions): Promise<void> {
-  const { fileSystem } = environment;
-  const { snapshotPath: path, skipHashCheck } = options;
-  return restore(environment, options, async (build) => {
-    const packing = await identifySnapshot(fileSystem, path);
-    if (packing === undefined) {
-      const source = await openSnapshot(fileSystem, path, skipHashCheck);
-      return await withClosing(source.file, () => build((target) => copySnapshot(fileSystem, source, target)));
-    }
-    await build(async (target) => {
-      await unpackSnapshot(fileSystem, { path, packing }, target);
-      await stripHash(fileSystem, target, skipHashCheck);
-    });
+  return restore(environment, options, (build) => withSnapshotSource(environment.fileSystem, options, build));
+}
+
+/** Refuses a file that is no snapshot before it calls `build`. */
+export async function withSnapshotSource(
+  fileSystem: FileSystem,
+  { snapshotPath: path, skipHashCheck }: Pick<RestoreOptions, "snapshotPath" | "skipHashCheck">,
+  build: (fill: Fill) => Promise<void>,
+): Promise<void> {
+  const packing = await identifySnapshot(fileSystem, path);
+  if (packing === undefined) {
+    const source = await openSnapshot(fileSystem, path, skipHashCheck);
+    return await withClosing(source.file, () => build((target) => copySnapshot(fileSystem, source, target)));
+  }
+  await build(async (target) => {
+    await unpackSnapshot(fileSystem, { path, packing }, target);
+    await stripHash(fileSystem, target, skipHashCheck);
   });
 }
 
@@ -134,23 +140,33 @@ async function restore(
       await fill(staging.databasePath);
       obstacles = await rewriteDatabase(environment, staging.databasePath, plan, options);
       await staging.install(databasePath(dataDir));
+      await requireNoFiles(fileSystem, walDir);
       await writeLog(environment, { walDir, snapDir }, plan);
       if (options.origin !== undefined) await saveOrigin(fileSystem, dataDir, options.origin());
       await staging.finish();
     });
   });
-  const owner = await ownerOf(environment, dataDir);
-  if (owner !== undefined) await handOver(environment, [joinPath(dataDir, "member"), ...logRoots], owner);
   logger.info("restored snapshot", fields);
   for (const obstacle of obstacles) logger.warn(obstacle);
+  await handOverMember(environment, { dataDir, dataRoot, logRoots, added: [] });
+}
+
+/** Gives the new files to the owner of the data directory. The roots are those of {@link firstMissing}. */
+export async function handOverMember(
+  environment: ToolEnvironment,
+  paths: Record<"dataDir" | "dataRoot", string> & Record<"logRoots" | "added", readonly string[]>,
+): Promise<void> {
+  const { dataDir, dataRoot, logRoots, added } = paths;
+  const owner = await ownerOf(environment, dataDir);
+  if (owner !== undefined) await handOver(environment, [joinPath(dataDir, "member"), ...logRoots, ...added], owner);
   if (owner?.uid === 0 && process.geteuid?.() === 0)
-    logger.warn(
+    environment.logger.warn(
       `the files belong to root. If etcd runs as another user, run: ${shellCommand(changing`chown -R USER: ${dataRoot} ${logRoots}`)}`,
     );
 }
 
 /** The highest directory that creating `path` creates; `path` itself if it exists. */
-async function firstMissing(environment: ToolEnvironment, path: string): Promise<string> {
+export async function firstMissing(environment: ToolEnvironment, path: string): Promise<string> {
   const parent = parentOf(path);
   const hasParent = parent === path || (await environment.fileSystem.stat(parent)) !== undefined;
   return hasParent ? path : await firstMissing(environment, parent);
@@ -167,7 +183,8 @@ async function planRestore(environment: ToolEnvironment, options: RestoreOptions
   if (refusal !== undefined) {
     const entry = shellCommand([options.peerURLs.map((url) => `${options.name}=${url}`).join(",")]);
     throw new ToolError(refusal).withHint(
-      `--initial-cluster must list --name with its --initial-advertise-peer-urls, here ${entry}.`,
+      `--initial-cluster must list --name with its --initial-advertise-peer-urls, here ${entry}. ` +
+        "To take all three from the source, give --member in place of them.",
     );
   }
   const planned = staticMembers(cluster.members, options.initialClusterToken);
@@ -178,11 +195,11 @@ async function planRestore(environment: ToolEnvironment, options: RestoreOptions
 }
 
 /** Resolves to the {@link startObstacles} that remain. */
-async function rewriteDatabase(
+export async function rewriteDatabase(
   environment: ToolEnvironment,
   path: string,
   plan: RestorePlan,
-  { revisionBump, checkEntry }: RestoreOptions,
+  { revisionBump, checkEntry }: Pick<RestoreOptions, "revisionBump" | "checkEntry">,
 ): Promise<string[]> {
   const { fileSystem, clock, logger } = environment;
   let latest = 0;
@@ -239,18 +256,21 @@ function clearSpaceAlarms({ logger }: ToolEnvironment, backend: BoltBackend): vo
   );
 }
 
-async function writeLog(
+/** It was vacant before: a file is our own database, when the flag named a folder above it. */
+async function requireNoFiles(fileSystem: FileSystem, walDir: string): Promise<void> {
+  const found = (await fileSystem.stat(walDir)) === undefined ? [] : await listContents(fileSystem, walDir);
+  const names = found.filter((name) => name !== RESTORE_MARK);
+  if (names.length > 0)
+    throw new ToolError(`expected ${goQuote(walDir)} to be empty, got [${names.map(goQuote).join(" ")}]`);
+}
+
+export async function writeLog(
   environment: ToolEnvironment,
   { walDir, snapDir }: { readonly walDir: string; readonly snapDir: string },
   plan: RestorePlan,
 ): Promise<void> {
   const { fileSystem, clock, logger } = environment;
   const { members, local, clusterId } = plan;
-  // It was vacant before: this is our own database, when the flag named a folder above it.
-  const found = (await fileSystem.stat(walDir)) === undefined ? [] : await listContents(fileSystem, walDir);
-  const names = found.filter((name) => name !== RESTORE_MARK);
-  if (names.length > 0)
-    throw new ToolError(`expected ${goQuote(walDir)} to be empty, got [${names.map(goQuote).join(" ")}]`);
   const metadata = Metadata.encode({ nodeID: local.id, clusterID: clusterId });
   await makeDurableDirectory(fileSystem, parentOf(walDir));
   const wal = await Wal.create({ fileSystem, clock, log: logger, directory: walDir, failsWhenFull: true }, metadata);
@@ -264,7 +284,7 @@ async function writeLog(
       }),
     );
     const commit = entries.length;
-    await wal.save({ term: TERM, vote: members[0]!.id, commit }, entries);
+    await wal.save({ term: TERM, vote: members.find(({ isLearner }) => !isLearner)!.id, commit }, entries);
     const confState = confStateOf(members);
     const snapshotter = new Snapshotter({ fileSystem, log: logger, directory: snapDir });
     await snapshotter.save({

@@ -3,6 +3,7 @@ import type { CommandSurroundings } from "../../backup/tool-environment.ts";
 import { type CommandSpec, exactArgs } from "../cobra/command.ts";
 import type { Extension } from "../cobra/extension.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";
+import { MEMBER_FLAGS } from "../etcdutl/member-flags.ts";
 import { RESTORE_FLAGS } from "../etcdutl/snapshot-commands.ts";
 import { ARCHIVE_FLAGS } from "./archive-flags.ts";
 
@@ -18,7 +19,8 @@ const RESTORE_CHANGES: Readonly<Record<string, Partial<FlagSpec>>> = {
   },
   "mark-compacted": { usage: "Has no effect: a raised revision is always marked compacted" },
   "initial-cluster-token": {
-    usage: "Combined with the restored state to give the new cluster ID (random for a cluster of one, unless given)",
+    usage:
+      "Combined with the restored state to give the new cluster ID (default: random with --member, or for a cluster of one)",
   },
   "skip-hash-check": { usage: "Has no effect: checksums are always checked" },
 };
@@ -47,6 +49,7 @@ export function etcdutlBackup(surroundings: CommandSurroundings): Extension {
     short: "Restores a backup to its newest state, a time or a revision",
     flags: [
       ...RESTORE_FLAGS.map((flag) => ({ ...flag, ...RESTORE_CHANGES[flag.name] })),
+      ...MEMBER_FLAGS,
       {
         name: "to-time",
         kind: "string",

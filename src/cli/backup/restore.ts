@@ -4,12 +4,15 @@ import { join } from "node:path";
 import { isatty } from "node:tty";
 import type { Archive } from "../../backup/archive/archive.ts";
 import { momentText, parseMoment, pointText } from "../../backup/moment.ts";
+import { restoreInOneStep } from "../../backup/restore/one-step.ts";
+import { oneStepLines, otherCommands, type SourceText } from "../../backup/restore/one-step-text.ts";
 import { defaultRevisionBump, restoreMember } from "../../backup/restore/restore-member.ts";
-import { listAndPlan, type RestoreTarget } from "../../backup/restore/restore-plan.ts";
-import { type Reached, snapshotAt } from "../../backup/restore/snapshot-at.ts";
+import { listAndPlan, type RestorePlan, type RestoreTarget } from "../../backup/restore/restore-plan.ts";
+import { buildDatabase, type Reached, snapshotAt } from "../../backup/restore/snapshot-at.ts";
 import { requireVacant } from "../../backup/snapshot/restore-staging.ts";
 import type { CommandSurroundings, ToolEnvironment } from "../../backup/tool-environment.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
@@ -18,10 +21,12 @@ import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
+import { isOneStep } from "../etcdutl/member-flags.ts";
+import { oneStepOptions } from "../etcdutl/one-step-options.ts";
 import { copyToStdout, TERMINAL_REFUSAL } from "../print/binary-output.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
-import { withHistoryCommands } from "./history-commands.ts";
+import { csvField, withHistoryCommands } from "./history-commands.ts";
 
 const REPEATED_RESTORE_ADVICE =
   "If this state was restored and started before, restore all members again with a new --initial-cluster-token. " +
@@ -30,6 +35,7 @@ const REPEATED_RESTORE_ADVICE =
 interface Request {
   readonly environment: ToolEnvironment;
   readonly archive: Archive;
+  readonly url: string;
   readonly flags: FlagSet;
   readonly target: RestoreTarget;
   readonly onProgress: (text: string) => void;
@@ -39,6 +45,8 @@ interface Outcome extends Reached {
   readonly path: string;
   readonly revisionBump: number;
   readonly nextSteps: readonly string[];
+  /** With --member: the whole text, and further fields of the JSON. */
+  readonly oneStep?: { readonly lines: readonly string[]; readonly fields: object };
 }
 
 export async function restore(
@@ -58,11 +66,11 @@ export async function restore(
   };
   const isPiped = flags.text("output") === "-";
   if (isPiped && isatty(1)) throw new ToolError(TERMINAL_REFUSAL, ExitCode.BadArgs);
-  const write = isPiped ? toStdout : flags.changed("output") ? toFile : toDataDir;
+  const write = isOneStep(flags) ? toMember : isPiped ? toStdout : flags.changed("output") ? toFile : toDataDir;
   const fixed = target.timeMs === undefined ? {} : { "to-time": momentText(target.timeMs) };
-  const { nextSteps, ...outcome } = await withHistoryCommands(invocation, { url, fixed }, () =>
+  const { nextSteps, oneStep, ...outcome } = await withHistoryCommands(invocation, { url, fixed }, () =>
     withArchive(url, flags, (archive) =>
-      withProgress(environment.clock, (onProgress) => write({ environment, archive, flags, target, onProgress })),
+      withProgress(environment.clock, (onProgress) => write({ environment, archive, url, flags, target, onProgress })),
     ),
   );
   for (const warning of outcome.warnings) stderr(`Warning: ${terminalText(warning)}\n`);
@@ -74,7 +82,7 @@ export async function restore(
     ...nextSteps,
   ];
   const report = isPiped ? stderr : stdout;
-  report(format({ ...outcome, time: momentText(outcome.timeMs) }, lines));
+  report(format({ ...outcome, time: momentText(outcome.timeMs), ...oneStep?.fields }, oneStep?.lines ?? lines));
 }
 
 function requireAtMostOne(flags: FlagSet, names: readonly string[]): void {
@@ -110,6 +118,51 @@ async function toFile(
     revisionBump,
     nextSteps: [],
   };
+}
+
+async function toMember({ environment, archive, url, flags, target, onProgress }: Request): Promise<Outcome> {
+  const plan = await listAndPlan(archive, target, onProgress);
+  const options = oneStepOptions(flags, defaultRevisionBump(plan));
+  let built: Reached | undefined;
+  const restored = await restoreInOneStep(environment, options, {
+    async fill(path) {
+      built = await buildDatabase(environment, archive, plan, path, { onProgress });
+    },
+    origin: () => plan.origin,
+    clusterId: plan.history.clusterId,
+  });
+  const reached = built!;
+  const same = [
+    ...flags.list("identity").map((path) => `--identity=${csvField(path)}`),
+    `--history=${reached.history}`,
+    target.revision === undefined ? `--to-index=${reached.index}` : `--to-revision=${target.revision}`,
+  ];
+  const source: SourceText = {
+    state: pointText(reached),
+    leftBehind: laterWrites(plan, reached),
+    command: (member) => changing`etcdutl backup restore ${url} ${member} ${same}`,
+  };
+  const fields = {
+    state: restored.state,
+    leasedKeys: restored.leases.keys,
+    setAside: restored.aside?.dataDir,
+    otherMembers: otherCommands(restored, options, source).map(shellCommand),
+  };
+  const oneStep = { lines: oneStepLines(restored, options, source), fields };
+  return { ...reached, path: options.dataDir, revisionBump: options.revisionBump, nextSteps: [], oneStep };
+}
+
+function laterWrites({ history: { id, end }, origin }: RestorePlan, { revision, index }: Reached): string[] {
+  const own =
+    end.revision > revision
+      ? `Revisions ${revision + 1} to ${end.revision}, which the archive has.`
+      : `Log entries ${index + 1} to ${end.index} of the archive, which change no key but may change leases or users.`;
+  const others = origin.sightings.filter(({ history, isDiscarded }) => history !== id && isDiscarded);
+  return [
+    ...(end.index > index ? [own] : []),
+    ...others.map((other) => `The writes of history ${other.history}, which ends at ${pointText(other.end)}.`),
+    `Any writes after ${momentText(end.timeMs)} that never reached the archive. Only the members' old data can tell.`,
+  ];
 }
 
 async function toDataDir({ environment, archive, flags, target, onProgress }: Request): Promise<Outcome> {

@@ -3,6 +3,7 @@ import type { CommandSurroundings } from "../../backup/tool-environment.ts";
 import { ARCHIVE_FLAGS } from "../backup/archive-flags.ts";
 import type { Extension } from "../cobra/extension.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";
+import { MEMBER_FLAGS } from "./member-flags.ts";
 import { SALVAGE_FLAGS } from "./salvage-flags.ts";
 
 const text = (name: string, usage: string): FlagSpec => ({ name, kind: "string", default: "", usage });
@@ -15,13 +16,17 @@ export function recoverCommand(surroundings: CommandSurroundings): Extension {
         use: "recover <stopped member's data dir>... --data-dir {output dir} [options]",
         short: "Builds a new cluster from the survivors of a lost majority",
         long: `Reads the data directories of stopped members, picks the newest state, and prints a plan and what
-may be lost. With --yes it writes a one-member cluster with a new ID. The inputs are never changed.
+may be lost. With --yes and --member it restores that member of a new cluster with the same members, and prints
+the command for each other one. With --name it writes a cluster of one, and never changes the inputs.
 `,
         flags: [
-          { ...text("data-dir", "Path to the output data directory (required)"), isDirectory: true },
+          { ...text("data-dir", "Path to the output data directory"), isDirectory: true },
           { ...text("wal-dir", "Path to the output WAL directory (use --data-dir if none given)"), isDirectory: true },
-          text("name", "Name of the new member (required)"),
-          text("initial-advertise-peer-urls", "Peer URLs of the new member (required)"),
+          ...MEMBER_FLAGS,
+          text("initial-cluster", "With --member: the new cluster's members, if their names or addresses change"),
+          text("initial-cluster-token", "With --member: decides the new cluster ID (default: random)"),
+          text("name", "Without --member: name of the only member of the new cluster"),
+          text("initial-advertise-peer-urls", "Without --member: peer URLs of that member"),
           { name: "yes", kind: "bool", default: "false", usage: "Carry out the plan" },
           text("plan", "ID of a printed plan; refuse if the sources have changed since"),
           text("backup-url", "The cluster's backup archive, which is used if it is newer than the directories"),

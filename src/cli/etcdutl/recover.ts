@@ -1,5 +1,6 @@
 /** Runs `etcdutl recover`. The sources stay locked from the moment they are read until the new member is written. */
 
+import { resolve } from "node:path";
 import { ConflictError } from "../../backup/recover/agreement.ts";
 import { readArchiveSource } from "../../backup/recover/archive-source.ts";
 import { ARCHIVE_NAME, knownLoss, planFromSources, witnessName } from "../../backup/recover/chosen-sources.ts";
@@ -8,6 +9,7 @@ import { checkNewMember, type NewMember, writeNewMember } from "../../backup/rec
 import { planRecovery, type RecoveryPlan } from "../../backup/recover/recovery-plan.ts";
 import { nextStepsText, planText } from "../../backup/recover/recovery-text.ts";
 import { openStoppedMember, type StoppedMember } from "../../backup/recover/stopped-member.ts";
+import type { OneStepOptions } from "../../backup/restore/one-step.ts";
 import { saveLossReport } from "../../backup/salvage/loss-report.ts";
 import { type Scratch, withScratch } from "../../backup/salvage/scratch.ts";
 import type { CommandSurroundings, ToolEnvironment } from "../../backup/tool-environment.ts";
@@ -22,6 +24,9 @@ import { historyOf, withArchive } from "../backup/archive-flags.ts";
 import { csvField, repeatedCommand, withHistoryCommands } from "../backup/history-commands.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
+import { isOneStep } from "./member-flags.ts";
+import { oneStepOptions } from "./one-step-options.ts";
+import { recoverMember, requireSourceInPlace } from "./recover-member.ts";
 import { wantsSalvage } from "./salvage-flags.ts";
 
 const REVISION_BUMP_MAX = 2 ** 50;
@@ -36,8 +41,11 @@ export async function runRecover(surroundings: CommandSurroundings, invocation: 
     );
   if (walDirs.length > 0 && walDirs.length !== args.length)
     throw badArgs("--source-wal-dir needs one entry for each data directory");
-  const member = newMember(flags);
-  await checkNewMember(environment, member, [...args, ...walDirs.filter((path) => path !== "")]);
+  const member = isOneStep(flags) ? oneStepOptions(flags, flags.number("bump-revision")) : newMember(flags);
+  if (member.revisionBump < 1 || member.revisionBump > REVISION_BUMP_MAX)
+    throw badArgs(`--bump-revision must be between 1 and ${REVISION_BUMP_MAX}`);
+  if ("token" in member) await requireSourceInPlace(environment, member, args);
+  else await checkNewMember(environment, member, [...args, ...walDirs.filter((path) => path !== "")]);
   wantsSalvage(flags);
   for (const path of args) {
     const { fileSystem } = environment;
@@ -48,7 +56,7 @@ export async function runRecover(surroundings: CommandSurroundings, invocation: 
     const directories: StoppedMember[] = [];
     try {
       for (const [at, path] of args.entries()) {
-        const options = { walDir: walDirs[at], scratch, entryCheck, keepsLog: args.length > 1 };
+        const options = { walDir: walDirs[at] ?? ownLog(member, path), scratch, entryCheck, keepsLog: args.length > 1 };
         directories.push(await openStoppedMember(environment, path, options));
       }
       const commandFor = (history: string, candidates: readonly string[]): PrintedCommand => {
@@ -67,6 +75,11 @@ export async function runRecover(surroundings: CommandSurroundings, invocation: 
       await Promise.all(directories.map((directory) => directory.close()));
     }
   });
+}
+
+/** A source that is the member's own directory has the member's --wal-dir. */
+function ownLog({ dataDir, walDir }: NewMember | OneStepOptions, source: string): string | undefined {
+  return resolve(source) === resolve(dataDir) ? walDir : undefined;
 }
 
 async function makePlan(
@@ -124,13 +137,14 @@ function narrowedCommand(
 }
 
 function archiveRestore(flags: FlagSet, history: string | undefined): PrintedCommand {
-  const { name, peerURLs } = newMember(flags);
-  const given = ["data-dir", "wal-dir", "name", "initial-advertise-peer-urls"].filter((each) => flags.changed(each));
+  const shared = ["data-dir", "wal-dir", "member", "initial-cluster", "name", "initial-advertise-peer-urls"];
+  const lone = isOneStep(flags) ? undefined : newMember(flags);
   const options = [
-    ...given.map((each) => `--${each}=${flags.text(each)}`),
+    ...shared.filter((each) => flags.changed(each)).map((each) => `--${each}=${flags.text(each)}`),
+    ...(flags.bool("drop-leases") ? ["--drop-leases"] : []),
     ...(history === undefined ? [] : [`--history=${history}`]),
     ...flags.list("identity").map((path) => `--identity=${csvField(path)}`),
-    `--initial-cluster=${peerURLs.map((url) => `${name}=${url}`).join(",")}`,
+    ...(lone === undefined ? [] : [`--initial-cluster=${lone.peerURLs.map((url) => `${lone.name}=${url}`).join(",")}`]),
   ];
   return changing`etcdutl backup restore ${flags.text("backup-url")} ${options}`;
 }
@@ -138,7 +152,7 @@ function archiveRestore(flags: FlagSet, history: string | undefined): PrintedCom
 async function followPlan(
   { environment, stdout }: CommandSurroundings,
   plan: RecoveryPlan,
-  member: NewMember,
+  member: NewMember | OneStepOptions,
   flags: FlagSet,
 ): Promise<void> {
   await requireClusterDown(plan, flags.list("assume-down"));
@@ -157,26 +171,38 @@ async function followPlan(
     stdout(`Nothing was written. To go ahead, repeat the command with: ${consent}--yes --plan=${plan.id}\n`);
     return;
   }
-  const checkEntry = entryCheck(plan.chosen.databasePath);
-  const reached = await writeNewMember(environment, plan, { ...member, checkEntry });
-  const { revision } = reached;
+  const { revision, text } = await ("token" in member
+    ? recoverMember(environment, plan, member)
+    : recoverAlone(environment, plan, member));
   await saveLossReport(flags.text("salvage-report"), knownLoss(plan, revision));
   if (loss !== plan.chosen.loss) stdout(`Revisions after ${revision} are lost.\n`);
-  stdout(nextStepsText(plan, member, reached));
+  stdout(text);
+}
+
+async function recoverAlone(
+  environment: ToolEnvironment,
+  plan: RecoveryPlan,
+  member: NewMember,
+): Promise<{ readonly revision: number; readonly text: string }> {
+  const checkEntry = entryCheck(plan.chosen.databasePath);
+  const reached = await writeNewMember(environment, plan, { ...member, checkEntry });
+  return { revision: reached.revision, text: nextStepsText(plan, member, reached) };
 }
 
 function newMember(flags: FlagSet): NewMember {
   const missing = ["data-dir", "name", "initial-advertise-peer-urls"].filter((name) => flags.text(name) === "");
-  if (missing.length > 0) throw badArgs(`recover needs --${missing.join(", --")} for the new member`);
-  const revisionBump = flags.number("bump-revision");
-  if (revisionBump < 1 || revisionBump > REVISION_BUMP_MAX)
-    throw badArgs(`--bump-revision must be between 1 and ${REVISION_BUMP_MAX}`);
+  if (missing.length > 0)
+    throw badArgs(`recover needs --${missing.join(", --")} for the new member`).withHint(
+      "to keep the members' names and addresses, give only --member and its usual --data-dir.",
+    );
+  for (const name of ["initial-cluster", "initial-cluster-token"])
+    if (flags.changed(name)) throw badArgs(`--${name} needs --member`);
   return {
     name: flags.text("name"),
     peerURLs: cleanUrlList(flags.text("initial-advertise-peer-urls")),
     dataDir: flags.text("data-dir"),
     walDir: flags.text("wal-dir"),
-    revisionBump,
+    revisionBump: flags.number("bump-revision"),
   };
 }
 

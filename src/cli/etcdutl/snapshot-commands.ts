@@ -9,6 +9,7 @@ import { cleanUrlList } from "../../base/text/url-list.ts";
 import type { CommandSpec, Invocation } from "../cobra/command.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
+import { isOneStep, MEMBER_FLAGS } from "./member-flags.ts";
 import { outputForm, resultText } from "./result-output.ts";
 import { SALVAGE_FLAGS, wantsSalvage } from "./salvage-flags.ts";
 
@@ -142,17 +143,21 @@ export const RESTORE_FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-function restoreCommand(surroundings: CommandSurroundings): CommandSpec {
+function restoreCommand(surroundings: CommandSurroundings, isStream = false): CommandSpec {
   return {
     use: "restore <filename> --data-dir {output dir} [options]",
     short: "Restores an etcd member snapshot to an etcd directory",
-    flags: [...RESTORE_FLAGS, ...SALVAGE_FLAGS],
-    run: (invocation) => restore(surroundings, invocation),
+    flags: [...RESTORE_FLAGS, ...SALVAGE_FLAGS, ...MEMBER_FLAGS],
+    async run(invocation) {
+      const { args, flags } = invocation;
+      if (args.length !== 1) throw new ToolError("snapshot restore requires exactly one argument", ExitCode.BadArgs);
+      if (!isOneStep(flags)) return await restore(surroundings, invocation);
+      await (await import("./snapshot-member.ts")).restoreSnapshotMember(surroundings, invocation, isStream);
+    },
   };
 }
 
 async function restore({ environment, stderr }: CommandSurroundings, { args, flags }: Invocation): Promise<void> {
-  if (args.length !== 1) throw new ToolError("snapshot restore requires exactly one argument", ExitCode.BadArgs);
   const bump = flags.bigint("bump-revision");
   if (bump > 0n !== flags.bool("mark-compacted"))
     throw new ToolError("--mark-compacted required if --revision-bump > 0", ExitCode.BadArgs).withHint(

@@ -1,0 +1,192 @@
+/**
+ * The data that a one-step restore finds in the member's directories. It is moved, never deleted, in the layout of a
+ * member that rejoins (`server/join/set-aside.ts`). The folder's name keeps it out of that member's limit on copies.
+ *
+ *   <data>/member        ->  <data>/set-aside/restore-N/member     a data directory that etcdutl can read
+ *   <wal-dir>/*.wal      ->  <wal-dir>/set-aside/restore-N/
+ *
+ * `restore.unfinished` names the folder while files move, so no member starts on half of them, and the next attempt
+ * completes the move.
+ */
+import { resolve, sep } from "node:path";
+import { utf8 } from "../../base/bytes.ts";
+import { ToolError } from "../../base/errors/tool-error.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import type { Member } from "../../core/membership/member.ts";
+import { Bucket } from "../../core/mvcc/backend.ts";
+import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
+import { StoredRevisions } from "../../core/mvcc/stored-revisions.ts";
+import { lastUnshippedWrite } from "../../core/repair/unshipped-writes.ts";
+import { MARKERS, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
+import { allTried, withClosing } from "../../io/closing.ts";
+import type { File, FileSystem } from "../../io/file-system.ts";
+import { joinPath } from "../../io/join-path.ts";
+import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
+import { OfflineBolt } from "../../storage/bolt/offline.ts";
+import { databasePath, makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
+import { LogRuns } from "../salvage/log-runs.ts";
+import { surveyDatabase } from "../survey/database-survey.ts";
+import { ownerOf } from "../survey/log-survey.ts";
+import { storageFailure, type ToolEnvironment } from "../tool-environment.ts";
+
+export interface MemberDirs {
+  readonly dataDir: string;
+  /** Empty: `<dataDir>/member/wal`. */
+  readonly walDir: string;
+}
+
+export interface OldData {
+  /** From the WAL. */
+  readonly owner: { readonly memberId: bigint; readonly clusterId: bigint } | undefined;
+  readonly members: readonly Member[];
+  /** Of the database, which may lag the WAL. Undefined if it cannot be read. */
+  readonly revision: number | undefined;
+  readonly term: number;
+  /** The last entry after the restored one that may be a write, if the two logs are the same. */
+  readonly laterWriteIndex: number | undefined;
+}
+
+/** These would steer the restored member's start as if it were the old one. */
+const MOVED = [MARKERS.rejoin.path, MARKERS.bootstrap.path, "member"];
+const FOLDER = /^restore-([1-9]\d{0,8})$/;
+
+export function logDir({ dataDir, walDir }: MemberDirs): string {
+  return walDir === "" ? joinPath(dataDir, "member", "wal") : walDir;
+}
+
+async function namesIn(fileSystem: FileSystem, directory: string): Promise<string[]> {
+  return (await fileSystem.stat(directory))?.isDirectory ? await fileSystem.list(directory) : [];
+}
+
+async function segmentsIn(fileSystem: FileSystem, directory: string): Promise<string[]> {
+  return (await namesIn(fileSystem, directory)).filter((name) => name.endsWith(".wal")).sort();
+}
+
+/** Keeps a member from starting on the old data meanwhile. Throws ToolError if one runs. */
+export async function withOldDataLocked<T>(
+  fileSystem: FileSystem,
+  dirs: MemberDirs,
+  use: () => Promise<T>,
+): Promise<T> {
+  const segments = (await segmentsIn(fileSystem, logDir(dirs))).slice(-1).map((name) => joinPath(logDir(dirs), name));
+  const files: File[] = [];
+  return await withClosing({ close: () => allTried(files.map((file) => () => file.close())) }, async () => {
+    for (const path of [databasePath(dirs.dataDir), ...segments]) {
+      if ((await fileSystem.stat(path)) === undefined) continue;
+      files.push(await fileSystem.open(path, "read"));
+      if (!(await files.at(-1)!.lock({ shared: true })))
+        throw new ToolError(`a member still runs here: ${goQuote(path)} is locked`).withHint(
+          "stop all members first, and keep them from restarting.",
+        );
+    }
+    return await use();
+  });
+}
+
+/** Undefined if there is none. Damage leaves facts out, and is no error. */
+export async function readOldData(
+  environment: ToolEnvironment,
+  dirs: MemberDirs,
+  restoredIndex: number,
+): Promise<OldData | undefined> {
+  const { fileSystem } = environment;
+  const path = databasePath(dirs.dataDir);
+  const hasLog = (await segmentsIn(fileSystem, logDir(dirs))).length > 0;
+  if (!hasLog && (await fileSystem.stat(path)) === undefined) return undefined;
+  const database = await orUnreadable(surveyDatabase(environment, path, { isThorough: false }));
+  const log = await orUnreadable(LogRuns.read(fileSystem, logDir(dirs), { fromIndex: restoredIndex }));
+  const entries = log?.runs.flatMap((run) => run.entries) ?? [];
+  return {
+    owner: log?.metadata && ownerOf(log.metadata),
+    members: database?.members ?? [],
+    revision: database?.state === "intact" ? await orUnreadable(revisionOf(environment, path)) : undefined,
+    term: Math.max(database?.term ?? 0, entries.at(-1)?.term ?? 0),
+    laterWriteIndex: lastUnshippedWrite({ appliedIndex: database?.index ?? 0, entries }, restoredIndex),
+  };
+}
+
+function orUnreadable<T>(reading: Promise<T>): Promise<T | undefined> {
+  return reading.catch((error: unknown) => (storageFailure(error) === undefined ? Promise.reject(error) : undefined));
+}
+
+async function revisionOf({ fileSystem, clock }: ToolEnvironment, path: string): Promise<number> {
+  const revisions = new StoredRevisions();
+  const visit: EntryVisitor = (bucket, entry) => void (bucket === Bucket.Key && revisions.add(entry));
+  const bolt = await OfflineBolt.open({ fileSystem, clock, path, lock: false, visit });
+  return await withClosing(bolt, async () => {
+    const { scheduled = 0, finished = 0 } = readCompactionMarks(bolt.reader);
+    return Math.max(revisions.main, scheduled, finished);
+  });
+}
+
+/** The folder into which an interrupted restore was moving the old data. */
+async function markedFolder(fileSystem: FileSystem, dataDir: string): Promise<string | undefined> {
+  const path = joinPath(dataDir, RESTORE_MARK);
+  if ((await fileSystem.stat(path)) === undefined) return undefined;
+  const file = await fileSystem.open(path, "read");
+  const bytes = new Uint8Array(32);
+  const name = new TextDecoder().decode(bytes.subarray(0, await withClosing(file, () => file.read(bytes, 0))));
+  return FOLDER.test(name) ? name : undefined;
+}
+
+/** Completes the move of an interrupted restore, and resolves to the old data's place. Undefined if there was none. */
+export async function finishMove(fileSystem: FileSystem, dirs: MemberDirs): Promise<MemberDirs | undefined> {
+  const folder = await markedFolder(fileSystem, dirs.dataDir);
+  if (folder === undefined) return undefined;
+  const isMoved = (await fileSystem.stat(joinPath(dirs.dataDir, SET_ASIDE_FOLDER, folder, "member"))) !== undefined;
+  return isMoved ? await asideDirs(fileSystem, dirs, folder) : await move(fileSystem, dirs, folder);
+}
+
+/** Resolves to the old data's place, or undefined if there is none. `mark` is the locked `restore.unfinished`. */
+export async function setOldDataAside(
+  fileSystem: FileSystem,
+  dirs: MemberDirs,
+  mark: File,
+): Promise<MemberDirs | undefined> {
+  const earlier = await finishMove(fileSystem, dirs);
+  const found = (await namesIn(fileSystem, dirs.dataDir)).filter((name) => MOVED.includes(name));
+  if (found.length + (await segmentsIn(fileSystem, logDir(dirs))).length === 0) return earlier;
+  const taken = await Promise.all(
+    [dirs.dataDir, logDir(dirs)].map((root) => namesIn(fileSystem, joinPath(root, SET_ASIDE_FOLDER))),
+  );
+  const folder = `restore-${1 + Math.max(0, ...taken.flat().map((name) => Number(FOLDER.exec(name)?.[1] ?? 0)))}`;
+  // After an interrupted restore, these files are its own, and the mark goes on naming the old data.
+  if (earlier === undefined) {
+    await mark.writev([utf8(folder)], 0);
+    await mark.datasync();
+  }
+  const moved = await move(fileSystem, dirs, folder);
+  return earlier ?? moved;
+}
+
+/** `member` arrives last, which shows that the move is complete. */
+async function move(fileSystem: FileSystem, dirs: MemberDirs, folder: string): Promise<MemberDirs> {
+  const moveAll = async (root: string, names: readonly string[]): Promise<void> => {
+    const target = joinPath(root, SET_ASIDE_FOLDER, folder);
+    await makeDurableDirectory(fileSystem, target, true);
+    for (const name of names) await fileSystem.rename(joinPath(root, name), joinPath(target, name));
+    await fileSystem.syncDirectory(target);
+    await fileSystem.syncDirectory(root);
+  };
+  const { dataDir, walDir } = dirs;
+  const segments = walDir === "" || isInMember(dirs, walDir) ? [] : await segmentsIn(fileSystem, walDir);
+  if (segments.length > 0) await moveAll(walDir, segments);
+  await fileSystem.makeDirectory(joinPath(dataDir, "member"));
+  const present = await namesIn(fileSystem, dataDir);
+  await moveAll(
+    dataDir,
+    MOVED.filter((name) => present.includes(name)),
+  );
+  return await asideDirs(fileSystem, dirs, folder);
+}
+
+async function asideDirs(fileSystem: FileSystem, dirs: MemberDirs, folder: string): Promise<MemberDirs> {
+  const [dataDir, walDir] = [dirs.dataDir, dirs.walDir].map((root) => joinPath(root, SET_ASIDE_FOLDER, folder));
+  const hasLog = dirs.walDir !== "" && (await fileSystem.stat(walDir!)) !== undefined;
+  return { dataDir: dataDir!, walDir: hasLog ? walDir! : "" };
+}
+
+/** Whether the path moves with `member`. */
+export function isInMember({ dataDir }: MemberDirs, path: string): boolean {
+  return `${resolve(path)}${sep}`.startsWith(`${resolve(dataDir, "member")}${sep}`);
+}

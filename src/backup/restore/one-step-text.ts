@@ -1,0 +1,125 @@
+/** What a one-step restore prints. Pure. */
+import { idHex } from "../../base/bytes.ts";
+import type { PrintedCommand } from "../../base/text/printed-command.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import { wrappedText } from "../../base/text/wrapped-text.ts";
+import type { OneStepOptions, Restored } from "./one-step.ts";
+
+export interface SourceText {
+  /** Such as "revision 7 of backup.db". */
+  readonly state: string;
+  /** What the source knows, and cannot know, of later writes. */
+  readonly leftBehind: readonly string[];
+  /** The file that the other machines need a copy of. */
+  readonly file?: string | undefined;
+  /** The command that restores the same state, with these further flags. */
+  readonly command: (flags: readonly string[]) => PrintedCommand;
+}
+
+const BUMP_STEP = 1e9;
+
+/** Each command is one line, so that it can be pasted or piped. */
+export function oneStepLines(restored: Restored, options: OneStepOptions, source: SourceText): string[] {
+  const { local, members, clusterId, neverStarted } = restored;
+  const list = members.map((each) => `${each.name}${each.isLearner ? " (learner)" : ""}=${each.peerURLs.join(",")}`);
+  const sentences = [
+    `Restored ${source.state} to ${options.dataDir}, as member ${local.name}.`,
+    `The new cluster ${idHex(clusterId)} has the members ${list.sort().join(", ")}.`,
+    ...neverStarted.map(({ peerURLs }) => `The member at ${peerURLs.join(",")} never started, and is left out.`),
+    ...revisionSentences(restored, options),
+    ...leaseSentences(restored, options),
+  ];
+  const commands = otherCommands(restored, options, source);
+  const copy = source.file === undefined ? "" : `Copy ${source.file} to each other machine. `;
+  const next =
+    commands.length === 0
+      ? ["Start the member with its usual flags."]
+      : [
+          wrappedText(`${copy}Restore each other member with its line, after checking the directories in it:`),
+          ...commands.map((command) => `  ${shellCommand(command)}`),
+          "Then start all members with their usual flags. They serve once a majority of them runs.",
+        ];
+  return [
+    ...sentences.map((sentence) => wrappedText(sentence)),
+    "",
+    "Left behind:",
+    ...[...source.leftBehind, ...oldDataSentences(restored, options)].map((item) => wrappedText(item, "  - ")),
+    "",
+    ...next,
+  ];
+}
+
+function revisionSentences({ newRevision, old }: Restored, { revisionBump }: OneStepOptions): string[] {
+  if (revisionBump === 0)
+    return ["The revision was not raised: clients that watch, such as Kubernetes, need --bump-revision or a restart."];
+  const raised = `The revision is now ${newRevision}, and marked compacted.`;
+  if (old?.revision === undefined || old.revision <= newRevision) return [raised];
+  const enough = (Math.ceil((old.revision - newRevision + revisionBump) / BUMP_STEP) + 1) * BUMP_STEP;
+  return [
+    raised,
+    `Clients have seen revision ${old.revision}, which is higher. Restart those that watch, such as Kubernetes, or ` +
+      `restore all members again with --bump-revision=${enough}.`,
+  ];
+}
+
+function leaseSentences({ leases: { leases, keys } }: Restored, { dropsLeases }: OneStepOptions): string[] {
+  const count = `${keys} leased key${keys === 1 ? "" : "s"}`;
+  if (dropsLeases) return [`Dropped ${count} and ${leases} lease${leases === 1 ? "" : "s"}.`];
+  if (keys === 0) return ["No leased keys return."];
+  return [
+    `${count} return${keys === 1 ? "s" : ""} with a fresh time to live. A lock or leader key among them names its ` +
+      "holder of that moment. To leave them out, restore all members with --drop-leases.",
+  ];
+}
+
+function oldDataSentences({ old, aside, revision }: Restored, { walDir }: OneStepOptions): string[] {
+  if (aside === undefined) return ["This machine had no old data to compare."];
+  const place = `This member's old data is now in ${aside.dataDir}${aside.walDir === "" ? "" : ` and ${aside.walDir}`}.`;
+  if (old === undefined) return [place];
+  const reached = old.revision === undefined ? "" : ` Its database is at revision ${old.revision}.`;
+  const verdict = (): string => {
+    if (old.owner === undefined && old.members.length === 0) return "It cannot be read, so its writes are unknown.";
+    if (!old.isSourceCluster)
+      return `It is from another cluster or restore, and its writes are not restored.${reached}`;
+    if (old.laterWriteIndex !== undefined || (old.revision ?? 0) > revision)
+      return `It has writes after revision ${revision}, which are not restored.${reached}`;
+    const isWhole = old.owner !== undefined && old.revision !== undefined;
+    return isWhole ? "It has no later write." : "A part of it cannot be read, so it may have had later writes.";
+  };
+  const lacksLog = old.owner === undefined && walDir === "";
+  return [
+    `${place} ${verdict()}`,
+    ...(lacksLog ? ["The old data has no WAL. If the member has a --wal-dir, restore again with that flag."] : []),
+  ];
+}
+
+export function otherCommands(
+  { members, local, state }: Restored,
+  options: OneStepOptions,
+  { command }: SourceText,
+): PrintedCommand[] {
+  const { dataDir, walDir, seats, token, revisionBump, dropsLeases } = options;
+  const cluster = seats?.flatMap(({ name, peerURLs }) => peerURLs.map((url) => `${name}=${url}`)).join(",");
+  const others = members.map(({ name }) => name).filter((name) => name !== local.name);
+  return others
+    .sort()
+    .map((name) =>
+      command([
+        `--member=${name}`,
+        `--data-dir=${renamed(dataDir, { from: local.name, to: name })}`,
+        ...(walDir === "" ? [] : [`--wal-dir=${renamed(walDir, { from: local.name, to: name })}`]),
+        ...(cluster === undefined ? [] : [`--initial-cluster=${cluster}`]),
+        ...(dropsLeases ? ["--drop-leases"] : []),
+        `--bump-revision=${revisionBump}`,
+        `--initial-cluster-token=${token}`,
+        `--expect-state=${state}`,
+      ]),
+    );
+}
+
+/** A path such as `a.etcd` or `/data/a/wal` is named after its member. `/var/lib/etcd` is not. */
+function renamed(path: string, { from, to }: { readonly from: string; readonly to: string }): string {
+  const name = from.replace(/[^\w-]/g, (character) => `\\${character}`);
+  const last = new RegExp(`^(.*)(?<![A-Za-z0-9])${name}(?![A-Za-z0-9])`, "s");
+  return from === "etcd" ? path : path.replace(last, (_all, before: string) => before + to);
+}

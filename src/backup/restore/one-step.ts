@@ -1,0 +1,200 @@
+/**
+ * The restore with --member (ADR 0062), from any source. The new database is built and checked beside the old data,
+ * which is moved only then. So a refusal, or a fault in the source, leaves the member as it was.
+ *
+ *   <data>/restore.lock      keeps other restores out
+ *   <data>/restore.next.db   the database, until it becomes <data>/member/snap/db
+ */
+import { rmdir } from "node:fs/promises";
+import { resolve, sep } from "node:path";
+import { ToolError } from "../../base/errors/tool-error.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { parentOf } from "../../base/text/parent-path.ts";
+import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
+import type { Member } from "../../core/membership/member.ts";
+import { loadMembers } from "../../core/membership/membership-store.ts";
+import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
+import { withClosing } from "../../io/closing.ts";
+import type { File, FileSystem } from "../../io/file-system.ts";
+import { joinPath } from "../../io/join-path.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
+import { databasePath, makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
+import { type Origin, saveOrigin } from "../lineage/origin.ts";
+import { type LeaseCount, ReplayedDatabase } from "../replay/replayed-database.ts";
+import { stateDigest } from "../replay/state-digest.ts";
+import { firstMissing, handOverMember, rewriteDatabase, writeLog } from "../snapshot/snapshot-restore.ts";
+import type { ToolEnvironment } from "../tool-environment.ts";
+import { logDir, type MemberDirs, type OldData, readOldData, setOldDataAside, withOldDataLocked } from "./old-data.ts";
+import { type RestoredCluster, requireSeat, restoredCluster, type Seat, seatsOf } from "./restored-cluster.ts";
+
+export interface OneStepOptions extends MemberDirs {
+  readonly name: string;
+  /** In place of the source's members. */
+  readonly seats: readonly Seat[] | undefined;
+  readonly token: string;
+  readonly revisionBump: number;
+  readonly dropsLeases: boolean;
+  /** Another state is refused. */
+  readonly expectedState: string | undefined;
+}
+
+export interface OneStepSource {
+  /** Writes the source's database, without a checksum, to `path`. */
+  readonly fill: (path: string) => Promise<void>;
+  /** Called after `fill`. */
+  readonly origin?: () => Origin;
+  /** Hexadecimal. A snapshot does not tell. */
+  readonly clusterId?: string | undefined;
+  readonly checkEntry?: EntryVisitor | undefined;
+}
+
+export interface Restored extends RestoredCluster {
+  /** The source's. */
+  readonly revision: number;
+  readonly newRevision: number;
+  readonly leases: LeaseCount;
+  readonly neverStarted: readonly Member[];
+  readonly old: (OldData & { readonly isSourceCluster: boolean }) | undefined;
+  readonly aside: MemberDirs | undefined;
+}
+
+type Prepared = Omit<Restored, "aside">;
+
+/** The term of a restored log, which no leader has. */
+const RESTORED_TERM = 1;
+
+/** Rejects with ToolError or FileError. */
+export async function restoreInOneStep(
+  outside: ToolEnvironment,
+  options: OneStepOptions,
+  source: OneStepSource,
+): Promise<Restored> {
+  // The info lines of `snapshot restore` would bury the result.
+  const environment = { ...outside, logger: { ...SILENT_LOGGER, warn: outside.logger.warn.bind(outside.logger) } };
+  const { fileSystem } = environment;
+  const { dataDir, walDir, name, seats } = options;
+  if (seats !== undefined) requireSeat(seats, { name, listName: "--initial-cluster" });
+  await requireDirectories(fileSystem, options);
+  const isNew = (await fileSystem.stat(dataDir)) === undefined;
+  const dataRoot = await firstMissing(environment, dataDir);
+  const logRoots = walDir === "" ? [] : [await firstMissing(environment, walDir)];
+  await makeDurableDirectory(fileSystem, dataDir, true);
+  const [lockPath, path] = [joinPath(dataDir, "restore.lock"), joinPath(dataDir, "restore.next.db")];
+  const build = async (): Promise<Restored> => {
+    const prepared = await withOldDataLocked(fileSystem, options, async () => {
+      await source.fill(path);
+      const result = await prepare(environment, path, options, source);
+      const obstacles = await rewriteDatabase(environment, path, result, { ...source, revisionBump: 0 });
+      return { result, obstacles };
+    });
+    const aside = await install(environment, path, options, prepared.result, source.origin?.());
+    for (const obstacle of prepared.obstacles) environment.logger.warn(obstacle);
+    const added = aside === undefined ? [] : [joinPath(dataDir, SET_ASIDE_FOLDER)];
+    await handOverMember(environment, { dataDir, dataRoot, logRoots, added });
+    return { ...prepared.result, aside };
+  };
+  // What stays behind is written over by the next attempt, and the restore's own error matters more.
+  const clean = async (): Promise<void> => {
+    for (const each of [path, lockPath]) await fileSystem.remove(each).catch(() => undefined);
+  };
+  try {
+    return await withLock(fileSystem, lockPath, () => build().finally(clean));
+  } catch (error) {
+    if (isNew) await rmdir(dataDir).catch(() => undefined);
+    throw error;
+  }
+}
+
+async function requireDirectories(fileSystem: FileSystem, { dataDir, walDir }: MemberDirs): Promise<void> {
+  for (const path of walDir === "" ? [dataDir] : [dataDir, walDir])
+    if ((await fileSystem.stat(path))?.isDirectory === false) throw new ToolError(`${goQuote(path)} is no directory`);
+  const holds = (path: string): boolean => `${resolve(path)}${sep}`.startsWith(`${resolve(walDir)}${sep}`);
+  if (walDir !== "" && holds(parentOf(databasePath(dataDir))))
+    throw new ToolError(`--wal-dir needs a directory of its own, but ${goQuote(walDir)} would hold the database`);
+}
+
+async function withLock<T>(fileSystem: FileSystem, path: string, use: (file: File) => Promise<T>): Promise<T> {
+  const file = await fileSystem.open(path, "write");
+  return await withClosing(file, async () => {
+    if (!(await file.lock({ flockOnly: true, mayHoldLoop: true })) || !(await file.isAtPath()))
+      throw new ToolError(`data-dir ${goQuote(parentOf(path))} is being restored by another process`);
+    return await use(file);
+  });
+}
+
+/** Reads the source's state, makes every check, and changes the keys and leases. */
+async function prepare(
+  environment: ToolEnvironment,
+  path: string,
+  options: OneStepOptions,
+  source: OneStepSource,
+): Promise<Prepared> {
+  const { name, token, revisionBump, dropsLeases, expectedState } = options;
+  const database = await ReplayedDatabase.open(environment, path);
+  return await withClosing(database, async () => {
+    const { revision, backend } = database;
+    const members = [...loadMembers(backend).values()];
+    const seats = options.seats ?? seatsOf(members);
+    requireSeat(seats, { name, listName: "the source" });
+    const contents = [loadConsistentIndex(backend), stateDigest(database.store), revisionBump, dropsLeases];
+    const cluster = restoredCluster(seats, { name, token, contents });
+    if (expectedState !== undefined && expectedState !== cluster.state)
+      throw new ToolError(`this restore gives the state ${cluster.state}, not ${goQuote(expectedState)}`).withHint(
+        "use the same source and flags as on the first machine: a copy of its file, and the line that it printed.",
+      );
+    const old = await readOldData(environment, options, database.index);
+    if (old !== undefined) requireReplaceable(old, cluster, options);
+    const isSourceCluster =
+      old?.owner !== undefined && source.clusterId !== undefined
+        ? old.owner.clusterId.toString(16) === source.clusterId
+        : members.some(({ id }) => id === old?.owner?.memberId || old?.members.some((each) => each.id === id));
+    const leases = database.countLeases();
+    if (dropsLeases) database.dropLeases();
+    database.clearSpaceAlarms();
+    const newRevision = database.revision + revisionBump;
+    if (revisionBump > 0) database.bumpRevision(revisionBump);
+    const neverStarted = options.seats === undefined ? members.filter((member) => member.name === "") : [];
+    return { ...cluster, revision, newRevision, leases, neverStarted, old: old && { ...old, isSourceCluster } };
+  });
+}
+
+function requireReplaceable(old: OldData, { clusterId, members }: RestoredCluster, options: OneStepOptions): void {
+  const directory = goQuote(options.dataDir);
+  const holder = old.members.find(({ id }) => id === old.owner?.memberId)?.name;
+  if (holder !== options.name && members.some(({ name }) => name === holder))
+    throw new ToolError(`${directory} holds the data of member ${goQuote(holder!)}`).withHint(
+      `give the --data-dir and --wal-dir of ${goQuote(options.name)}. If these are right, move that data elsewhere.`,
+    );
+  // The member would forget its votes and entries, and its cluster would not notice.
+  if (old.owner?.clusterId === clusterId && old.term > RESTORED_TERM)
+    throw new ToolError(`the member in ${directory} has already run after this same restore`).withHint(
+      "start it as it is. To restore again, leave out --initial-cluster-token, and restore all members.",
+    );
+}
+
+async function install(
+  environment: ToolEnvironment,
+  path: string,
+  dirs: MemberDirs,
+  cluster: RestoredCluster,
+  origin: Origin | undefined,
+): Promise<MemberDirs | undefined> {
+  const { fileSystem } = environment;
+  const { dataDir } = dirs;
+  // A member may have started in an empty directory meanwhile.
+  await withOldDataLocked(fileSystem, dirs, async () => undefined);
+  return await withLock(fileSystem, joinPath(dataDir, RESTORE_MARK), async (mark) => {
+    await fileSystem.syncDirectory(dataDir);
+    const aside = await setOldDataAside(fileSystem, dirs, mark);
+    const snapDir = parentOf(databasePath(dataDir));
+    await makeDurableDirectory(fileSystem, snapDir);
+    await fileSystem.rename(path, databasePath(dataDir));
+    await fileSystem.syncDirectory(snapDir);
+    await writeLog(environment, { walDir: logDir(dirs), snapDir }, cluster);
+    if (origin !== undefined) await saveOrigin(fileSystem, dataDir, origin);
+    await fileSystem.remove(mark.path);
+    await fileSystem.syncDirectory(dataDir);
+    return aside;
+  });
+}

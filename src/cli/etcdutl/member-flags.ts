@@ -1,0 +1,43 @@
+/** The flags of the one-step restore, which `snapshot restore`, `backup restore` and `recover` share. */
+import { ExitCode } from "../../base/errors/exit-code.ts";
+import { ToolError } from "../../base/errors/tool-error.ts";
+import type { FlagSet, FlagSpec } from "../cobra/flag-set.ts";
+
+export const MEMBER_FLAGS: readonly FlagSpec[] = [
+  {
+    name: "member",
+    kind: "string",
+    default: "",
+    usage: "Restore this member of the source's cluster into its usual directories, and set their old data aside",
+    isExtension: true,
+  },
+  {
+    name: "drop-leases",
+    kind: "bool",
+    default: "false",
+    usage: "With --member: leave out all leases and their keys, such as locks and leader keys",
+    isExtension: true,
+  },
+  {
+    name: "expect-state",
+    kind: "string",
+    default: "",
+    usage: "With --member: refuse unless the result is this state, as printed for the other members",
+    isExtension: true,
+  },
+];
+
+/** Throws ToolError. */
+export function isOneStep(flags: FlagSet): boolean {
+  const refuse = (message: string): ToolError => new ToolError(message, ExitCode.BadArgs);
+  if (!flags.changed("member")) {
+    if (flags.bool("drop-leases")) throw refuse("--drop-leases needs --member");
+    if (flags.changed("expect-state")) throw refuse("--expect-state needs --member");
+    return false;
+  }
+  if (flags.text("member") === "") throw refuse("--member needs the member's name");
+  const other = ["name", "initial-advertise-peer-urls", "output"].find((name) => flags.lookup(name)?.changed);
+  if (other === undefined) return true;
+  const conflict = refuse(`--member and --${other} cannot be combined`);
+  throw other === "output" ? conflict : conflict.withHint("for other names or addresses, add --initial-cluster.");
+}

@@ -1,0 +1,29 @@
+/** Reads the flags of a one-step restore. */
+import { randomBytes } from "node:crypto";
+import type { OneStepOptions } from "../../backup/restore/one-step.ts";
+import { parseSeats } from "../../backup/restore/restored-cluster.ts";
+import { ExitCode } from "../../base/errors/exit-code.ts";
+import { ToolError } from "../../base/errors/tool-error.ts";
+import { cleanUrlList } from "../../base/text/url-list.ts";
+import type { FlagSet } from "../cobra/flag-set.ts";
+
+const REVISION_BUMP_MAX = 2 ** 50;
+
+/** Throws ToolError. */
+export function oneStepOptions(flags: FlagSet, defaultRevisionBump: number): OneStepOptions {
+  const name = flags.text("member");
+  if (flags.bigint("bump-revision") > REVISION_BUMP_MAX)
+    throw new ToolError(`--bump-revision must be at most ${REVISION_BUMP_MAX}`, ExitCode.BadArgs);
+  const given = (flag: string): string | undefined => (flags.changed(flag) ? flags.text(flag) : undefined);
+  const cluster = given("initial-cluster");
+  return {
+    name,
+    dataDir: flags.text("data-dir") || `${name}.etcd`,
+    walDir: flags.text("wal-dir"),
+    seats: cluster === undefined ? undefined : parseSeats(cleanUrlList(cluster).join(",")),
+    token: given("initial-cluster-token") || randomBytes(8).toString("hex"),
+    revisionBump: flags.changed("bump-revision") ? flags.number("bump-revision") : defaultRevisionBump,
+    dropsLeases: flags.bool("drop-leases"),
+    expectedState: given("expect-state"),
+  };
+}

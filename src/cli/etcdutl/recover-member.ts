@@ -1,0 +1,80 @@
+/**
+ * `etcdutl recover --member`. The other machines lack the sources, so the recovered state is also saved as a snapshot,
+ * from which they restore the same cluster.
+ */
+import { resolve } from "node:path";
+import { handOver, ownerOf } from "../../backup/ownership.ts";
+import { writeMemberDatabase } from "../../backup/recover/member-state.ts";
+import { recoveryOrigin } from "../../backup/recover/new-member.ts";
+import type { RecoveryPlan } from "../../backup/recover/recovery-plan.ts";
+import { appendChecksum } from "../../backup/replay/snapshot-checksum.ts";
+import { finishMove, withOldDataLocked } from "../../backup/restore/old-data.ts";
+import { type OneStepOptions, restoreInOneStep } from "../../backup/restore/one-step.ts";
+import { oneStepLines } from "../../backup/restore/one-step-text.ts";
+import { copySnapshot, openSnapshot } from "../../backup/snapshot/snapshot-copy.ts";
+import type { ToolEnvironment } from "../../backup/tool-environment.ts";
+import { ToolError } from "../../base/errors/tool-error.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { changing } from "../../base/text/printed-command.ts";
+import { terminalLines } from "../../base/text/terminal-text.ts";
+import { withClosing } from "../../io/closing.ts";
+import { joinPath } from "../../io/join-path.ts";
+import { entryCheck } from "../../server/entry-check.ts";
+
+/** Throws ToolError if the member's directory is a source, and an interrupted restore has moved its data. */
+export async function requireSourceInPlace(
+  { fileSystem }: ToolEnvironment,
+  options: OneStepOptions,
+  sources: readonly string[],
+): Promise<void> {
+  if (!sources.some((path) => resolve(path) === resolve(options.dataDir))) return;
+  const aside = await withOldDataLocked(fileSystem, options, () => finishMove(fileSystem, options));
+  if (aside === undefined) return;
+  const log = aside.walDir === "" ? "" : `, and ${goQuote(aside.walDir)} as its --source-wal-dir`;
+  throw new ToolError(`an interrupted restore has moved the data of ${goQuote(options.dataDir)}`).withHint(
+    `give ${goQuote(aside.dataDir)} as the source instead${log}.`,
+  );
+}
+
+/** Resolves to the recovered revision, before the bump, and the report. */
+export async function recoverMember(
+  environment: ToolEnvironment,
+  plan: RecoveryPlan,
+  options: OneStepOptions,
+): Promise<{ readonly revision: number; readonly text: string }> {
+  const { fileSystem } = environment;
+  const file = joinPath(options.dataDir, `recovered-${plan.id}.db`);
+  const partial = `${file}.part`;
+  let revision = 0;
+  try {
+    const restored = await restoreInOneStep(environment, options, {
+      async fill(path) {
+        ({ revision } = await writeMemberDatabase(environment, plan.chosen, path));
+        const database = await openSnapshot(fileSystem, path, true);
+        await withClosing(database.file, () => copySnapshot(fileSystem, database, partial));
+        await appendChecksum(fileSystem, partial);
+      },
+      origin: () => recoveryOrigin(plan, revision),
+      clusterId: plan.clusterId?.toString(16),
+      checkEntry: entryCheck(plan.chosen.databasePath),
+    });
+    const hasOthers = restored.members.length > 1;
+    if (hasOthers) {
+      await fileSystem.rename(partial, file);
+      await fileSystem.syncDirectory(options.dataDir);
+      const owner = await ownerOf(environment, options.dataDir);
+      if (owner !== undefined) await handOver(environment, [file], owner);
+    }
+    const lines = oneStepLines(restored, options, {
+      state: `revision ${revision}`,
+      leftBehind: ['The writes under "What may be lost" above.'],
+      file,
+      command: (member) => changing`etcdutl snapshot restore ${file} ${member}`,
+    });
+    if (hasOthers) lines.push(`Delete ${file} and its copies afterwards.`);
+    return { revision, text: `${terminalLines(lines.join("\n"))}\n` };
+  } finally {
+    // The recovery's own error matters more.
+    await fileSystem.remove(partial).catch(() => undefined);
+  }
+}

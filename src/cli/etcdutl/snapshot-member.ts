@@ -1,0 +1,51 @@
+/** `etcdutl snapshot restore --member`. */
+import { join, relative } from "node:path";
+import { isInMember } from "../../backup/restore/old-data.ts";
+import { restoreInOneStep } from "../../backup/restore/one-step.ts";
+import { oneStepLines } from "../../backup/restore/one-step-text.ts";
+import { SNAPSHOT_REVISION_BUMP } from "../../backup/restore/snapshot-start.ts";
+import { lossSentences, saveLossReport } from "../../backup/salvage/loss-report.ts";
+import { salvageSnapshot, withSalvageHint } from "../../backup/salvage/salvaged-snapshot.ts";
+import { withSnapshotSource } from "../../backup/snapshot/snapshot-restore.ts";
+import { type CommandSurroundings, requireFile } from "../../backup/tool-environment.ts";
+import { changing } from "../../base/text/printed-command.ts";
+import { terminalLines, terminalText } from "../../base/text/terminal-text.ts";
+import { entryCheck } from "../../server/entry-check.ts";
+import type { Invocation } from "../cobra/command.ts";
+import { oneStepOptions } from "./one-step-options.ts";
+import { wantsSalvage } from "./salvage-flags.ts";
+
+export async function restoreSnapshotMember(
+  { environment, stdout, stderr }: CommandSurroundings,
+  { args, flags }: Invocation,
+  isStream: boolean,
+): Promise<void> {
+  const path = args[0]!;
+  const options = oneStepOptions(flags, SNAPSHOT_REVISION_BUMP);
+  const skipHashCheck = flags.bool("skip-hash-check");
+  await requireFile(environment.fileSystem, path);
+  environment.makeRoomForKeys?.(path);
+  const salvage = async (target: string): Promise<void> => {
+    const { report } = await salvageSnapshot(environment, { path, entryCheck }, target);
+    for (const sentence of lossSentences(report)) stderr(`Warning: ${terminalText(sentence)}\n`);
+    await saveLossReport(flags.text("salvage-report"), report);
+  };
+  const checkEntry = skipHashCheck ? entryCheck(path) : undefined;
+  const restored = wantsSalvage(flags)
+    ? await restoreInOneStep(environment, options, { fill: salvage })
+    : await restoreInOneStep(environment, options, {
+        fill: (target) =>
+          withSnapshotSource(environment.fileSystem, { snapshotPath: path, skipHashCheck }, (fill) => fill(target)),
+        checkEntry,
+      }).catch((error: unknown) => Promise.reject(withSalvageHint(error)));
+  const { aside, revision } = restored;
+  const file = aside && isInMember(options, path) ? join(aside.dataDir, relative(options.dataDir, path)) : path;
+  const kept = ["skip-hash-check", "salvage"].filter((name) => flags.bool(name)).map((name) => `--${name}`);
+  const lines = oneStepLines(restored, options, {
+    state: `revision ${revision} of ${isStream ? "stdin" : path}`,
+    leftBehind: ["All writes after the snapshot was saved. The snapshot cannot tell whether there were any."],
+    file: isStream ? "the snapshot" : file,
+    command: (member) => changing`etcdutl snapshot restore ${isStream ? "-" : file} ${member} ${kept}`,
+  });
+  stdout(`${terminalLines(lines.join("\n"))}\n`);
+}
