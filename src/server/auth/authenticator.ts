@@ -54,6 +54,7 @@ export class Authenticator {
   readonly #logger: Logger;
   readonly #server: LoginServer;
   readonly #clientCertAuth: boolean;
+  readonly #catchUp: (asker: Cancellable | undefined) => Promise<void>;
 
   constructor(options: AuthenticatorOptions) {
     this.#store = options.store;
@@ -64,6 +65,7 @@ export class Authenticator {
     this.#logger = options.logger;
     this.#server = options.server;
     this.#clientCertAuth = options.clientCertAuth;
+    this.#catchUp = (asker) => options.server.linearizableRead(asker);
   }
 
   /** A token for the user. Rejects with an EtcdError. */
@@ -133,7 +135,19 @@ export class Authenticator {
       if (!call.cancelled) this.#logger.warn("invalid auth token", { "token-fingerprint": tokenFingerprint(token) });
       settle(undefined, etcdError("InvalidAuthToken"));
     };
-    this.#tokens.identify(token, this.#store.revision, identified, call);
+    const verified = (info: AuthInfo | undefined): void => {
+      if (info === undefined || info.revision <= this.#store.revision) {
+        identified(info);
+        return;
+      }
+      // A signed token is ahead of a member that lags, and of a restored cluster. DIVERGES: etcd lets it write there,
+      // whatever has happened to its user's password since.
+      this.#catchUp(call).then(
+        () => identified(info.revision <= this.#store.revision ? info : undefined),
+        (error: EtcdError) => settle(undefined, error),
+      );
+    };
+    this.#tokens.identify(token, this.#store.revision, verified, call, this.#catchUp);
   }
 
   /** The call uses its token until the returned function is called. */

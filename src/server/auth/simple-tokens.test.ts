@@ -85,6 +85,21 @@ test("a token whose login never comes is refused after five seconds", () => {
   assert.equal(waiting.answer, undefined);
 });
 
+test("a read index ends the wait: with the user if it brought the login, and not at all if it failed", async () => {
+  const outcomes: Record<string, string | undefined> = {};
+  const ask = (token: string, catchUp: () => Promise<void>): void =>
+    tokens.identify(token, 5, (info) => void (outcomes[token] = info?.username), undefined, catchUp);
+  ask("restored.900", () => Promise.resolve());
+  ask("leaderless.900", () => Promise.reject(new Error("no leader")));
+  ask("lagging.41", async () => {
+    tokens.assign("alice", "lagging", 41);
+    log.apply(42);
+  });
+  await Promise.resolve();
+  assert.deepEqual(outcomes, { "restored.900": undefined, "lagging.41": "alice" });
+  assert.equal(log.waiting.size, 1);
+});
+
 test("a token ends after its time without use, and using it puts the end off", () => {
   tokens.assign("alice", "used", 1);
   tokens.assign("alice", "unused", 2);

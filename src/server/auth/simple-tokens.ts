@@ -2,11 +2,12 @@
  * Simple tokens: sixteen random letters, a dot, and the raft index before the login's entry. Every member keeps them in memory, because the
  * login is an entry of the log; they end after a time without use, when their user changes, and when authentication is switched off.
  *
- * A member that has not applied the login yet waits for it. Deadlines are kept in buckets of one second: using a token only moves its
+ * A member that has not applied the login yet waits for it, until a read index shows that there is none: after a restore, tokens name entries
+ * of the former log. Deadlines are kept in buckets of one second: using a token only moves its
  * deadline, the bucket is corrected when it comes up.
  * Source of behaviour: etcd server/auth/simple_token.go.
  */
-import { type Cancellable, whenCancelled } from "../../base/cancellation.ts";
+import { type Asker, whenCancelled } from "../../base/cancellation.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 import type { Random } from "../../io/random.ts";
@@ -125,7 +126,13 @@ export class SimpleTokens implements TokenProvider {
     return Promise.resolve(assigned);
   }
 
-  identify(text: string, revision: number, settle: (info: AuthInfo | undefined) => void, asker?: Cancellable): void {
+  identify(
+    text: string,
+    revision: number,
+    settle: (info: AuthInfo | undefined) => void,
+    asker?: Asker,
+    catchUp?: (asker: Asker | undefined) => Promise<void>,
+  ): void {
     const username = this.#use(text);
     if (username !== undefined) {
       settle({ username, revision });
@@ -137,7 +144,10 @@ export class SimpleTokens implements TokenProvider {
       settle(undefined);
       return;
     }
+    let isFinished = false;
     const finish = (): void => {
+      if (isFinished) return;
+      isFinished = true;
       timer.cancel();
       forget();
       forgetAsker?.();
@@ -148,6 +158,8 @@ export class SimpleTokens implements TokenProvider {
     const forget = this.#appliedIndex.whenApplied(index + 1, finish);
     // A stream that is ended for want of a leader is to say so, and not that its token is invalid.
     const forgetAsker = asker && whenCancelled(asker, () => asker.cancelled && finish());
+    // A failed read proves nothing: the login may still come.
+    catchUp?.(asker).then(finish, () => undefined);
   }
 
   hold(text: string): () => void {

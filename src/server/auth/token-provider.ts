@@ -16,9 +16,15 @@ export interface TokenProvider {
   issue(assigned: string, username: string, revision: number): Promise<string>;
   /**
    * Whose token it is, undefined when it is not valid. `revision` is the present auth revision. May settle before it returns, and waits for nothing long once
-   * the asker has gone away.
+   * the asker has gone away. `catchUp` resolves when this member has applied every login that has been acknowledged.
    */
-  identify(token: string, revision: number, settle: (info: AuthInfo | undefined) => void, asker?: Asker): void;
+  identify(
+    token: string,
+    revision: number,
+    settle: (info: AuthInfo | undefined) => void,
+    asker?: Asker,
+    catchUp?: (asker: Asker | undefined) => Promise<void>,
+  ): void;
   /** A token that ends after a time without use is in use until the returned function is called. */
   hold(token: string): () => void;
 }
