@@ -85,14 +85,7 @@ export function httpSurface(
   });
   if (config.enablePprof || config.logging.level === "debug")
     installProfiles(client, new NodeProfiler(clock, commandLine), clock);
-  const access = new AccessControl(
-    {
-      ...config,
-      clientCertAuth: config.clientTls.clientCertAuth,
-      isAuthEnabled: () => member.state.auth.enabled,
-    },
-    logger,
-  );
+  const access = new AccessControl(config, logger);
   let upgrade: UpgradeHandler | undefined;
   if (config.enableGrpcGateway) {
     const gateway = gatewayHandler({

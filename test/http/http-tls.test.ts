@@ -76,7 +76,7 @@ function h1(port: number, certificate: TestCertificate, { path, body, headers }:
   });
 }
 
-test("over TLS: any host, both protocols; a certificate's name is refused at the gateway once users count", async () => {
+test("over TLS: any host, both protocols; at the gateway a login counts, and a certificate's name does not", async () => {
   const folder = mkdtempSync(join(tmpdir(), "http-tls-"));
   const file = (name: string, content: string): string => {
     writeFileSync(join(folder, name), content);
@@ -110,19 +110,26 @@ test("over TLS: any host, both protocols; a certificate's name is refused at the
       ["/v3/auth/enable", "{}"],
     ] as const)
       assert.equal((await h2(etcd.port, root, { path, body }))[0], 200);
-    const refusal = "CommonName of client sending a request against gateway will be ignored and not used as expected\n";
-    for (const send of [h2, h1]) {
-      assert.deepEqual(await send(etcd.port, root, { path: "/v3/kv/range", body: '{"key":"Zm9v"}' }), [400, refusal]);
-      assert.deepEqual(await send(etcd.port, root, { path: "/v3beta/kv/range", body: "{}" }), [400, refusal]);
-      assert.equal((await send(etcd.port, root, { path: "/version" }))[0], 200);
-    }
-    const handshake = {
-      connection: "Upgrade",
-      upgrade: "websocket",
-      "sec-websocket-version": "13",
-      "sec-websocket-key": "dGhlIHNhbXBsZSBub25jZQ==",
+    const alice = '{"name":"alice","password":"a"}';
+    const login = async (send: typeof h1, body: string): Promise<Record<string, string>> => {
+      const [status, text] = await send(etcd.port, root, { path: "/v3/auth/authenticate", body });
+      assert.equal(status, 200, text);
+      return { authorization: JSON.parse(text).token };
     };
-    assert.deepEqual(await h1(etcd.port, root, { path: "/v3/watch", headers: handshake }), [400, refusal]);
+    const asRoot = await login(h2, '{"name":"root","password":"r"}');
+    assert.equal((await h2(etcd.port, root, { path: "/v3/auth/user/add", body: alice, headers: asRoot }))[0], 200);
+    for (const send of [h2, h1]) {
+      const ask = async (path: string, body: string, headers = {}): Promise<string> =>
+        (await send(etcd.port, root, { path, body, headers })).join(" ");
+      const key = '{"key":"Zm9v"}';
+      assert.match(await ask("/v3/kv/range", key, asRoot), /^200 .*"YmFy"/);
+      assert.match(await ask("/v3/kv/range", key, await login(send, alice)), /^403 .*permission denied/);
+      assert.match(await ask("/v3/kv/range", key, { authorization: "forged.1" }), /^401 .*invalid auth token/);
+      assert.match(await ask("/v3/auth/authenticate", '{"name":"root"}'), /^400 .*authentication failed/);
+      // Clients such as Patroni log in when they get this error.
+      for (const path of ["/v3/kv/range", "/v3beta/kv/range", "/v3/kv/put", "/v3/auth/user/list"])
+        assert.match(await ask(path, key), /^400 .*user name is empty/, path);
+    }
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -6,8 +6,7 @@ import { AccessControl } from "./access-control.ts";
 test("the log has only the beginning of a long host that was refused", () => {
   const hosts: unknown[] = [];
   const logger: Logger = { ...SILENT_LOGGER, warn: (_text, fields) => hosts.push(fields?.host) };
-  const rules = { cors: [], hostWhitelist: ["a"], clientCertAuth: false, enableGrpcGateway: true };
-  const access = new AccessControl({ ...rules, isAuthEnabled: () => false }, logger);
+  const access = new AccessControl({ cors: [], hostWhitelist: ["a"] }, logger);
   const connection = { remoteAddress: "", localAddress: "", tls: undefined };
   for (const length of [1024, 1_000_000])
     assert.equal(access.refusal({ path: "/", connection, header: () => "h".repeat(length) })?.status, 421);

@@ -1,7 +1,9 @@
 /**
  * What every HTTP request to a client listener passes first (etcd server/embed/serve.go, accessController): old paths are rewritten, hosts
- * that are not listed are refused on plaintext (DNS rebinding, CVE-2018-5702), clients whose certificate names a user may not use the
- * gateway while authentication is on (their name would not count there), answers get CORS headers, and OPTIONS is answered.
+ * that are not listed are refused on plaintext (DNS rebinding, CVE-2018-5702), answers get CORS headers, and OPTIONS is answered.
+ *
+ * DIVERGES: while authentication is on, etcd refuses certificates with a common name at the gateway. Here they are treated like those without:
+ * the name never counts there (`gateway-call.ts`), so the client is anonymous until it logs in.
  */
 import { splitHostPort } from "../../base/go/go-address.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
@@ -15,9 +17,6 @@ export interface AccessRules {
   readonly cors: readonly string[];
   /** Host names without ports; none or "*" allows all. */
   readonly hostWhitelist: readonly string[];
-  readonly clientCertAuth: boolean;
-  readonly enableGrpcGateway: boolean;
-  isAuthEnabled(): boolean;
 }
 
 /** What a decision needs of a request. */
@@ -33,13 +32,11 @@ export interface AccessRefusal {
 }
 
 export class AccessControl {
-  readonly #rules: AccessRules;
   readonly #logger: Logger;
   readonly #hosts: ReadonlySet<string> | undefined;
   readonly #origins: ReadonlySet<string> | undefined;
 
   constructor(rules: AccessRules, logger: Logger) {
-    this.#rules = rules;
     this.#logger = logger;
     this.#hosts = setOf(rules.hostWhitelist);
     this.#origins = setOf(rules.cors);
@@ -62,27 +59,11 @@ export class AccessControl {
 
   /** Undefined when the request may go on. `path` is the rewritten one. */
   refusal(request: AccessRequest): AccessRefusal | undefined {
-    const { tls } = request.connection;
-    if (tls === undefined) {
-      const host = hostName(request.header("host") ?? "");
-      if (this.#hosts === undefined || this.#hosts.has(host)) return undefined;
-      this.#logger.warn("rejecting HTTP request to prevent DNS rebinding attacks", { host: shortened(host) });
-      return { status: 421, text: unknownHostText(host) };
-    }
-    const rules = this.#rules;
-    if (
-      rules.clientCertAuth &&
-      rules.enableGrpcGateway &&
-      request.path.startsWith("/v3/") &&
-      rules.isAuthEnabled() &&
-      tls.authorized &&
-      tls.peerCommonName !== ""
-    )
-      return {
-        status: 400,
-        text: "CommonName of client sending a request against gateway will be ignored and not used as expected",
-      };
-    return undefined;
+    if (request.connection.tls !== undefined) return undefined;
+    const host = hostName(request.header("host") ?? "");
+    if (this.#hosts === undefined || this.#hosts.has(host)) return undefined;
+    this.#logger.warn("rejecting HTTP request to prevent DNS rebinding attacks", { host: shortened(host) });
+    return { status: 421, text: unknownHostText(host) };
   }
 
   /** CORS: which pages may read the answer. */
