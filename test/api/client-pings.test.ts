@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect } from "node:http2";
 import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { hostUrl } from "../../src/base/go/go-url.ts";
 import { DEFAULT_SERVER_CONFIG, startEtcd } from "../../src/server/index.ts";
 import { freePort } from "../support/free-port.ts";
@@ -10,7 +11,7 @@ import { freePort } from "../support/free-port.ts";
 const clientTls = { ...DEFAULT_SERVER_CONFIG.clientTls, autoTls: true };
 
 /** Pings one after the other, without a call. Resolves to "kept", or to the reason of the GOAWAY. */
-async function afterPings(url: string, count = 8): Promise<string> {
+async function afterPings(url: string, count = 8, pauseMs = 0): Promise<string> {
   const session = connect(url, { rejectUnauthorized: false });
   let outcome = "kept";
   session.on("error", () => undefined);
@@ -18,12 +19,20 @@ async function afterPings(url: string, count = 8): Promise<string> {
     outcome = String(reason);
   });
   await once(session, "remoteSettings");
-  for (let i = 0; i < count && outcome === "kept"; i++) await new Promise((resolve) => session.ping(resolve));
+  for (let i = 0; i < count && outcome === "kept"; i++) {
+    await new Promise((resolve) => session.ping(resolve));
+    if (pauseMs > 0) await setTimeout(pauseMs);
+  }
   session.destroy();
   return outcome;
 }
 
-test("on an address for gRPC and HTTP, pings without calls end a plain connection, and not one with TLS", async () => {
+test("an idle client that keeps --grpc-keepalive-min-time keeps its connection", async () => {
+  await using etcd = await startEtcd({ config: { grpcKeepaliveMinTimeMs: 20 } });
+  assert.equal(await afterPings(`http://127.0.0.1:${etcd.port}`, 8, 25), "kept");
+});
+
+test("on an address for gRPC and HTTP, rapid pings without calls end a plain connection, and not one with TLS", async () => {
   const host = `127.0.0.1:${await freePort()}`;
   const listenClientUrls = [hostUrl("http", host), hostUrl("https", host)];
   await using _ = await startEtcd({ config: { listenClientUrls, clientTls } });

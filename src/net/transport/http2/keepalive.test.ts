@@ -143,17 +143,27 @@ test("pings at the agreed distance are allowed; the third that comes too early i
   const police = new PingPolice(DEFAULT_KEEPALIVE);
   let now = 0;
   for (let i = 0; i < 10; i++) assert.ok(police.allows((now += 5000), 1, false));
-  assert.ok(police.allows((now += 4999), 1, false));
-  assert.ok(police.allows((now += 4999), 1, false));
-  assert.equal(police.allows((now += 4999), 1, false), false);
+  assert.ok(police.allows((now += 4499), 1, false));
+  assert.ok(police.allows((now += 4499), 1, false));
+  assert.equal(police.allows((now += 4499), 1, false), false);
 });
 
 test("without calls, pings need two hours between them unless permitted", () => {
-  const strict = new PingPolice(DEFAULT_KEEPALIVE);
+  const strict = new PingPolice({ ...DEFAULT_KEEPALIVE, permitWithoutStream: false });
   const outcomes = [0, 10_000, 20_000, 30_000].map((now) => strict.allows(now, 0, false));
   assert.deepEqual(outcomes, [true, true, true, false]);
-  const lenient = new PingPolice({ ...DEFAULT_KEEPALIVE, permitWithoutStream: true });
+  const lenient = new PingPolice(DEFAULT_KEEPALIVE);
   for (let now = 0; now < 100_000; now += 5000) assert.ok(lenient.allows(now, 0, false));
+});
+
+test("pings that keep the interval are allowed in spite of jitter and delays, with or without calls", () => {
+  for (const streams of [0, 1]) {
+    const police = new PingPolice(DEFAULT_KEEPALIVE);
+    let now = 0;
+    for (let i = 0; i < 10; i++)
+      for (const sinceMs of [5030, 4990, 4990, 4990, 9000, 1000])
+        assert.ok(police.allows((now += sinceMs), streams, false));
+  }
 });
 
 test("frames sent to the client excuse its pings and clear its strikes", () => {

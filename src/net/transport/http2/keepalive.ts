@@ -15,12 +15,12 @@ export interface KeepaliveOptions {
   readonly permitWithoutStream: boolean;
 }
 
-/** etcd's defaults: --grpc-keepalive-interval 2h, -timeout 20s, -min-time 5s. */
+/** etcd's defaults: --grpc-keepalive-interval 2h, -timeout 20s, -min-time 5s. DIVERGES: etcd permits no pings without calls. */
 export const DEFAULT_KEEPALIVE: KeepaliveOptions = {
   intervalMs: 7_200_000,
   timeoutMs: 20_000,
   minTimeMs: 5000,
-  permitWithoutStream: false,
+  permitWithoutStream: true,
 };
 
 /** What an interval given to a client comes to: grpc-go raises short ones to ten seconds, and etcd allows a ping every five. */
@@ -124,6 +124,8 @@ export class Pinger {
 const STRIKES_MAX = 2;
 /** Least distance of pings on a connection without calls. */
 const IDLE_PING_DISTANCE_MS = 7_200_000;
+/** Pings that are sent exactly as far apart as required do not arrive so. */
+const JITTER_SHARE = 0.1;
 
 /** Judges the pings of one client. */
 export class PingPolice {
@@ -146,7 +148,9 @@ export class PingPolice {
       return true;
     }
     const idle = activeStreams === 0 && !this.#options.permitWithoutStream;
-    if (sinceMs < (idle ? IDLE_PING_DISTANCE_MS : this.#options.minTimeMs)) this.#strikes++;
+    const requiredMs = idle ? IDLE_PING_DISTANCE_MS : this.#options.minTimeMs * (1 - JITTER_SHARE);
+    // DIVERGES: grpc-go keeps the strikes of a quiet connection for ever, so that three delayed pings end it.
+    this.#strikes = sinceMs < requiredMs ? this.#strikes + 1 : 0;
     return this.#strikes <= STRIKES_MAX;
   }
 }
