@@ -96,6 +96,11 @@ export class Connection {
     return this.#endpoints.schemeTls;
   }
 
+  /** Empty without a login. */
+  get token(): string {
+    return this.#login.token;
+  }
+
   /** Waits until an endpoint is connected. Throws {@link ClientError}. */
   async ready(deadline: Deadline): Promise<void> {
     await this.#endpoints.readyChannel(deadline);

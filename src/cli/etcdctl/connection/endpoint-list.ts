@@ -2,6 +2,7 @@
 import { ClusterService } from "../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
+import { isKind } from "./client-error.ts";
 import { Connection } from "./connection.ts";
 import { type ClientSettings, clock, commandDeadline, failed, listedEndpoints } from "./session.ts";
 
@@ -27,5 +28,25 @@ export async function endpointsAsked(invocation: Invocation, settings: ClientSet
     throw failed(error, ExitCode.Error, (text) => `failed to fetch endpoints from etcd cluster member list: ${text}`);
   } finally {
     connection.close();
+  }
+}
+
+/**
+ * Connects to one of `all`. A learner takes no login, but knows the tokens that voters give out, so the login is made
+ * at another endpoint then. Throws {@link ClientError}.
+ */
+export async function openMember(
+  settings: ClientSettings,
+  endpoint: string,
+  all: readonly string[],
+): Promise<Connection> {
+  try {
+    return await Connection.open(settings.config([endpoint]), clock);
+  } catch (error) {
+    const others = all.filter((each) => each !== endpoint);
+    if (!isKind(error, "NotSupportedForLearner") || others.length === 0) throw error;
+    const voter = await Connection.open(settings.config(others), clock);
+    voter.close();
+    return await Connection.open({ ...settings.config([endpoint]), password: "", token: voter.token }, clock);
   }
 }

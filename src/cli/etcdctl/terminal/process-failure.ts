@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import { goQuote } from "../../../base/go/go-quote.ts";
 import { fileErrorText } from "../../../io/node/file-error.ts";
+import { endProcessTree } from "./process-tree.ts";
 
 /** Of signals that end programs, and stand in Go's messages. */
 const SIGNAL_TEXTS: Readonly<Partial<Record<NodeJS.Signals, string>>> = {
@@ -28,15 +29,24 @@ export interface ProcessEnd {
   readonly signal: NodeJS.Signals | null;
 }
 
-/** Resolves when the program has ended. It writes where we write, and has nothing to read. */
-export async function runToEnd(command: readonly string[], env: NodeJS.ProcessEnv): Promise<ProcessEnd> {
+/** Resolves when the program has ended. It writes where we write, and has nothing to read. `stop` ends it and its descendants. */
+export async function runToEnd(
+  command: readonly string[],
+  env: NodeJS.ProcessEnv,
+  stop?: Promise<unknown>,
+): Promise<ProcessEnd> {
   const [program, ...args] = command;
   try {
     const child = spawn(program!, args, { env, stdio: ["ignore", "inherit", "inherit"] });
-    return await new Promise((resolve, reject) => {
+    let ending: Promise<void> | undefined;
+    void stop?.then(() => {
+      const isRunning = child.exitCode === null && child.signalCode === null;
+      if (isRunning && child.pid !== undefined) ending = endProcessTree(child.pid);
+    });
+    return await new Promise<ProcessEnd>((resolve, reject) => {
       child.once("error", reject);
       child.once("close", (status, signal) => resolve({ status, signal }));
-    });
+    }).finally(() => ending);
   } catch (error) {
     // Node tells of some failures to start by an event and throws others: "" (a variable that was not set), ENOTDIR, E2BIG.
     return { error: error as Error, status: null, signal: null };

@@ -5,14 +5,17 @@ import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeError, writeOut } from "../../../print/output.ts";
 import { ClientError } from "../../connection/client-error.ts";
-import { endpointsAsked } from "../../connection/endpoint-list.ts";
-import { clientSettings, clock, commandDeadline, connect } from "../../connection/session.ts";
+import { endpointsAsked, openMember } from "../../connection/endpoint-list.ts";
+import { clientSettings, clock, commandDeadline, failed } from "../../connection/session.ts";
 
 export async function runDefrag(invocation: Invocation): Promise<void> {
   const settings = await clientSettings(invocation);
   let failures = 0;
-  for (const endpoint of await endpointsAsked(invocation, settings)) {
-    const connection = await connect(settings.config([endpoint]));
+  const endpoints = await endpointsAsked(invocation, settings);
+  for (const endpoint of endpoints) {
+    const connection = await openMember(settings, endpoint, endpoints).catch((error: unknown) => {
+      throw failed(error, ExitCode.BadConnection);
+    });
     const start = clock.now();
     const took = (): string => goDurationTextMs(clock.now() - start);
     try {

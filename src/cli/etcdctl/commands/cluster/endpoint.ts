@@ -9,8 +9,8 @@ import type { EndpointHashKV, EndpointHealth, EndpointStatus } from "../../../pr
 import { ClientError, isKind } from "../../connection/client-error.ts";
 import { Connection, type ConnectionConfig } from "../../connection/connection.ts";
 import type { Deadline } from "../../connection/deadline.ts";
-import { endpointsAsked } from "../../connection/endpoint-list.ts";
-import { clientSettings, clock, commandDeadline, connect, failed } from "../../connection/session.ts";
+import { endpointsAsked, openMember } from "../../connection/endpoint-list.ts";
+import { clientSettings, clock, commandDeadline, failed } from "../../connection/session.ts";
 
 /** All endpoints at once, listed as their answers come. */
 export async function runEndpointHealth(invocation: Invocation): Promise<void> {
@@ -84,40 +84,59 @@ async function eachEndpoint(
   ask: (endpoint: string, connection: Connection, deadline: Deadline) => Promise<void>,
 ): Promise<{
   readonly failure: ClientError | undefined;
+  readonly loginFailure: ClientError | undefined;
   readonly settings: Awaited<ReturnType<typeof clientSettings>>;
 }> {
   const settings = await clientSettings(invocation);
   let failure: ClientError | undefined;
-  for (const endpoint of await endpointsAsked(invocation, settings)) {
-    const connection = await connect(settings.config([endpoint]));
+  const endpoints = await endpointsAsked(invocation, settings);
+  let loginFailure: ClientError | undefined;
+  for (const endpoint of endpoints) {
+    let connection: Connection | undefined;
     try {
+      connection = await openMember(settings, endpoint, endpoints);
       await ask(endpoint, connection, commandDeadline(invocation));
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
+      if (connection === undefined) {
+        // DIVERGES: etcdctl shows no member if the login fails at one. A wrong password is wrong at all of them.
+        if (endpoints.length === 1 || isKind(error, "AuthFailed")) throw failed(error, ExitCode.BadConnection);
+        loginFailure ??= error;
+      }
       failure = error;
       writeError(`Failed to get the ${what} of endpoint ${endpoint} (${error.message})\n`);
     } finally {
-      connection.close();
+      connection?.close();
     }
   }
-  return { failure, settings };
+  return { failure, loginFailure, settings };
 }
 
 export async function runEndpointStatus(invocation: Invocation): Promise<void> {
   const list: EndpointStatus[] = [];
-  const { failure, settings } = await eachEndpoint(invocation, "status", async (endpoint, connection, deadline) => {
-    list.push({ endpoint, status: await connection.call(MaintenanceService.status, {}, deadline) });
-  });
+  const { failure, loginFailure, settings } = await eachEndpoint(
+    invocation,
+    "status",
+    async (endpoint, connection, deadline) => {
+      list.push({ endpoint, status: await connection.call(MaintenanceService.status, {}, deadline) });
+    },
+  );
   settings.printer.endpointStatus(list);
+  if (loginFailure !== undefined) throw failed(loginFailure, ExitCode.BadConnection);
   if (failure !== undefined) throw new CommandExit(ExitCode.Error, undefined);
 }
 
 export async function runEndpointHashKV(invocation: Invocation): Promise<void> {
   const revision = invocation.flags.number("rev");
   const list: EndpointHashKV[] = [];
-  const { failure, settings } = await eachEndpoint(invocation, "hash", async (endpoint, connection, deadline) => {
-    list.push({ endpoint, hashKV: await connection.call(MaintenanceService.hashKV, { revision }, deadline) });
-  });
+  const { failure, loginFailure, settings } = await eachEndpoint(
+    invocation,
+    "hash",
+    async (endpoint, connection, deadline) => {
+      list.push({ endpoint, hashKV: await connection.call(MaintenanceService.hashKV, { revision }, deadline) });
+    },
+  );
   settings.printer.endpointHashKV(list);
+  if (loginFailure !== undefined) throw failed(loginFailure, ExitCode.BadConnection);
   if (failure !== undefined) throw failed(failure);
 }

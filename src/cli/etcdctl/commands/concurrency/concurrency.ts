@@ -123,9 +123,10 @@ export class Contender {
     }
   }
 
-  /** Leaves the line. */
-  async leave(): Promise<void> {
-    await this.#connection.call(KVService.deleteRange, { key: rawBytes(this.key) }, this.lastMoment());
+  /** Leaves the line. False if our key was gone already. */
+  async leave(): Promise<boolean> {
+    const reply = await this.#connection.call(KVService.deleteRange, { key: rawBytes(this.key) }, this.lastMoment());
+    return reply.deleted > 0;
   }
 
   /** The first failure is the one to tell of, and a place that stays ends with the lease. */

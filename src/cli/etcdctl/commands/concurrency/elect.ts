@@ -19,6 +19,7 @@ import type { Connection } from "../../connection/connection.ts";
 import { badArgs, type Session, withSession } from "../../connection/session.ts";
 import { WatchStream } from "../../connection/watch-stream.ts";
 import { Contender, firstSignal, newLeaseSession, unlessStopped, watchUntil } from "./concurrency.ts";
+import { Tenure } from "./tenure.ts";
 
 const SESSION_TTL_SECONDS = 60;
 
@@ -43,8 +44,9 @@ async function campaign({ connection, printer }: Session, name: string, proposal
   await contender.waitForTurn();
   const held = await contender.get();
   await printInBackground(printer, (background) => background.get(held));
-  const isSignalled = await Promise.race([signal.then(() => true), session.expired.then(() => false)]);
-  if (!isSignalled) throw new CommandExit(ExitCode.Error, "elect: session expired");
+  const tenure = new Tenure(connection, contender, session);
+  const loss = await tenure.holdUntil(signal);
+  if (loss !== undefined) throw new CommandExit(ExitCode.Error, `elect: ${loss}`);
   await resign(connection, contender);
 }
 

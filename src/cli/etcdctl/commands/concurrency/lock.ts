@@ -5,6 +5,7 @@ import { printInBackground } from "../../../print/background-output.ts";
 import { badArgs, failed, openSession } from "../../connection/session.ts";
 import { processFailure, runToEnd } from "../../terminal/process-failure.ts";
 import { Contender, firstSignal, newLeaseSession } from "./concurrency.ts";
+import { Tenure } from "./tenure.ts";
 
 export async function runLock(invocation: Invocation): Promise<void> {
   const [name, ...command] = invocation.args;
@@ -14,16 +15,22 @@ export async function runLock(invocation: Invocation): Promise<void> {
     const session = await newLeaseSession(connection, invocation.flags.number("ttl"));
     const signal = firstSignal();
     const mutex = new Contender(connection, name, session, signal);
+    let isExpired = false;
+    void session.expired.then(() => {
+      isExpired = true;
+    });
     if (!(await mutex.join(""))) await waitForLock(mutex);
+    // After a long outage the key may still be there, but nobody renews its lease.
+    if (isExpired) throw new CommandExit(ExitCode.Error, "mutex: session is expired");
     if (command.length > 0) {
-      await runHolding(mutex, command);
+      await runHolding(mutex, new Tenure(connection, mutex, session), command);
       return;
     }
     const held = await mutex.get();
     if (held.kvs.length === 0) throw new CommandExit(ExitCode.Error, "lock lost on init");
     await printInBackground(printer, (background) => background.get(held));
-    const isSignalled = await Promise.race([signal.then(() => true), session.expired.then(() => false)]);
-    if (!isSignalled) throw new CommandExit(ExitCode.Error, "session expired");
+    const loss = await new Tenure(connection, mutex, session).holdUntil(signal);
+    if (loss !== undefined) throw new CommandExit(ExitCode.Error, loss);
     await mutex.leave();
   } catch (error) {
     throw failed(error);
@@ -39,14 +46,17 @@ async function waitForLock(mutex: Contender): Promise<void> {
   mutex.header = own.header;
 }
 
-/** The program's exit code becomes ours. */
-async function runHolding(mutex: Contender, command: readonly string[]): Promise<void> {
-  const done = await runToEnd(command, {
-    ETCD_LOCK_KEY: mutex.key,
-    ETCD_LOCK_REV: String(mutex.header?.revision ?? 0),
-    ...process.env,
-  });
-  if (done.error === undefined && done.status === 0) return mutex.leave();
+/** The program's exit code becomes ours. DIVERGES: etcdctl lets it run on without the lock, and reports its success. */
+async function runHolding(mutex: Contender, tenure: Tenure, command: readonly string[]): Promise<void> {
+  const env = { ETCD_LOCK_KEY: mutex.key, ETCD_LOCK_REV: String(mutex.header?.revision ?? 0), ...process.env };
+  const running = runToEnd(command, env, tenure.lost);
+  const loss = await tenure.holdUntil(running);
+  const done = await running;
+  if (loss !== undefined) throw new CommandExit(ExitCode.Error, `lock lost, so the command was ended: ${loss}`);
+  if (done.error === undefined && done.status === 0) {
+    if (await mutex.leave()) return;
+    throw new CommandExit(ExitCode.Error, "lock lost before the command's end was noticed: its key is gone");
+  }
   await mutex.leaveAfterFailure();
   throw new CommandExit(
     done.status ?? (done.error === undefined ? 255 : ExitCode.Error),
