@@ -158,7 +158,7 @@ test("lock runs its program at the revision of its turn, and not if its place ha
   const kv = { key: utf8("door/1"), createRevision: 2 };
   const behindAnother = { header, succeeded: true, responses: [{}, { responseRange: { kvs: [kv] } }] };
   for (const [own, expected] of [
-    [[kv], { stdout: "9\n", stderr: "", code: 0 }],
+    [[{ ...kv, createRevision: header.revision }], { stdout: "9\n", stderr: "", code: 0 }],
     [
       [],
       {
@@ -175,7 +175,7 @@ test("lock runs its program at the revision of its turn, and not if its place ha
       // Joining twice does no harm.
       played(KVService.txn, "timeout", behindAnother),
       played(KVService.range, { header }, { header: { revision: 9 }, kvs: [...own] }),
-      played(KVService.deleteRange, { header }),
+      played(KVService.deleteRange, { header, deleted: 1 }),
     );
     assert.deepEqual(await etcdctl(`${at} lock door printenv ETCD_LOCK_REV`), expected);
   }

@@ -47,11 +47,11 @@ for (const kind of ["simple", "jwt"])
     const refusal = async (path: string, token: string) =>
       (await post(restored, path, { key: "aw==" }, token))["message"];
 
-    for (const path of ["kv/range", "kv/put"]) assert.equal(await refusal(path, old), "etcdserver: invalid auth token");
+    const expected = `etcdserver: ${kind === "jwt" ? "revision of auth store is old" : "invalid auth token"}`;
+    assert.equal(await refusal("kv/range", old), expected);
+    // As in etcd, a JWT that is ahead writes with its user's present rights.
+    assert.equal(await refusal("kv/put", old), kind === "jwt" ? undefined : expected);
     await addRoles(restored, 4);
-    assert.match(
-      (await refusal("kv/put", old))!,
-      kind === "jwt" ? /revision of auth store is old/ : /invalid auth token/,
-    );
+    assert.equal(await refusal("kv/put", old), expected);
     assert.equal(await refusal("kv/put", await login(restored)), undefined);
   });

@@ -243,20 +243,6 @@ test("callers are named by `token`, else by `authorization` with or without Bear
   assert.equal(identify({ token: "bad" }), undefined);
 });
 
-test("a signed token with a later auth revision counts once the member has caught up with it", async () => {
-  const revision = store.revision + 1;
-  tokens.identify = (_token, _revision, settle) => settle({ username: "alice", revision });
-  const outcome = (): Promise<string | undefined> =>
-    new Promise((resolve) =>
-      authenticator.identify(new CallWith({ token: "signed" }, undefined), (info, error) =>
-        resolve(error?.message ?? info?.username),
-      ),
-    );
-  assert.equal(await outcome(), "etcdserver: invalid auth token");
-  catchUp = () => void store.addUser(AuthUserAddRequest.create({ name: "later", options: { noPassword: true } }));
-  assert.equal(await outcome(), "alice");
-});
-
 test("certificates name callers only with --client-cert-auth, without a token and not through the gateway", async () => {
   const tls = { peerCommonName: "alice", authorized: true };
   assert.equal(identify({}, tls), undefined);

@@ -135,19 +135,7 @@ export class Authenticator {
       if (!call.cancelled) this.#logger.warn("invalid auth token", { "token-fingerprint": tokenFingerprint(token) });
       settle(undefined, etcdError("InvalidAuthToken"));
     };
-    const verified = (info: AuthInfo | undefined): void => {
-      if (info === undefined || info.revision <= this.#store.revision) {
-        identified(info);
-        return;
-      }
-      // A signed token is ahead of a member that lags, and of a restored cluster. DIVERGES: etcd lets it write there,
-      // whatever has happened to its user's password since.
-      this.#catchUp(call).then(
-        () => identified(info.revision <= this.#store.revision ? info : undefined),
-        (error: EtcdError) => settle(undefined, error),
-      );
-    };
-    this.#tokens.identify(token, this.#store.revision, verified, call, this.#catchUp);
+    this.#tokens.identify(token, this.#store.revision, identified, call, this.#catchUp);
   }
 
   /** The call uses its token until the returned function is called. */
