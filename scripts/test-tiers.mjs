@@ -97,8 +97,8 @@ export const LONG = [
 /** Path prefixes of the tests under a real kubelet. Only `npm run test:cluster` runs them; CI does not. */
 export const CLUSTER = ["test/cluster/chart", "test/cluster/kubeadm", "test/cluster/node/"];
 
-/** Slow tests with real programs. Only `npm run test:file` runs them; CI does not. */
-export const DRILLS = ["test/real/kubernetes/quota-drill.test.ts"];
+/** Slow tests with real programs. `npm run test:file` or a command of their own runs them; CI does not. */
+export const DRILLS = ["test/applications/patroni.test.ts", "test/real/kubernetes/quota-drill.test.ts"];
 
 /** Files that run after the others, one at a time. */
 export const ALONE = [
