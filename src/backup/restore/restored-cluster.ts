@@ -56,8 +56,23 @@ export function restoredCluster(
   const members = seats.map((seat) => createMember({ ...seat, id: memberId(seat.peerURLs, digest, undefined) }));
   return {
     state: digest.slice(0, STATE_DIGITS),
-    clusterId: sha1Id(utf8(`${digest} ${token}`)),
+    clusterId: clusterIdFor(digest, token),
     members: membersById(members),
     local: members.find((member) => member.name === name)!,
   };
+}
+
+/** The token of a restore that is given none. `randomHex` has eight digits. */
+export function newToken(unixMs: number, randomHex: string): string {
+  return (
+    Math.floor(unixMs / 1000)
+      .toString(16)
+      .padStart(8, "0") + randomHex
+  );
+}
+
+/** It begins with the time of {@link newToken}, so members that agree on the highest ID take the newest attempt's. */
+function clusterIdFor(digest: string, token: string): bigint {
+  const hash = sha1Id(utf8(`${digest} ${token}`));
+  return /^[0-9a-f]{16}$/.test(token) ? (BigInt(`0x${token.slice(0, 8)}`) << 32n) | BigInt.asUintN(32, hash) : hash;
 }

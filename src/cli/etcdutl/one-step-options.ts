@@ -1,7 +1,7 @@
 /** Reads the flags of a one-step restore. */
 import { randomBytes } from "node:crypto";
 import type { OneStepOptions } from "../../backup/restore/one-step.ts";
-import { parseSeats } from "../../backup/restore/restored-cluster.ts";
+import { newToken, parseSeats } from "../../backup/restore/restored-cluster.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
@@ -21,7 +21,7 @@ export function oneStepOptions(flags: FlagSet, defaultRevisionBump: number): One
     dataDir: flags.text("data-dir") || `${name}.etcd`,
     walDir: flags.text("wal-dir"),
     seats: cluster === undefined ? undefined : parseSeats(cleanUrlList(cluster).join(",")),
-    token: given("initial-cluster-token") || randomBytes(8).toString("hex"),
+    token: given("initial-cluster-token") || newToken(Date.now(), randomBytes(4).toString("hex")),
     revisionBump: flags.changed("bump-revision") ? flags.number("bump-revision") : defaultRevisionBump,
     dropsLeases: flags.bool("drop-leases"),
     expectedState: given("expect-state"),

@@ -7,7 +7,7 @@
  */
 import { idHex } from "../../base/bytes.ts";
 import type { EmptyStatus, PeerState } from "./bootstrap-step.ts";
-import { clusterIdOf, type Member, parseIdHex } from "./member.ts";
+import { clusterIdOf, type Member, parseIdHex, sortedIds } from "./member.ts";
 import { quorumOf } from "./reconfig-check.ts";
 
 const PREFIX = "restored ";
@@ -41,18 +41,24 @@ export function hasDerivedId(own: RestoredMember): boolean {
   return own.clusterId === derivedId(own);
 }
 
-/** `peers` holds every other member, by name. */
+/** `peers` holds every other voter, by name. */
 export function restoredStep(own: RestoredMember, peers: ReadonlyMap<string, PeerState>): RestoredStep {
   const states = [...peers.values()];
   const running = states.filter((state) => state.kind === "member").filter((each) => each.clusterId === own.clusterId);
   if (running.length > 0) return { kind: running.some((each) => hasRun(own, each.members)) ? "known" : "start" };
-  const quorum = quorumOf(own.members.length);
-  const ids = [own.clusterId, ...states.flatMap((state) => offeredId(own, state) ?? [])];
-  const waiting = [own.clusterId, ...states.filter(isRestoredPeer).flatMap((state) => offeredId(own, state) ?? [])];
+  const voters = own.members.filter(({ isLearner }) => !isLearner);
+  const quorum = quorumOf(voters.length);
+  const ownVote = voters.some(({ id }) => id === own.memberId) ? [own.clusterId] : [];
+  const idsOf = (some: readonly PeerState[]): bigint[] => [
+    ...ownVote,
+    ...some.flatMap((state) => offeredId(own, state) ?? []),
+  ];
+  const ids = idsOf(states);
   // A running minority may be what is left of an earlier attempt. Among those that wait, the highest ID is the newest.
   const agreed =
     ids.find((id) => ids.filter((other) => other === id).length >= quorum) ??
-    waiting.reduce((highest, id) => (id > highest ? id : highest));
+    sortedIds(idsOf(states.filter(isRestoredPeer))).at(-1) ??
+    own.clusterId;
   if (agreed !== own.clusterId) return { kind: "adopt", clusterId: agreed };
   if (ids.filter((id) => id === agreed).length >= quorum) return { kind: "start" };
   const texts = [...peers].map(([name, state]) => `${name} ${stateText(own, state)}`);

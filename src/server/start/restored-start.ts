@@ -30,7 +30,7 @@ const STAGING_FOLDER = "adopting";
 export function awaitRestoredPeers(environment: JoinEnvironment, own: RestoredMember): Promise<RestoredStep> {
   const { clock, logger } = environment;
   const endMs = clock.now() + (hasDerivedId(own) ? DERIVED_PATIENCE_MS : Number.POSITIVE_INFINITY);
-  const others = own.members.filter(({ id }) => id !== own.memberId);
+  const others = own.members.filter(({ id, isLearner }) => id !== own.memberId && !isLearner);
   const hint = "stop each member that has other data or none, and run the line that the restore has printed for it";
   const logWait = waitLog({ clock, logger: logger.with({ hint }) }, "waiting for the other restored members");
   const wait = async (): Promise<RestoredStep> => {

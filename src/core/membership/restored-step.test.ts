@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { PeerState } from "./bootstrap-step.ts";
+import { createMember } from "./member.ts";
+import { restoredStatus, restoredStep } from "./restored-step.ts";
+
+/** Voters 1 to 3, and learner 4. */
+const members = (started: bigint[] = []) =>
+  [1n, 2n, 3n, 4n].map((id) =>
+    createMember({ id, peerURLs: [`${id}`], isLearner: id === 4n, clientURLs: started.includes(id) ? ["c"] : [] }),
+  );
+const silent: PeerState = { kind: "silent", reason: "refused" };
+const running = (clusterId: bigint, started?: bigint[]): PeerState => ({
+  kind: "member",
+  clusterId,
+  members: members(started),
+});
+const waiting = (clusterId: bigint, list = members()): PeerState => ({
+  kind: "empty",
+  status: { name: "", instance: "", ...restoredStatus({ clusterId, memberId: 0n, members: list }) },
+});
+
+/** Of a member with the cluster ID 5: the ID that it takes, or its step. */
+function step(memberId: bigint, ...peers: PeerState[]): bigint | string {
+  const own = { clusterId: 5n, memberId, members: members() };
+  const next = restoredStep(own, new Map(peers.map((state, at) => [`peer${at}`, state])));
+  return next.kind === "adopt" ? next.clusterId : next.kind;
+}
+
+test("a restored voter follows a majority, and otherwise the highest ID among those that wait", () => {
+  assert.equal(step(1n, silent, silent), "wait");
+  assert.equal(step(1n, waiting(3n), silent), "wait");
+  assert.equal(step(1n, waiting(3n), waiting(9n)), 9n);
+  assert.equal(step(1n, waiting(5n), waiting(9n)), "start");
+  assert.equal(step(1n, waiting(3n), running(3n)), 3n);
+  assert.equal(step(1n, running(5n), silent), "start");
+});
+
+test("it follows no running minority, no other state, and no cluster that has run with it", () => {
+  assert.equal(step(1n, running(9n, [2n, 3n]), silent), "wait");
+  assert.equal(step(1n, waiting(9n, members().slice(1)), silent), "wait");
+  assert.equal(step(1n, running(9n, [1n]), running(9n, [1n])), "wait");
+  assert.equal(step(1n, running(5n, [1n]), silent), "known");
+});
+
+test("a restored learner does not count towards the majority", () => {
+  assert.equal(step(4n, waiting(5n), silent, silent), "wait");
+  assert.equal(step(4n, waiting(3n), waiting(3n), silent), 3n);
+});
