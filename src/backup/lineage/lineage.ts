@@ -4,6 +4,7 @@
  *   A ──restore──► B ──restore──► C        one head, C: its end is the newest state
  *   A ──restore──► B, and A goes on        two heads: B's claim on A has lapsed
  *   A, and E after an empty restart        two heads: E claims nothing
+ *   A and A', begun at once by two members  one head: the one that has come further
  *
  * A history is a head unless a claim on it is in force. Only an archive with exactly one head has a newest state.
  */
@@ -28,7 +29,7 @@ export interface Lineage {
 export function lineageOf(stored: readonly Outline[], assumed: readonly string[] = []): Lineage {
   const outlines = stored.map((each) => (assumed.includes(each.id) ? { ...each, isCandidate: true } : each));
   const candidates = outlines.filter(({ isCandidate }) => isCandidate);
-  const recorded = recordedLinks(outlines);
+  const recorded = [...recordedLinks(outlines), ...sameLogLinks(candidates)];
   // A recorded claim or choice is better evidence than any inference, also after it has lapsed.
   const unrecorded = candidates.filter(
     (each) => chosenSequence(each) < 0 && !recorded.some(({ history }) => history === each.id),
@@ -52,6 +53,33 @@ function recordedLinks(outlines: readonly Outline[]): Link[] {
       }),
     ),
   );
+}
+
+/** Of two copies of one log, the longer supersedes the other, as long as that one has not changed its writer. */
+function sameLogLinks(candidates: readonly Outline[]): Link[] {
+  const isFurther = (a: Outline, b: Outline): boolean =>
+    a.end.index === b.end.index ? a.id > b.id : a.end.index > b.end.index;
+  return candidates
+    .flatMap(({ notes }) => notes)
+    .flatMap(({ sequence, sameLog = [] }) => {
+      const copies = candidates.filter(({ id }) => sameLog.some(({ history }) => history === id));
+      return copies
+        .filter(({ id, tip }) => sameLog.some(({ history, writer }) => history === id && writer === tip?.writer))
+        .flatMap((target) =>
+          copies
+            .filter((claimant) => isFurther(claimant, target))
+            .map(
+              ({ id: claimant }): Link => ({
+                claimant,
+                history: target.id,
+                relation: "ancestor",
+                end: target.end,
+                lapsesOn: "object",
+                isInForce: sequence > chosenSequence(target),
+              }),
+            ),
+        );
+    });
 }
 
 /** A choice overrules all earlier claims on the chosen history. A damaged note may have been one. */

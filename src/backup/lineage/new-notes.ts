@@ -2,7 +2,7 @@
 import type { HistoryKind, Point } from "../archive/object-names.ts";
 import { isAhead, looksRestored } from "./inferred-claims.ts";
 import { hasLapsed, type Lineage, lineageOf, lineOf, nextSequence, withTwins } from "./lineage.ts";
-import type { Claim, Note, Parent } from "./note.ts";
+import type { Claim, Note, Parent, Shipment } from "./note.ts";
 import { historyOfOrigin, type Origin, type RestoreOrigin } from "./origin.ts";
 import type { Outline } from "./outline.ts";
 
@@ -129,6 +129,11 @@ export function choiceNote(lineage: Lineage, chosen: string): Note {
 export function duplicateNote(lineage: Lineage, duplicates: readonly Outline[]): Note {
   const direct = duplicates.map((each) => ancestor(each, true));
   return { kind: "duplicate", sequence: nextSequence(lineage), claims: withInherited(lineage, direct) };
+}
+
+/** For histories that members of one cluster have just begun, each without seeing the other. */
+export function sameLogNote(lineage: Lineage, sameLog: readonly Shipment[]): Note {
+  return { kind: "duplicate", sequence: nextSequence(lineage), claims: [], sameLog };
 }
 
 /** Stores what is inferred for a history of an earlier release, before retention removes the evidence. */

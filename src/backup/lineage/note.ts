@@ -28,6 +28,12 @@ export interface Parent {
   readonly revision: number;
 }
 
+/** A history, and the process that wrote its last segment. */
+export interface Shipment {
+  readonly history: string;
+  readonly writer: string;
+}
+
 export interface Note {
   /**
    * `origin` precedes a history's first segment, `choice` is an operator's decision, and `duplicate` names histories
@@ -38,6 +44,8 @@ export interface Note {
   readonly claims: readonly Claim[];
   readonly parent?: Parent | undefined;
   readonly beganEmpty?: true | undefined;
+  /** Histories that were seen to hold one log, this one among them. One process never ships two different logs. */
+  readonly sameLog?: readonly Shipment[] | undefined;
 }
 
 const NOTE = /^(\d{10})-[0-9a-f]{8}\.note$/;

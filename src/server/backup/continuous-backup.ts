@@ -235,6 +235,7 @@ export class ContinuousBackup implements Job {
       if ((tip !== undefined || hasUndecided) && !mayLeaveGap) return;
       await this.#segments.startAnew();
     }
+    await this.#lineage.confirm(this.#tracker.knownTip.history);
     await this.#bases.refresh(this.#tracker.knownTip, true);
     this.#record({ kind: "tookOver" });
     this.#merges.tookOver();

@@ -39,6 +39,11 @@ export class HistoryTracker {
     return this.#undecided.size > 0;
   }
 
+  /** The history is known, or suspected, to go on with another log. */
+  isRejected(history: string): boolean {
+    return this.#rejected.has(history);
+  }
+
   /** Resolves to whether another writer has made progress. */
   async poll(calmMs: number): Promise<boolean> {
     const { member, writer, tuning } = this.#parts;

@@ -5,7 +5,13 @@
 
 import { newHistoryId, type Point } from "../../backup/archive/object-names.ts";
 import { lineageOf, withTwins } from "../../backup/lineage/lineage.ts";
-import { type Comparison, duplicateNote, inferredNote, originNote } from "../../backup/lineage/new-notes.ts";
+import {
+  type Comparison,
+  duplicateNote,
+  inferredNote,
+  originNote,
+  sameLogNote,
+} from "../../backup/lineage/new-notes.ts";
 import { type Note, newNoteName } from "../../backup/lineage/note.ts";
 import { loadOrigin, type Origin, saveOrigin } from "../../backup/lineage/origin.ts";
 import type { Outline } from "../../backup/lineage/outline.ts";
@@ -32,6 +38,8 @@ export class LineageKeeper {
   #origin: { readonly value: Origin | undefined } | undefined;
   /** A history whose note is stored, and whose first segment may not be. */
   #begun: string | undefined;
+  /** That history, until {@link confirm} has looked for others. */
+  #unconfirmed: string | undefined;
   #checked: { readonly history: string; readonly atMs: number; readonly surveys: number } | undefined;
   #isChecking = false;
 
@@ -87,7 +95,26 @@ export class LineageKeeper {
         "earlier-histories": guessed,
       });
     this.#begun = history;
+    this.#unconfirmed = history;
     return history;
+  }
+
+  /**
+   * Call it between a new history's first segment and its base. Of two members that begin one at the same time, at least
+   * one sees the other's here, however slow the store is, and records that they are no rivals.
+   */
+  async confirm(history: string): Promise<void> {
+    if (this.#unconfirmed !== history) return;
+    const { writer, writerId } = this.#parts;
+    const outlines = await writer.outlines();
+    const others = outlines.filter(({ id }) => id !== history && !this.#tracker.isRejected(id));
+    const comparisons = await this.#compare(others);
+    const copies = others.flatMap(({ id, tip }) =>
+      comparisons.get(id) === "same" ? { history: id, writer: tip!.writer } : [],
+    );
+    if (copies.length > 0)
+      await this.#put(history, sameLogNote(lineageOf(outlines), [{ history, writer: writerId }, ...copies]));
+    this.#unconfirmed = undefined;
   }
 
   async #compare(outlines: readonly Outline[]): Promise<Map<string, Comparison>> {
