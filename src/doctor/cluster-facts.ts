@@ -117,6 +117,11 @@ export function workingEndpoint(survey: Survey, except?: MemberSurvey): string {
   return ((intact.find(isServing) ?? voters.find(isServing) ?? voters[0])?.endpoint ?? survey.endpoints[0]!).url;
 }
 
+/** The flags of a one-step restore in the member's own directory. */
+export function restoreFlags({ name }: MemberSurvey): string[] {
+  return [`--member=${name || "NAME"}`, "--data-dir=DATA_DIR"];
+}
+
 export function identityFlags(member: MemberSurvey): string[] {
   return [
     `--name=${member.name || "NAME"}`,

@@ -25,6 +25,10 @@ export function warnOfStalePeerUrls(member: Member, { hasQuorum }: { readonly ha
   if (configured === listText(stored.peerURLs)) return;
   // A restart may omit the flag, and its default says nothing about a member that listens elsewhere.
   if (configured === FLAG_DEFAULT && configured !== listText(urlTexts(config.listenPeerUrls))) return;
+  member.metrics.maintenance.unregisteredPeerUrls = () =>
+    listText(state.cluster.member(member.memberId)?.peerURLs ?? []) === FLAG_DEFAULT && configured !== FLAG_DEFAULT
+      ? configured
+      : undefined;
   logger.warn("the stored peer URLs differ from --initial-advertise-peer-urls; other members dial the stored ones", {
     "stored-peer-urls": stored.peerURLs,
     "initial-advertise-peer-urls": urlTexts(config.advertisePeerUrls),

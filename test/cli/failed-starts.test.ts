@@ -151,15 +151,10 @@ test("a leader that has lost committed entries stops, and the printed command re
   assert.match(text, /has lost committed log entries/);
 
   await Promise.all([a, b, intact].map((member) => cluster.stop(member, "SIGKILL")));
-  const target = `${intact.dataDir}.new`;
-  const values: Record<string, string> = {
-    DATA_DIR: intact.dataDir,
-    NEW_DATA_DIR: target,
-    NAME: intact.name,
-    PEER_URL: intact.address.peerUrl,
-  };
-  await operated.paste(`${pasted[0]!.replace(/[A-Z_]+/g, (word) => values[word]!)} --yes`);
-  operated.start(intact, [`--data-dir=${target}`]);
+  const command = pasted[0]!.replaceAll("DATA_DIR", intact.dataDir).replace("NAME", intact.name);
+  const lines = (await operated.paste(`${command} --yes`)).match(/^ +etcdutl .*/gm)!;
+  await operated.paste(lines.find((line) => line.includes(`--member=${a.name} `))!);
+  for (const member of [intact, a]) operated.start(member);
   await operated.serving(intact);
   assert.equal(await operated.client(intact).count("key-99"), 1);
 });

@@ -8,10 +8,12 @@ import { after, before, test } from "node:test";
 import { surveyDataDir } from "../../src/backup/survey/survey.ts";
 import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
 import { EtcdClient } from "../../src/client/index.ts";
+import type { Report } from "../../src/doctor/report.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { dataDir } from "../../src/storage/data-dir.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
+import { pasted } from "../support/pasted.ts";
 import { until } from "../support/until.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "etcd-ts-one-step-"));
@@ -158,4 +160,19 @@ test("an old --wal-dir is set aside, also by the attempt after an interrupted on
   assert.ok(newOwner !== undefined && !existsSync(join(path, "restore.unfinished")));
   await run("recover", path, ...flags, "--yes");
   assert.deepEqual(await ownerIn(join(path, "set-aside/restore-2"), join(wal, "set-aside/restore-2")), newOwner);
+});
+
+test("doctor prints the fix for a member that was restored with the default peer URL", async (t) => {
+  await run("snapshot", "restore", SNAPSHOT, `--data-dir=${at("default")}`);
+  await cluster.startMember(0, { dataDir: at("default"), backupUrl: "" });
+  t.after(() => cluster.stopMember(0));
+  const endpoint = `--endpoints=${cluster.members[0]!.clientUrl}`;
+  const fix = async (): Promise<string | undefined> => {
+    const { findings } = JSON.parse((await pasted(["etcdctl", endpoint, "doctor", "-w=json"])).stdout) as Report;
+    return findings.find(({ code }) => code === "stale-peer-url")?.remedy[0]!.command?.toString();
+  };
+  const command = (await fix())!;
+  assert.match(command, /member update \w+ --peer-urls=http:\/\/127\.0\.0\.1:\d+$/);
+  assert.equal((await pasted(command)).code, 0);
+  assert.equal(await fix(), undefined);
 });

@@ -107,12 +107,10 @@ export async function restoreCluster(
   between?: (lists: string[]) => string | Promise<string>,
 ): Promise<void> {
   const heading = "The whole cluster";
-  const members = nodes.map((_, index) => ({ NAME: `node${index + 1}`, ADDRESS: nodeAddress(index + 1) }));
-  const MEMBERS = members.map(({ NAME, ADDRESS }) => `${NAME}=https://${ADDRESS}:2380`).join(",");
   const lists = await Promise.all(nodes.map((node) => node.sh(printed(heading, 0))));
   const flags = (await between?.(lists)) ?? "";
   for (const [index, node] of nodes.entries())
-    await node.sh(`${printed(heading, 1, { ...members[index], MEMBERS }).trimEnd()} ${flags}`);
+    await node.sh(`${printed(heading, 1, { NAME: `node${index + 1}` }).trimEnd()} ${flags}`);
   for (const node of nodes) await node.sh(printed(heading, 2));
   for (const [index, node] of nodes.entries()) {
     await node.until(`curl --fail --cacert /etc/kubernetes/pki/ca.crt https://${nodeAddress(index + 1)}:6443/readyz`);

@@ -224,7 +224,7 @@ for (const [harm, inflict] of Object.entries(HARMS))
     assert.equal(program, "etcdutl");
     const { code, stderr } = await etcdutl(...args, ...(args[0] === "recover" ? ["--yes"] : []));
     assert.equal(code, 0, stderr);
-    assert.equal(await member.valueAfterStart(`${member.dataDir}.new`), VALUE);
+    assert.equal(await member.valueAfterStart(member.dataDir), VALUE);
   });
 
 test("another cluster's snapshot was copied over the database: the named command restores it", {
@@ -239,7 +239,7 @@ test("another cluster's snapshot was copied over the database: the named command
   )!;
   const { code, stderr } = await etcdutl(...command!.replace("SNAPSHOT_FILE", other.backup).split(" "));
   assert.equal(code, 0, stderr);
-  assert.equal(await member.valueAfterStart(`${member.dataDir}.new`), VALUE);
+  assert.equal(await member.valueAfterStart(member.dataDir), VALUE);
 });
 
 test("a restored member refuses its old --wal-dir, and each way out serves the snapshot's data", {
@@ -273,7 +273,7 @@ test("a restored member refuses its old --wal-dir, and each way out serves the s
   assert.match(step, /have a quorum, first add `--join=.*then run `mv .*Only if this is the only member/);
   const [, command] = /`etcdutl (snapshot restore [^`]+)`/.exec(step)!;
   assert.equal((await etcdutl(...command!.replace("SNAPSHOT_FILE", backup).split(" "))).code, 0);
-  await assert.rejects(cluster.startMember(0, { dataDir: `${dataDir}.new`, walDir }), ForeignDatabaseError);
-  assert.ok(step.endsWith(`--wal-dir=${walDir}.new`), step);
-  assert.equal(await withClient({ dataDir: `${dataDir}.new`, walDir: `${walDir}.new` }), VALUE);
+  const oldLog = `${walDir}/set-aside/restore-1`;
+  await assert.rejects(cluster.startMember(0, { dataDir, walDir: oldLog }), ForeignDatabaseError);
+  assert.equal(await withClient({ dataDir, walDir }), VALUE);
 });

@@ -6,6 +6,14 @@ import type { RestoreOptions } from "./snapshot-restore.ts";
 
 export const DEFAULT_PEER_URL = "http://localhost:2380";
 
+export function warnOfDefaultPeerUrl(logger: Logger, peerURLs: readonly string[]): void {
+  if (peerURLs.includes(DEFAULT_PEER_URL))
+    logger.warn(
+      `the peer URL is ${DEFAULT_PEER_URL}; before you add members, set it with \`etcdctl member update\`. ` +
+        "A restore with --member keeps the source's names and peer URLs",
+    );
+}
+
 export function logRestoreAdvice(logger: Logger, options: RestoreOptions): void {
   const { name, dataDir, walDir, peerURLs, initialCluster } = options;
   if (options.revisionBump === 0)
@@ -15,8 +23,7 @@ export function logRestoreAdvice(logger: Logger, options: RestoreOptions): void 
     );
   if (initialCluster.split(",").some((entry) => !entry.startsWith(`${name}=`)))
     logger.info("restore the same snapshot for each member of --initial-cluster; writes need a majority of them");
-  else if (peerURLs.includes(DEFAULT_PEER_URL))
-    logger.info(`the peer URL is ${DEFAULT_PEER_URL}; before you add members, set it with \`etcdctl member update\``);
+  else warnOfDefaultPeerUrl(logger, peerURLs);
   const flags = [`--name=${name}`, `--data-dir=${resolve(dataDir)}`];
   if (walDir !== "") flags.push(`--wal-dir=${resolve(walDir)}`);
   logger.info(`start etcd with ${shellCommand(flags)}`);

@@ -9,6 +9,7 @@ import { oneStepLines, otherCommands, type SourceText } from "../../backup/resto
 import { defaultRevisionBump, restoreMember } from "../../backup/restore/restore-member.ts";
 import { listAndPlan, type RestorePlan, type RestoreTarget } from "../../backup/restore/restore-plan.ts";
 import { buildDatabase, type Reached, snapshotAt } from "../../backup/restore/snapshot-at.ts";
+import { DEFAULT_PEER_URL, warnOfDefaultPeerUrl } from "../../backup/snapshot/restore-advice.ts";
 import { requireVacant } from "../../backup/snapshot/restore-staging.ts";
 import type { CommandSurroundings, ToolEnvironment } from "../../backup/tool-environment.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -189,6 +190,7 @@ async function toDataDir({ environment, archive, flags, target, onProgress }: Re
     revisionBump,
     onProgress,
   });
+  if (!flags.changed("initial-advertise-peer-urls")) warnOfDefaultPeerUrl(logger, [DEFAULT_PEER_URL]);
   const start = [`--name=${name}`, `--data-dir=${dataDir}`, ...(walDir === "" ? [] : [`--wal-dir=${walDir}`])];
   const nextSteps = [`Start etcd with ${shellCommand(start)}`];
   if (hasPeers) {

@@ -77,9 +77,7 @@ function tlsAdvice(error: Error, { clientTls, peerTls }: ServerConfig): Advice {
 
 /** A majority has elected the shorter log, so either side may hold writes that the other lacks. */
 function staleLeaderAdvice({ followerId }: StaleLeaderLogError): Advice {
-  const recover = inlineCommand(
-    reading`etcdutl recover DATA_DIR --data-dir=NEW_DATA_DIR --name=NAME --initial-advertise-peer-urls=PEER_URL`,
-  );
+  const recover = inlineCommand(reading`etcdutl recover DATA_DIR --member=NAME --data-dir=DATA_DIR`);
   return {
     cause: "the member has lost committed log entries",
     step:

@@ -1,7 +1,6 @@
 /** The quorum and its margin, lagging members, and members that never started. */
 import { changing, reading } from "../../base/text/printed-command.ts";
 import {
-  identityFlags,
   isAvailable,
   isServing,
   isUnstarted,
@@ -11,6 +10,7 @@ import {
   peerCertificateStep,
   quorumOf,
   responding,
+  restoreFlags,
   workingEndpoint,
 } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
@@ -78,7 +78,7 @@ function noQuorum(survey: Survey, etcdctl: Etcdctl): Finding {
       ...(survey.hasMemberList && !survey.isForwarded ? [] : [peerCertificateStep(etcdctl)]),
       {
         text: "Only if a majority is lost for good: stop the survivors, and print a plan for recovery from their data:",
-        command: reading`etcdutl recover DATA_DIR --data-dir=NEW_DATA_DIR ${identityFlags(newest!)}`,
+        command: reading`etcdutl recover DATA_DIR ${restoreFlags(newest!)}`,
       },
     ],
   };

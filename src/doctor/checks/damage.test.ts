@@ -43,10 +43,7 @@ test("the last step for a damaged only member needs neither a snapshot nor a bac
   assert.ok(finding !== undefined && "remedy" in finding, "there is a finding");
   const { text, command } = finding.remedy.at(-1)!;
   assert.match(text, /--salvage/);
-  assert.equal(
-    command!.join(" "),
-    "etcdutl recover DATA_DIR --data-dir=NEW_DATA_DIR --name=m --initial-advertise-peer-urls=http://m:2380",
-  );
+  assert.equal(command!.join(" "), "etcdutl recover DATA_DIR --member=m --data-dir=DATA_DIR");
   const files = finding.remedy.flatMap((step) => step.command?.filter((word) => word.endsWith(".db")) ?? []);
   assert.deepEqual(files, Array(2).fill("rescue-m-19700101T000000Z.db"), "a later report overwrites no earlier rescue");
 });

@@ -1,6 +1,6 @@
 /** Members that have found damage on their own disk. */
 import { changing, reading } from "../../base/text/printed-command.ts";
-import { damageOf, identityFlags, metricsOf, nameOf, replaceStep, responding, snapshotName } from "../cluster-facts.ts";
+import { damageOf, metricsOf, nameOf, replaceStep, responding, restoreFlags, snapshotName } from "../cluster-facts.ts";
 import type { Etcdctl, Results, Step } from "../finding.ts";
 import type { MemberSurvey, RespondingMember, Survey } from "../survey.ts";
 
@@ -73,14 +73,13 @@ function lastResortSteps(
     },
     {
       text: "If no voter becomes intact, stop all members, and print a plan for recovery from their directories. Add --salvage if it asks for that, which lists what is lost:",
-      command: reading`etcdutl recover DATA_DIR OTHER_DATA_DIRS --data-dir=NEW_DATA_DIR ${identityFlags(member)}`,
+      command: reading`etcdutl recover DATA_DIR OTHER_DATA_DIRS ${restoreFlags(member)}`,
     },
   ];
 }
 
 function rescueSteps(survey: Survey, member: RespondingMember, etcdctl: Etcdctl): Step[] {
   const file = snapshotName(survey, `rescue-${member.id}`);
-  const cluster = (member.peerUrls.length > 0 ? member.peerUrls : ["PEER_URL"]).map((url) => `${member.name}=${url}`);
   return [
     {
       text: "Do not stop it: it would not start again. Rewrite its database, which works while the damaged pages are cached:",
@@ -92,14 +91,11 @@ function rescueSteps(survey: Survey, member: RespondingMember, etcdctl: Etcdctl)
     },
     {
       text: "If the damage stays, stop it, and restore that file or else a backup:",
-      // The member's ID follows from its present token, so this is another one.
-      command: changing`etcdutl snapshot restore ${file} --data-dir=NEW_DATA_DIR ${identityFlags(member)}
-        --initial-cluster=${cluster.join(",")} --initial-cluster-token=restored-${member.id}
-        --bump-revision=1000000000 --mark-compacted`,
+      command: changing`etcdutl snapshot restore ${file} ${restoreFlags(member)}`,
     },
     {
       text: "If there is no such file, stop it, and print a plan for recovery from its own files. Add --salvage if it asks for that, which lists what is lost:",
-      command: reading`etcdutl recover DATA_DIR --data-dir=NEW_DATA_DIR ${identityFlags(member)}`,
+      command: reading`etcdutl recover DATA_DIR ${restoreFlags(member)}`,
     },
   ];
 }

@@ -3,6 +3,7 @@ import { changing, reading } from "../../base/text/printed-command.ts";
 import {
   isConnected,
   isServing,
+  metricsOf,
   movedMembersStep,
   nameOf,
   namesOf,
@@ -10,6 +11,7 @@ import {
   workingEndpoint,
 } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results } from "../finding.ts";
+import { activeLabels } from "../metrics.ts";
 import type { Failure, RespondingMember, Survey } from "../survey.ts";
 
 const LOOPBACK = /^https?:\/\/(localhost|127\.[\d.]+|\[::1\]):/;
@@ -37,6 +39,8 @@ export function* checkPeers(survey: Survey, etcdctl: Etcdctl): Results {
 }
 
 function* checkPeerUrls(survey: Survey, member: RespondingMember, etcdctl: Etcdctl): Results {
+  const advertised = activeLabels(metricsOf(member) ?? new Map(), "etcd_ts_maintenance_peer_urls_unregistered")[0]
+    ?.urls;
   const stale = (...evidence: string[]): Finding => ({
     code: "stale-peer-url",
     severity: "warning",
@@ -47,7 +51,7 @@ function* checkPeerUrls(survey: Survey, member: RespondingMember, etcdctl: Etcdc
       responding(survey).some(isServing)
         ? {
             text: "If it has moved, register the URL at which it listens now. Otherwise check the firewall.",
-            command: changing`${etcdctl(workingEndpoint(survey))} member update ${member.id} --peer-urls=PEER_URL`,
+            command: changing`${etcdctl(workingEndpoint(survey))} member update ${member.id} --peer-urls=${advertised ?? "PEER_URL"}`,
           }
         : movedMembersStep(member.name),
     ],
@@ -55,7 +59,12 @@ function* checkPeerUrls(survey: Survey, member: RespondingMember, etcdctl: Etcdc
   const others = responding(survey).filter((other) => other !== member);
   const cutOff = others.filter((other) => isConnected(other, member) === false);
   const witnesses = cutOff.length === 0 ? [] : [`not connected to it: ${namesOf(cutOff)}`];
-  if (isLocal(member) && cutOff.some((other) => !isLocal(other)))
+  if (advertised !== undefined)
+    yield stale(
+      `it advertises ${advertised}, but is registered at the default ${member.peerUrls.join(",")}`,
+      ...witnesses,
+    );
+  else if (isLocal(member) && cutOff.some((other) => !isLocal(other)))
     yield stale(`${member.peerUrls.join(",")} is a loopback address`, ...witnesses);
   else if (member.peerPorts.length === 0) yield { skipped: "peer ports were not probed" };
   else

@@ -2,8 +2,6 @@
 import type { FirstStartRequest } from "../../backup/restore/first-start.ts";
 import { callWorker } from "../../backup/writer/worker-writer.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
-import { urlTexts } from "../../base/go/go-url.ts";
-import { urlsMapText } from "../../core/membership/member-urls.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { JoinEnvironment } from "../join/join-environment.ts";
 import type { MemberConfig } from "../member-config.ts";
@@ -23,13 +21,7 @@ export async function emptyStartRefusal({ config }: JoinEnvironment): Promise<st
 
 async function restoreAdvice(config: MemberConfig): Promise<string | undefined> {
   const { name, walDir, backupUrl, backupIdentityFile } = config;
-  const flags = [
-    `--name=${name}`,
-    `--data-dir=${config.dataDir}`,
-    ...(walDir === "" ? [] : [`--wal-dir=${walDir}`]),
-    `--initial-advertise-peer-urls=${urlTexts(config.advertisePeerUrls).join(",")}`,
-    `--initial-cluster=${urlsMapText(config.initialCluster)}`,
-  ];
+  const flags = [`--member=${name}`, `--data-dir=${config.dataDir}`, ...(walDir === "" ? [] : [`--wal-dir=${walDir}`])];
   const request: FirstStartRequest = { kind: "advice", flags, identityFile: backupIdentityFile };
   return await callWorker<string | undefined>(backupUrl, "firstStart", request).catch((cause: unknown) => {
     const reason = `--backup-url cannot be checked for a backup: ${reasonOf(cause)}`;

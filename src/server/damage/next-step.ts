@@ -1,9 +1,7 @@
 /** What the operator of a member that damage has stopped can do, as commands for its last log line. */
-import { randomUUID } from "node:crypto";
 import { type Location, surveyDataDir } from "../../backup/survey/survey.ts";
 import { DamageError } from "../../base/errors/damage-error.ts";
 import { changing, inlineCommand, type PrintedCommand } from "../../base/text/printed-command.ts";
-import { shellCommand } from "../../base/text/shell-quote.ts";
 import { LostEntriesError } from "../../core/raft/lost-entries-error.ts";
 import { assess, DEFAULT_SETTINGS } from "../../core/start/findings.ts";
 import { FileError, type FileSystem } from "../../io/file-system.ts";
@@ -50,7 +48,7 @@ export async function nextStep(
   return (
     `${await replacementStep(config, fileSystem)}. ` +
     `If this is the only member, recover what is intact with ${inlineCommand(rebuildCommand("recover", config))}${restore}. ` +
-    `Then ${startOnRebuilt(config)}`
+    "Then start the member again"
   );
 }
 
@@ -80,41 +78,29 @@ export async function foreignDatabaseStep(config: Settings, fileSystem: FileSyst
   return (
     `copying a snapshot over the database does not restore it${oldLog}. Put this member's own database back, or, ` +
     `${await replacementStep(config, fileSystem)}. Only if this is the only member, or all others are stopped for good, ` +
-    `run ${restore} and ${startOnRebuilt(config)}`
+    `run ${restore} and start the member again`
   );
 }
 
 /** For a member whose files are usable, and whose backup has more. */
 export function recoveryStep(config: Settings): string {
-  return `run ${inlineCommand(rebuildCommand("recover", config))}, and ${startOnRebuilt(config)}`;
+  return `run ${inlineCommand(rebuildCommand("recover", config))}, and start the member again`;
 }
 
-const renewed = (path: string): string => `${path.replace(/\/+$/, "")}.new`;
-
-function startOnRebuilt({ walDir }: Settings): string {
-  return `start the member on that directory${walDir === "" ? "" : `, with ${shellCommand([`--wal-dir=${renewed(walDir)}`])}`}`;
-}
-
+/** For a cluster of this member alone. Its old data is set aside. */
 function rebuildCommand(way: "recover" | "restore", config: Settings): PrintedCommand {
   const { root } = dataDir(config.dataDir, config.walDir);
-  const peerUrls = config.advertisePeerUrls.map(({ text }) => text);
   const target = [
-    `--data-dir=${renewed(root)}`,
-    ...(config.walDir === "" ? [] : [`--wal-dir=${renewed(config.walDir)}`]),
-    `--name=${config.name}`,
-    `--initial-advertise-peer-urls=${peerUrls.join(",")}`,
+    `--member=${config.name}`,
+    `--data-dir=${root}`,
+    ...(config.walDir === "" ? [] : [`--wal-dir=${config.walDir}`]),
+    `--initial-cluster=${config.advertisePeerUrls.map(({ text }) => `${config.name}=${text}`).join(",")}`,
   ];
   const archive = config.backupUrl ? redactUrls(config.backupUrl) : undefined;
-  if (way === "recover") {
-    const walDir = config.walDir === "" ? [] : [`--source-wal-dir=${config.walDir}`];
-    const backup = archive === undefined ? [] : [`--backup-url=${archive}`];
-    return changing`etcdutl recover ${root} ${walDir} ${backup} ${target}`;
-  }
-  const cluster = `--initial-cluster=${peerUrls.map((url) => `${config.name}=${url}`).join(",")}`;
-  if (archive !== undefined) return changing`etcdutl backup restore ${archive} ${target} ${cluster}`;
-  // With new IDs the old WAL is refused, and with a raised revision watchers reload. `backup restore` does both itself.
-  return changing`etcdutl snapshot restore SNAPSHOT_FILE --initial-cluster-token=restored-${randomUUID()}
-    --bump-revision=1000000000 --mark-compacted ${target} ${cluster}`;
+  if (way === "recover")
+    return changing`etcdutl recover ${root} ${archive === undefined ? [] : [`--backup-url=${archive}`]} ${target}`;
+  if (archive !== undefined) return changing`etcdutl backup restore ${archive} ${target}`;
+  return changing`etcdutl snapshot restore SNAPSHOT_FILE ${target}`;
 }
 
 /** Without the database, nothing might show any more that the log is short. */

@@ -16,6 +16,8 @@ export class MaintenanceMetrics {
   /** Those that were checked, and whether they are present. */
   readonly rejoinRisks: Map<RejoinRisk, boolean>;
   isAuthEnabled: () => boolean;
+  /** The member's configured peer URLs, while its cluster has the default one in their place. */
+  unregisteredPeerUrls: () => string | undefined;
 
   constructor() {
     this.actions = new Map(ACTIONS.map((action) => [action, 0]));
@@ -24,6 +26,7 @@ export class MaintenanceMetrics {
     this.hasHashMismatch = false;
     this.rejoinRisks = new Map([["initial-cluster", false]]);
     this.isAuthEnabled = () => false;
+    this.unregisteredPeerUrls = () => undefined;
   }
 
   count(action: MaintenanceAction): void {
@@ -59,5 +62,13 @@ export function maintenanceFamilies(families: MetricFamilies, metrics: Maintenan
     "etcd_ts_maintenance_join_needs_root",
     "1 if authentication is enabled, so that joining needs the root role.",
     () => Number(metrics.isAuthEnabled()),
+  );
+  families.gauge(
+    "etcd_ts_maintenance_peer_urls_unregistered",
+    "1 if this member advertises these peer URLs, but is registered with the default one, as after a restore.",
+    () => {
+      const urls = metrics.unregisteredPeerUrls();
+      return [{ labels: { urls: urls ?? "" }, value: Number(urls !== undefined) }];
+    },
   );
 }

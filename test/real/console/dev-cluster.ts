@@ -115,7 +115,8 @@ async function undeleteFromBackup(ui: ConsolePage, { folder, bin }: Scenario): P
   await ui.labelled("Exact time").fill("2001-01-01T00:00");
   await ui.sees("is not in a restorable period");
   await ui.labelled("Moment").press("End");
-  execSync((await ui.copied("Copy command")).replace("etcdutl", bin("etcdutl")), { cwd: folder, stdio: "pipe" });
+  const restore = (await ui.copied("Copy command")).replace("=NAME", "=dev-1").replace("=DATA_DIR", "=restored.etcd");
+  execSync(restore.replace("etcdutl", bin("etcdutl")), { cwd: folder, stdio: "pipe" });
   assert.ok(existsSync(join(folder, "restored.etcd/member/snap/db")));
 
   await ui.go("keys?prefix=/registry/secrets/shop/");

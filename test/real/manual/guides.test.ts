@@ -36,8 +36,10 @@ test("snapshots.md", { skip }, () => {
     serve("etcd"),
     "etcdctl put greeting hello",
     guide("snapshots"),
+    "etcdctl put greeting mistake",
     STOP,
-    serve("etcd --data-dir restored.etcd"),
+    "etcdctl snapshot restore backup.db --member default",
+    serve("etcd"),
     "etcdctl get greeting -w fields",
   );
   assert.match(output, /"Revision" : 1000000002[\s\S]*"Value" : "hello"/);
@@ -54,14 +56,15 @@ test("self-repair.md adds a member, and recover.md rebuilds the cluster", { skip
   const [printed] = codeBlocks("docs/guide/recover.md", { language: "", heading: "Steps" });
   const recover = printed!.trim().replaceAll("/var/lib/", "").replace("/mnt/b/etcd", "b.etcd");
   const output = runShell(
-    serve("etcd --data-dir etcd"),
+    serve("etcd --name a --data-dir etcd"),
     serve(join!, "127.0.0.1:22379"),
     "etcdctl put greeting hello; etcdctl member list",
     "kill -9 $(jobs -p); wait",
     recover,
-    `${recover} --yes`,
-    serve("etcd --name a --data-dir etcd-new"),
-    "etcdctl get greeting",
+    `${recover} --yes | grep '^  etcdutl' | sed 's/--data-dir=etcd/--data-dir=b.etcd/' | sh -e`,
+    "etcd --name a --data-dir etcd >> servers.log 2>&1 &",
+    serve(join!, "127.0.0.1:22379"),
+    "etcdctl get greeting --dial-timeout 20s",
   );
   assert.match(output, /started, b, .*, false$/m);
   assert.match(output, /^greeting\nhello$/m);
@@ -84,14 +87,13 @@ test("backup.md", { skip }, () => {
     STOP,
     lines("Verify"),
     restore!,
-    serve("etcd --data-dir restored.etcd"),
+    serve("etcd"),
     "etcdctl get greeting",
     "mkdir plain; cp backup-key.txt plain; cp archive/format-1/*/base/*.db.gz.age plain/BASE.db.gz.age; cd plain",
     lines("Without etcd-ts"),
-    "rm -r restored.etcd",
     runOnce!,
     lines("Restore")[0]!,
-    "etcdctl get greeting --from restored.etcd",
+    "etcdctl get greeting --from default.etcd",
   );
   assert.equal(output.match(/^greeting\nhello$/gm)?.length, 2, output);
 });

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { shellQuote } from "../../../src/base/text/shell-quote.ts";
-import { missing, reference } from "../reference.ts";
+import { absent, missing, reference } from "../reference.ts";
 import { guide, inline, runShell, skip } from "./shell.ts";
 
 /** The members a, b and c at the manual's addresses, and shell functions that take a member's name. */
@@ -33,6 +33,13 @@ const CLUSTER = `
 `;
 const startAll = (command: string): string => `for m in a b c; do start $m ${command}; done; ready a b c`;
 const greetings = (output: string): number | undefined => output.match(/^greeting\nhello$/gm)?.length;
+
+/** The runbook's commands for member a, whose data directory is the default one here. */
+function restoreCommands(): { archive: string; snapshot: string } {
+  const block = guide("runbook", "Restoring a backup")[0]!.replaceAll("/var/lib/etcd", "a.etcd");
+  const [archive, snapshot] = block.replace("URL", "file://$PWD/archive").split("\n");
+  return { archive: archive!, snapshot: snapshot! };
+}
 
 test("runbook.md frees space, and replaces a member in both ways", { skip: skip || missing("etcd") }, () => {
   const [rejoin, byHand] = guide("runbook", "One member is lost");
@@ -119,9 +126,7 @@ test("runbook.md ends a lease, replaces an outdated JWT, and sets a lost root pa
 });
 
 test("runbook.md rescues a member whose files were deleted, and a lone database file", { skip }, () => {
-  const restore = guide("snapshots", "Restore")[0]!
-    .trim()
-    .replace(/,b=\S+/, "");
+  const restore = restoreCommands().snapshot;
   const output = runShell(
     CLUSTER,
     "ETCDCTL_ENDPOINTS=https://10.0.0.1:2379",
@@ -130,32 +135,71 @@ test("runbook.md rescues a member whose files were deleted, and a lone database 
     inline("runbook", "etcdctl snapshot save backup.db"),
     "stop a",
     restore,
-    "start a etcd --data-dir NEW; ready a; etcdctl get greeting; stop a",
-    "mv NEW/member/snap/db backup.db; rm -r NEW",
+    `start a etcd; ready a; etcdctl get greeting; stop a`,
+    "mv a.etcd/member/snap/db backup.db; rm -r a.etcd",
     `${restore} --skip-hash-check`,
-    "start a etcd --data-dir NEW; ready a; etcdctl get greeting",
+    "start a etcd; ready a; etcdctl get greeting",
   );
   assert.equal(greetings(output), 2, output);
 });
 
-test("snapshots.md restores three members, and runbook.md an archive", { skip }, () => {
-  const [snapshot] = guide("snapshots", "Restore");
-  const [archive] = guide("runbook", "Restoring a backup");
+/** An API server that outlives the restores. Its certificate names the user "etcd". */
+const KUBERNETES = `
+  openssl genrsa -out accounts.key 2048; echo token,admin,admin,system:masters > tokens.csv
+  kube-apiserver --etcd-servers=$ETCDCTL_ENDPOINTS --etcd-{ca,cert}file=tls.crt --etcd-keyfile=tls.key --cert-dir=. \\
+    --advertise-address=10.0.0.1 --service-cluster-ip-range=10.96.0.0/24 --token-auth-file=tokens.csv \\
+    --service-account-{,signing-}key-file=accounts.key --service-account-issuer=https://kubernetes.default.svc \\
+    --disable-admission-plugins=ServiceAccount > apiserver.log 2>&1 &
+  kubectl() { command kubectl -s https://127.0.0.1:6443 --insecure-skip-tls-verify --token=token --request-timeout=5s "$@"; }
+`;
+
+test("runbook.md restores an archive and a snapshot twice each, with TLS, users and a forgotten member", {
+  skip: skip || absent("kube-apiserver", "kubectl"),
+}, () => {
+  const { archive, snapshot } = restoreCommands();
+  const [rewind, fromSnapshot] = [`${archive} --to-time "$before"`, snapshot].map((line) => `${line} --wal-dir a.wal`);
+  /** The pod is back, the previous attempt's write is gone, and this attempt makes a new one. */
+  const check = (member: string): string =>
+    `test -z "$(at ${member} get attempt)"; retry kubectl get pod nginx-pod -o name
+     kubectl delete pod nginx-pod; at ${member} put attempt stale`;
   const output = runShell(
     CLUSTER,
-    "start a etcd --initial-cluster a=https://10.0.0.1:2380; ready a",
-    "at a put greeting hello; at a snapshot save backup.db; at a backup run file://$PWD/archive",
-    `before=$(etcdutl backup list file://$PWD/archive | awk '$1 == "snapshot" { print $2 }')`,
-    "at a put greeting mistake; at a backup run file://$PWD/archive; stop a",
-    ["a", "b", "c"].map((name, at) =>
-      snapshot!.replace("NEW --name a", `new-${name} --name ${name}`).replace("10.0.0.1", `10.0.0.${at + 1}`),
-    ),
-    startAll("etcd --data-dir new-$m"),
-    "at c get greeting; kill -9 $(jobs -p); wait",
-    archive!.replaceAll("URL", "file://$PWD/archive").replace("TIME", "$before"),
-    "start a etcd --data-dir NEW; start b etcd --join https://10.0.0.1:2379; ready a b; at b get greeting",
+    "export ETCD_{,PEER_}CLIENT_CERT_AUTH=true ETCD_BACKUP_URL=file://$PWD/archive ETCDCTL_COMMAND_TIMEOUT=30s",
+    "up() { for m; do start $m etcd --wal-dir $m.wal --bcrypt-cost 4; done; }",
+    // A member that stops gracefully waits for the API server's watches.
+    `down() { for m; do kill -9 \${pid[$m]}; wait \${pid[$m]} || true; done; }`,
+    'line() { grep -e "--member=$1 " printed | sh -e; }',
+    "up a b c; ready a b c",
+    "for user in root etcd; do etcdctl user add $user --no-password; etcdctl user grant-role $user root; done",
+    "etcdctl auth enable",
+    KUBERNETES,
+    "retry kubectl run nginx-pod --image=nginx 2> /dev/null",
+    "at a snapshot save backup.db",
+    "retry sh -c 'etcdctl get /registry/pods/default/nginx-pod --keys-only --from $ETCD_BACKUP_URL | grep pod'",
+    "before=$(date -u +%FT%T.%3NZ); kubectl delete pod nginx-pod; at a put attempt stale",
+    "retry sh -c 'etcdctl get attempt --from $ETCD_BACKUP_URL | grep stale'",
+
+    `down a b c; ${rewind} > printed; line b; line c; up a b c; ready a b c`,
+    check("c"),
+    // c keeps the data of the first attempt.
+    `down a b c; ${rewind} > printed; line b; up a b c; ready a b`,
+    "if ETCDCTL_COMMAND_TIMEOUT=2s ETCDCTL_DIAL_TIMEOUT=2s at c get attempt; then exit 1; fi",
+    "down c; line c; up c; ready c",
+    check("c"),
+
+    // The first command on each machine, with only the name changed.
+    `down a b c; for m in a b c; do ${fromSnapshot!.replace(/\ba\b/g, "$m")} > printed; done; up a b c; ready a b c`,
+    check("c"),
+    // c has no data.
+    `down a b c; rm -r c.etcd c.wal; ${fromSnapshot} > printed; line b; up a b; ready a b`,
+    "up c; if wait $!; then exit 1; fi; tail -n 1 c.log",
+    "line c; up c; ready c",
+    check("c"),
+    "at c auth status",
+    `${inline("runbook", "etcdctl doctor")} || test $? = 4`,
   );
-  assert.equal(greetings(output), 2, output);
+  assert.equal(output.match(/pod\/nginx-pod$/gm)?.length, 4, output);
+  assert.match(output, /so it founds none[\s\S]*Authentication Status: true[\s\S]*3 of 3 voters available/);
 });
 
 test("migration.md leads from etcd 3.6 and back", { skip: skip || missing("etcd-3.6") }, () => {

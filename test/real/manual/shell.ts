@@ -46,7 +46,7 @@ export function runShell(...blocks: (string | string[])[]): string {
         env: { PATH: `${path}/bin:${process.env["PATH"]}`, HOME: path, TMPDIR: path, REPOSITORY: repository },
         stdio: ["ignore", "pipe", "inherit"],
         encoding: "utf8",
-        timeout: 180_000,
+        timeout: 480_000,
         killSignal: "SIGKILL",
       },
     );

@@ -185,10 +185,13 @@ function MomentActions({
     <>
       <Card title="Selected moment" note={dateTimeText(moment.timeMs)} actions={actions}>
         <div class="padded step">
-          <span class="muted">To restore the whole store as it was then, into a new data directory:</span>
+          <span class="muted">
+            To restore the whole cluster as it was then, stop all members and run this for one. It prints the line for
+            each other member:
+          </span>
           <Command
             words={changing`${restoreCommand} --history=${moment.history}
-              --to-time=${new Date(moment.timeMs).toISOString()} --data-dir=restored.etcd`}
+              --to-time=${new Date(moment.timeMs).toISOString()} --member=NAME --data-dir=DATA_DIR`}
           />
         </div>
       </Card>
