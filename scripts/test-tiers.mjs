@@ -43,6 +43,7 @@ export const LONG = [
   "test/cluster/corruption-checks.test.ts",
   "test/cluster/discovery",
   "test/cluster/downgrade-end.test.ts",
+  "test/cluster/early-ports.test.ts",
   "test/cluster/own-cluster.test.ts",
   "test/cluster/promotion.test.ts",
   "test/cluster/second-day.test.ts",

@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { type TestContext, test } from "node:test";
+import { describe, type TestContext, test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";
 import { type Etcd, startEtcd } from "../../src/server/index.ts";
 import { etcdPart } from "../support/etcd-part.ts";
@@ -41,21 +41,24 @@ const locked = (traps: string): string[] => [
   `${traps}; sh -c 'echo $ETCD_LOCK_KEY; exec sleep 60' & wait`,
 ];
 
-test("lock ends its command with its children and fails, although the command exits with 0", options, async (t) => {
-  const outcome = await afterLoss(t, locked("trap 'echo cleaned; exit 0' TERM"), "revoked");
-  assert.equal(outcome, `1 cleaned|${ENDED}: session expired`);
-});
+// Side by side, since two of them wait for two seconds.
+describe("a lost lock", { concurrency: true }, () => {
+  test("lock ends its command with its children and fails, although the command exits with 0", options, async (t) => {
+    const outcome = await afterLoss(t, locked("trap 'echo cleaned; exit 0' TERM"), "revoked");
+    assert.equal(outcome, `1 cleaned|${ENDED}: session expired`);
+  });
 
-test("lock kills a command that ignores SIGTERM", options, async (t) => {
-  assert.equal(await afterLoss(t, locked("trap '' TERM"), "deleted"), `1 |${ENDED}: its key was deleted`);
-});
+  test("lock kills a command that ignores SIGTERM", options, async (t) => {
+    assert.equal(await afterLoss(t, locked("trap '' TERM"), "deleted"), `1 |${ENDED}: its key was deleted`);
+  });
 
-test("lock ends its command when no renewal has succeeded for a TTL", options, async (t) => {
-  assert.equal(await afterLoss(t, locked(":"), "cut off"), `1 |${ENDED}: session expired`);
-});
+  test("lock ends its command when no renewal has succeeded for a TTL", options, async (t) => {
+    assert.equal(await afterLoss(t, locked(":"), "cut off"), `1 |${ENDED}: session expired`);
+  });
 
-test("lock without a command, and elect, fail when their key is gone", options, async (t) => {
-  assert.equal(await afterLoss(t, ["lock", "job"], "deleted"), "1 |Error: its key was deleted");
-  assert.match(await afterLoss(t, ["elect", "job", "me"], "deleted"), /^1 .*Error: elect: its key was deleted$/);
-  assert.match(await afterLoss(t, ["elect", "job", "me"], "revoked"), /^1 .*Error: elect: session expired$/);
+  test("lock without a command, and elect, fail when their key is gone", options, async (t) => {
+    assert.equal(await afterLoss(t, ["lock", "job"], "deleted"), "1 |Error: its key was deleted");
+    assert.match(await afterLoss(t, ["elect", "job", "me"], "deleted"), /^1 .*Error: elect: its key was deleted$/);
+    assert.match(await afterLoss(t, ["elect", "job", "me"], "revoked"), /^1 .*Error: elect: session expired$/);
+  });
 });
