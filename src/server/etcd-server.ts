@@ -51,7 +51,7 @@ const PEER_URL_CHECK_MS = 3000;
 
 /** Resolves when clients are served. */
 export async function startEtcdServer(settings: ServerConfig, machine: Outside): Promise<EtcdServer> {
-  const { logger } = machine;
+  const { clock, logger } = machine;
   const outside = { ...machine, secondOpinions: new SecondOpinionPolicy(settings.tlsSecondOpinion !== false, logger) };
   logger.info("configuring peer listeners", { "listen-peer-urls": urlTexts(settings.listenPeerUrls) });
   logger.info("configuring client listeners", { "listen-client-urls": urlTexts(settings.listenClientUrls) });
@@ -63,11 +63,7 @@ export async function startEtcdServer(settings: ServerConfig, machine: Outside):
   const tls = prepareTls(hasData ? { ...settings, discoverySrv: "" } : settings, outside);
   requireSeparate(settings.listenClientUrls, settings.listenClientHttpUrls);
   const rootPassword = readRootPassword(settings.authRootPasswordFile ?? "");
-  const joinPorts = new JoinPorts(
-    settings,
-    outside.clock,
-    portReserver(settings, { hasData, connectionsMax }, outside),
-  );
+  const joinPorts = new JoinPorts(settings, clock, portReserver(settings, { hasData, connectionsMax }, outside));
   await joinPorts.reserved();
   try {
     const config = await configAtStart(settings, hasData, outside);
