@@ -76,6 +76,10 @@ step("all nodes lose their data, and the newest archive restores them", nodes, a
   await Promise.all(nodes.map(loseData));
   await restoreCluster(nodes, async (lists) => {
     await third.sh("ip link set uplink up");
+    // As "A new cluster" advises. An earlier step needed the first node's list as kubeadm wrote it.
+    const list = [1, 2, 3].map((number) => `node${number}=https://${nodeAddress(number)}:2380`).join();
+    for (const node of nodes)
+      await node.sh(`sed -i 's#--initial-cluster=.*#--initial-cluster=${list}#' /etc/kubernetes/stopped/etcd.yaml`);
     const ends = lists.map(lastRevision);
     assert.ok(ends[2]! < revision);
     const newest = nodes[ends.indexOf(Math.max(...ends))]!;

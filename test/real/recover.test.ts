@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { cpSync, existsSync, readdirSync, renameSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { etcdutl } from "../support/etcdutl.ts";
@@ -183,4 +184,34 @@ test("bad input is named, and nothing is written", async (t) => {
   await fails(recover(target, dataDir, `--source-wal-dir=${walDir}`, "--yes"), /may still be running/);
   await succeeds(recover(target, dataDir, `--source-wal-dir=${walDir}`, `--assume-down=${peerUrl}`));
   assert.equal(existsSync(target.dataDir), false);
+});
+
+test("stock etcd runs a cluster that was restored in one step without its leases", { skip }, async (t) => {
+  const cluster = await start(t, ["real", "real", "ours"]);
+  const [first] = cluster.members as [ProcessMember];
+  await cluster.ready();
+  const old = connect(t, first);
+  await old.put("key", "kept");
+  await old.put("lock", "holder", { lease: await old.lease(600) });
+  const snapshot = join(cluster.folder, "snapshot.db");
+  writeFileSync(snapshot, await buffer(old.maintenance.snapshot()));
+  await old.close();
+  for (const member of cluster.members) await cluster.stop(member, "SIGKILL");
+
+  const flags = [`--member=${first.name}`, `--data-dir=${first.dataDir}`, "--drop-leases", "--bump-revision=0"];
+  const { stdout, stderr } = await etcdutl("snapshot", "restore", snapshot, ...flags);
+  const lines = stdout.match(/(?<=^ {2}etcdutl ).*/gm) ?? [];
+  assert.equal(lines.length, 2, stdout + stderr);
+  for (const line of lines) await succeeds(etcdutl(...line.split(" ")));
+  for (const member of cluster.members) cluster.spawn(member, "new");
+  await cluster.ready();
+  const hashes = new Set<number>();
+  for (const member of cluster.members) {
+    const client = connect(t, member);
+    assert.deepEqual([(await client.get("key"))?.value, await client.get("lock")], ["kept", undefined]);
+    assert.equal((await client.get("lock", { revision: 3 }))?.value, "holder");
+    assert.deepEqual(await client.leases.list(), []);
+    hashes.add((await client.maintenance.hashKv()).hash);
+  }
+  assert.equal(hashes.size, 1);
 });

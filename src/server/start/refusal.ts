@@ -30,7 +30,7 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
   // DIVERGES: etcd would begin an empty cluster, whose clients take all their keys for deleted.
   if (found.pending !== "none")
     return new BootstrapError(
-      `${dirs.root}/${RESTORE_MARK}: a restore has failed here, or still runs: repeat it, or empty the directory`,
+      `${dirs.root}/${RESTORE_MARK}: a restore has failed here, or still runs: repeat it, or move the directory's contents elsewhere`,
     );
   if (found.log === "misplaced") return new BootstrapError(found.logProblem);
   if (found.database === "unsupported") return new BootstrapError(found.databaseProblem);
