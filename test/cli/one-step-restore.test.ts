@@ -169,7 +169,7 @@ test("doctor prints the fix for a member that was restored with the default peer
   const endpoint = `--endpoints=${cluster.members[0]!.clientUrl}`;
   const fix = async (): Promise<string | undefined> => {
     const { findings } = JSON.parse((await pasted(["etcdctl", endpoint, "doctor", "-w=json"])).stdout) as Report;
-    return findings.find(({ code }) => code === "stale-peer-url")?.remedy[0]!.command?.toString();
+    return findings.find(({ code }) => code === "stale-peer-url")?.remedy[0]?.command?.toString();
   };
   const command = (await fix())!;
   assert.match(command, /member update \w+ --peer-urls=http:\/\/127\.0\.0\.1:\d+$/);
