@@ -1,5 +1,5 @@
 /**
- * One member with millions of keys, and one just after a bulk load: the latency of steady puts, memory and restart.
+ * One member with millions of keys, and one just after a bulk load: the latency of steady puts, memory and restarts.
  *
  *   npm run bench -- many-keys [--keys 3000000] [--seconds 60] [--bulk-keys 200000] [--bulk-seconds 10] [--ours DIST]...
  *
@@ -14,7 +14,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { RangeRequest, RangeResponse } from "../src/proto/generated/rpc.ts";
 import { cpuSeconds, quantile } from "./figures.ts";
-import { etcdAndBuilds, fill, killAll, type Server, sleep, start, work } from "./measured-server.ts";
+import { etcdAndBuilds, fill, killAll, type Server, sleep, start, stop, work } from "./measured-server.ts";
 import { scattered } from "./scattered.ts";
 
 const { values: options } = parseArgs({
@@ -76,20 +76,33 @@ function anonymousMiB({ child }: Server): number {
   return Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, "utf8"))![1]) / 1024;
 }
 
-async function restart(command: readonly string[], keys: number): Promise<Figures> {
+async function restarts(command: readonly string[], keys: number): Promise<Figures> {
   await killAll();
+  const killed = await restart("restart after a kill", command, keys);
+  const startMs = performance.now();
+  await stop(killed.server);
+  const stopSeconds = (performance.now() - startMs) / 1000;
+  const stopped = await restart("restart after a clean stop", command, keys);
+  return { ...killed.figures, "clean stop, s": stopSeconds, ...stopped.figures };
+}
+
+async function restart(
+  title: string,
+  command: readonly string[],
+  keys: number,
+): Promise<{ server: Server; figures: Figures }> {
   const startMs = performance.now();
   const server = await start(DATA, command, PORT);
   const figures = {
-    "restart, s": (performance.now() - startMs) / 1000,
-    "restart: CPU, s": cpuSeconds(server),
-    "restart: anonymous memory, MiB": anonymousMiB(server),
+    [`${title}, s`]: (performance.now() - startMs) / 1000,
+    [`${title}: CPU, s`]: cpuSeconds(server),
+    [`${title}: anonymous memory, MiB`]: anonymousMiB(server),
   };
   const request = RangeRequest.encode({ key: Buffer.from("/"), rangeEnd: Buffer.from("0"), countOnly: true });
   const response = await server.channel.unary("/etcdserverpb.KV/Range", request, { timeoutMs: 60_000 });
   const { count } = RangeResponse.decode(response);
   if (count !== keys) throw new Error(`${count} of ${keys} keys after the restart`);
-  return figures;
+  return { server, figures };
 }
 
 async function compare(title: string, run: (server: Server, command: string[]) => Promise<Figures>): Promise<void> {
@@ -117,7 +130,7 @@ try {
         await sleep(SETTLE_MS);
         return loaded;
       });
-      return { ...puts, ...(await restart(command, keys)) };
+      return { ...puts, ...(await restarts(command, keys)) };
     });
   if (bulkKeys > 0)
     await compare(`after a bulk load of ${bulkKeys} values of 1 KiB`, (server) =>

@@ -83,6 +83,15 @@ export async function killAll(): Promise<void> {
   await Promise.all([...running].map((child) => once(child, "exit")));
 }
 
+/** Stops a server as a supervisor does. Rejects unless it ends in order. */
+export async function stop({ name, child, channel }: Server): Promise<void> {
+  // An open connection would be waited for.
+  channel.close();
+  child.kill("SIGTERM");
+  const [code, signal] = await once(child, "exit");
+  if (code !== 0 && signal !== "SIGTERM") throw new Error(`${name} ended with ${signal ?? `code ${code}`}`);
+}
+
 // Also when the measurement fails.
 process.once("exit", () => void killAll());
 
