@@ -83,6 +83,7 @@ export const LONG = [
   "test/sim/repair/runaway-restart.test.ts",
   "test/sim/repair/runaway.test.ts",
   "test/sim/repair/second-day.test.ts",
+  "test/sim/saved-index.test.ts",
   "test/sim/shipping-",
   "test/sim/single-member.test.ts",
   "test/sim/snapshot-",

@@ -40,6 +40,10 @@ export interface MemberConfig
   readonly snapshotReleaseMs: number;
   /** How often snapshots and log segments beyond `maxSnapshots` and `maxWals` are removed. */
   readonly purgeMs: number;
+  /** A stop saves the index of a database with so many bytes in use. A start reads a smaller one in about a second. */
+  readonly savedIndexDatabaseBytesMin: number;
+  /** A start builds an index of more keys in bulk. A smaller one fits the processor's cache. */
+  readonly bulkRestoreKeysMin: number;
 }
 
 export const DEFAULT_QUOTA_BYTES: number = 2 * 1024 * 1024 * 1024;
@@ -80,6 +84,8 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
     leaseCheckpointMs: 300_000,
     snapshotReleaseMs: 30_000,
     purgeMs: 30_000,
+    savedIndexDatabaseBytesMin: 128 << 20,
+    bulkRestoreKeysMin: 20_000,
   };
 }
 

@@ -18,7 +18,7 @@ import type { Backend } from "../core/mvcc/backend.ts";
 import type { CompactionJob } from "../core/mvcc/compaction.ts";
 import type { LeaseHooks } from "../core/mvcc/lease-hooks.ts";
 import type { Store, StoreParts } from "../core/mvcc/store.ts";
-import { StoreRestore } from "../core/mvcc/store-restore.ts";
+import { type RestoredStore, StoreRestore } from "../core/mvcc/store-restore.ts";
 import type { Admission } from "../core/space/admission.ts";
 import { discoverAllRoots } from "../core/space/root-discovery.ts";
 import { UsageTrend } from "../core/space/usage-trend.ts";
@@ -33,6 +33,7 @@ import { createAdmission, prefixLimits } from "./admission-setup.ts";
 import { entryCheck } from "./entry-check.ts";
 import { type MemberConfig, minLeaseTtlSeconds } from "./member-config.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
+import { IndexLoader } from "./saved-index/load-index.ts";
 
 /** The database with its key index, before it is known which member of which cluster holds it. */
 export interface OpenDatabase {
@@ -41,6 +42,8 @@ export interface OpenDatabase {
   readonly lessor: Lessor;
   readonly resumedCompaction: CompactionJob | undefined;
   readonly consistent: ConsistentIndex;
+  /** Some keys had a lease that does not exist. */
+  readonly hasOrphans: boolean;
 }
 
 /** Parts that exist only after the pass over the file that needs them. */
@@ -60,13 +63,18 @@ class LateParts implements StoreParts {
 const KEYS_PER_SLICE = 2000;
 const LEASES_PER_SLICE = 2000;
 
-/** Opens the file and rebuilds the key index in the same pass, in slices. Rejects with the storage's typed errors. */
+/**
+ * Opens the file and rebuilds the key index in the same pass, in slices, unless a start finds it saved. Rejects with the
+ * storage's typed errors.
+ */
 export async function openDatabase(environment: MemberEnvironment, isStart: boolean): Promise<OpenDatabase> {
   const { config, clock, fileSystem, logger, metrics } = environment;
   const path = environment.dirs.db;
   const startMs = clock.now();
   const parts = new LateParts(config);
-  const restore = new StoreRestore(parts);
+  // A batch holds the loop, which a member that installs a snapshot cannot afford.
+  const restore = new StoreRestore(parts, isStart ? config.bulkRestoreKeysMin : undefined);
+  const loader = isStart ? new IndexLoader(environment, parts.watchedPrefixes) : undefined;
   const options: BackendOptions = {
     fileSystem,
     clock,
@@ -94,12 +102,13 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
       snapshot: (seconds) => metrics.backendSnapshotSeconds.observe(seconds),
     },
   };
-  const backend = await BoltBackend.open(options, entryCheck(path, restore));
+  const backend = await BoltBackend.open(options, entryCheck(path, restore), loader);
   logger.info("opened backend db", { path, took: `${(clock.now() - startMs).toFixed(3)}ms` });
   if (!backend.hasChecksums)
     logger.info("the database is not covered by checksums yet; its next defragmentation adds them", { path });
   try {
-    return await loadDatabase(environment, backend, restore, parts);
+    const finishing = loader?.store?.finish(parts, KEYS_PER_SLICE) ?? restore.finish(KEYS_PER_SLICE);
+    return await loadDatabase(environment, backend, finishing, parts);
   } catch (error) {
     await closeAfterFailure(backend);
     throw error;
@@ -110,7 +119,7 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
 async function loadDatabase(
   { config, clock, logger }: MemberEnvironment,
   backend: BoltBackend,
-  restore: StoreRestore,
+  finishing: Generator<void, RestoredStore, void>,
   parts: LateParts,
 ): Promise<OpenDatabase> {
   const lessor = new Lessor({
@@ -121,7 +130,7 @@ async function loadDatabase(
   await inTurns(clock, lessor.load(LEASES_PER_SLICE));
   parts.backend = backend;
   parts.leases = lessor;
-  const { store, resumed, orphans } = await inTurns(clock, restore.finish(KEYS_PER_SLICE));
+  const { store, resumed, orphans } = await inTurns(clock, finishing);
   await inTurns(clock, discoverAllRoots(store));
   for (const { lease } of orphans.slice(0, 100))
     logger.error("failed to attach a lease", {
@@ -130,7 +139,8 @@ async function loadDatabase(
     });
   backend.endBatch();
   logger.info("kvstore restored", { "current-rev": store.revision });
-  return { backend, store, lessor, resumedCompaction: resumed, consistent: loadConsistentIndex(backend) };
+  const consistent = loadConsistentIndex(backend);
+  return { backend, store, lessor, resumedCompaction: resumed, consistent, hasOrphans: orphans.length > 0 };
 }
 
 export class MemberState {
@@ -146,6 +156,7 @@ export class MemberState {
   readonly header: ResponseHeaderEncoder;
   readonly applier: Applier;
   readonly resumedCompaction: CompactionJob | undefined;
+  readonly hasOrphans: boolean;
   readonly memberId: bigint;
   readonly clusterId: bigint;
 
@@ -169,6 +180,7 @@ export class MemberState {
     this.store = database.store;
     this.lessor = database.lessor;
     this.resumedCompaction = database.resumedCompaction;
+    this.hasOrphans = database.hasOrphans;
     if (options.auth === undefined) this.auth = new AuthStore(this.backend, options.tokens);
     else {
       this.auth = options.auth;

@@ -47,6 +47,7 @@ import type { LinearizableReads } from "./raft/linearizable-reads.ts";
 import { MemberRaft } from "./raft/member-raft.ts";
 import type { AskingCall } from "./raft/pending-requests.ts";
 import type { Proposer } from "./raft/proposer.ts";
+import { saveIndex } from "./saved-index/save-index.ts";
 import type { SnapshotFiles } from "./snapshot/snapshot-files.ts";
 import { SnapshotInstaller } from "./snapshot/snapshot-installation.ts";
 import { SnapshotKeeper } from "./snapshot/snapshot-keeper.ts";
@@ -101,6 +102,8 @@ export class Member implements MemberHost {
   #state: MemberState;
   #published: boolean;
   #stopping: boolean;
+  /** It has ended by itself, or failed while it stopped: what it holds in memory is in doubt. */
+  #hasEnded: boolean;
 
   /** `database` is not among the parts, which are kept: its key index must go when a snapshot replaces it. */
   constructor(parts: MemberParts, database: OpenDatabase) {
@@ -128,6 +131,7 @@ export class Member implements MemberHost {
     this.#ready = settlement();
     this.#published = false;
     this.#stopping = false;
+    this.#hasEnded = false;
 
     // What is replicated, and who watches it.
     this.#state = this.#openState(database, raft.seed);
@@ -371,11 +375,15 @@ export class Member implements MemberHost {
     } catch (error) {
       // What a full disk keeps from the database comes from the log at the next start.
       if (!(error instanceof BackendOutOfSpaceError)) throw error;
+      return;
     }
+    const isSound = !this.#hasEnded && this.damage.current === undefined && this.misplacement === undefined;
+    if (isSound) await saveIndex(this.#parts, this.#state);
   }
 
   /** Something broke that must not be papered over: tells the owner once. */
   fail(error: unknown): void {
+    this.#hasEnded = true;
     if (this.#stopping) return;
     this.logger.error("the member cannot go on", {
       error: String(error),
@@ -389,6 +397,7 @@ export class Member implements MemberHost {
 
   /** Tells the owner that this member is to be stopped. */
   end(reason: Error): void {
+    this.#hasEnded = true;
     this.isRemoved ||= reason instanceof MemberRemovedError;
     if (!this.#stopping) this.#parts.onEnd(reason);
   }

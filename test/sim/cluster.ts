@@ -10,6 +10,7 @@ import type { RunningMember } from "../../src/server/running-member.ts";
 import { BackendFatalError, BackendOutOfSpaceError } from "../../src/storage/bolt/errors.ts";
 import { BootstrapError } from "../../src/storage/bootstrap-error.ts";
 import { WalWriteError } from "../../src/storage/wal/wal-problem.ts";
+import { assertEqualsFullScan, type LeasedStore } from "../support/full-scan.ts";
 import { SimulatedClock } from "./clock.ts";
 import { ClientWorld } from "./kv-client.ts";
 import { DRIFT_MAX } from "./lease-client.ts";
@@ -133,6 +134,7 @@ export class SimulatedCluster {
     });
     node.onStart = (running) => {
       this.starts++;
+      if (running.member.state.backend.file.wasMapped) this.#checkSavedIndex(name, running.member.state);
       this.raft.attach(name, node.lives, running);
       this.revisions.attach(name, node.lives, running);
       const { hub } = running.member;
@@ -150,6 +152,15 @@ export class SimulatedCluster {
     this.nodes.push(node);
     this.network.add(node);
     return node;
+  }
+
+  #checkSavedIndex(name: string, state: LeasedStore): void {
+    try {
+      assertEqualsFullScan(state);
+    } catch (error) {
+      if (!isDiskError(error))
+        this.findings.report(`the saved index of ${name} is not its database's: ${String(error)}`);
+    }
   }
 
   get alive(): SimulatedNode[] {

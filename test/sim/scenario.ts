@@ -130,6 +130,8 @@ export function variantOf(seed: number): Partial<MemberConfig> {
   const proposalWindowBytes = random.chance(0.2) ? 50 : 2 << 20;
   // With so few, most writes of several keys put the watchers behind.
   const watchLooksMax = [0, 3, LOOKS_MAX, LOOKS_MAX][random.integer(4)]!;
+  const savedIndexDatabaseBytesMin = random.chance(0.6) ? 0 : Number.POSITIVE_INFINITY;
+  const bulkRestoreKeysMin = random.chance(0.5) ? 0 : Number.POSITIVE_INFINITY;
   return {
     heartbeatIntervalMs,
     electionTicks,
@@ -149,6 +151,8 @@ export function variantOf(seed: number): Partial<MemberConfig> {
     watchLooksMax,
     quotaBackendBytes,
     strictReconfigCheck,
+    savedIndexDatabaseBytesMin,
+    bulkRestoreKeysMin,
   };
 }
 

@@ -11,6 +11,12 @@ export class KeyLeases {
     return table.size > 0 && table.seek(key) ? table.block.values.get(table.slot) : 0n;
   }
 
+  /** In key order. The map must not change meanwhile. */
+  *entries(): Generator<[key: string, lease: bigint], void, void> {
+    for (const block of this.#table.blocks)
+      for (const slot of block.slots()) yield [block.key(slot), block.values.get(slot)];
+  }
+
   /** `lease` is signed. */
   set(key: string, lease: bigint): void {
     const table = this.#table;

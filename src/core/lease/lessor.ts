@@ -213,6 +213,11 @@ export class Lessor implements LeaseHooks {
     return this.#leaseOfKey.get(key);
   }
 
+  /** As {@link KeyLeases.entries}. */
+  attachedKeys(): Iterable<[key: string, lease: bigint]> {
+    return this.#leaseOfKey.entries();
+  }
+
   attach(id: bigint, key: string): boolean {
     const lease = this.#leases.get(id);
     if (lease === undefined) return false;

@@ -147,6 +147,18 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
     }));
   }
 
+  revisionCount(slot: number): number {
+    return this.#olderCount(slot) + 1;
+  }
+
+  /** Fills `found` with the i-th of a key's revisions, oldest first. */
+  revisionAt(slot: number, i: number, found: KeyRevision): void {
+    found.main = this.#get(slot, i, MAIN);
+    found.sub = this.#get(slot, i, SUB);
+    found.created = this.#get(slot, i, CREATED);
+    found.version = this.#get(slot, i, VERSION);
+  }
+
   retains(slot: number, main: number, sub: number): boolean {
     for (let i = this.#lastAtOrBefore(slot, main); i >= 0 && this.#get(slot, i, MAIN) === main; i--)
       if (this.#get(slot, i, SUB) === sub) return !this.isForgotten(slot);

@@ -106,6 +106,23 @@ export class KeyBlock<Values = unknown> {
     readRange(into, at + this.prefixLength, this.#bytes, start, this.#offsets[slot + 1]! - start);
   }
 
+  get prefix(): string {
+    return joinKey(this.#bytes, this.prefixLength, 0, 0);
+  }
+
+  /** Copies what follows the prefix in a key. */
+  writeSuffix(slot: number, into: DataView, at: number): void {
+    const start = this.#offsets[slot]!;
+    copyRange(into, at, this.#bytes, start, this.#offsets[slot + 1]! - start);
+  }
+
+  /** Gives the next slot to the key with this suffix, which sorts after all keys here. */
+  pushSuffix(source: DataView, start: number, length: number): void {
+    const slot = this.#takeSlot(this.prefixLength + length);
+    copyRange(this.#bytes, this.#offsets[slot]!, source, start, length);
+    this.#place(this.#size, slot);
+  }
+
   /** The key's position; if it is absent, the complement (`~`) of the position that it would take. */
   search(key: string): number {
     const view = viewOfKey(key);

@@ -6,6 +6,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { BlockRevisions, type KeyRevision, TOMBSTONE } from "./block-revisions.ts";
+import type { KeyBlock } from "./key-block.ts";
 import { FoundRevision, KeyEntry } from "./key-entry.ts";
 import { KeyTable } from "./key-table.ts";
 import { CountCursor, compactBlocks, countBlocks, type IndexCompaction, scanBlocks } from "./ordered-keys.ts";
@@ -140,6 +141,17 @@ export class KeyIndex {
    */
   compactSome(from: string, atRevision: number, entriesMax: number, result: IndexCompaction): string | undefined {
     return compactBlocks(this.#table, from, atRevision, entriesMax, result);
+  }
+
+  /** In key order, each with the lower bound of its range. The index must not change meanwhile. */
+  blocks(): { readonly block: KeyBlock<BlockRevisions>; readonly bound: string }[] {
+    return this.#table.blocks.map((block, at) => ({ block, bound: this.#table.bounds[at]! }));
+  }
+
+  /** As {@link KeyTable.appendBlock}. */
+  appendBlock(block: KeyBlock<BlockRevisions>, bound: string): void {
+    this.#table.appendBlock(block, bound);
+    this.#liveKeys += block.values.live;
   }
 
   /** Broken invariants as text, for tests; undefined when all hold. Costs a full walk. */

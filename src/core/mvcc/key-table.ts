@@ -115,6 +115,13 @@ export class KeyTable<Values extends BlockValues<Values>> {
     return true;
   }
 
+  /** Adds a block that is not empty. `bound` is after all present keys, and not after the block's first. */
+  appendBlock(block: KeyBlock<Values>, bound: string): void {
+    if (this.#size === 0) this.#replace(0, block);
+    else this.#insertBlock(this.#blocks.length, block, bound);
+    this.#size += block.size;
+  }
+
   delete(key: string): void {
     if (this.seek(key)) this.remove(this.#at, [this.#found]);
   }

@@ -43,6 +43,11 @@ export class KeyLayout {
     return this.#move === undefined && this.candidates.size === 0;
   }
 
+  /** False during a move, and after a deep root has lost its landmark: a restore would not find that root. */
+  get isRestorable(): boolean {
+    return this.#move === undefined && this.deepRoots.every((root) => this.roots.has(root));
+  }
+
   /** Call it for each key that is created. Allocates nothing, except for a landmark. */
   noteCreated(key: string): void {
     if (!isLandmark(key) || this.candidates.size + this.roots.size >= ROOTS_MAX) return;

@@ -48,6 +48,23 @@ export interface WatchedPrefix {
   liveBytes: number;
 }
 
+/** All counts that follow from the stored entries, as JSON values. */
+export interface SavedUsage {
+  /** Deep ones first, in their order. */
+  readonly roots: readonly string[];
+  readonly candidates: readonly string[];
+  /** The prefix is null for `other`. */
+  readonly resources: readonly [
+    prefix: string | null,
+    liveKeys: number,
+    liveBytes: number,
+    storedEntries: number,
+    storedBytes: number,
+  ][];
+  readonly untracked: readonly number[];
+  readonly watched: readonly WatchedPrefix[];
+}
+
 /** In place of the previous size of a key that did not exist. */
 export const NOT_LIVE = -1;
 
@@ -87,6 +104,53 @@ export class ResourceUsage {
     for (const first of this.#byHash.values())
       for (let each: Resource | undefined = first; each !== undefined; each = each.next) all.push(each);
     return all;
+  }
+
+  /** The layout must be {@link KeyLayout.isRestorable}. */
+  save(): SavedUsage {
+    const { deepRoots, roots, candidates } = this.layout;
+    return {
+      roots: [...new Set([...deepRoots, ...roots])],
+      candidates: [...candidates],
+      resources: this.resources().map((each) => {
+        return [each.prefix ?? null, each.liveKeys, each.liveBytes, each.storedEntries, each.storedBytes];
+      }),
+      untracked: this.other.storedEntries === 0 ? [] : [...this.#untracked],
+      watched: this.watched,
+    };
+  }
+
+  /** Fills a new instance. False if it watches a prefix that was not counted. */
+  load(saved: SavedUsage): boolean {
+    const { layout } = this;
+    for (const each of this.watched) {
+      const counted = saved.watched.find(({ prefix }) => prefix === each.prefix);
+      if (counted === undefined) return false;
+      each.liveBytes = counted.liveBytes;
+    }
+    for (const root of saved.roots) {
+      layout.accept(root);
+      if (layout.move !== undefined) layout.endMove();
+    }
+    for (const root of saved.candidates) layout.candidates.add(root);
+    this.#untracked.set(saved.untracked);
+    for (const [prefix, liveKeys, liveBytes, storedEntries, storedBytes] of saved.resources) {
+      const resource = prefix === null ? this.other : this.#track(prefix);
+      Object.assign(resource, { liveKeys, liveBytes, storedEntries, storedBytes });
+      this.liveBytes += liveBytes;
+      this.storedBytes += storedBytes;
+    }
+    return true;
+  }
+
+  #track(prefix: string): Resource {
+    const hash = hashOfPrefix(prefix, prefix.length);
+    const resource = new Resource(prefix);
+    this.#classify(resource);
+    resource.next = this.#byHash.get(hash);
+    this.#byHash.set(hash, resource);
+    this.#tracked[Number(isKubernetesPrefix(prefix))]!++;
+    return resource;
   }
 
   /** The resource in which a put of the key would count; undefined if the put would create it. */

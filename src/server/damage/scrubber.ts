@@ -1,6 +1,7 @@
 /**
  * Reads the database and the needed WAL from the disk every `--scrub-interval`, so that damage is found while the other
- * members are intact, and not at the next start. A start verifies both, so the first pass need not come at once.
+ * members are intact, and not at the next start. A start verifies both, so the first pass need not come at once,
+ * unless the start had a saved index (ADR 0064).
  */
 import { DamageError } from "../../base/errors/damage-error.ts";
 import { sleep } from "../../io/clock.ts";
@@ -83,6 +84,7 @@ class Scrubber {
   #dueMs(): number {
     const { config, memberId, state } = this.#member;
     if (this.#lastPassMs !== undefined) return this.#lastPassMs + config.scrubIntervalMs;
+    if (state.backend.file.wasMapped) return this.#startedMs;
     const ids = state.cluster.memberIds();
     const share = ids.filter((id) => id <= memberId).length / Math.max(1, ids.length);
     return this.#startedMs + share * config.scrubIntervalMs;

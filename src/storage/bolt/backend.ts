@@ -15,7 +15,7 @@ import type { Logger } from "../../io/logger.ts";
 import { type HashIgnore, hashOf } from "./backend-hash.ts";
 import { type BackendOptions, CACHE_BYTES_MAX } from "./backend-options.ts";
 import { BoltFile } from "./bolt-file.ts";
-import type { EntryVisitor } from "./bolt-open.ts";
+import type { EntryVisitor, PageMapSource } from "./bolt-open.ts";
 import { GroupCommit } from "./commit/group-commit.ts";
 import { mergedScan } from "./commit/merged-scan.ts";
 import { committedInMemory } from "./commit/unwritten-pages.ts";
@@ -74,8 +74,9 @@ export class BoltBackend implements Backend {
   /**
    * Opens or creates the file, locks it, creates etcd's buckets. Rejects with {@link BoltLockedError}, BoltDamagedError,
    * BoltUnsupportedError or FileError. `visit` sees every entry in key order, bucket by bucket: the key index is built in the same pass. It is not kept.
+   * With a page map from `maps`, it sees none of the `key` bucket.
    */
-  static async open(options: BackendOptions, visit?: EntryVisitor): Promise<BoltBackend> {
+  static async open(options: BackendOptions, visit?: EntryVisitor, maps?: PageMapSource): Promise<BoltBackend> {
     const { fileSystem, path } = options;
     const file = await fileSystem.open(path, "write");
     try {
@@ -88,7 +89,7 @@ export class BoltBackend implements Backend {
         if (sync) await fileSystem.syncDirectory(parentOf(path));
       }
       const settings = { clock: options.clock, cache: options.cacheBytes ?? CACHE_BYTES_MAX, unsafeNoFsync: !sync };
-      const bolt = await BoltFile.open(file, settings, visit);
+      const bolt = await BoltFile.open(file, settings, visit, maps);
       if (bolt.damagedMeta !== undefined)
         options.logger.warn("a meta page of the database is damaged: the other one counts", {
           path,

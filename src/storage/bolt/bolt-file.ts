@@ -17,7 +17,14 @@ import { encodeMeta } from "../../codec/bolt/meta.ts";
 import { overflowOf } from "../../codec/bolt/node-page.ts";
 import type { Clock } from "../../io/clock.ts";
 import { type File, isOutOfSpace } from "../../io/file-system.ts";
-import { type EntryVisitor, type FoundMeta, readMeta, walkColdFile } from "./bolt-open.ts";
+import {
+  type EntryVisitor,
+  type FoundMeta,
+  type PageMapSource,
+  readMeta,
+  walkColdFile,
+  walkMappedFile,
+} from "./bolt-open.ts";
 import { ColdPageReader } from "./cache/cold-pages.ts";
 import { PageCache } from "./cache/page-cache.ts";
 import { Pager } from "./cache/pager.ts";
@@ -27,6 +34,7 @@ import { WriteTransaction } from "./commit/write-transaction.ts";
 import { emptyDatabase } from "./empty-database.ts";
 import { BackendOutOfSpaceError } from "./errors.ts";
 import type { FreePages } from "./freelist/free-pages.ts";
+import type { PageMap } from "./page-map.ts";
 import type { TransactionState } from "./tree/bucket-state.ts";
 import { TreeLookup } from "./tree/tree-lookup.ts";
 
@@ -75,6 +83,8 @@ export class BoltFile {
   #olderIsUnsure: boolean;
   /** What was wrong with a meta page when the file was opened. */
   readonly damagedMeta: FoundMeta["damage"];
+  /** It was opened with a page map, so the pages of the `key` bucket were not read. */
+  readonly wasMapped: boolean;
 
   private constructor(init: {
     file: File;
@@ -85,6 +95,7 @@ export class BoltFile {
     fileBytes: number;
     sync: boolean;
     damagedMeta: FoundMeta["damage"];
+    wasMapped: boolean;
   }) {
     this.file = init.file;
     this.pager = init.pager;
@@ -101,6 +112,7 @@ export class BoltFile {
     this.#isInBothMetaPages = false;
     this.#olderIsUnsure = true;
     this.damagedMeta = init.damagedMeta;
+    this.wasMapped = init.wasMapped;
   }
 
   /** Writes a database with empty buckets into an empty file. Durable when it resolves (but for the name in the folder). */
@@ -112,11 +124,19 @@ export class BoltFile {
 
   /**
    * Reads a database: chooses the meta page, walks every page (which rebuilds the free pages and shows each entry to the visitor).
+   * If `maps` has the transaction's page map, the `key` bucket is left out.
    * Rejects with {@link BoltDamagedError}, {@link BoltUnsupportedError} or FileError.
    */
-  static async open(file: File, options: BoltFileOptions, visit?: EntryVisitor): Promise<BoltFile> {
+  static async open(
+    file: File,
+    options: BoltFileOptions,
+    visit?: EntryVisitor,
+    maps?: PageMapSource,
+  ): Promise<BoltFile> {
     const fileBytes = await file.size();
-    const { meta, damage, hasDoubtfulSeal = false } = await readMeta(file, fileBytes);
+    const found = await readMeta(file, fileBytes);
+    const { meta, damage, hasDoubtfulSeal = false } = found;
+    const map = await maps?.pageMapOf(found);
     const cache =
       typeof options.cache === "number"
         ? new PageCache({ clock: options.clock, cacheBytes: options.cache, pageSize: meta.pageSize })
@@ -125,7 +145,9 @@ export class BoltFile {
     cache.expect(meta.pageCount);
     const pager = new Pager(file, cache, meta.pageCount);
     pager.verifier.isCoverageInDoubt = hasDoubtfulSeal;
-    const { free, buckets } = await walkColdFile(pager, options.clock, meta, visit);
+    const { free, buckets } = await (map === undefined
+      ? walkColdFile(pager, options.clock, meta, visit)
+      : walkMappedFile(pager, options.clock, meta, visit, map));
     return new BoltFile({
       file,
       pager,
@@ -138,6 +160,7 @@ export class BoltFile {
       fileBytes,
       sync: options.unsafeNoFsync !== true,
       damagedMeta: damage,
+      wasMapped: map !== undefined,
     });
   }
 
@@ -170,6 +193,20 @@ export class BoltFile {
   /** The free pages; for the checker. */
   get freePages(): FreePages {
     return this.#free;
+  }
+
+  /** Of the newest transaction, for the next process: pages that only readers or the older meta page need are free. */
+  pageMap(): PageMap {
+    assert(!this.#committing, "pages are mapped between commits");
+    const { pageCount } = this.#state.meta;
+    const used = new Uint8Array(pageCount);
+    const checksums = new Uint32Array(pageCount);
+    for (let id = 0; id < pageCount; id++) {
+      used[id] = this.#free.isFree(id) ? 0 : 1;
+      checksums[id] = this.pager.verifier.checksumOf(id);
+    }
+    for (const [first, count] of this.#free.pending.runs()) used.fill(0, first, first + count);
+    return { used, checksums };
   }
 
   /** Keeps the pages of the newest transaction until {@link unpin}. */

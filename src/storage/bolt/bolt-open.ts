@@ -4,6 +4,7 @@ import { decodeBucketValue } from "../../codec/bolt/bucket-value.ts";
 import { PAGE_HEADER_BYTES } from "../../codec/bolt/layout.ts";
 import { type DecodedMeta, decodeMeta, type Meta, SEALED_META_BYTES } from "../../codec/bolt/meta.ts";
 import { type NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
+import { Bucket } from "../../core/mvcc/backend.ts";
 import { StoredEntry } from "../../core/mvcc/stored-entry.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { File } from "../../io/file-system.ts";
@@ -11,6 +12,7 @@ import { FilePrefetch } from "./cache/file-prefetch.ts";
 import type { Pager } from "./cache/pager.ts";
 import { BoltDamagedError, BoltUnsupportedError } from "./errors.ts";
 import { FreePages } from "./freelist/free-pages.ts";
+import type { PageMap } from "./page-map.ts";
 import { isSealInDoubt, withRecoveredSeal } from "./seal-recovery.ts";
 import type { BucketState } from "./tree/bucket-state.ts";
 import { TreeWalk, type WalkVisitor } from "./tree/tree-walk.ts";
@@ -25,6 +27,12 @@ export interface FoundMeta {
   readonly damage: { readonly offset: number; readonly reason: string } | undefined;
   /** Its seal is damaged, or may be: `meta.rootChecksum` is a recovered one (`seal-recovery.ts`). */
   readonly hasDoubtfulSeal?: true;
+}
+
+/** Is asked once the file is locked. */
+export interface PageMapSource {
+  /** Undefined unless it has the map of exactly this transaction, which has checksums and two sound meta pages. */
+  pageMapOf(found: FoundMeta): Promise<PageMap | undefined>;
 }
 
 /** Which transaction a file holds. Rejects with {@link BoltDamagedError} when no meta page tells. */
@@ -90,6 +98,19 @@ export async function walkColdFile(
   }
 }
 
+/** As {@link walkFile}, but leaves out the `key` bucket, of which the map tells enough. */
+export async function walkMappedFile(
+  pager: Pager,
+  clock: Clock,
+  meta: Meta,
+  visit: EntryVisitor | undefined,
+  map: PageMap,
+): Promise<WalkedFile> {
+  pager.verifier.adopt(map.checksums);
+  const { buckets } = await pager.verifier.learn(meta, () => walkTrees(pager, clock, meta, visit, Bucket.Key));
+  return { free: unusedPages(map.used), buckets };
+}
+
 interface WalkedFile {
   readonly free: FreePages;
   readonly buckets: Map<string, BucketState>;
@@ -100,7 +121,13 @@ export function walkFile(pager: Pager, clock: Clock, meta: Meta, visit: EntryVis
   return pager.verifier.learn(meta, () => walkTrees(pager, clock, meta, visit));
 }
 
-async function walkTrees(pager: Pager, clock: Clock, meta: Meta, visit: EntryVisitor | undefined): Promise<WalkedFile> {
+async function walkTrees(
+  pager: Pager,
+  clock: Clock,
+  meta: Meta,
+  visit: EntryVisitor | undefined,
+  skipped?: Bucket,
+): Promise<WalkedFile> {
   // 1: used, as the two meta pages are. Pages beyond the file read as undefined.
   const used = new Uint8Array(meta.pageCount).fill(1, 0, 2);
   const path = pager.file.path;
@@ -133,6 +160,7 @@ async function walkTrees(pager: Pager, clock: Clock, meta: Meta, visit: EntryVis
   }).run({ root: meta.root, inline: undefined });
   const entry = new StoredEntry();
   for (const bucket of buckets.values()) {
+    if (bucket.name === skipped) continue;
     const visitor: WalkVisitor = {
       page: use,
       leaf(page, from, to) {

@@ -114,6 +114,11 @@ export class PageVerifier {
     }
   }
 
+  /** Before {@link learn}: the checksums of the pages that its walk leaves out. */
+  adopt(checksums: Uint32Array): void {
+    this.#checksums.set(checksums);
+  }
+
   checksumOf(id: number): number {
     return this.#checksums[id] ?? NO_CHECKSUM;
   }
