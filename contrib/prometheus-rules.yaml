@@ -125,6 +125,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} started without its data and replaced itself: check its volume."
           runbook: docs/guide/runbook.md#a-members-data-is-at-risk
+      - alert: EtcdShortOfCpu
+        expr: etcd_ts_cpu_wait_ratio{job="etcd"} > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} waits for a core for {{ $value | humanizePercentage }} of the time."
+          runbook: docs/guide/runbook.md#everything-is-slow
       - alert: EtcdSyncSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{job="etcd"}[5m]))) > 0.5
         for: 10m

@@ -80,6 +80,21 @@ test("a slow disk is a finding, and a few stalls are not", () => {
   assert.deepEqual(finding!.remedy[1]!.command, ["etcdctl", "--endpoints=http://m1:2379", "move-leader", "2"]);
 });
 
+test("a member that waits for a core is short of CPU, and its disk and round trips are not blamed", () => {
+  const slow =
+    buckets("etcd_disk_wal_fsync_duration_seconds", { 0.032: 100, 0.512: 1000, "+Inf": 1000 }) +
+    buckets("etcd_network_peer_round_trip_time_seconds", { 0.2048: 2, "+Inf": 10 }, 'To="2",');
+  const waiting = (ratio: number, throttled: number): MemberSurvey =>
+    member(
+      "1",
+      `${slow}etcd_ts_cpu_wait_ratio ${ratio}\netcd_ts_cpu_wait_seconds_total 90\netcd_ts_cpu_throttled_seconds_total ${throttled}\n`,
+    );
+  assert.deepEqual(codes(waiting(0.1, 0)), ["slow-disk", "slow-peer"]);
+  assert.deepEqual(codes(waiting(0.4, 0)), ["short-of-cpu"]);
+  assert.match(report(waiting(0.4, 0)).findings[0]!.remedy[0]!.text, /Reserve a core/);
+  assert.match(report(waiting(0.4, 80)).findings[0]!.remedy[0]!.text, /its CPU limit/);
+});
+
 test("slow round trips name the peer", () => {
   const trips = (fast: number): MemberSurvey =>
     member("1", buckets("etcd_network_peer_round_trip_time_seconds", { 0.2048: fast, "+Inf": 10 }, 'To="2",'));

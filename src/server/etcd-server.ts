@@ -9,6 +9,7 @@ import { settlement } from "../base/settlement.ts";
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
 import { NONE } from "../core/raft/types.ts";
 import { AcceptingTurns } from "../io/accepting-turns.ts";
+import { cpuWaitReader } from "../io/node/cpu-wait.ts";
 import { memoryLimits } from "../io/node/memory-usage.ts";
 import { ServingStatus } from "../proto/generated/health.ts";
 import { dataDir } from "../storage/data-dir.ts";
@@ -96,7 +97,7 @@ async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartPart
   const turns = new AcceptingTurns(outside.clock);
   const running = await runMember(
     config,
-    { ...outside, clock: turns.clock },
+    { cpuWait: cpuWaitReader(), ...outside, clock: turns.clock },
     { network: plan.network(peers.network), stored, tracer: tracing?.tracer, onEnd },
   );
   const transports = createTransports(running, peers.attach(running), {

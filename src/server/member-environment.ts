@@ -2,6 +2,7 @@
 import type { Clock } from "../io/clock.ts";
 import type { FileSystem } from "../io/file-system.ts";
 import type { Logger } from "../io/logger.ts";
+import type { CpuWait } from "../io/node/cpu-wait.ts";
 import type { Random } from "../io/random.ts";
 import type { DataDir } from "../storage/data-dir.ts";
 import type { WithSecondOpinionPolicy } from "../tls/second-opinion-policy.ts";
@@ -14,6 +15,8 @@ export interface Outside extends WithSecondOpinionPolicy {
   readonly random: Random;
   readonly fileSystem: FileSystem;
   readonly logger: Logger;
+  /** Absent, or returns undefined, where the system does not tell. */
+  readonly cpuWait?: () => CpuWait | undefined;
 }
 
 export interface MemberEnvironment extends Outside {

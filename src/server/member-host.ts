@@ -14,6 +14,7 @@ import type { MemberConfig } from "./member-config.ts";
 import type { MemberState } from "./member-state.ts";
 import type { MemberMetrics } from "./monitoring/member-metrics.ts";
 import type { SlowRequests } from "./monitoring/slow-requests.ts";
+import type { SlownessLog } from "./monitoring/slowness-log.ts";
 import type { PeerTransport } from "./peer-transport.ts";
 import type { LinearizableReads } from "./raft/linearizable-reads.ts";
 import type { Proposer } from "./raft/proposer.ts";
@@ -28,6 +29,7 @@ export interface MemberHost {
   readonly logger: Logger;
   readonly metrics: MemberMetrics;
   readonly tracer: Tracer | undefined;
+  readonly slowness: SlownessLog;
   readonly slowRequests: SlowRequests;
   readonly header: ResponseHeaderEncoder;
   readonly hub: WatchHub;

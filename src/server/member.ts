@@ -40,6 +40,7 @@ import type { MemberParts } from "./member-parts.ts";
 import { MemberState, type OpenDatabase, openDatabase } from "./member-state.ts";
 import type { MemberMetrics } from "./monitoring/member-metrics.ts";
 import { SlowRequests } from "./monitoring/slow-requests.ts";
+import { SlownessLog } from "./monitoring/slowness-log.ts";
 import type { PeerTransport } from "./peer-transport.ts";
 import { publish } from "./publication.ts";
 import type { Leadership } from "./raft/leadership.ts";
@@ -68,6 +69,7 @@ export class Member implements MemberHost {
   readonly metrics: MemberMetrics;
   /** Undefined without distributed tracing. */
   readonly tracer: Tracer | undefined;
+  readonly slowness: SlownessLog;
   readonly slowRequests: SlowRequests;
   readonly header: ResponseHeaderEncoder;
   readonly hub: WatchHub;
@@ -118,7 +120,9 @@ export class Member implements MemberHost {
     this.logger = logger;
     this.metrics = parts.metrics;
     this.tracer = parts.tracer;
-    this.slowRequests = new SlowRequests(parts);
+    const roundTripMs = (): number => this.peers.roundTripMsMax?.() ?? 0;
+    this.slowness = new SlownessLog({ ...parts, waits: parts.metrics.waits, roundTripMs });
+    this.slowRequests = new SlowRequests({ ...parts, slowness: this.slowness });
     this.header = new ResponseHeaderEncoder({ clusterId, memberId }, database.consistent.term);
     this.onLeaderChange = new TransientSet();
     this.onApplied = new Set();
@@ -193,7 +197,7 @@ export class Member implements MemberHost {
     this.defragmentation = new Defragmentation(this);
     this.upkeep = new Upkeep(logger);
     this.upkeep.add(...memberJobs(this, versions, () => parts.dataDirWatch.look(raft.wal, this.state.backend)));
-    this.upkeep.add(scrubberJob(this, raft.wal), failedReadJob(this, raft.wal), this.voterDisks);
+    this.upkeep.add(scrubberJob(this, raft.wal), failedReadJob(this, raft.wal), this.voterDisks, this.slowness);
     const freeDiskBytes = async (): Promise<number | undefined> =>
       await parts.fileSystem.availableBytes?.(parts.dirs.snap);
     this.upkeep.add(walReserveJob(this, { wal: raft.wal, snapshots, freeDiskBytes }));

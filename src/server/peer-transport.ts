@@ -27,6 +27,8 @@ export interface PeerTransport {
   activeSinceMs(id: bigint): number | undefined;
   /** The connections with the peer are gone, as when its process was killed: whatever is sent to it now is lost. */
   isCutOff(id: bigint): boolean;
+  /** The smoothed round trip to the slowest peer that is connected. */
+  roundTripMsMax?(): number;
   stop(): void;
 }
 

@@ -76,6 +76,7 @@ const CASES: Readonly<Record<string, Case>> = {
   EtcdBackupFails: oneMember("etcd_ts_backup_failures_total", level(9), perMinute(1)),
   EtcdBackupRivalHistories: oneMember('etcd_ts_backup_rival_histories{history="h"}', level(0), level(1)),
   EtcdBackupClockAhead: oneMember("etcd_ts_backup_restorable_timestamp_seconds", perMinute(60), level(1e6)),
+  EtcdShortOfCpu: oneMember("etcd_ts_cpu_wait_ratio", level(0.1), level(0.5)),
   EtcdSyncSlow: slowHistogram("etcd_disk_wal_fsync_duration_seconds"),
   EtcdCommitSlow: slowHistogram("etcd_disk_backend_commit_duration_seconds"),
   EtcdProposalsFail: oneMember("etcd_server_proposals_failed_total", level(9), perMinute(1)),

@@ -1,5 +1,5 @@
 /** Limits as a container has them: control groups (version 1) below those of this process. */
-import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from "node:fs";
 import { reasonOf } from "../../src/base/errors/failure-reason.ts";
 
 const CPU_PERIOD_US = 100_000;
@@ -17,7 +17,7 @@ export interface MemoryGroup extends ControlGroup {
   anonymousBytes(): number;
 }
 
-function controlGroup(controller: "cpu" | "memory", settings: Record<string, number>): ControlGroup {
+function controlGroup(controller: "blkio" | "cpu" | "memory", settings: Record<string, number | string>): ControlGroup {
   const line = new RegExp(`^\\d+:${controller}(?:,\\w+)*:(.*)$`, "m");
   const own = line.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1];
   if (own === undefined) throw new Error(`there is no ${controller} controller of version 1`);
@@ -47,4 +47,14 @@ export function memoryGroup(megabytes: number): MemoryGroup | string {
 /** A new group with the time of so many cores: 0.25 is a pod's `limits.cpu: 250m`. Throws if none can be made. */
 export function cpuGroup(cpus: number): ControlGroup {
   return controlGroup("cpu", { cfs_period_us: CPU_PERIOD_US, cfs_quota_us: Math.round(cpus * CPU_PERIOD_US) });
+}
+
+/** A new group with so many reads, and as many writes, a second on the disk of `path`. Throws if none can be made. */
+export function diskGroup(path: string, iops: number): ControlGroup {
+  const { dev } = statSync(path);
+  const device = `/sys/dev/block/${(dev >> 8) & 0xfff}:${(dev & 0xff) | ((dev >> 12) & 0xfff00)}`;
+  // Only a whole disk takes a limit.
+  const disk = readFileSync(existsSync(`${device}/partition`) ? `${device}/../dev` : `${device}/dev`, "utf8").trim();
+  const limit = `${disk} ${iops}`;
+  return controlGroup("blkio", { "throttle.read_iops_device": limit, "throttle.write_iops_device": limit });
 }

@@ -77,6 +77,10 @@ export function isWorthRescue({ quotaBytes }: SpaceUsage, expiredBytes: number):
   return expiredBytes >= RESCUE_RATIO * quotaBytes;
 }
 
+export function isFileNearQuota({ sizeBytes, quotaBytes }: SpaceUsage): boolean {
+  return sizeBytes >= NEAR_QUOTA_RATIO * quotaBytes;
+}
+
 export function hasFreePages({ sizeBytes, inUseBytes }: Omit<SpaceUsage, "quotaBytes">): boolean {
   return sizeBytes - inUseBytes >= NEAR_QUOTA_FREE_RATIO * sizeBytes;
 }
@@ -93,7 +97,7 @@ export function defragmentationNeed(
   if (!hasRoom(usage) && relievesRestriction(usage))
     return { reason: "the quota guard refuses writes", staggerMs: 4000, pauseMs: 10_000 };
   const free = `${Math.round(100 * (1 - inUseBytes / sizeBytes))}% of the file is free`;
-  if (sizeBytes >= NEAR_QUOTA_RATIO * quotaBytes && hasFreePages(usage))
+  if (isFileNearQuota(usage) && hasFreePages(usage))
     return { reason: `${free}, and it is close to the quota`, staggerMs: 10_000, pauseMs: 60_000 };
   if (context.isHealthy && sizeBytes >= ROUTINE_BYTES_MIN && inUseBytes <= (1 - ROUTINE_FREE_RATIO) * sizeBytes)
     return { reason: free, staggerMs: 36_000, pauseMs: 600_000 };

@@ -1,8 +1,8 @@
-/** Disk and peer latency, from the histograms that each member has kept since it started. */
+/** Disk and peer latency, from the histograms that each member has kept since it started, and its waits for a core. */
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { isServing, metricsOf, nameOf, responding } from "../cluster-facts.ts";
-import type { Etcdctl, Results, Step } from "../finding.ts";
-import { type Buckets, histogram } from "../metrics.ts";
+import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
+import { type Buckets, histogram, metricValue } from "../metrics.ts";
 import type { RespondingMember, Survey } from "../survey.ts";
 
 /** Exceeded when more than `share` of the samples, and at least `countMin`, took longer than `seconds`. */
@@ -18,14 +18,16 @@ const WAL_LIMITS: readonly Limit[] = [
   { seconds: 0.03, share: 0.5, countMin: 100 },
 ];
 const COMMIT_LIMITS: readonly Limit[] = [{ seconds: 0.25, share: 0.01, countMin: 20 }];
+const CPU_WAIT_RATIO_MAX = 0.25;
 /** A member takes one sample every 30 s. */
 const PEER_LIMITS: readonly Limit[] = [{ seconds: 0.15, share: 0.1, countMin: 5 }];
 
 export function* checkDisks(survey: Survey, etcdctl: Etcdctl): Results {
   yield* missingMetrics(survey);
-  const slow = responding(survey).filter((member) => diskEvidence(member).length > 0);
+  for (const member of responding(survey).filter(isShortOfCpu)) yield cpuFinding(member);
+  const slow = responding(survey).filter((member) => diskEvidence(member).length > 0 || isShortOfCpu(member));
   const successor = responding(survey).find((m) => !slow.includes(m) && !m.isLearner && isServing(m));
-  for (const member of slow) {
+  for (const member of slow.filter((each) => !isShortOfCpu(each))) {
     const remedy: Step[] = [
       {
         text: "Give it an SSD of its own. To see the load on its disks, run there:",
@@ -49,6 +51,37 @@ export function* checkDisks(survey: Survey, etcdctl: Etcdctl): Results {
   }
 }
 
+function cpuMetric(member: RespondingMember, name: string): number {
+  return metricValue(metricsOf(member) ?? new Map(), `etcd_ts_cpu_${name}`) ?? 0;
+}
+
+/** Its disk and its round trips then look slow too, so they are not judged. etcd does not measure this. */
+function isShortOfCpu(member: RespondingMember): boolean {
+  return cpuMetric(member, "wait_ratio") >= CPU_WAIT_RATIO_MAX;
+}
+
+function cpuFinding(member: RespondingMember): Finding {
+  const percent = Math.round(100 * cpuMetric(member, "wait_ratio"));
+  const throttledSeconds = cpuMetric(member, "throttled_seconds_total");
+  const isThrottled = throttledSeconds >= cpuMetric(member, "wait_seconds_total") / 2;
+  return {
+    code: "short-of-cpu",
+    severity: "warning",
+    memberId: member.id,
+    summary: `member ${nameOf(member)} is short of CPU`,
+    evidence: [
+      `it waited for a core for ${percent}% of the last minute`,
+      ...(isThrottled ? [`its CPU limit has stopped it for ${Math.round(throttledSeconds)} s`] : []),
+      ...diskEvidence(member).map((text) => `${text}, which includes such waits`),
+    ],
+    remedy: [
+      isThrottled
+        ? { text: "Raise or remove its CPU limit (resources.limits.cpu, or CPUQuota under systemd)." }
+        : { text: "Reserve a core for it. To see what else uses the CPU, run there:", command: reading`top -b -n 1` },
+    ],
+  };
+}
+
 function diskEvidence(member: RespondingMember): string[] {
   const metrics = metricsOf(member) ?? new Map();
   return [
@@ -63,7 +96,7 @@ export function* checkPeerLatency(survey: Survey): Results {
     const evidence: string[] = [];
     for (const member of responding(survey)) {
       const metrics = metricsOf(member);
-      if (member === peer || metrics === undefined) continue;
+      if (member === peer || metrics === undefined || isShortOfCpu(member) || isShortOfCpu(peer)) continue;
       const buckets = histogram(metrics, "etcd_network_peer_round_trip_time_seconds", { To: peer.id });
       if (!buckets.at(-1)?.count) yield { skipped: "not all round trips have been measured yet" };
       evidence.push(...exceeded(buckets, PEER_LIMITS, `round trips from ${nameOf(member)}`));

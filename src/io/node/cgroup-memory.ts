@@ -14,12 +14,7 @@ const V1_LIMITS = ["memory.limit_in_bytes"];
 
 /** In bytes: Infinity or a huge number without a limit, undefined if no limit file can be read. */
 export function cgroupMemoryLimit(read: ReadText): number | undefined {
-  const groups = read("/proc/self/cgroup") ?? "";
-  const v1Group = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m.exec(groups)?.[1];
-  const group = v1Group ?? /^0::(.*)$/m.exec(groups)?.[1];
-  if (group === undefined) return undefined;
-  const isV1 = v1Group !== undefined;
-  const directories = groupDirectories(group, isV1, read("/proc/self/mountinfo") ?? "");
+  const { isV1, directories } = cgroupDirectories(read, "memory");
   if (directories.length === 0) return undefined;
   // This figure includes the ancestors that a container cannot see.
   const inherited = isV1 && /^hierarchical_memory_limit (\d+)$/m.exec(read(`${directories[0]}/memory.stat`) ?? "");
@@ -30,9 +25,21 @@ export function cgroupMemoryLimit(read: ReadText): number | undefined {
   return texts.length === 0 ? undefined : Math.min(...texts.map((text) => Number(text) || Number.POSITIVE_INFINITY));
 }
 
-/** The group's directory, then those of its ancestors up to the mount point. */
-function groupDirectories(group: string, isV1: boolean, mountInfo: string): string[] {
-  const mountType = isV1 ? / - cgroup \S+ \S*\bmemory\b/ : / - cgroup2 /;
+/** The directory of this process's group for a controller, then those of its ancestors up to the mount point. */
+export function cgroupDirectories(
+  read: ReadText,
+  controller: "memory" | "cpu",
+): { readonly isV1: boolean; readonly directories: string[] } {
+  const groups = read("/proc/self/cgroup") ?? "";
+  const v1Group = new RegExp(`^\\d+:(?:[^:\\n]*,)?${controller}(?:,[^:\\n]*)?:(.*)$`, "m").exec(groups)?.[1];
+  const group = v1Group ?? /^0::(.*)$/m.exec(groups)?.[1];
+  const isV1 = v1Group !== undefined;
+  const mountType = isV1 ? new RegExp(` - cgroup \\S+ \\S*\\b${controller}\\b`) : / - cgroup2 /;
+  const mountInfo = read("/proc/self/mountinfo") ?? "";
+  return { isV1, directories: group === undefined ? [] : groupDirectories(group, mountType, mountInfo) };
+}
+
+function groupDirectories(group: string, mountType: RegExp, mountInfo: string): string[] {
   for (const line of mountInfo.split("\n")) {
     if (!mountType.test(line)) continue;
     const [root = "/", mountPoint = "/"] = line.split(" ").slice(3, 5).map(unescapeOctal);

@@ -212,6 +212,10 @@ export class PeerNetwork {
     return this.#peers.get(id)?.status.activeSinceMs;
   }
 
+  roundTripMsMax(): number {
+    return Math.max(0, ...Array.from(this.#peers.values(), (peer) => peer.roundTripMs));
+  }
+
   /** The connections with the peer are gone, and there are no new ones yet: whatever is sent to it now is lost. */
   isCutOff(id: bigint): boolean {
     return this.#peers.get(id)?.isCutOff ?? false;

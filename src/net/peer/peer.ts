@@ -85,6 +85,10 @@ export class Peer {
     logger.info("started remote peer", { "remote-peer-id": idHex(id) });
   }
 
+  get roundTripMs(): number {
+    return this.status.activeSinceMs === undefined ? 0 : this.#prober.roundTripMs;
+  }
+
   /** There is no connection with it, either way. */
   get isCutOff(): boolean {
     return !this.#messageWriter.isWorking && !this.status.isActive;

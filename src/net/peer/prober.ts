@@ -57,6 +57,11 @@ export class Prober {
     this.#looking = parts.clock.setTimer(LOOK_UNHEALTHY_INTERVAL_MS, () => this.#look());
   }
 
+  /** Smoothed; 0 before the first response. */
+  get roundTripMs(): number {
+    return this.#roundTripMs;
+  }
+
   stop(): void {
     if (this.#stopped) return;
     this.#stopped = true;

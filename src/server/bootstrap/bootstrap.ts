@@ -72,7 +72,11 @@ function walOptions(environment: MemberEnvironment): WalOptions {
     directory: dirs.wal,
     nextSegmentAfterMs: NEXT_SEGMENT_AFTER_MS,
     noSync: config.unsafeNoFsync,
-    observeSync: (seconds) => metrics.walSyncSeconds.observe(seconds),
+    observeSync(seconds) {
+      metrics.walSyncSeconds.observe(seconds);
+      metrics.waits.synced(seconds * 1000);
+      metrics.pace.synced(seconds * 1000, clock.now());
+    },
     ...(config.walSegmentBytes === undefined ? {} : { segmentBytes: config.walSegmentBytes }),
   };
 }

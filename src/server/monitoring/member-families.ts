@@ -46,6 +46,7 @@ export function memberMetricFamilies(running: RunningMember, sources: MetricSour
   tlsFamilies(families, running);
   healthFamilies(families, sources.health);
   scrapeFamilies(families, sources.scrapes);
+  running.member.slowness.families(families);
   processFamilies(families);
   return families;
 }

@@ -1,6 +1,8 @@
 /** What a member counts: plain fields that the metrics page reads. Names after etcd's families. */
 
 import { exponentialBounds, Histogram } from "../../base/histogram.ts";
+import { BackgroundPace } from "../../core/latency/background-pace.ts";
+import { RecentWaits } from "../../core/latency/recent-waits.ts";
 import { MaintenanceMetrics } from "./maintenance-metrics.ts";
 import { OutcomeHistograms } from "./outcome-histograms.ts";
 
@@ -19,6 +21,8 @@ export class MemberMetrics {
   readonly maintenance: MaintenanceMetrics;
   readonly disk: { scrubs: number; scrubbedBytes: number };
   readonly walSyncSeconds: Histogram;
+  readonly waits: RecentWaits;
+  readonly pace: BackgroundPace;
   readonly backendCommitSeconds: Histogram;
   readonly backendSpillSeconds: Histogram;
   readonly backendRebalanceSeconds: Histogram;
@@ -54,6 +58,8 @@ export class MemberMetrics {
     this.maintenance = new MaintenanceMetrics();
     this.disk = { scrubs: 0, scrubbedBytes: 0 };
     this.walSyncSeconds = new Histogram(SECONDS);
+    this.waits = new RecentWaits();
+    this.pace = new BackgroundPace();
     this.backendCommitSeconds = new Histogram(SECONDS);
     this.backendSpillSeconds = new Histogram(SECONDS);
     this.backendRebalanceSeconds = new Histogram(SECONDS);

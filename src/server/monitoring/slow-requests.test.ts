@@ -18,7 +18,8 @@ test("what is said of a slow call is counted without decoding the keys of its an
   const said: unknown[] = [];
   const logger = { warn: (_: string, fields: object) => said.push(fields) } as unknown as Logger;
   const config = { warningApplyDurationMs: 100, warningUnaryRequestDurationMs: 300 };
-  const slow = new SlowRequests({ clock: new HandClock(), logger, metrics: {} as MemberMetrics, config });
+  const slowness = { warn: (_: unknown, event: { fields(): object }) => void said.push(event.fields()) };
+  const slow = new SlowRequests({ clock: new HandClock(), logger, metrics: {} as MemberMetrics, slowness, config });
   const countsOf = (method: string, request: Uint8Array, response: Uint8Array): unknown[] => {
     said.length = 0;
     slow.unary(`/etcdserverpb.KV/${method}`, request, { response, tookMs: 400, remoteAddress: "" });

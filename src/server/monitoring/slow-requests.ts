@@ -10,7 +10,7 @@ import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { EncodedPieces, type EncodedResponse } from "../../core/kv/encoded-pieces.ts";
 import { FAILURE_TAG, SUCCESS_TAG } from "../../core/kv/txn-size.ts";
 import type { Clock } from "../../io/clock.ts";
-import type { Logger } from "../../io/logger.ts";
+import type { LogFields, Logger } from "../../io/logger.ts";
 import {
   DeleteRangeRequest,
   PutRequest,
@@ -23,6 +23,7 @@ import { Reader } from "../../proto/reader.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { MemberMetrics } from "./member-metrics.ts";
 import { encodedSummary, raftRequestSummary, requestSummary } from "./request-summary.ts";
+import type { SlownessLog } from "./slowness-log.ts";
 
 /** A read that did not go through the log. Bytes are the encoded response; undefined after an error or for one that was streamed. */
 export interface FinishedRead {
@@ -39,17 +40,20 @@ export class SlowRequests {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #metrics: MemberMetrics;
+  readonly #slowness: Pick<SlownessLog, "warn">;
 
   constructor(options: {
     clock: Clock;
     logger: Logger;
     metrics: MemberMetrics;
+    slowness: Pick<SlownessLog, "warn">;
     config: Pick<MemberConfig, "warningApplyDurationMs" | "warningUnaryRequestDurationMs">;
   }) {
     const { warningApplyDurationMs: applyMs, warningUnaryRequestDurationMs: unaryMs } = options.config;
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#metrics = options.metrics;
+    this.#slowness = options.slowness;
     this.limits = { applyMs, unaryMs };
   }
 
@@ -60,10 +64,12 @@ export class SlowRequests {
     response: EncodedResponse | undefined,
     error: EtcdError | undefined,
   ): void {
-    this.#tookTooLong("", raftRequestSummary(payload), response === undefined ? "" : `size:${response.length}`, {
-      tookMs,
-      error,
+    const summary = (): LogFields => ({
+      prefix: "",
+      request: raftRequestSummary(payload),
+      response: response === undefined ? "" : `size:${response.length}`,
     });
+    this.#tookTooLong(summary, { tookMs, error, needsPeers: false });
   }
 
   /** An entry was refused when it was applied. */
@@ -82,7 +88,12 @@ export class SlowRequests {
     const codec = type === "Range" ? RangeRequest : TxnRequest;
     if (tookMs > this.limits.applyMs) {
       const prefix = type === "Range" ? "read-only range " : "read-only txn ";
-      this.#tookTooLong(prefix, requestSummary(codec, request), responseSummary(type, response), { tookMs, error });
+      const summary = (): LogFields => ({
+        prefix,
+        request: requestSummary(codec, request),
+        response: responseSummary(type, response),
+      });
+      this.#tookTooLong(summary, { tookMs, error, needsPeers: true });
     }
     if (tookMs <= this.limits.unaryMs) return;
     const path = type === "Range" ? "/etcdserverpb.KV/Range" : "/etcdserverpb.KV/Txn";
@@ -104,35 +115,35 @@ export class SlowRequests {
     answer: { readonly response: EncodedResponse | undefined; readonly tookMs: number; readonly remoteAddress: string },
   ): void {
     const { response, tookMs } = answer;
-    const stats = statsOf(path, request, response);
-    this.#logger.warn("request stats", {
-      "start time": new Date(this.#clock.wallNow() - tookMs).toISOString(),
-      "time spent": goDurationTextMs(tookMs),
-      remote: answer.remoteAddress,
-      "response type": path,
-      "request count": stats.requestCount,
-      "request size": stats.requestBytes,
-      "response count": stats.responseCount,
-      "response size": stats.responseBytes,
-      "request content": stats.content,
-    });
+    const fields = (): LogFields => {
+      const stats = statsOf(path, request, response);
+      return {
+        "start time": new Date(this.#clock.wallNow() - tookMs).toISOString(),
+        "time spent": goDurationTextMs(tookMs),
+        remote: answer.remoteAddress,
+        "response type": path,
+        "request count": stats.requestCount,
+        "request size": stats.requestBytes,
+        "response count": stats.responseCount,
+        "response size": stats.responseBytes,
+        "request content": stats.content,
+      };
+    };
+    this.#slowness.warn("request stats", { tookMs, needsPeers: true, fields });
   }
 
   #tookTooLong(
-    prefix: string,
-    request: string,
-    response: string,
-    outcome: { readonly tookMs: number; readonly error: EtcdError | undefined },
+    summary: () => LogFields,
+    outcome: { readonly tookMs: number; readonly error: EtcdError | undefined; readonly needsPeers: boolean },
   ): void {
     this.#metrics.slowApplies++;
-    this.#logger.warn("apply request took too long", {
+    const fields = (): LogFields => ({
       took: goDurationTextMs(outcome.tookMs),
       "expected-duration": goDurationTextMs(this.limits.applyMs),
-      prefix,
-      request,
-      response,
+      ...summary(),
       ...(outcome.error === undefined ? {} : { error: outcome.error.message }),
     });
+    this.#slowness.warn("apply request took too long", { ...outcome, fields });
   }
 }
 

@@ -22,6 +22,7 @@ function stalledLeader(read: (member: { isLeader: boolean; clock: HandClock }) =
     config: { heartbeatIntervalMs: 100, electionTicks: 10 },
     logger: SILENT_LOGGER,
     metrics: {},
+    slowness: { warn() {} },
     node: { basicStatus: () => ({ hardState: { term: 1 } }) },
     state: { lessor: { demote: () => told.push("lessor") } },
     reads: { leaderChanged: () => told.push("reads") },
@@ -68,6 +69,7 @@ function oneOfThree(leader: bigint, connectedSinceMs: Readonly<Record<string, nu
     config: { heartbeatIntervalMs: 100, electionTicks: 10 },
     logger: SILENT_LOGGER,
     metrics: { heartbeatSendFailures: 0 },
+    slowness: { warn() {} },
     node: { basicStatus: () => ({ hardState: { term: 1 } }) },
     state: {
       lessor: { demote: () => undefined },

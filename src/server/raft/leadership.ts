@@ -2,11 +2,14 @@
  * Who leads, as this member knows it, and how far a leader may trust that: one whose process stood still (SIGSTOP, a paused VM) may have been
  * followed by another without having heard of it (etcd server/etcdserver/v3_server.go: isActive, ensureLeadership).
  */
+
 import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { goDurationTextMs } from "../../base/go/go-duration.ts";
+import type { SlowCause } from "../../core/latency/recent-waits.ts";
 import { quorumOf } from "../../core/membership/reconfig-check.ts";
 import { describeLeaderChange } from "../../core/raft/describe.ts";
 import { NONE } from "../../core/raft/types.ts";
+import type { LogFields } from "../../io/logger.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 
@@ -156,18 +159,22 @@ export class Leadership {
 
   /** A leader that comes late with its heartbeats risks an election; it says so (etcd server/etcdserver/raft.go, processMessages). */
   #checkHeartbeatInTime(): void {
-    const { clock, config, logger, metrics } = this.#member;
+    const { clock, config, slowness, metrics } = this.#member;
     const { heartbeatIntervalMs } = config;
     const exceededMs = clock.now() - this.#driver.lastTickMs - 2 * heartbeatIntervalMs;
     if (exceededMs <= 0) return;
     metrics.heartbeatSendFailures++;
-    logger.warn(
-      "leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk",
-      {
-        "heartbeat-interval": goDurationTextMs(heartbeatIntervalMs),
-        "expected-duration": goDurationTextMs(2 * heartbeatIntervalMs),
-        "exceeded-duration": goDurationTextMs(exceededMs),
-      },
-    );
+    const fields = (): LogFields => ({
+      "heartbeat-interval": goDurationTextMs(heartbeatIntervalMs),
+      "expected-duration": goDurationTextMs(2 * heartbeatIntervalMs),
+      "exceeded-duration": goDurationTextMs(exceededMs),
+    });
+    slowness.warn(lateHeartbeatText, { tookMs: exceededMs + heartbeatIntervalMs, needsPeers: false, fields });
   }
+}
+
+function lateHeartbeatText(cause: SlowCause): string {
+  const text = "leader failed to send out heartbeat on time; took too long, leader is overloaded";
+  if (cause === "cpu") return `${text} and has waited for a core`;
+  return cause === "disk" ? `${text} likely from slow disk` : text;
 }

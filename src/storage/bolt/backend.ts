@@ -21,6 +21,7 @@ import { mergedScan } from "./commit/merged-scan.ts";
 import { committedInMemory } from "./commit/unwritten-pages.ts";
 import type { WriteBuffer } from "./commit/write-buffer.ts";
 import { removeLeftovers, wasNeverCreated } from "./database-path.ts";
+import type { RestRatio } from "./defrag/defragment.ts";
 import { Defragmenter } from "./defrag/defragmenter.ts";
 import { DEFAULT_PAGE_BYTES } from "./empty-database.ts";
 import { BackendOutOfSpaceError, type BoltDamagedError, BoltLockedError } from "./errors.ts";
@@ -289,8 +290,8 @@ export class BoltBackend implements Backend {
    * Copies everything into a new file while reads, writes and commits go on, then replaces the old one. Rejects and leaves all as it was
    * when that fails before the switch. A call while one is under way has the outcome of that one.
    */
-  defragment(): Promise<void> {
-    return this.#defragmenter.run();
+  defragment(restRatio?: RestRatio): Promise<void> {
+    return this.#defragmenter.run(restRatio);
   }
 
   /**

@@ -3,7 +3,12 @@ import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { NONE } from "../../../core/raft/types.ts";
 import { checksumNeed } from "../../../core/space/checksum-policy.ts";
-import { defragmentationNeed, staggerRank, threatensReserve } from "../../../core/space/space-policy.ts";
+import {
+  defragmentationNeed,
+  isFileNearQuota,
+  staggerRank,
+  threatensReserve,
+} from "../../../core/space/space-policy.ts";
 import { AlarmType } from "../../../proto/generated/rpc.ts";
 import type { Member } from "../../member.ts";
 import { spaceUsage } from "./space-usage.ts";
@@ -102,6 +107,13 @@ export class AutoDefragmentation {
     }
   }
 
+  /** It yields to clients, unless they may soon need the space that it frees. */
+  #restRatio(): number {
+    const { clock, metrics, state } = this.#member;
+    const isPressing = state.alarms.isRaised(AlarmType.NOSPACE) || isFileNearQuota(spaceUsage(state));
+    return isPressing ? 0 : metrics.pace.restRatio(clock.now());
+  }
+
   #isHealthy(): boolean {
     const { leader, memberId, peers, state } = this.#member;
     const voters = state.cluster.votingMembers();
@@ -128,7 +140,7 @@ export class AutoDefragmentation {
         `a defragmentation needs ${humanBytes(neededBytes)} of free disk space, but there is ${humanBytes(freeBytes)}`,
       );
     const startMs = clock.now();
-    await defragmentation.run();
+    await defragmentation.run({ restRatio: () => this.#restRatio() });
     metrics.maintenance.count("defragment");
     logger.info("defragmented automatically", {
       reason,

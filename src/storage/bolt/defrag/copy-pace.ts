@@ -27,6 +27,11 @@ export class CopyPace {
     this.#owedBytes = Math.max(0, this.#owedBytes - keys * BYTES_PER_KEY - bytes);
   }
 
+  /** The copy must not rest, or writers will soon have to wait. */
+  get isOwing(): boolean {
+    return this.#owedBytes > OWED_BYTES_FREE / 4;
+  }
+
   isOutpaced(nowMs: number): boolean {
     return this.#owedBytes > OWED_BYTES_FREE && nowMs - this.#committedMs < WAIT_MS_MAX;
   }

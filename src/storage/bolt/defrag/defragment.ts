@@ -6,7 +6,7 @@
  * A crash at any moment leaves a whole database: the old file gets every commit until the switch, and the new one is durable before it.
  */
 import { parentOf } from "../../../base/text/parent-path.ts";
-import type { Clock } from "../../../io/clock.ts";
+import { type Clock, sleep } from "../../../io/clock.ts";
 import { closeAfterFailure } from "../../../io/closing.ts";
 import { type File, FileError, type FileSystem, isOutOfSpace } from "../../../io/file-system.ts";
 import { SYNC_STEP_BYTES } from "../../../io/incremental-sync.ts";
@@ -37,6 +37,8 @@ const BATCH_BYTES_MAX = 16 << 20;
 /** So few changed keys are copied while commits wait. */
 const LAST_ROUND_KEYS = 2000;
 const ROUNDS_MAX = 16;
+/** A cancellation waits for the end of a rest. */
+const REST_MS_MAX = 250;
 
 export interface DefragmentationOptions {
   readonly fileSystem: FileSystem;
@@ -45,7 +47,11 @@ export interface DefragmentationOptions {
   readonly path: string;
   readonly source: BoltFile;
   readonly sync: boolean;
+  readonly restRatio?: RestRatio | undefined;
 }
+
+/** How long to rest after a batch, as a multiple of the time that it took. */
+export type RestRatio = () => number;
 
 function isFull(keys: number, bytes: number): boolean {
   return keys >= BATCH_KEYS || (bytes >= BATCH_BYTES && keys >= BATCH_KEYS_MIN) || bytes >= BATCH_BYTES_MAX;
@@ -174,9 +180,15 @@ export class Defragmentation {
   async #copyBucket(state: TransactionState, name: string): Promise<void> {
     const tree = state.buckets.get(name)!;
     const batch = new CopyBatch();
-    const flush = (): Promise<void> => {
+    const { clock, restRatio } = this.#options;
+    let beganMs = clock.now();
+    const flush = async (): Promise<void> => {
       this.#pace.copied(batch.count, batch.bytes);
-      return this.#writeAll(new Map([[name, batch.take()]]));
+      const ratio = this.#pace.isOwing ? 0 : (restRatio?.() ?? 0);
+      // The WAL waits for each sync of the copy, so beside writers they are small.
+      await this.#writeAll(new Map([[name, batch.take()]]), ratio > 0 ? 0 : SYNC_STEP_BYTES);
+      if (ratio > 0) await sleep(clock, Math.min(REST_MS_MAX, ratio * (clock.now() - beganMs)));
+      beganMs = clock.now();
     };
     const walk = new TreeWalk(this.#source.pager, this.#options.clock, {
       leaf: (page, from, to) => batch.add(page, from, to),
@@ -214,13 +226,13 @@ export class Defragmentation {
     await this.#writeAll(batch);
   }
 
-  async #writeAll(batch: BucketChanges): Promise<void> {
+  async #writeAll(batch: BucketChanges, syncStepBytes: number = SYNC_STEP_BYTES): Promise<void> {
     if (this.#cancelled) throw new DefragmentationCancelledError("defragmentation was cancelled");
     const target = this.#target!;
     // No meta page names the transaction before, a smaller part of the copy: its pages are free for the next batch.
     await target.commit(batch, { bothMetaPages: true });
     // The log waits behind a sync: all of 250 MB at the end held writers for 100 ms (bench/stalls.ts).
-    if (!this.#options.sync || target.sizeBytes < this.#syncedBytes + SYNC_STEP_BYTES) return;
+    if (!this.#options.sync || target.sizeBytes < this.#syncedBytes + syncStepBytes) return;
     const { sizeBytes } = target;
     await target.file.datasync();
     this.#syncedBytes = sizeBytes;

@@ -4,7 +4,7 @@ import type { BoltFile } from "../bolt-file.ts";
 import type { GroupCommit } from "../commit/group-commit.ts";
 import type { WriteBuffer } from "../commit/write-buffer.ts";
 import { BackendClosedError } from "../errors.ts";
-import { Defragmentation } from "./defragment.ts";
+import { Defragmentation, type RestRatio } from "./defragment.ts";
 
 export class Defragmenter {
   readonly #writes: GroupCommit;
@@ -39,8 +39,8 @@ export class Defragmenter {
   }
 
   /** Begins one, or joins the one under way. */
-  run(): Promise<void> {
-    this.#defragmenting ??= this.#defragment().finally(() => {
+  run(restRatio?: RestRatio): Promise<void> {
+    this.#defragmenting ??= this.#defragment(restRatio).finally(() => {
       this.#defragmenting = undefined;
     });
     return this.#defragmenting;
@@ -53,7 +53,7 @@ export class Defragmenter {
     return Promise.allSettled([this.#defragmenting]);
   }
 
-  async #defragment(): Promise<void> {
+  async #defragment(restRatio: RestRatio | undefined): Promise<void> {
     const { fileSystem, clock, logger, path } = this.#options;
     await this.#writes.commit(false);
     if (this.#stopped) throw new BackendClosedError(path);
@@ -70,6 +70,7 @@ export class Defragmenter {
       path,
       source: this.#writes.file,
       sync: this.#options.unsafeNoFsync !== true,
+      restRatio,
     });
     this.#defragmentation = defragmentation;
     try {
