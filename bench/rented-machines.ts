@@ -74,7 +74,7 @@ async function catchUpSeconds(cluster: ProcessCluster, follower: ProcessMember, 
 async function measure(kind: Kind, network: RentedNetwork): Promise<Record<string, number>> {
   const cluster = await ProcessCluster.start([kind, kind, kind], { network, flagsOf: (at) => network.flagsOf(at) });
   const leader = await cluster.ready();
-  const client = new EtcdClient({ endpoints: leader.url, requestTimeoutMs: PATIENCE_MS });
+  const client = new EtcdClient({ endpoints: leader.url, timeoutMs: PATIENCE_MS });
   try {
     await load(client);
     await load(client);
