@@ -5,6 +5,7 @@
  *
  * Prints microseconds per operation (median of seven rounds).
  */
+import { itemsOf } from "../src/base/collections/sequence.ts";
 import { applyDeleteRange } from "../src/core/kv/delete-range.ts";
 import { applyPut } from "../src/core/kv/put.ts";
 import { encodeRangeResponse, executeRange } from "../src/core/kv/range.ts";
@@ -45,7 +46,7 @@ class SlotBackend implements Backend {
     this.#slots[this.#slot(key)] = value;
   }
   append(bucket: Bucket, { entries }: SortedEntries): void {
-    for (const entry of entries) this.put(bucket, ...pairOf(entry));
+    for (const entry of itemsOf(entries)) this.put(bucket, ...pairOf(entry));
   }
   delete(_: Bucket, key: Uint8Array): void {
     this.#slots[this.#slot(key)] = undefined;

@@ -210,6 +210,13 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is ahead, which hides a stale backup and misdates its changes."
           runbook: docs/guide/runbook.md#the-backup-has-a-problem
+      - alert: EtcdMemoryLow
+        expr: etcd_ts_memory_needed_bytes{job="etcd"} / etcd_ts_memory_limit_bytes{job="etcd"} > 0.9
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} needs {{ $value | humanizePercentage }} of its memory limit. Raise the limit."
+          runbook: docs/guide/runbook.md#memory-is-low
       - alert: EtcdDescriptorsLow
         expr: process_open_fds{job="etcd"} / process_max_fds{job="etcd"} > 0.8
         for: 10m

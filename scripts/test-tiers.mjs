@@ -73,6 +73,7 @@ export const LONG = [
   "test/sim/lineage-",
   "test/sim/long-lists.test.ts",
   "test/sim/lying-disk.test.ts",
+  "test/sim/memory-limit.test.ts",
   "test/sim/planted-bugs.test.ts",
   "test/sim/repair/damage.test.ts",
   "test/sim/repair/fault-pairs.test.ts",

@@ -1,9 +1,11 @@
 /** Runs all checks on a survey. The report is plain data that `JSON.stringify` accepts. */
+
 import { checkHashes, checkVersions } from "./checks/agreement.ts";
 import { checkLag, checkQuorum, checkUnstarted } from "./checks/consensus.ts";
 import { checkDamage } from "./checks/damage.ts";
 import { checkBackup, checkCertificates } from "./checks/expiry.ts";
 import { checkDisks, checkPeerLatency } from "./checks/latency.ts";
+import { checkMemory } from "./checks/memory.ts";
 import { checkPeers } from "./checks/peers.ts";
 import { checkReachability } from "./checks/reachability.ts";
 import { checkRejoin } from "./checks/rejoin.ts";
@@ -60,6 +62,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   alarms: needsOneMember(checkAlarms),
   damage: needsEachMember(checkDamage),
   space: needsEachMember(checkSpace),
+  memory: needsEachMember(checkMemory),
   hashes: needsEachMember(checkHashes),
   "disk-latency": needsEachMember(checkDisks),
   "peer-latency": needsEachMember(checkPeerLatency),

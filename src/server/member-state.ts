@@ -33,6 +33,7 @@ import { createAdmission, prefixLimits } from "./admission-setup.ts";
 import { entryCheck } from "./entry-check.ts";
 import { type MemberConfig, minLeaseTtlSeconds } from "./member-config.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
+import { MemoryGauge } from "./memory-gauge.ts";
 import { IndexLoader } from "./saved-index/load-index.ts";
 
 /** The database with its key index, before it is known which member of which cluster holds it. */
@@ -51,11 +52,9 @@ class LateParts implements StoreParts {
   backend!: Backend;
   leases!: LeaseHooks;
   readonly crc32c: Crc32c = crc32c;
-  readonly responseBytesMax: number;
   readonly watchedPrefixes: readonly string[];
 
   constructor(config: MemberConfig) {
-    this.responseBytesMax = config.writeResponseBytes;
     this.watchedPrefixes = prefixLimits(config).map(({ prefix }) => prefix);
   }
 }
@@ -154,6 +153,7 @@ export class MemberState {
   readonly trend: UsageTrend;
   readonly admission: Admission | undefined;
   readonly header: ResponseHeaderEncoder;
+  readonly memory: MemoryGauge;
   readonly applier: Applier;
   readonly resumedCompaction: CompactionJob | undefined;
   readonly hasOrphans: boolean;
@@ -199,6 +199,7 @@ export class MemberState {
     this.admission = createAdmission(config, this.store, this.trend);
     this.quota = new BackendQuota(config.quotaBackendBytes, this.admission?.guard);
     this.header = options.header;
+    this.memory = new MemoryGauge(config, database);
     this.applier = new Applier({
       store: this.store,
       lessor: this.lessor,
@@ -208,8 +209,15 @@ export class MemberState {
       quota: this.quota,
       keysPerStep: config.keysPerStep,
       header: this.header,
+      memory: this.memory,
     });
     this.backend.endBatch();
+  }
+
+  /** Frees the index and the leases of a member that has stopped, whoever still refers to it. */
+  release(): void {
+    this.store.index.release();
+    this.lessor.release();
   }
 
   versions(): { readonly cluster: string | undefined; readonly storage: string | undefined } {

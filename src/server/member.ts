@@ -4,6 +4,7 @@
  *
  * What decides or remembers is in those parts; here is who they are, in which order they begin and end, and where raft's output goes.
  */
+
 import { idHex } from "../base/bytes.ts";
 import { TransientSet } from "../base/collections/transient-set.ts";
 import { type EtcdError, etcdError } from "../base/errors/etcd-error.ts";
@@ -52,6 +53,7 @@ import { saveIndex } from "./saved-index/save-index.ts";
 import type { SnapshotFiles } from "./snapshot/snapshot-files.ts";
 import { SnapshotInstaller } from "./snapshot/snapshot-installation.ts";
 import { SnapshotKeeper } from "./snapshot/snapshot-keeper.ts";
+import { SnapshotRestart } from "./snapshot/snapshot-restart.ts";
 import { CompactionRunner } from "./upkeep/compaction-runner.ts";
 import { Defragmentation } from "./upkeep/defragmentation.ts";
 import { memberJobs } from "./upkeep/member-jobs.ts";
@@ -93,6 +95,8 @@ export class Member implements MemberHost {
   onEntriesApplied: ((entries: readonly Entry[]) => void) | undefined;
   /** The cluster has removed it. The others may have said so before its own log did. */
   isRemoved: boolean;
+  /** Its owner starts it again after a {@link SnapshotRestart}. */
+  mayRestart: boolean;
   quotaAlarm: MemberHost["quotaAlarm"];
   readonly #ready: Settlement<void>;
   readonly #parts: MemberParts;
@@ -131,6 +135,7 @@ export class Member implements MemberHost {
     this.damage = new MemberDamage(this);
     this.voterDisks = new VoterDisks(this, network.requests);
     this.isRemoved = false;
+    this.mayRestart = false;
     this.quotaAlarm = undefined;
     this.#ready = settlement();
     this.#published = false;
@@ -146,6 +151,8 @@ export class Member implements MemberHost {
       totalBytesMax: config.watchTotalBytes,
       totalEventsMax: config.watchTotalEvents,
       looksMax: config.watchLooksMax,
+      revisionBytesMax: () => this.#state.memory.responseBytesMax,
+      onOversized: (reason) => logger.warn("cancelled a watch", { reason }),
     });
 
     this.raft = new MemberRaft(this, parts, {
@@ -316,7 +323,13 @@ export class Member implements MemberHost {
   async #reopen(snapshot: Snapshot): Promise<MemberState> {
     const { dirs, fileSystem } = this.#parts;
     const metadata = snapshot.metadata!;
-    await installReceivedDatabase(fileSystem, dirs, `${dirs.snap}/${databaseFileName(metadata.index)}`);
+    const path = `${dirs.snap}/${databaseFileName(metadata.index)}`;
+    const { memory } = this.#state;
+    if (this.mayRestart && !memory.hasSpaceBeside(Number.POSITIVE_INFINITY)) {
+      const received = await fileSystem.stat(path);
+      if (!memory.hasSpaceBeside(received?.size ?? 0)) throw new SnapshotRestart();
+    }
+    await installReceivedDatabase(fileSystem, dirs, path);
     const database = await openDatabase(this.#parts, false);
     try {
       correctMembers(database, { snapshot: metadata, entries: [], commit: metadata.index }, NONE);
@@ -389,10 +402,12 @@ export class Member implements MemberHost {
   fail(error: unknown): void {
     this.#hasEnded = true;
     if (this.#stopping) return;
-    this.logger.error("the member cannot go on", {
-      error: String(error),
-      cause: error instanceof Error && error.cause instanceof Error ? error.cause.message : undefined,
-    });
+    if (error instanceof SnapshotRestart) this.logger.warn(error.message);
+    else
+      this.logger.error("the member cannot go on", {
+        error: String(error),
+        cause: error instanceof Error && error.cause instanceof Error ? error.cause.message : undefined,
+      });
     this.raft.driver.stop();
     // What is left to apply, or half applied, finds a database that takes no more writes.
     this.#loop.stop();

@@ -15,7 +15,7 @@ test("from 2 GiB on, a member keeps the same, but for the entries around a snaps
       catchupAfterSnapshotBytes: memoryBytes / 4,
       proposalWindowBytes: 2 * MIB,
       waitingProposalBytes: 320 * MIB,
-      writeResponseBytes: memoryBytes / 2,
+      memoryBytes,
     });
   }
 });

@@ -20,7 +20,7 @@ const WRITE_OVERHEAD_BYTES = 256;
 /** What a simple token takes there. */
 const TOKEN_BYTES = 256;
 
-/** All in bytes. From 2 GiB of memory on, only `catchupAfterSnapshotBytes` and `writeResponseBytes` grow. */
+/** All in bytes. From 2 GiB of memory on, only `catchupAfterSnapshotBytes` and `memoryBytes` grow. */
 export interface MemoryBudget {
   /** Pages of the database. */
   readonly backendCacheBytes: number;
@@ -38,8 +38,8 @@ export interface MemoryBudget {
   readonly proposalWindowBytes: number;
   /** Those that wait, from which on further ones are refused. */
   readonly waitingProposalBytes: number;
-  /** The response of one write, which is held whole. A longer one is refused (ADR 0053). */
-  readonly writeResponseBytes: number;
+  /** The limit itself. What the data leaves of it is for responses (`memory-gauge.ts`). */
+  readonly memoryBytes: number;
 }
 
 export function memoryBudget(memoryBytes: number): MemoryBudget {
@@ -53,7 +53,7 @@ export function memoryBudget(memoryBytes: number): MemoryBudget {
     catchupAfterSnapshotBytes: share(4, Number.POSITIVE_INFINITY),
     proposalWindowBytes: share(256, 2 << 20),
     waitingProposalBytes: share(6, 320 << 20),
-    writeResponseBytes: share(2, Number.POSITIVE_INFINITY),
+    memoryBytes,
   };
 }
 

@@ -72,12 +72,8 @@ for (const [what, lists, valueBytes] of [
   ["short lists", 7000, 15_000],
   ["long lists", 1000, 100_000],
 ] as const)
-  test(
-    `a member with 256 MiB makes a write with a gigabyte of ${what}, and refuses its response`,
-    OPTIONS,
-    async (t) => {
-      const { client, answer } = await putAndList(t, { lists, valueBytes });
-      await assert.rejects(answer, /larger than max/);
-      assert.equal(await client.count("written"), 1);
-    },
-  );
+  test(`a member with 256 MiB refuses a write with a gigabyte of ${what} before it is made`, OPTIONS, async (t) => {
+    const { client, answer } = await putAndList(t, { lists, valueBytes });
+    await assert.rejects(answer, /larger than max.*nothing was written/);
+    assert.equal(await client.count("written"), 0);
+  });

@@ -90,6 +90,9 @@ const CASES: Readonly<Record<string, Case>> = {
     },
   ),
   EtcdPeerSlow: slowHistogram("etcd_network_peer_round_trip_time_seconds"),
+  EtcdMemoryLow: oneMember("etcd_ts_memory_needed_bytes", level(80), level(95), {
+    etcd_ts_memory_limit_bytes: level(100),
+  }),
   EtcdDescriptorsLow: oneMember("process_open_fds", level(10), level(90), { process_max_fds: level(100) }),
 };
 

@@ -5,6 +5,7 @@
  * From it follows what a read at a revision must give and what a watch must deliver, so that the answers to clients are checked without knowing
  * which unanswered requests took effect.
  */
+import { itemsOf } from "../../src/base/collections/sequence.ts";
 import type { WatchEvent } from "../../src/core/mvcc/watch-event.ts";
 import type { RunningMember } from "../../src/server/running-member.ts";
 import { crc32c } from "../../src/storage/crc32c.ts";
@@ -65,7 +66,7 @@ export class RevisionLog {
     const who = `${name}/${life}`;
     const notify = hub.notify.bind(hub);
     hub.notify = (events, revision) => {
-      this.#applied(who, events, revision);
+      this.#applied(who, itemsOf(events), revision);
       notify(events, revision);
     };
   }

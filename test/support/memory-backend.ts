@@ -3,7 +3,9 @@
  * What `commit()` made durable survives {@link MemoryBackend.crash}; everything later is lost, whole batches at a time.
  * It never commits by itself: tests decide when.
  */
+
 import { compareBytes, latin1, latin1Bytes } from "../../src/base/bytes.ts";
+import { itemsOf } from "../../src/base/collections/sequence.ts";
 import {
   type Backend,
   type BackendReader,
@@ -149,7 +151,7 @@ export class MemoryBackend implements Backend {
   append(bucket: Bucket, { entries }: SortedEntries): void {
     this.#batchOpen = true;
     const table = this.#tables.get(bucket)!;
-    for (const [key, value] of entries.map(pairOf)) table.put(latin1(key), value);
+    for (const [key, value] of itemsOf(entries).map(pairOf)) table.put(latin1(key), value);
   }
 
   delete(bucket: Bucket, key: Uint8Array): void {

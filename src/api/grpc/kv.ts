@@ -10,6 +10,7 @@ import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { EncodedPieces, type EncodedResponse } from "../../core/kv/encoded-pieces.ts";
 import { checkDeleteRangeRequest, checkTxnRequest, putRequestFault } from "../../core/kv/request-validation.ts";
+import { mayHaveLongResponse } from "../../core/kv/response-estimate.ts";
 import { isTxnReadonly } from "../../core/kv/txn.ts";
 import { hasTooManyOps } from "../../core/kv/txn-size.ts";
 import { WriteAnswer } from "../../core/kv/write-answer.ts";
@@ -163,7 +164,13 @@ function deleteRangeMethod(gate: CallGate, server: KvServer): UnaryMethod {
       if (!isAdmitted(gate, call, () => checkDeleteRangeRequest(request))) return;
       identified(gate, call, (identity) => {
         const waiting = new ProposedCall(server, call, deleteRangeSpan(call.span, request));
-        server.propose(RequestField.DeleteRange, bytes, identity, waiting);
+        server.propose(
+          RequestField.DeleteRange,
+          bytes,
+          identity,
+          waiting,
+          request.prevKv && request.rangeEnd.length > 0,
+        );
       });
     },
   };
@@ -190,19 +197,19 @@ function txnMethod(gate: CallGate, server: KvServer, reads: KvReads): UnaryMetho
       }
       if (!isAdmitted(gate, call, () => checkTxnRequest(request, server.txnOpsMax))) return;
       if (isTxnReadonly(request)) reads.txn(call, TxnRequest.decode(copied(message)), startMs);
-      else proposeTxn(gate, server, call, message);
+      else proposeTxn(gate, server, call, message, mayHaveLongResponse(request));
     },
   };
 }
 
 /** Keeps only the bytes while a token is waited for: decoded, they may take forty times as much. */
-function proposeTxn(gate: CallGate, server: KvServer, call: ServerCall, message: Uint8Array): void {
+function proposeTxn(gate: CallGate, server: KvServer, call: ServerCall, message: Uint8Array, mayBeLong: boolean): void {
   let bytes = message;
   let isIdentified = false;
   identified(gate, call, (identity) => {
     isIdentified = true;
     const span = call.span && txnSpan(call.span, TxnRequest.decode(bytes));
-    server.propose(RequestField.Txn, bytes, identity, new ProposedCall(server, call, span));
+    server.propose(RequestField.Txn, bytes, identity, new ProposedCall(server, call, span), mayBeLong);
   });
   // The receive buffer will be used again before a token is verified.
   if (!isIdentified) bytes = copied(message);

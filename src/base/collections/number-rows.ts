@@ -20,6 +20,10 @@ export class NumberRows {
     return this.#length;
   }
 
+  get heldBytes(): number {
+    return this.#cells.byteLength;
+  }
+
   /** Rows that can be added without an allocation. */
   get spareRows(): number {
     return this.#cells.length / this.#columns - this.#length;

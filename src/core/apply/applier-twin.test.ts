@@ -9,6 +9,7 @@ import { freshSeed } from "../../../test/support/seed.ts";
 import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
 import { wholeJob } from "../../../test/support/whole-job.ts";
 import { EMPTY_BYTES, latin1, utf8 } from "../../base/bytes.ts";
+import { itemsOf } from "../../base/collections/sequence.ts";
 import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { PermissionType } from "../../proto/generated/auth.ts";
@@ -102,7 +103,7 @@ class Member {
       this.backend.endBatch();
       if (!result.goesOn) {
         const { error, revision, events, response } = result;
-        const changes = events.map((e) => `${e.key} ${e.isDelete} ${e.modRevision}.${e.subRevision}`);
+        const changes = itemsOf(events).map((e) => `${e.key} ${e.isDelete} ${e.modRevision}.${e.subRevision}`);
         const answer = wanted && error === undefined ? latin1(inOnePiece(response ?? EMPTY_BYTES)) : undefined;
         return { outcome: [error?.kind ?? "ok", revision, ...changes].join(), answer };
       }

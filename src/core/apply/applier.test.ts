@@ -1,10 +1,12 @@
 /** What members must do alike, also those of a real etcd in the same cluster. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { nestedTxn } from "../../../test/support/nested-messages.ts";
 import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
 import { concatBytes, EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
+import { itemsOf } from "../../base/collections/sequence.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { Permission, PermissionType } from "../../proto/generated/auth.ts";
@@ -127,7 +129,10 @@ test("a transaction that is as deep as etcd admits takes its branches by the sta
     TxnRequest.encode({ success: [putOf("d")] }),
   ]);
   const { error, events } = apply(RequestField.Txn, txn);
-  assert.deepEqual([error, events.map(({ key }) => key), store.revision], [undefined, ["a", "c", "b", "d"], 2]);
+  assert.deepEqual(
+    [error, itemsOf(events).map(({ key }) => key), store.revision],
+    [undefined, ["a", "c", "b", "d"], 2],
+  );
 });
 
 test("a transaction that is as deep as etcd admits needs permission for all its conditions and branches", () => {

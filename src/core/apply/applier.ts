@@ -9,6 +9,7 @@
 
 import { assert } from "../../base/assert.ts";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
+import type { Sequence } from "../../base/collections/sequence.ts";
 import { EtcdError, etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import { parseVersion } from "../../base/text/semver.ts";
 import {
@@ -68,7 +69,7 @@ export interface ApplyResult {
   response: EncodedResponse | undefined;
   error: EtcdError | undefined;
   /** Changes for the watch hub, at {@link revision}. */
-  events: readonly WatchEvent[];
+  events: Sequence<WatchEvent>;
   revision: number;
   /** A compaction that was accepted: its steps are to be run. */
   compaction: CompactionJob | undefined;
@@ -94,6 +95,8 @@ export interface ApplierParts {
   /** A write that deletes more keys, or has conditions on more, takes several turns of the event loop. */
   readonly keysPerStep: number;
   readonly header: ResponseHeaderEncoder;
+  /** Read at the beginning of each request, for the store. */
+  readonly memory?: { readonly responseBytesMax: number };
 }
 
 export class Applier {
@@ -143,6 +146,8 @@ export class Applier {
 
   #dispatch(request: RaftRequestReader, payload: Uint8Array, wanted: boolean, { index, nowMs }: EntryContext): void {
     const { start, end, field } = request;
+    const { store, memory } = this.#parts;
+    if (wanted && memory !== undefined) store.responseBytesMax = memory.responseBytesMax;
     switch (field) {
       case RequestField.Put:
         this.#put(request, PutRequest.decode(payload, start, end), wanted);

@@ -1,9 +1,11 @@
 /** Writes that touch few keys with large values take steps, as those with many keys do, and have the same outcome as in one step. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CountingBackend } from "../../../test/support/memory-backend.ts";
 import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
 import { equalBytes, utf8 } from "../../base/bytes.ts";
+import { itemsOf } from "../../base/collections/sequence.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { DeleteRangeRequest, LeaseRevokeRequest, TxnRequest } from "../../proto/generated/rpc.ts";
 import { AlarmStore } from "../alarm/alarm-store.ts";
@@ -50,7 +52,8 @@ function applied(payload: Uint8Array, keysPerStep: number) {
     const { goesOn, events, response } = applier.apply(request, payload, true, { index: 1, nowMs: 0 });
     valuesMax = Math.max(valuesMax, backend.reads, goesOn ? events.length : events.length - told);
     told += events.length;
-    if (!goesOn) return { valuesMax, response: response!, changes: events.map(({ kv }) => kv), counts: store.counts };
+    if (!goesOn)
+      return { valuesMax, response: response!, changes: itemsOf(events).map(({ kv }) => kv), counts: store.counts };
   }
 }
 

@@ -1,4 +1,5 @@
 /** What the execution of a write gives its caller. */
+import type { Sequence } from "../../base/collections/sequence.ts";
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import type { EncodedResponse } from "./encoded-pieces.ts";
@@ -8,7 +9,7 @@ export class Applied {
   /** The encoded response, undefined when nobody waits for one. */
   readonly response: EncodedResponse | undefined;
   /** Changes in order, for the watch hub. */
-  readonly events: readonly WatchEvent[];
+  readonly events: Sequence<WatchEvent>;
   /** Revision in the response header. */
   readonly revision: number;
   /** Why there is no response although someone waits for it: the changes were made all the same. */
@@ -16,7 +17,7 @@ export class Applied {
 
   constructor(
     response: EncodedResponse | undefined,
-    events: readonly WatchEvent[],
+    events: Sequence<WatchEvent>,
     revision: number,
     error?: EtcdError,
   ) {

@@ -8,7 +8,7 @@ const CHUNK_BITS = 13;
 const CHUNK_LENGTH = 1 << CHUNK_BITS;
 
 /** Of a chunk of numbers. */
-const CHUNK_BYTES = 8 * CHUNK_LENGTH;
+export const CHUNK_BYTES: number = 8 * CHUNK_LENGTH;
 
 /** Numbers: 8 bytes each, or 4 when all are integers of 32 bits with sign. */
 export class Column {

@@ -1,5 +1,7 @@
 /** Execution of a deletion (etcd server/etcdserver/txn/delete.go). */
+
 import { latin1 } from "../../base/bytes.ts";
+import type { Sequence } from "../../base/collections/sequence.ts";
 import type { DeleteRangeRequest } from "../../proto/generated/rpc.ts";
 import { putBytes, putInt64, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
 import { liveInRange, PASSED_PER_ENTRY } from "../mvcc/live-entries.ts";
@@ -96,7 +98,7 @@ export function deletionWeight(store: Store, request: DeleteRangeRequest, keysPe
 function answer(
   store: Store,
   result: DeleteRangeResult,
-  events: readonly WatchEvent[],
+  events: Sequence<WatchEvent>,
   header: ResponseHeaderEncoder | undefined,
 ): Applied {
   if (header === undefined) return new Applied(undefined, events, result.revision);

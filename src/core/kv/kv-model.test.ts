@@ -2,6 +2,7 @@
  * The whole store and the execution of requests against a naive twin: 100,000 random operations, every response compared byte for byte
  * and every event field for field. Replay: SEED=<number> node --import tsx --test src/core/kv/kv-model.test.ts
  */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 import { compactionStep } from "../../../test/support/compaction-steps.ts";
@@ -14,6 +15,7 @@ import { answerReadonlyTxn } from "../../../test/support/readonly-txn.ts";
 import { freshSeed } from "../../../test/support/seed.ts";
 import { wholeJob } from "../../../test/support/whole-job.ts";
 import { EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
+import { itemsOf, type Sequence } from "../../base/collections/sequence.ts";
 import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
@@ -85,10 +87,10 @@ class Run {
     if (wanted.error === undefined) same(wanted.value!, got.value!);
   }
 
-  sameEvents(changes: readonly ModelChange[], events: readonly WatchEvent[]): void {
+  sameEvents(changes: readonly ModelChange[], events: Sequence<WatchEvent>): void {
     assert.equal(events.length, changes.length);
     for (const [i, { kv, isDelete, main, sub }] of changes.entries()) {
-      const event = events[i]!;
+      const event = events.at(i)!;
       assert.equal(event.key, latin1(kv.key));
       assert.equal(event.isDelete, isDelete);
       assert.equal(event.isCreate, !isDelete && kv.createRevision === main);
@@ -193,7 +195,7 @@ class Run {
     const applied = write.finish(header);
     if (applied.response instanceof EncodedPieces && applied.response.unreadLists.length > 0)
       this.counts.set("unread lists", (this.counts.get("unread lists") ?? 0) + 1);
-    if (announced.length > 0) assert.deepEqual(announced, applied.events);
+    if (announced.length > 0) assert.deepEqual(announced, itemsOf(applied.events));
     return applied;
   }
 

@@ -8,7 +8,7 @@ import type { FoundRevision, KeyEntry } from "../mvcc/key-entry.ts";
 import type { HitSink } from "../mvcc/key-index.ts";
 import { KeyValueReader, keyValueSize, putIndexedKey, putRevisions } from "../mvcc/key-value.ts";
 import type { Store } from "../mvcc/store.ts";
-import { Column } from "./column.ts";
+import { CHUNK_BYTES, Column } from "./column.ts";
 import { withoutValue } from "./range.ts";
 import { passesFilters, signOf } from "./range-order.ts";
 
@@ -17,6 +17,11 @@ const KVS_TAG = 0x12;
 
 /** A place in a list. */
 const REFERENCE_BYTES = 8;
+
+/** The least that the notes on so many keys take: four columns, each in chunks. */
+export function notesBytesMin(keys: number): number {
+  return Math.max(4 * CHUNK_BYTES, 24 * keys);
+}
 
 /** Positions are those of the keys in their order. */
 export class LargeRangeHits implements HitSink {

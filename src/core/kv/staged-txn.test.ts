@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { MapLeases } from "../../../test/support/map-leases.ts";
 import { CountingBackend } from "../../../test/support/memory-backend.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { itemsOf } from "../../base/collections/sequence.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import {
   CompareResult,
@@ -88,7 +89,7 @@ for (const [name, success] of Object.entries(cases))
     const response = inOnePiece(made.response!);
     assert.deepEqual(TxnResponse.decode(response), TxnResponse.decode(inOnePiece(expected.response!)));
     assert.deepEqual(response, expected.response);
-    assert.deepEqual(made.events.map(fieldsOf), expected.events.map(fieldsOf));
+    assert.deepEqual(itemsOf(made.events).map(fieldsOf), itemsOf(expected.events).map(fieldsOf));
     assert.deepEqual(store.counts, twin.counts);
   });
 

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { CountedLeases, MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
+import { itemsOf } from "../../base/collections/sequence.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { TxnRequest, TxnResponse } from "../../proto/generated/rpc.ts";
 import type { Bucket, SortedEntries } from "../mvcc/backend.ts";
@@ -42,7 +43,7 @@ test("no turn of a transaction deletes more keys than it may, wherever its delet
   const { events } = write.finish(undefined);
   assert.equal(work, 2, "only the leases of the two puts are left");
   assert.equal(events.length, 6002);
-  assert.ok(events.every(({ subRevision }, i) => subRevision === i));
+  assert.ok(itemsOf(events).every(({ subRevision }, i) => subRevision === i));
   assert.equal(store.index.liveKeys, 2);
 });
 
@@ -89,7 +90,7 @@ test("a deletion of many keys takes those that an earlier nested transaction put
     const write = new TxnInSteps(store, request, false, 100);
     while (!write.step());
     const { events } = write.finish(undefined);
-    assert.equal(events.filter((event) => event.key === key).length, 2);
+    assert.equal(itemsOf(events).filter((event) => event.key === key).length, 2);
     assert.equal(store.index.liveKeys, 0);
   }
 });

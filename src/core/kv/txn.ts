@@ -6,7 +6,9 @@
  * 3. The operations in order; ranges see the writes before them. All writes get one revision.
  * 4. The response (`txn-response.ts`).
  */
+
 import { assert } from "../../base/assert.ts";
+import type { Sequence } from "../../base/collections/sequence.ts";
 import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { StagedRun } from "../mvcc/staged-run.ts";
 import type { Store } from "../mvcc/store.ts";
@@ -104,7 +106,7 @@ export class TxnInSteps implements WriteInSteps {
     return this.#answer(result, this.#store.endWrite(), header);
   }
 
-  #answer(result: TxnResult, events: readonly WatchEvent[], header: ResponseHeaderEncoder | undefined): Applied {
+  #answer(result: TxnResult, events: Sequence<WatchEvent>, header: ResponseHeaderEncoder | undefined): Applied {
     const { revision } = this.#store;
     const lists = result.hasEncoded ? unreadListsOf(result) : [];
     const refusal = header && refuseWriteResponse(this.#store, header.size(revision) + result.bodySize, lists);

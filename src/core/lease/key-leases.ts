@@ -27,6 +27,16 @@ export class KeyLeases {
   delete(key: string): void {
     if (this.#table.size > 0) this.#table.delete(key);
   }
+
+  /** See {@link KeyTable.weigh}. */
+  weigh(): Generator<void, number, void> {
+    return this.#table.weigh((ids) => ids.heldBytes);
+  }
+
+  /** See {@link KeyTable.release}. */
+  release(): void {
+    this.#table.release();
+  }
 }
 
 class LeaseIds implements BlockValues<LeaseIds> {
@@ -36,6 +46,10 @@ class LeaseIds implements BlockValues<LeaseIds> {
   constructor(capacity: number) {
     this.#ids = new BigInt64Array(capacity);
     this.#length = 0;
+  }
+
+  get heldBytes(): number {
+    return this.#ids.byteLength;
   }
 
   get(slot: number): bigint {

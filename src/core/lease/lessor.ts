@@ -10,6 +10,7 @@
  *
  * Time comes in as milliseconds of a monotonic clock. IDs are signed 64-bit.
  */
+
 import { assert } from "../../base/assert.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { exponentialBounds, Histogram } from "../../base/histogram.ts";
@@ -19,6 +20,7 @@ import { DueHeap } from "./due-heap.ts";
 import { inOrderOfExpiry } from "./expiry-order.ts";
 import { ExpirySpread } from "./expiry-spread.ts";
 import { KeyLeases } from "./key-leases.ts";
+import { KeySet } from "./key-set.ts";
 import { Lease, PrimaryTerm, type RevocationOutcome, type RevocationWaiter } from "./lease.ts";
 import { LeaseCheckpoints } from "./lease-checkpoints.ts";
 import { LeaseKeys } from "./lease-keys.ts";
@@ -55,6 +57,9 @@ const NOT_PRIMARY: RenewResult = { kind: "notPrimary" };
 const EXPIRED: RenewResult = { kind: "expired" };
 const CHECKPOINTED: RenewResult = { kind: "checkpointed" };
 
+/** What the objects of a lease with a few keys take on the heap. */
+const LEASE_BYTES = 500;
+
 export class Lessor implements LeaseHooks {
   /** etcd_debugging_lease_ttl_total. */
   readonly ttlSeconds: Histogram = new Histogram(exponentialBounds(1, 2, 24));
@@ -64,7 +69,7 @@ export class Lessor implements LeaseHooks {
   readonly #leases: Map<bigint, Lease>;
   readonly #leaseOfKey: KeyLeases;
   /** By their lease: keys that a long deletion has taken before its end. Checks of permissions leave them out already, since it is committed. */
-  readonly #detachedAhead: Map<bigint, string[]>;
+  readonly #detachedAhead: Map<bigint, KeySet>;
   /** Timers of the leases. After a promotion {@link #ordering} adds them in slices. */
   #expiries: DueHeap<Lease>;
   /** Leases whose revocation somebody waits for. */
@@ -234,9 +239,9 @@ export class Lessor implements LeaseHooks {
 
   detachAhead(id: bigint, key: string): void {
     this.detach(id, key);
-    const keys = this.#detachedAhead.get(id);
-    if (keys === undefined) this.#detachedAhead.set(id, [key]);
-    else keys.push(key);
+    const keys = this.#detachedAhead.get(id) ?? new KeySet();
+    keys.add(key);
+    this.#detachedAhead.set(id, keys);
   }
 
   showDetached(): void {
@@ -246,7 +251,7 @@ export class Lessor implements LeaseHooks {
   /** The keys of a lease as readers see them now, unaffected by later changes. */
   visibleKeys({ id, keys }: Lease): Iterable<string> {
     const attached = keys?.snapshot() ?? NO_KEYS;
-    const detached = this.#detachedAhead.get(id)?.slice();
+    const detached = this.#detachedAhead.get(id)?.snapshot();
     if (detached === undefined) return attached;
     return {
       *[Symbol.iterator](): Iterator<string> {
@@ -254,6 +259,18 @@ export class Lessor implements LeaseHooks {
         yield* attached;
       },
     };
+  }
+
+  /** Its memory in bytes, about, in steps. A key is held twice: with the ID of its lease, and by that lease. */
+  *weigh(): Generator<void, number, void> {
+    return 2 * (yield* this.#leaseOfKey.weigh()) + LEASE_BYTES * this.#leases.size;
+  }
+
+  /** Frees its memory, for a member that has stopped. */
+  release(): void {
+    this.#leaseOfKey.release();
+    this.#leases.clear();
+    this.#expiries = new DueHeap();
   }
 
   forget(key: string): void {

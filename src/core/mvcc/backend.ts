@@ -10,6 +10,8 @@
  *   (no await in between); copy what must live longer.
  * - `put` takes ownership of key and value: the caller never changes them afterwards.
  */
+import type { Sequence } from "../../base/collections/sequence.ts";
+
 export const Bucket = {
   Key: "key",
   Meta: "meta",
@@ -66,14 +68,14 @@ export interface LazyEntry {
 
 /** Entries in ascending key order, all behind the last key of their bucket. */
 export interface SortedEntries<Entry extends LazyEntry = LazyEntry> {
-  readonly entries: Entry[];
+  readonly entries: Sequence<Entry>;
   /** Total length of keys and values. */
   readonly bytes: number;
 }
 
 export interface Backend extends BackendReader {
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
-  /** Appends many entries at once, without encoding or comparing each. Keeps the entries, but not their array. */
+  /** Appends many entries at once, without encoding or comparing each. Keeps the sequence, which must not change afterwards. */
   append(bucket: Bucket, entries: SortedEntries): void;
   delete(bucket: Bucket, key: Uint8Array): void;
   /** Ends an atomic batch (one applied entry). Must be called before control returns to the event loop. */

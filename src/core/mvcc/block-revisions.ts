@@ -49,6 +49,10 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
     this.#pastRevision = 0;
   }
 
+  get heldBytes(): number {
+    return this.#newest.heldBytes + (this.#older?.heldBytes ?? 0);
+  }
+
   // --- Counts ---
 
   /** Keys that exist now. */

@@ -62,6 +62,11 @@ export class KeyBlock<Values = unknown> {
     return this.#offsets[this.#usedSlots]! + (this.#usedSlots - 1) * this.prefixLength;
   }
 
+  /** Without its values. */
+  get heldBytes(): number {
+    return this.#bytes.buffer.byteLength;
+  }
+
   get values(): Values {
     assert(this.#values !== undefined, "a retired block has no values");
     return this.#values;

@@ -154,6 +154,16 @@ export class KeyIndex {
     this.#liveKeys += block.values.live;
   }
 
+  /** See {@link KeyTable.weigh}. */
+  weigh(): Generator<void, number, void> {
+    return this.#table.weigh((revisions) => revisions.heldBytes);
+  }
+
+  /** See {@link KeyTable.release}. */
+  release(): void {
+    this.#table.release();
+  }
+
   /** Broken invariants as text, for tests; undefined when all hold. Costs a full walk. */
   check(): string | undefined {
     let liveKeys = 0;

@@ -19,6 +19,10 @@ const BLOCK_KEY_BYTES_MAX = 128 << 10;
 const PREFIX_BYTES_MAX = 256;
 /** A new block's capacity relative to its contents. */
 const HEADROOM = 1.5;
+/** What the objects of a block and of its values take on the heap. */
+const BLOCK_OBJECTS_BYTES = 1000;
+/** In one step. */
+const WEIGHED_BLOCKS_MAX = 4096;
 
 /** The owner's data for each slot of a block. */
 export interface BlockValues<Self> {
@@ -171,6 +175,25 @@ export class KeyTable<Values extends BlockValues<Values>> {
         for (const { block, slots } of runs) for (const slot of slots) yield block.key(slot);
       },
     };
+  }
+
+  /** Its memory in bytes, about, in steps. The table may change meanwhile. */
+  *weigh(bytesOf: (values: Values) => number): Generator<void, number, void> {
+    let bytes = 0;
+    for (let at = 0; at < this.#blocks.length; at++) {
+      const block = this.#blocks[at]!;
+      bytes += BLOCK_OBJECTS_BYTES + block.heldBytes + bytesOf(block.values) + this.#bounds[at]!.length;
+      if (at % WEIGHED_BLOCKS_MAX === WEIGHED_BLOCKS_MAX - 1) yield;
+    }
+    return bytes;
+  }
+
+  /** Frees its memory although somebody still refers to the table. Every later search or walk throws. */
+  release(): void {
+    this.#blocks.length = 0;
+    this.#bounds.length = 1;
+    this.#sought = undefined;
+    this.#isSequential = false;
   }
 
   /** A broken invariant as text, for tests. Reads every key. */

@@ -13,6 +13,8 @@ import { OLDER_COUNT, OLDER_START, REVISION_COLUMNS } from "./revision-columns.t
 
 const SHORT_ROWS_MAX = 128;
 const CHUNK_ROWS = 1024;
+/** What the objects around a table take on the heap. */
+const OBJECTS_BYTES = 300;
 /** Of a repacked table: its spare rows, and their share of the used ones if that is more. */
 const SPARE_ROWS_MIN = 96;
 const SPARE_SHARE = 0.75;
@@ -31,6 +33,12 @@ export class OlderRevisions {
 
   get isEmpty(): boolean {
     return this.#total === 0;
+  }
+
+  get heldBytes(): number {
+    let bytes = OBJECTS_BYTES + this.#rows.heldBytes;
+    for (const list of this.#long?.values() ?? []) bytes += OBJECTS_BYTES + list.heldBytes;
+    return bytes;
   }
 
   length(slot: number): number {
@@ -156,6 +164,10 @@ class LongList {
   readonly #chunks: NumberRows[] = [newChunk()];
   /** Dropped rows at the start of the first chunk. */
   #dropped = 0;
+
+  get heldBytes(): number {
+    return (this.#chunks.length - 1) * this.#chunks[0]!.heldBytes + this.#chunks.at(-1)!.heldBytes;
+  }
 
   get(i: number, column: number): number {
     const row = this.#dropped + i;

@@ -1,5 +1,7 @@
 /** Takes the work on one {@link StagedWrite} from its first step to its end: of a long deletion, a heavy transaction, or the revocation of a lease. */
+
 import { assert } from "../../base/assert.ts";
+import type { Sequence } from "../../base/collections/sequence.ts";
 import { StagedWrite, type Steps } from "./staged-write.ts";
 import type { Store } from "./store.ts";
 import type { WatchEvent } from "./watch-event.ts";
@@ -27,7 +29,7 @@ export class StagedRun<Result> {
   }
 
   /** {@link StagedWrite.finish}, and what the work has returned. */
-  finish(): { readonly result: Result; readonly events: readonly WatchEvent[] } {
+  finish(): { readonly result: Result; readonly events: Sequence<WatchEvent> } {
     assert(this.#lastStep?.done === true, "all steps were taken");
     return { result: this.#lastStep.value, events: this.#write.finish() };
   }

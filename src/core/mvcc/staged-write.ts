@@ -6,11 +6,14 @@
  * yet, and the backend gets nothing before {@link StagedWrite.finish}, so neither a commit in between nor a crash leaves half a transaction. It cannot be
  * undone, and the owner begins no other write transaction before its end.
  */
+
 import { assert } from "../../base/assert.ts";
+import { itemsOf, type Sequence } from "../../base/collections/sequence.ts";
 import type { KeyReader, LazyEntry } from "./backend.ts";
 import { changeLease, type LeaseHooks } from "./lease-hooks.ts";
 import type { EntrySlice } from "./live-entries.ts";
 import { mainOf, REVISION_KEY_BYTES, subOf, writeRevisionKey } from "./revision-key.ts";
+import { StagedChanges } from "./staged-changes.ts";
 import type { Store } from "./store.ts";
 import { StoreCounts } from "./store-counts.ts";
 import { Tombstone } from "./tombstone.ts";
@@ -27,21 +30,19 @@ export class StagedWrite {
   /** For {@link Store.storedAt}: the backend's revisions, and the puts made here. */
   readonly reader: KeyReader;
   readonly #revision: number;
-  /** At their sub revisions. */
-  readonly #changes: (StagedPut | Tombstone)[] = [];
+  readonly #changes: StagedChanges;
   /** Of the keys that were put. The keys of a lease have no revisions, so they are attached at the end. */
   readonly #newLeases: Map<string, bigint> = new Map();
-  /** What the changes take in the backend. */
-  #bytes = 0;
   #takenChanges = 0;
 
   constructor(store: Store) {
     this.store = store;
     this.leases = store.leases;
     this.#revision = store.revision + 1;
+    this.#changes = new StagedChanges(this.#revision);
     this.reader = {
       get: (bucket, key) =>
-        mainOf(key) === this.#revision ? this.#changes[subOf(key)]?.kv : store.backend.get(bucket, key),
+        mainOf(key) === this.#revision ? this.#changes.at(subOf(key))?.kv : store.backend.get(bucket, key),
     };
   }
 
@@ -61,7 +62,7 @@ export class StagedWrite {
     this.counts.puts++;
     this.counts.putBytes += keyBytes.length + value.length;
     const event = store.indexPut(store.index.get(key), key, keyBytes, value, lease, this.#changes.length);
-    this.#add(new StagedPut(event));
+    this.#changes.addPut(new StagedPut(event));
     this.#newLeases.set(key, lease);
     return event.kv;
   }
@@ -82,10 +83,10 @@ export class StagedWrite {
   #deleteSlice(slice: EntrySlice, endingLease: bigint): void {
     const { leases } = this.store;
     for (const entry of slice) {
-      const tombstone = new Tombstone(entry.key, this.#revision, this.#changes.length);
+      const tombstone = new Tombstone(entry, this.#revision, this.#changes.length, entry.key);
       if (entry.modMain === this.#revision) this.#newLeases.delete(entry.key);
       tombstone.record(this.store, entry);
-      this.#add(tombstone);
+      this.#changes.addDeletion(tombstone);
       const lease = leases.leaseOf(entry.key);
       if (lease === 0n) continue;
       if (lease === endingLease) leases.forget(entry.key);
@@ -93,25 +94,20 @@ export class StagedWrite {
     }
   }
 
-  #add(change: StagedPut | Tombstone): void {
-    this.#bytes += change.keyBytes + change.valueBytes;
-    this.#changes.push(change);
-  }
-
   /** Changes since the last call. Watchers hear of them at the end, but their messages can be encoded now. */
   takeComing(): readonly WatchEvent[] {
-    const coming = this.#changes.slice(this.#takenChanges);
+    const coming = itemsOf(this.#changes, this.#takenChanges);
     this.#takenChanges = this.#changes.length;
     return coming;
   }
 
-  /** Makes the changes visible and part of the backend's open batch, which copies a reference for each; returns them in order. */
-  finish(): readonly WatchEvent[] {
+  /** Makes the changes visible and part of the backend's open batch; returns them in order. */
+  finish(): Sequence<WatchEvent> {
     const { store, leases } = this;
     assert(store.revision + 1 === this.#revision, "no other transaction ended since the beginning");
     leases.showDetached();
     for (const [key, lease] of this.#newLeases) changeLease(leases, key, leases.leaseOf(key), lease);
-    return store.adopt({ entries: this.#changes, bytes: this.#bytes }, this.counts);
+    return store.adopt({ entries: this.#changes, bytes: this.#changes.bytes }, this.counts);
   }
 }
 

@@ -9,7 +9,9 @@
  * One write transaction at a time, begun and ended within one turn of the event loop; reads between `beginWrite` and `endWrite` go
  * through it. The owner ends the backend's batch (`endBatch`) after adding what must land with it (consistent index, term).
  */
+
 import { assert } from "../../base/assert.ts";
+import type { Sequence } from "../../base/collections/sequence.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { ByteSlab } from "../../base/memory/byte-slab.ts";
 import { SpareMemory, uncountedMemory } from "../../base/memory/spare-memory.ts";
@@ -51,7 +53,8 @@ export class Store {
   readonly backend: Backend;
   readonly index: KeyIndex;
   readonly leases: LeaseHooks;
-  readonly responseBytesMax: number;
+  /** See {@link StoreParts.responseBytesMax}. It must not change during a write. */
+  responseBytesMax: number;
   /** Hashes of the last compactions. */
   readonly hashes: HashHistory = new HashHistory();
   readonly counts: StoreCounts = new StoreCounts();
@@ -221,7 +224,7 @@ export class Store {
   }
 
   #delete(entry: KeyEntry): void {
-    const tombstone = new Tombstone(entry.key, this.#revision + 1, this.#events.length);
+    const tombstone = new Tombstone(entry, this.#revision + 1, this.#events.length, entry.key);
     const key = this.#slab.take(tombstone.keyBytes);
     const value = this.#slab.take(tombstone.valueBytes);
     tombstone.writeKey(key, 0);
@@ -233,14 +236,14 @@ export class Store {
   }
 
   /** A whole transaction of changes that the index has already (`staged-write.ts`). Returns as {@link endWrite}. */
-  adopt(changes: SortedEntries<WatchEvent & LazyEntry>, counts: StoreCounts): readonly WatchEvent[] {
+  adopt(changes: SortedEntries<WatchEvent & LazyEntry>, counts: StoreCounts): Sequence<WatchEvent> {
     this.beginWrite();
     this.counts.add(counts);
-    if (changes.entries.length > 0) {
-      this.backend.append(Bucket.Key, changes);
-      this.#events = changes.entries;
-    }
-    return this.endWrite();
+    this.endWrite();
+    if (changes.entries.length === 0) return NO_EVENTS;
+    this.backend.append(Bucket.Key, changes);
+    this.#revision++;
+    return changes.entries;
   }
 
   /** Ends the transaction: the revision moves when it changed something. Returns its changes in order; the caller owns the array. */

@@ -2,9 +2,11 @@
  * The deletion of one key: its watch event and its entry in the backend. It has no bytes of its own, but makes them when asked. One request may delete
  * millions of keys, and views for the three encodings of each took more memory than all the rest (bench/stalls.ts).
  */
+
 import { assert } from "../../base/assert.ts";
 import type { ResourceUsage } from "../space/resource-usage.ts";
 import type { LazyEntry } from "./backend.ts";
+import type { KeyBlock } from "./key-block.ts";
 import type { KeyEntry } from "./key-entry.ts";
 import type { KeyIndex } from "./key-index.ts";
 import { encodeDeletion, tombstoneSize, writeTombstone } from "./key-value.ts";
@@ -13,16 +15,26 @@ import { markTombstone, TOMBSTONE_KEY_BYTES, writeRevisionKey } from "./revision
 import type { WatchEvent } from "./watch-event.ts";
 
 export class Tombstone implements WatchEvent, LazyEntry {
-  readonly key: string;
+  /** Where the index has, or once had, the key. */
+  readonly block: KeyBlock;
+  readonly slot: number;
   readonly modRevision: number;
   readonly subRevision: number;
   readonly valueBytes: number;
+  #key: string | undefined;
 
-  constructor(key: string, main: number, sub: number) {
-    this.key = key;
+  /** `key`: if the caller has the string already. */
+  constructor({ block, slot }: Pick<KeyEntry, "block" | "slot">, main: number, sub: number, key?: string) {
+    this.block = block;
+    this.slot = slot;
     this.modRevision = main;
     this.subRevision = sub;
-    this.valueBytes = tombstoneSize(key.length);
+    this.valueBytes = tombstoneSize(block.keyLength(slot));
+    this.#key = key;
+  }
+
+  get key(): string {
+    return (this.#key ??= this.block.key(this.slot));
   }
 
   get isDelete(): boolean {

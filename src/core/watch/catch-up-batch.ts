@@ -35,6 +35,8 @@ export const BATCH_WATCHERS_MAX = 512;
 export class CatchUpBatch implements EventVisitor {
   readonly members: Set<Watcher>;
   readonly position: EventPosition;
+  /** Of the events that it holds of an unfinished revision. An event that several watchers share counts once. */
+  gatheredBytes: number;
   readonly #source: EventSource;
   readonly #index: WatcherIndex;
   /** Watchers with an open response. */
@@ -43,6 +45,7 @@ export class CatchUpBatch implements EventVisitor {
   readonly #leaving: Watcher[];
   readonly #groups: WatcherGroup[];
   #headerRevision: number;
+  #visitedRevision: number;
   #queuedEvents: number;
   /** Changes that the next slice looks at: follows the cost of the last one, and begins with the worst case. */
   #changesLimit: number;
@@ -51,12 +54,14 @@ export class CatchUpBatch implements EventVisitor {
   constructor(source: EventSource, watchers: readonly Watcher[]) {
     this.members = new Set(watchers);
     this.position = { revision: this.#oldestNeeded(), subRevision: 0 };
+    this.gatheredBytes = 0;
     this.#source = source;
     this.#index = new WatcherIndex();
     this.#gathering = [];
     this.#leaving = [];
     this.#groups = [];
     this.#headerRevision = 0;
+    this.#visitedRevision = 0;
     this.#queuedEvents = 0;
     this.#changesLimit = Math.max(CHANGES_PER_SLICE_MIN, Math.floor(DELIVERIES_PER_SLICE / watchers.length));
     this.#deliveries = 0;
@@ -70,6 +75,11 @@ export class CatchUpBatch implements EventVisitor {
   /** Events queued by the last slice. */
   get queuedEvents(): number {
     return this.#queuedEvents;
+  }
+
+  /** Between slices: the watchers that hold a part of a revision. */
+  get gathering(): readonly Watcher[] {
+    return this.#gathering;
   }
 
   /** Takes a watcher out; what it gathered and has not queued is dropped (its minRevision is still before that). */
@@ -128,6 +138,7 @@ export class CatchUpBatch implements EventVisitor {
       }
     }
     this.#gathering = kept;
+    if (kept.length === 0) this.gatheredBytes = 0;
     const long = kept.filter(({ open }) => open!.eventCount > SEPARATE_EVENTS_MAX).map(({ open }) => open!.events);
     joinShortTails(long, partial);
     for (const { stream, open } of kept) stream.recount(open!);
@@ -162,6 +173,8 @@ export class CatchUpBatch implements EventVisitor {
     this.#index.groupsOf(event.key, groups);
     const bytes = new EventBytes(event);
     const revision = event.modRevision;
+    if (revision !== this.#visitedRevision) this.gatheredBytes = 0;
+    this.#visitedRevision = revision;
     for (let g = 0; g < groups.length; g++) {
       const { bundles } = groups[g]!;
       for (let b = 0; b < bundles.length; b++) {
@@ -175,6 +188,7 @@ export class CatchUpBatch implements EventVisitor {
         }
       }
     }
+    this.gatheredBytes += bytes.encodedBytes;
   }
 
   #give(watcher: Watcher, bytes: EventBytes, revision: number): void {

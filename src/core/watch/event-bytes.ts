@@ -54,6 +54,11 @@ export class EventBytes {
     return this.event.isDelete;
   }
 
+  /** Of the forms that were made. */
+  get encodedBytes(): number {
+    return (this.#plain?.bytes ?? 0) + (this.#withPrev === this.#plain ? 0 : (this.#withPrev?.bytes ?? 0));
+  }
+
   plain(): EncodedEvent {
     return (this.#plain ??= encodeEvent(this.event, undefined));
   }

@@ -2,7 +2,9 @@
  * Consecutive changes of a long transaction that the same watchers want, encoded as blocks. The events of a message are a repeated field, so encoded events
  * can be joined as they are: a million deletions become a few thousand blocks, made before the turn in which the deletions become visible.
  */
+
 import { assert } from "../../base/assert.ts";
+import { itemsOf, type Sequence } from "../../base/collections/sequence.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { type EncodedEvent, encodeBlocks, joinIntoBlocks } from "./event-bytes.ts";
 import type { EventSource } from "./event-source.ts";
@@ -12,29 +14,33 @@ import type { WatcherBundle, WatcherGroup } from "./watcher-group.ts";
 const SHORT_EVENT_BYTES = 256;
 
 export class EventRun {
-  readonly events: readonly WatchEvent[];
   /** The groups that watch each of the keys. */
   readonly groups: readonly WatcherGroup[];
+  /** The sub revision of its first change. */
+  readonly start: number;
+  readonly length: number;
+  readonly isDelete: boolean;
   readonly lowestKey: string;
   readonly highestKey: string;
+  /** Until {@link seal}. */
+  #events: readonly WatchEvent[] | undefined;
   #plain: readonly EncodedEvent[] | undefined;
   #withPrev: readonly EncodedEvent[] | undefined;
 
   constructor(events: readonly WatchEvent[], groups: readonly WatcherGroup[]) {
-    this.events = events;
     this.groups = groups;
+    this.start = events[0]!.subRevision;
+    this.length = events.length;
+    this.isDelete = events[0]!.isDelete;
     this.lowestKey = events[0]!.key;
     this.highestKey = events[0]!.key;
     for (const { key } of events) {
       if (key > this.highestKey) this.highestKey = key;
       else if (key < this.lowestKey) this.lowestKey = key;
     }
+    this.#events = events;
     this.#plain = undefined;
     this.#withPrev = undefined;
-  }
-
-  get isDelete(): boolean {
-    return this.events[0]!.isDelete;
   }
 
   /** Whether the events were encoded in the form that these watchers want. */
@@ -44,8 +50,27 @@ export class EventRun {
 
   /** In the form that these watchers want. */
   blocks({ prevKv }: WatcherBundle, source: EventSource): readonly EncodedEvent[] {
-    if (!prevKv) return (this.#plain ??= encodeBlocks(this.events, undefined));
-    return (this.#withPrev ??= encodeBlocks(this.events, source));
+    if (!prevKv) return (this.#plain ??= this.#encode(undefined));
+    return (this.#withPrev ??= this.#encode(source));
+  }
+
+  #encode(source: EventSource | undefined): readonly EncodedEvent[] {
+    assert(this.#events !== undefined, "a run is encoded before it is sealed");
+    return encodeBlocks(this.#events, source);
+  }
+
+  /** Keeps only the blocks that were made so far, and returns their bytes. */
+  seal(): number {
+    this.#events = undefined;
+    let bytes = 0;
+    for (const block of [...(this.#plain ?? []), ...(this.#withPrev ?? [])]) bytes += block.bytes;
+    return bytes;
+  }
+
+  /** Its watchers will have to catch up. */
+  dropBlocks(): void {
+    this.#plain = undefined;
+    this.#withPrev = undefined;
   }
 }
 
@@ -72,18 +97,18 @@ export function runsOf(
 /** The changes of a transaction that are in none of its runs, and how many of them come before each run. */
 export function outsideOf(
   runs: readonly EventRun[],
-  events: readonly WatchEvent[],
+  events: Sequence<WatchEvent>,
 ): { readonly others: WatchEvent[]; readonly othersBefore: number[] } {
   const othersBefore: number[] = [];
   const others: WatchEvent[] = [];
   let at = 0;
-  for (const run of runs) {
-    while (at < events.length && events[at] !== run.events[0]) others.push(events[at++]!);
-    assert(at < events.length, "changes that were prepared come in their order");
+  for (const { start, length } of runs) {
+    assert(start >= at && start + length <= events.length, "changes that were prepared come in their order");
+    while (at < start) others.push(events.at(at++)!);
     othersBefore.push(others.length);
-    at += run.events.length;
+    at += length;
   }
-  return { others: others.concat(events.slice(at)), othersBefore };
+  return { others: others.concat(itemsOf(events, at)), othersBefore };
 }
 
 function isSame<T>(a: readonly T[], b: readonly T[]): boolean {

@@ -5,6 +5,7 @@
  * So do watchers of ranges when a write has too many changes for too many of them: the work is the product of both. They are taken out of the index before
  * anything of the revision is queued, so they get it whole. A watcher of a single key has one change of a revision at most, and stays.
  */
+import { itemsOf, type Sequence } from "../../base/collections/sequence.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { type EncodedEvent, EventBytes } from "./event-bytes.ts";
 import { EventRun, outsideOf, runsOf } from "./event-run.ts";
@@ -18,6 +19,8 @@ export interface SyncedWatchersOptions {
   readonly secret: number | undefined;
   /** See {@link WatchHubOptions.looksMax}. */
   readonly looksMax: number;
+  /** See {@link WatchHubOptions.revisionBytesMax}. */
+  readonly revisionBytesMax: () => number;
 }
 
 export class SyncedWatchers {
@@ -25,6 +28,7 @@ export class SyncedWatchers {
   readonly #index: WatcherIndex;
   readonly #fellBehind: (watcher: Watcher) => void;
   readonly #looksMax: number;
+  readonly #revisionBytesMax: () => number;
   /** Spent in the present turn. */
   #looks: number;
   /** Of the changes being notified, one after another; those of change `e` begin at `#groupsFrom[e]`. */
@@ -38,6 +42,10 @@ export class SyncedWatchers {
   #prepared: EventRun[];
   /** What it will cost to queue those. */
   #preparedLooks: number;
+  /** Of their blocks. */
+  #preparedBytes: number;
+  /** Their blocks did not fit into memory together, and were dropped. */
+  #isOverfull: boolean;
   /** By the present {@link notify}. */
   #queuedEvents: number;
 
@@ -45,12 +53,13 @@ export class SyncedWatchers {
   constructor(
     source: EventSource,
     fellBehind: (watcher: Watcher) => void,
-    { secret, looksMax }: SyncedWatchersOptions,
+    { secret, looksMax, revisionBytesMax }: SyncedWatchersOptions,
   ) {
     this.#source = source;
     this.#index = new WatcherIndex(secret);
     this.#fellBehind = fellBehind;
     this.#looksMax = looksMax;
+    this.#revisionBytesMax = revisionBytesMax;
     this.#looks = 0;
     this.#groups = [];
     this.#groupsFrom = [0];
@@ -58,6 +67,8 @@ export class SyncedWatchers {
     this.#takenOut = new Set();
     this.#prepared = [];
     this.#preparedLooks = 0;
+    this.#preparedBytes = 0;
+    this.#isOverfull = false;
     this.#queuedEvents = 0;
   }
 
@@ -72,24 +83,32 @@ export class SyncedWatchers {
   }
 
   /** See {@link WatchHub.prepare}. */
-  prepare(events: readonly WatchEvent[]): void {
+  prepare(events: Sequence<WatchEvent>): void {
     this.#index.newGroups ??= [];
     this.#looks = 0;
-    for (const run of runsOf(events, (key, into) => this.#lookUp(key, into, "group"))) {
+    for (const run of runsOf(itemsOf(events), (key, into) => this.#lookUp(key, into, "group"))) {
       for (const group of run.groups) {
         if (group.end !== undefined) {
           this.#preparedLooks += group.bundles.length;
           if (this.#preparedLooks > this.#looksMax) this.#takeOut(group);
         }
         for (const bundle of group.bundles)
-          if (!bundle.stream.full && bundle.wants(run)) run.blocks(bundle, this.#source);
+          if (!this.#isOverfull && !bundle.stream.full && bundle.wants(run)) run.blocks(bundle, this.#source);
       }
       this.#prepared.push(run);
+      this.#count(run.seal());
     }
   }
 
+  #count(blockBytes: number): void {
+    this.#preparedBytes += blockBytes;
+    if (blockBytes === 0 || this.#preparedBytes <= this.#revisionBytesMax()) return;
+    this.#isOverfull = true;
+    for (const run of this.#prepared) run.dropBlocks();
+  }
+
   /** The changes of one write transaction; `revision` is theirs. Returns how many events it queued. */
-  notify(events: readonly WatchEvent[], revision: number): number {
+  notify(events: Sequence<WatchEvent>, revision: number): number {
     this.#queuedEvents = 0;
     if (this.#prepared.length > 0) this.#notifyPrepared(events, revision);
     else if (this.#index.size > 0) {
@@ -102,12 +121,12 @@ export class SyncedWatchers {
   }
 
   /** For all changes before any is queued: who is taken out must have nothing of the revision. */
-  #findGroups(events: readonly WatchEvent[]): void {
+  #findGroups(events: Sequence<WatchEvent>): void {
     const groups = this.#groups;
     groups.length = 0;
     this.#looks = 0;
     for (let e = 0; e < events.length; e++) {
-      this.#lookUp(events[e]!.key, groups, "bundle");
+      this.#lookUp(events.at(e)!.key, groups, "bundle");
       this.#groupsFrom[e + 1] = groups.length;
     }
   }
@@ -140,10 +159,12 @@ export class SyncedWatchers {
     }
   }
 
-  #notifyPrepared(events: readonly WatchEvent[], revision: number): void {
+  #notifyPrepared(events: Sequence<WatchEvent>, revision: number): void {
     const runs = this.#prepared;
     this.#prepared = [];
     this.#preparedLooks = 0;
+    this.#preparedBytes = 0;
+    this.#isOverfull = false;
     const { others, othersBefore } = outsideOf(runs, events);
     this.#findGroups(others);
     this.#putUnpreparedAside(runs, revision);
@@ -179,13 +200,13 @@ export class SyncedWatchers {
   }
 
   /** Some of the changes whose groups were found last. */
-  #notifyEach(events: readonly WatchEvent[], from: number, to: number, revision: number): void {
+  #notifyEach(events: Sequence<WatchEvent>, from: number, to: number, revision: number): void {
     const groups = this.#groups;
     for (let e = from; e < to; e++) {
       const first = this.#groupsFrom[e]!;
       const end = this.#groupsFrom[e + 1]!;
       if (first === end) continue;
-      const bytes = new EventBytes(events[e]!);
+      const bytes = new EventBytes(events.at(e)!);
       for (let g = first; g < end; g++) this.#notifyGroup(groups[g]!, bytes, revision);
     }
   }

@@ -28,6 +28,11 @@ function classOf(watcher: Watcher, revision: number): number {
   return watcher.interrupted ? -bound : bound;
 }
 
+function sharesEvents(a: Watcher, b: Watcher): boolean {
+  const isSameRange = a.key === b.key && a.end === b.end;
+  return a.batch === b.batch && isSameRange && a.prevKv === b.prevKv && a.open!.eventsBytes === b.open!.eventsBytes;
+}
+
 export interface UnsyncedWatchersOwner {
   /** There is something to catch up with, where there was nothing before: `catchUp` is to be called. Names one of the streams. */
   catchUpReady(stream: WatchStream): void;
@@ -35,6 +40,10 @@ export interface UnsyncedWatchersOwner {
   caughtUp(watcher: Watcher): void;
   /** Changes that the watcher still needs were compacted. */
   historyGone(watcher: Watcher, compactRevision: number): void;
+  /** See `WatchHubOptions.revisionBytesMax`. */
+  revisionBytesMax(): number;
+  /** The events that it has gathered of one revision exceed that. It is to be removed. */
+  oversized(watcher: Watcher, bytesMax: number): void;
 }
 
 export class UnsyncedWatchers {
@@ -141,10 +150,31 @@ export class UnsyncedWatchers {
       this.#batches.delete(distanceClass);
       if (batch.members.size > 0) this.#batches.set(distanceClass, batch);
       else if (this.#awaited.delete(distanceClass)) this.#slicesLeft = 0;
+      if (batch.gatheredBytes > 0) this.#limitGathered();
     }
     this.#signaled = this.hasWork;
     this.#owedLooks = this.hasWork ? Math.max(0, this.#owedLooks - changesMax) : 0;
     return queued;
+  }
+
+  /**
+   * A revision is sent whole, so it is held whole. When the batches hold too much, the watcher that has most goes on,
+   * with those that share its bytes, and the others begin again. So one of them always reaches the end, or the limit.
+   */
+  #limitGathered(): void {
+    const batches = [...this.#batches.values()];
+    const bytesMax = this.#owner.revisionBytesMax();
+    if (batches.reduce((sum, batch) => sum + batch.gatheredBytes, 0) <= bytesMax) return;
+    const gathering = (): Watcher[] => batches.flatMap((batch) => batch.gathering);
+    const bytesOf = (watcher: Watcher): number => watcher.open!.eventsBytes;
+    for (const watcher of gathering()) if (bytesOf(watcher) > bytesMax) this.#owner.oversized(watcher, bytesMax);
+    const [largest, ...others] = gathering().sort((a, b) => bytesOf(b) - bytesOf(a));
+    for (const watcher of others) {
+      if (sharesEvents(watcher, largest!)) continue;
+      watcher.batch!.remove(watcher);
+      this.#wait(watcher);
+    }
+    for (const batch of batches) batch.gatheredBytes = batch === largest?.batch ? bytesOf(largest) : 0;
   }
 
   #runSlice(batch: CatchUpBatch, revision: number, changesMax: number): number {

@@ -13,7 +13,9 @@
  *
  * Single-threaded use: `notify` is called once per write transaction, in revision order, before control returns to the event loop.
  */
+
 import { assert, unreachable } from "../../base/assert.ts";
+import type { Sequence } from "../../base/collections/sequence.ts";
 import { TransientSet } from "../../base/collections/transient-set.ts";
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
@@ -43,6 +45,11 @@ const DETACHED_PER_SLICE = 1000;
 const EMPTY_RANGE = "mvcc: watcher range is empty";
 const DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 
+/** DIVERGES: etcd builds the response, also where that gets it killed (ADR 0064). */
+function oversizedReason(revision: number, bytesMax: number): string {
+  return `etcdserver: the events of revision ${revision} exceed the member's free memory (${bytesMax} bytes); read the keys again, and watch from there`;
+}
+
 export interface WatchHubOptions {
   /** Bound in bytes of what is queued for one stream; default {@link QUEUED_BYTES_MAX}. */
   readonly queuedBytesMax?: number;
@@ -54,6 +61,13 @@ export interface WatchHubOptions {
   readonly joinFrom?: number;
   /** Pairs of a change and a stream's watchers of a range around it that one turn looks at, about; default {@link LOOKS_MAX}. */
   readonly looksMax?: number;
+  /**
+   * The memory for the encoded events of revisions that are not complete yet; no bound by default. Watchers whose events
+   * exceed it together get them one after another. A watcher whose own events exceed it is cancelled.
+   */
+  readonly revisionBytesMax?: () => number;
+  /** Told of each watcher that is cancelled for that reason. */
+  readonly onOversized?: (reason: string) => void;
   /** A random integer: clients choose what they watch, and how many ranges (see `interval-tree.ts`). */
   readonly secret?: number;
 }
@@ -82,14 +96,22 @@ export class WatchHub {
       total: { bytes: 0, events: 0 },
     };
     this.#streams = new TransientSet();
+    const revisionBytesMax = options?.revisionBytesMax ?? (() => Number.POSITIVE_INFINITY);
     this.#synced = new SyncedWatchers(source, (watcher) => this.#unsynced.add(watcher), {
       secret: options?.secret,
       looksMax: options?.looksMax ?? LOOKS_MAX,
+      revisionBytesMax,
     });
     this.#unsynced = new UnsyncedWatchers(source, {
       catchUpReady: (stream) => stream.signals.catchUpReady(),
       caughtUp: (watcher) => this.#caughtUp(watcher),
       historyGone: (watcher, compactRevision) => this.#endCompacted(watcher, compactRevision),
+      revisionBytesMax,
+      oversized: ({ stream, id, openLastRevision }, bytesMax) => {
+        const reason = oversizedReason(openLastRevision, bytesMax);
+        this.cancel(stream, id, reason);
+        options?.onOversized?.(reason);
+      },
     });
     this.#revision = source.revision;
     this.#leaving = [];
@@ -237,12 +259,12 @@ export class WatchHub {
    * Encodes changes that will be among those of the next {@link notify}, for their present watchers. They are consecutive, and so many that encoding
    * them in `notify` would block the event loop.
    */
-  prepare(events: readonly WatchEvent[]): void {
+  prepare(events: Sequence<WatchEvent>): void {
     this.#synced.prepare(events);
   }
 
   /** The changes of one write transaction, in order of sub revision; `revision` is theirs. */
-  notify(events: readonly WatchEvent[], revision: number): void {
+  notify(events: Sequence<WatchEvent>, revision: number): void {
     assert(revision > this.#revision, "watch hub notified out of order");
     this.#revision = revision;
     this.#pendingEvents += this.#synced.notify(events, revision);

@@ -2,6 +2,7 @@
  * What follows from applied entries outside of the replicated state: watchers hear of changes, raft of its configuration, reads are released,
  * compactions begin, and metrics and the log tell of requests.
  */
+import type { Sequence } from "../../base/collections/sequence.ts";
 import { type Version, versionsEqual } from "../../base/text/semver.ts";
 import type { ApplyResult } from "../../core/apply/applier.ts";
 import { type RaftRequestReader, RequestField } from "../../core/apply/raft-request.ts";
@@ -50,11 +51,11 @@ export class MemberEffects implements ApplyEffects {
     this.#clusterVersion = member.state.cluster.version;
   }
 
-  prepare(events: readonly WatchEvent[]): void {
+  prepare(events: Sequence<WatchEvent>): void {
     this.#member.hub.prepare(events);
   }
 
-  notify(events: readonly WatchEvent[], revision: number): void {
+  notify(events: Sequence<WatchEvent>, revision: number): void {
     // An earlier entry of this slice may have taken a watcher's permission.
     this.#tellAuthChange();
     this.#member.hub.notify(events, revision);

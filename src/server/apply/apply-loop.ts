@@ -10,6 +10,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
+import type { Sequence } from "../../base/collections/sequence.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { ApplyResult, EntryContext } from "../../core/apply/applier.ts";
 import { loadConsistentIndex, saveConsistentIndex } from "../../core/apply/consistent-index.ts";
@@ -37,8 +38,8 @@ const CATCH_UP_MS = 10;
 /** What applying touches outside of the replicated state. */
 export interface ApplyEffects extends ConfChangeEffects {
   /** These changes will be among the next ones to {@link notify} of, in this order. */
-  prepare(events: readonly WatchEvent[]): void;
-  notify(events: readonly WatchEvent[], revision: number): void;
+  prepare(events: Sequence<WatchEvent>): void;
+  notify(events: Sequence<WatchEvent>, revision: number): void;
   compactionAccepted(job: CompactionJob): void;
   /** The first entry of a leader: everything of earlier terms is applied. */
   firstCommitInTerm(term: number): void;

@@ -12,6 +12,7 @@ import { damageFamilies } from "../damage/disk-metrics.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { RunningMember } from "../running-member.ts";
 import { maintenanceFamilies } from "./maintenance-metrics.ts";
+import { memoryFamilies } from "./memory-families.ts";
 import { grpcFamilies, peerFamilies, tlsFamilies } from "./network-families.ts";
 import { processFamilies } from "./process-metrics.ts";
 import { resourceFamilies } from "./resource-families.ts";
@@ -35,6 +36,7 @@ export function memberMetricFamilies(running: RunningMember, sources: MetricSour
   diskFamilies(families, running);
   featureFamilies(families, running.member.config);
   watchFamilies(families, running);
+  memoryFamilies(families, running.member);
   maintenanceFamilies(families, running.member.metrics.maintenance);
   damageFamilies(families, running.member);
   resourceFamilies(families, running.member);

@@ -24,10 +24,18 @@ import { LongJobs } from "../../io/long-jobs.ts";
 import { TurnBudget } from "../../io/turn-budget.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
-import { CompactionRequest, PutRequest, type RangeRequest, TxnRequest } from "../../proto/generated/rpc.ts";
+import {
+  CompactionRequest,
+  DeleteRangeRequest,
+  PutRequest,
+  type RangeRequest,
+  RequestOp,
+  TxnRequest,
+} from "../../proto/generated/rpc.ts";
 import { fits, noSpaceRefusal } from "../apply/no-space-alarm.ts";
 import type { Member } from "../member.ts";
 import type { AskingCall } from "../raft/pending-requests.ts";
+import { ResponseCheck } from "./response-check.ts";
 import { mayDropRanges, needsPrecheck, precheck } from "./txn-precheck.ts";
 import { WriteAdmission } from "./write-admission.ts";
 
@@ -52,6 +60,7 @@ export class MemberKvServer implements KvServer {
   readonly #longReads: LongJobs;
   /** For RangeStream and the member's own reads, if they are of a few keys. */
   readonly #shortReads: LongJobs;
+  readonly #responses: ResponseCheck;
 
   constructor(member: Member) {
     this.#member = member;
@@ -60,6 +69,7 @@ export class MemberKvServer implements KvServer {
     this.#overtaking = new TurnBudget(member.clock);
     this.#longReads = new LongJobs(member.clock);
     this.#shortReads = new LongJobs(member.clock);
+    this.#responses = new ResponseCheck(member, this.#longReads);
     this.txnOpsMax = member.config.maxTxnOps;
   }
 
@@ -71,7 +81,32 @@ export class MemberKvServer implements KvServer {
     return this.#member.header;
   }
 
-  propose(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined, waiting: WaitingCall): void {
+  propose(
+    field: RequestField,
+    request: Uint8Array,
+    identity: AuthInfo | undefined,
+    waiting: WaitingCall,
+    mayBeLong: boolean = false,
+  ): void {
+    if (!mayBeLong) {
+      this.#propose(field, request, identity, waiting);
+      return;
+    }
+    // The check may outlast the receive buffer.
+    const bytes = new Uint8Array(request);
+    const txn =
+      field === RequestField.Txn
+        ? TxnRequest.decode(bytes)
+        : TxnRequest.create({ success: [RequestOp.create({ requestDeleteRange: DeleteRangeRequest.decode(bytes) })] });
+    const checked = this.#responses.check(txn, identity, waiting.call);
+    if (checked === undefined) this.#propose(field, bytes, identity, waiting);
+    else
+      checked
+        .then(() => this.#propose(field, bytes, identity, waiting))
+        .catch((thrown: unknown) => waiting.settle(undefined, wireError(thrown)));
+  }
+
+  #propose(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined, waiting: WaitingCall): void {
     const { proposer, state } = this.#member;
     const canonical = canonicalRequest(field, request);
     this.admission.admit(field, canonical, identity);

@@ -2,6 +2,7 @@
  * The one loop of a server (ADR 0061): survey, decide, act, and survey again, until the member runs. When damage ends
  * the member, the loop goes on in the same process. The server and the simulator differ only in their {@link Host}.
  */
+
 import { type Settlement, settlement } from "../../base/settlement.ts";
 import { LostEntriesError } from "../../core/raft/lost-entries-error.ts";
 import { type Repair, recentRepairs } from "../../core/repair/repair-plan.ts";
@@ -17,6 +18,7 @@ import { stagedPath } from "../repair/database-files.ts";
 import type { RepairEnvironment } from "../repair/repair-environment.ts";
 import { RepairJob, RepairStop } from "../repair/repair-job.ts";
 import type { RunningMember } from "../running-member.ts";
+import { SnapshotRestart } from "../snapshot/snapshot-restart.ts";
 import type { Repaired } from "./change.ts";
 import type { Memory, StartPorts } from "./inquiry.ts";
 import type { LaunchPlan } from "./launch-plan.ts";
@@ -140,6 +142,7 @@ export class MemberLoop implements EtcdServer {
       this.#report();
     });
     member.damage.repairs = repairs;
+    member.mayRestart = mayRestart && !config.forceNewCluster;
     member.upkeep.add(repairsItself ? job : undefined);
     // A start may wait for a quorum without a time limit.
     const abort = (): void => member.end(closing.signal.reason as Error);
@@ -164,13 +167,15 @@ export class MemberLoop implements EtcdServer {
     if (failure instanceof LostEntriesError) await walMark.markLost();
     // Its owner closes a member that has served.
     const isOver = !repairsItself || config.forceNewCluster || fatalDamage(failure, config) === undefined;
-    if (hasServed && (isOver || closing.signal.aborted)) throw failure;
+    if (hasServed && ((isOver && !(failure instanceof SnapshotRestart)) || closing.signal.aborted)) throw failure;
     if (hasServed) this.#starting = settlement();
     const ran = identityOf(member);
     await closeAfterFailure(life);
     this.#host.ports.release();
     await job.idle;
-    return this.#afterFailure(failure, { ran });
+    if (!(failure instanceof SnapshotRestart)) return this.#afterFailure(failure, { ran });
+    member.state.release();
+    return {};
   }
 
   /** Throws `failure` unless the next survey may lead on from it. */

@@ -5,6 +5,7 @@ import * as path from "node:path";
 import { after, test } from "node:test";
 import { lazyEntries } from "../../../test/support/lazy-entries.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
+import { itemsOf } from "../../base/collections/sequence.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
@@ -229,7 +230,7 @@ test("no turn of a commit works on more than a thousand of the keys that were ap
   for (const first of [0, 20_000]) {
     const keys = Array.from({ length: 20_000 }, (_, i) => utf8(`k${String(first + i).padStart(8, "0")}`));
     const { entries, bytes } = lazyEntries(keys.map((key, i) => [key, keys[i + 1] ?? new Uint8Array(100_000)]));
-    const counted = entries.map((entry) => ({
+    const counted = itemsOf(entries).map((entry) => ({
       ...entry,
       get valueBytes(): number {
         most = Math.max(most, ++worked);

@@ -21,9 +21,9 @@ export class BufferLayer {
   visitBefore(end: Uint8Array | undefined): boolean {
     const { keys, values } = this.#buffer;
     for (; this.#at < keys.length; this.#at++) {
-      const key = bytesOfKey(keys[this.#at]!);
+      const key = bytesOfKey(keys.at(this.#at)!);
       if (end !== undefined && compareBytes(key, end) >= 0) break;
-      const value = bytesOfValue(values[this.#at]!);
+      const value = bytesOfValue(values.at(this.#at)!);
       if (value !== null && this.#visit(key, value) === false) return false;
     }
     return true;
@@ -32,7 +32,7 @@ export class BufferLayer {
   /** An entry from below, after all of the buffer that come before it. */
   visitBelow(key: Uint8Array, value: Uint8Array): boolean {
     if (!this.visitBefore(key)) return false;
-    const next = this.#buffer.keys[this.#at];
+    const next = this.#buffer.keys.at(this.#at);
     const isHidden = next !== undefined && compareKey(next, key) === 0;
     return isHidden || this.#visit(key, value) !== false;
   }

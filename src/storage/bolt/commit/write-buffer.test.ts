@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { lazyEntries } from "../../../../test/support/lazy-entries.ts";
 import { Prng } from "../../../../test/support/prng.ts";
 import { latin1, latin1Bytes } from "../../../base/bytes.ts";
-import { bytesOfKey } from "../tree/tree-ops.ts";
+import { itemsOf } from "../../../base/collections/sequence.ts";
+import { bytesOfKey, type OpKey } from "../tree/tree-ops.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 
 function random(buffer: WriteBuffer, model: Map<string, Uint8Array | null>, prng: Prng, steps: number): void {
@@ -28,7 +29,7 @@ function append(buffer: WriteBuffer, model: Map<string, Uint8Array | null>, firs
 
 function same(buffer: WriteBuffer, model: Map<string, Uint8Array | null>): void {
   const bucket = buffer.bucket("key")!;
-  assert.deepEqual(bucket.keys.map(bytesOfKey).map(latin1), [...model.keys()].sort());
+  assert.deepEqual(itemsOf(bucket.keys).map(bytesOfKey).map(latin1), [...model.keys()].sort());
   for (const [key, value] of model) assert.deepEqual(bucket.get(latin1Bytes(key)), value);
   assert.equal(bucket.get(latin1Bytes("zzz")), undefined);
   assert.equal(bucket.get(latin1Bytes("")), undefined);
@@ -75,12 +76,12 @@ test("WriteBuffer.clear() lets go of all keys and values, also for who still has
 
 test("WriteBuffer.append() of a few entries copies neither its lists nor values that are at hand", () => {
   const buffer = new WriteBuffer();
-  append(buffer, new Map(), 0);
+  random(buffer, new Map(), new Prng(1), 1000);
   const bucket = buffer.bucket("key")!;
   const { keys } = bucket;
   const [key, value] = [latin1Bytes("last"), latin1Bytes("value")];
   const { entries, bytes } = lazyEntries([[key, value]]);
-  buffer.append("key", { entries: [{ ...entries[0]!, value }], bytes });
+  buffer.append("key", { entries: [{ ...entries.at(0)!, value }], bytes });
   assert.ok(bucket.keys === keys);
   assert.equal(bucket.get(key), value);
 });
@@ -88,8 +89,11 @@ test("WriteBuffer.append() of a few entries copies neither its lists nor values 
 test("a compaction's batch of deletions moves the newer writes behind it only once", (t) => {
   const buffer = new WriteBuffer();
   const model = new Map<string, Uint8Array | null>();
-  append(buffer, model, 5000);
-  const { keys } = buffer.bucket("key")!;
+  for (let i = 5000; i < 6000; i++) {
+    buffer.set("key", latin1Bytes(`00${i}`), null);
+    model.set(`00${i}`, null);
+  }
+  const keys = buffer.bucket("key")!.keys as OpKey[];
   const splice = t.mock.fn(keys.splice);
   keys.splice = splice;
   for (let i = 0; i < 1000; i++) {
@@ -99,4 +103,34 @@ test("a compaction's batch of deletions moves the newer writes behind it only on
   }
   same(buffer, model);
   assert.equal(splice.mock.callCount(), 1);
+});
+
+test("a long list of entries is hardly read by later writes, copies and merges", () => {
+  const [older, newer] = [new WriteBuffer(), new WriteBuffer()];
+  const model = new Map<string, Uint8Array | null>();
+  const set = (buffer: WriteBuffer, key: string): void => {
+    buffer.set("key", latin1Bytes(key), null);
+    model.set(key, null);
+  };
+  let reads = 0;
+  const appendCounted = (buffer: WriteBuffer, prefix: string): void => {
+    const keys = Array.from({ length: 1000 }, (_, i) => `${prefix}${1000 + i}`);
+    for (const key of keys) model.set(key, latin1Bytes(key));
+    const { entries, bytes } = lazyEntries(keys.map((key) => [latin1Bytes(key), latin1Bytes(key)]));
+    const at = (i: number): ReturnType<typeof entries.at> => {
+      reads++;
+      return entries.at(i);
+    };
+    buffer.append("key", { entries: { length: entries.length, at }, bytes });
+  };
+  set(older, "b");
+  appendCounted(older, "c");
+  appendCounted(older, "d");
+  for (const key of ["e", "a", "cz"]) set(older, key);
+  appendCounted(newer, "f");
+  for (const key of ["g", "aa", "dz"]) set(newer, key);
+  const copy = newer.copy();
+  copy.mergeUnder(older.copy());
+  assert.ok(reads < 200, `${reads} entries were read`);
+  same(copy, model);
 });

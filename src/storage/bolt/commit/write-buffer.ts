@@ -4,7 +4,9 @@
  * Sorted arrays: the `key` bucket is appended to (one comparison), compaction deletes in ascending order (gathered, and inserted together), the rest
  * is small. A buffer holds at most what gathers during one commit.
  */
+
 import { assert } from "../../../base/assert.ts";
+import { itemsOf, type Sequence } from "../../../base/collections/sequence.ts";
 import type { SortedEntries } from "../../../core/mvcc/backend.ts";
 import {
   bytesOfKey,
@@ -16,9 +18,10 @@ import {
   type OpValue,
   type TreeOps,
 } from "../tree/tree-ops.ts";
+import { type EntryRun, entryRun, flattened, runAround } from "./entry-runs.ts";
 
-/** More are appended with concat(), which is quicker for each but copies all that is here. */
-const PUSHED_ENTRIES_MAX = 500;
+/** More stay in their own list (`entry-runs.ts`). */
+const PUSHED_ENTRIES_MAX = 64;
 /** They become the arguments of one call. */
 const GATHERED_MAX = 4096;
 
@@ -31,28 +34,47 @@ export class BucketBuffer implements TreeOps {
   readonly #gatheredKeys: Uint8Array[];
   readonly #gatheredValues: OpValue[];
 
-  constructor(keys: OpKey[] = [], values: OpValue[] = []) {
+  /** In key order. */
+  #runs: EntryRun[];
+  /** With the runs; undefined after a change. */
+  #flattened: TreeOps | undefined;
+
+  constructor(keys: OpKey[] = [], values: OpValue[] = [], runs: EntryRun[] = []) {
     this.#keys = keys;
     this.#values = values;
     this.#hint = 0;
     this.#gatheredKeys = [];
     this.#gatheredValues = [];
+    this.#runs = runs;
+    this.#flattened = undefined;
   }
 
-  get keys(): OpKey[] {
-    if (this.#gatheredKeys.length > 0) this.#insertGathered();
-    return this.#keys;
+  /** Valid until the next change. */
+  get keys(): Sequence<OpKey> {
+    this.#insertGathered();
+    return this.#runs.length === 0 ? this.#keys : this.#all().keys;
   }
 
-  get values(): OpValue[] {
-    if (this.#gatheredKeys.length > 0) this.#insertGathered();
-    return this.#values;
+  get values(): Sequence<OpValue> {
+    this.#insertGathered();
+    return this.#runs.length === 0 ? this.#values : this.#all().values;
+  }
+
+  #all(): TreeOps {
+    return (this.#flattened ??= flattened({ keys: this.#keys, values: this.#values }, this.#runs));
   }
 
   /** Returns the bytes by which the buffer grew. */
   set(key: Uint8Array, value: Uint8Array | null): number {
+    if (this.#runs.length > 0) {
+      this.#flattened = undefined;
+      const run = runAround(this.#runs, key);
+      if (run !== undefined) this.#dissolve(run);
+    }
     if (this.#followsGathered(key)) return this.#gather(key, value);
-    const { keys, values } = this;
+    this.#insertGathered();
+    const keys = this.#keys;
+    const values = this.#values;
     const size = lengthOfValue(value);
     const last = keys.length - 1;
     if (last < 0 || compareKey(keys[last]!, key) < 0) {
@@ -81,6 +103,7 @@ export class BucketBuffer implements TreeOps {
   }
 
   #insertGathered(): void {
+    if (this.#gatheredKeys.length === 0) return;
     this.#keys.splice(this.#hint, 0, ...this.#gatheredKeys);
     this.#values.splice(this.#hint, 0, ...this.#gatheredValues);
     this.#hint += this.#gatheredKeys.length;
@@ -88,28 +111,36 @@ export class BucketBuffer implements TreeOps {
     this.#gatheredValues.length = 0;
   }
 
-  /** Copies references only. For a million that is the longest turn of their deletion, some 50 ms (bench/stalls.ts). */
   append({ entries }: SortedEntries): void {
-    const last = this.keys.at(-1);
-    const isBehind = entries.length > 0 && (last === undefined || compareKey(last, bytesOfKey(entries[0]!)) < 0);
-    assert(isBehind, "appended keys are behind all others");
-    if (entries.length <= PUSHED_ENTRIES_MAX) {
-      this.keys.push(...entries);
-      this.values.push(...entries);
+    assert(entries.length > 0, "something is appended");
+    this.#insertGathered();
+    const run = entryRun(entries);
+    for (const last of [this.#keys.at(-1), this.#runs.at(-1)?.lastKey])
+      assert(last === undefined || compareKey(last, run.firstKey) < 0, "appended keys are behind all others");
+    this.#flattened = undefined;
+    if (entries.length > PUSHED_ENTRIES_MAX) {
+      this.#runs.push(run);
       return;
     }
-    const length = this.keys.length + entries.length;
-    // V8 keeps the room that is cut off again. Without it the next put would copy both arrays once more.
-    const room = entries.slice(0, entries.length >> 4);
-    this.#keys = this.keys.concat(entries, room);
-    this.#values = this.values.concat(entries, room);
-    this.keys.length = length;
-    this.values.length = length;
+    const items = itemsOf(entries);
+    this.#keys.push(...items);
+    this.#values.push(...items);
+  }
+
+  /** Makes single changes of a run, so that a key can go in between. A member has no such writes: it compacts only what is committed. */
+  #dissolve(run: EntryRun): void {
+    this.#insertGathered();
+    const at = lowerBoundOf(this.#keys, run.firstKey, 0, this.#keys.length);
+    const items = itemsOf(run.entries);
+    this.#keys = this.#keys.slice(0, at).concat(items, this.#keys.slice(at));
+    this.#values = this.#values.slice(0, at).concat(items, this.#values.slice(at));
+    this.#runs = this.#runs.filter((other) => other !== run);
+    this.#flattened = undefined;
   }
 
   /** First index with a key >= `key`. */
   #find(key: Uint8Array): number {
-    const { keys } = this;
+    const keys = this.#keys;
     const hint = this.#hint;
     if (hint > 0 && hint < keys.length && compareKey(keys[hint - 1]!, key) < 0 && compareKey(keys[hint]!, key) >= 0)
       return hint;
@@ -118,22 +149,58 @@ export class BucketBuffer implements TreeOps {
 
   /** undefined: not here; null: deleted. */
   get(key: Uint8Array): Uint8Array | null | undefined {
-    const { keys } = this;
+    this.#insertGathered();
+    const entries = this.#runs.length === 0 ? undefined : runAround(this.#runs, key)?.entries;
+    const keys: Sequence<OpKey> = entries ?? this.#keys;
     const last = keys.length - 1;
     if (last < 0) return undefined;
-    if (compareKey(keys[0]!, key) > 0 || compareKey(keys[last]!, key) < 0) return undefined;
+    if (compareKey(keys.at(0)!, key) > 0 || compareKey(keys.at(last)!, key) < 0) return undefined;
     const at = lowerBoundOf(keys, key, 0, last);
-    return compareKey(keys[at]!, key) === 0 ? bytesOfValue(this.values[at]!) : undefined;
+    return compareKey(keys.at(at)!, key) === 0 ? bytesOfValue((entries ?? this.#values).at(at)!) : undefined;
   }
 
   /** Whether a key with from <= key < to is here. */
   hasKeyIn(from: Uint8Array, to: Uint8Array | undefined): boolean {
-    const first = this.keys[this.lowerBound(from)];
+    const first = this.keys.at(this.lowerBound(from));
     return first !== undefined && (to === undefined || compareKey(first, to) < 0);
   }
 
   lowerBound(key: Uint8Array): number {
     return lowerBoundOf(this.keys, key, 0, this.keys.length);
+  }
+
+  clear(): void {
+    this.#insertGathered();
+    this.#keys.length = 0;
+    this.#values.length = 0;
+    this.#runs = [];
+    this.#flattened = undefined;
+  }
+
+  copy(): BucketBuffer {
+    this.#insertGathered();
+    return new BucketBuffer(this.#keys.slice(), this.#values.slice(), this.#runs.slice());
+  }
+
+  /** Both in one. Of two changes of a key, that of `above` counts. */
+  under(above: BucketBuffer): BucketBuffer {
+    this.#dissolveAround(above);
+    above.#dissolveAround(this);
+    const { keys, values } = merged(
+      { keys: this.#keys, values: this.#values },
+      { keys: above.#keys, values: above.#values },
+    );
+    const runs = [...this.#runs, ...above.#runs].sort((a, b) => compareKey(a.firstKey, b.firstKey));
+    return new BucketBuffer(keys, values, runs);
+  }
+
+  /** Dissolves the runs among whose keys the other has one. */
+  #dissolveAround(other: BucketBuffer): void {
+    this.#insertGathered();
+    for (const run of this.#runs) {
+      const next = other.keys.at(other.lowerBound(run.firstKey));
+      if (next !== undefined && compareKey(next, run.lastKey) <= 0) this.#dissolve(run);
+    }
   }
 }
 
@@ -183,10 +250,7 @@ export class WriteBuffer {
    * lead to: 15 ms instead of 2 during a compaction of a million keys.
    */
   clear(): void {
-    for (const { keys, values } of this.buckets.values()) {
-      keys.length = 0;
-      values.length = 0;
-    }
+    for (const bucket of this.buckets.values()) bucket.clear();
     this.writes = 0;
     this.bytes = 0;
   }
@@ -194,8 +258,7 @@ export class WriteBuffer {
   /** With the same bytes; later writes change only one of the two. */
   copy(): WriteBuffer {
     const copy = new WriteBuffer();
-    for (const [name, bucket] of this.buckets)
-      copy.buckets.set(name, new BucketBuffer(bucket.keys.slice(), bucket.values.slice()));
+    for (const [name, bucket] of this.buckets) copy.buckets.set(name, bucket.copy());
     copy.writes = this.writes;
     copy.bytes = this.bytes;
     return copy;
@@ -209,15 +272,20 @@ export class WriteBuffer {
         this.buckets.set(name, below);
         continue;
       }
-      this.buckets.set(name, merged(below, above));
+      this.buckets.set(name, below.under(above));
     }
     this.writes += older.writes;
     this.bytes += older.bytes;
   }
 }
 
+interface SingleChanges {
+  readonly keys: OpKey[];
+  readonly values: OpValue[];
+}
+
 /** Keys are compared only up to the last one of `below`: what lies above it is mostly behind it. */
-function merged(below: BucketBuffer, above: BucketBuffer): BucketBuffer {
+function merged(below: SingleChanges, above: SingleChanges): SingleChanges {
   const keys: OpKey[] = [];
   const values: OpValue[] = [];
   let a = 0;
@@ -232,10 +300,10 @@ function merged(below: BucketBuffer, above: BucketBuffer): BucketBuffer {
     keys.push(above.keys[a]!);
     values.push(above.values[a]!);
   }
-  const out = new BucketBuffer(
-    keys.concat(below.keys.slice(b), above.keys.slice(a)),
-    values.concat(below.values.slice(b), above.values.slice(a)),
-  );
+  const out = {
+    keys: keys.concat(below.keys.slice(b), above.keys.slice(a)),
+    values: values.concat(below.values.slice(b), above.values.slice(a)),
+  };
   assert(out.keys.length >= above.keys.length, "merging loses no key");
   return out;
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { latin1, utf8 } from "../../../base/bytes.ts";
+import { itemsOf } from "../../../base/collections/sequence.ts";
 import { wordsOf } from "../../../codec/bolt/layout.ts";
 import { NodePage } from "../../../codec/bolt/node-page.ts";
 import { bytesOfKey, bytesOfValue, type TreeOps } from "../tree/tree-ops.ts";
@@ -23,7 +24,7 @@ function leafOf(entries: readonly Entry[]): NodePage {
 }
 
 function entriesOf({ keys, values }: TreeOps): Entry[] {
-  return keys.map((key, i) => [latin1(bytesOfKey(key)), latin1(bytesOfValue(values[i]!)!)]);
+  return itemsOf(keys).map((key, i) => [latin1(bytesOfKey(key)), latin1(bytesOfValue(values.at(i)!)!)]);
 }
 
 const ENTRIES = Array.from({ length: 60 }, (_, i): Entry => [`key${100 + i}`, String(i).repeat(i)]);
@@ -43,9 +44,9 @@ test("entries outlast their leaves and the growth of the batch, wherever a leaf 
 test("a shorter batch has the objects of the one before, and none of its entries", () => {
   const batch = new CopyBatch();
   batch.add(leafOf(ENTRIES.slice(0, 10)), 0, 10);
-  const [first] = batch.take().keys;
+  const first = batch.take().keys.at(0);
   batch.add(leafOf(ENTRIES.slice(10, 12)), 0, 2);
   const next = batch.take();
-  assert.equal(next.keys[0], first);
+  assert.equal(next.keys.at(0), first);
   assert.deepEqual(entriesOf(next), ENTRIES.slice(10, 12));
 });

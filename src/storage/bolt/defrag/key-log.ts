@@ -1,7 +1,8 @@
 /** Keys that commits changed while a defragmentation copied, packed: 20 bytes for a key of 17. */
 
+import type { Sequence } from "../../../base/collections/sequence.ts";
 import type { WriteBuffer } from "../commit/write-buffer.ts";
-import { lengthOfKey, type OpKey, writeKey } from "../tree/tree-ops.ts";
+import { bytesOfKey, lengthOfKey, type OpKey, writeKey } from "../tree/tree-ops.ts";
 
 interface PackedKeys {
   bytes: Uint8Array;
@@ -10,31 +11,42 @@ interface PackedKeys {
 
 /** Length prefix of a key. */
 const PREFIX_BYTES = 3;
+const PACKED_KEYS_MAX = 200_000;
 
 export class KeyLog {
   readonly #buckets: Map<string, PackedKeys>;
+  /** Of commits with very many keys. Those are mostly made on demand, and would take more space packed. */
+  readonly #long: { readonly bucket: string; readonly keys: Sequence<OpKey> }[];
   /** Keys in it, repeated ones too. */
   count: number;
 
   constructor() {
     this.#buckets = new Map();
+    this.#long = [];
     this.count = 0;
   }
 
   add(buffer: WriteBuffer): void {
     for (const [name, bucket] of buffer.buckets) {
+      this.count += bucket.keys.length;
+      if (bucket.keys.length > PACKED_KEYS_MAX) {
+        this.#long.push({ bucket: name, keys: bucket.copy().keys });
+        continue;
+      }
       let packed = this.#buckets.get(name);
       if (packed === undefined) {
         packed = { bytes: new Uint8Array(4096), length: 0 };
         this.#buckets.set(name, packed);
       }
-      for (const key of bucket.keys) append(packed, key);
-      this.count += bucket.keys.length;
+      const { keys } = bucket;
+      for (let i = 0; i < keys.length; i++) append(packed, keys.at(i)!);
     }
   }
 
-  /** Names and keys in the order they came; the keys are views. */
+  /** Names and keys, mostly in the order they came; the keys are views. */
   *entries(): Generator<{ readonly bucket: string; readonly key: Uint8Array }, void, void> {
+    for (const { bucket, keys } of this.#long)
+      for (let i = 0; i < keys.length; i++) yield { bucket, key: bytesOfKey(keys.at(i)!) };
     for (const [bucket, { bytes, length }] of this.#buckets) {
       for (let at = 0; at < length; ) {
         const size = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);

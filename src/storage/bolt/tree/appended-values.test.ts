@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { countOf, options, put } from "../../../../test/support/disk-backend.ts";
+import { checked, countOf, NO_KEY, options, put } from "../../../../test/support/disk-backend.ts";
+import { lazyEntries, type Pair } from "../../../../test/support/lazy-entries.ts";
 import { MemoryDisk } from "../../../../test/support/memory-disk.ts";
 import { utf8, utf8Text } from "../../../base/bytes.ts";
 import { Bucket } from "../../../core/mvcc/backend.ts";
@@ -8,8 +9,10 @@ import { SILENT_LOGGER } from "../../../io/logger.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { BoltBackend } from "../backend.ts";
 import { checkBoltFile } from "../checker.ts";
+import { NodeContent } from "./node-content.ts";
 
 const VALUES = 50;
+const VALUE = new Uint8Array(50);
 
 /** Bytes written to the file per byte of value, and pages read, when each value has a commit of its own. */
 async function commitEach(valueBytes: number): Promise<{ writtenPerByte: number; pagesRead: number }> {
@@ -76,4 +79,34 @@ test("a new value for the last key of a full leaf replaces the old one, and is n
   }
   assert.equal(countOf(backend), 10);
   await backend.close();
+});
+
+test("a commit that appends thousands of pages keeps few of them in memory, also if it changes the last leaf", async () => {
+  for (const changesLastLeaf of [false, true]) {
+    const backend = await BoltBackend.open(options(new MemoryDisk(), { cacheBytes: 1 << 20 }));
+    put(backend, 0, 2000, "old");
+    await backend.commit();
+    let last = NO_KEY;
+    backend.scan(Bucket.Key, NO_KEY, undefined, (key) => void (last = key.slice()));
+    if (changesLastLeaf) backend.delete(Bucket.Key, last);
+    // Of different lengths, as the separators then are.
+    const pairs = Array.from({ length: 60_000 }, (_, i): Pair => [utf8(`z${100_000 + i}${"k".repeat(i % 13)}`), VALUE]);
+    backend.append(Bucket.Key, lazyEntries(pairs));
+    backend.endBatch();
+    const { addWritten, addOp } = NodeContent.prototype;
+    let [pinnedMax, entriesMax] = [0, 0];
+    NodeContent.prototype.addWritten = function (page) {
+      addWritten.call(this, page);
+      pinnedMax = Math.max(pinnedMax, this.pinned.length);
+    };
+    NodeContent.prototype.addOp = function (ops, at) {
+      addOp.call(this, ops, at);
+      entriesMax = Math.max(entriesMax, this.count);
+    };
+    await backend.commit().finally(() => Object.assign(NodeContent.prototype, { addWritten, addOp }));
+    assert.ok(pinnedMax <= 256 && entriesMax <= 10_000, `${pinnedMax} pages, ${entriesMax} entries`);
+    assert.equal(countOf(backend), 62_000 - Number(changesLastLeaf));
+    await checked(backend);
+    await backend.close();
+  }
 });

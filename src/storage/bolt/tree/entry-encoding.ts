@@ -25,8 +25,8 @@ export function encodeEntries(
     const source = content.source[i];
     const index = content.index[i]!;
     if (source === undefined) {
-      const key = ops.keys[index]!;
-      const value = ops.values[index]!;
+      const key = ops.keys.at(index)!;
+      const value = ops.values.at(index)!;
       const keyLength = lengthOfKey(key);
       const valueLength = lengthOfValue(value);
       words[element] = range.elementFlags;

@@ -26,6 +26,7 @@ export class NodeContent {
   shrunk: boolean;
   /** Pages that must stay in memory until this was written. */
   readonly pinned: CachedPage[];
+  #firstKeys: FirstKeys | undefined;
 
   constructor(level: number) {
     this.level = level;
@@ -36,6 +37,7 @@ export class NodeContent {
     this.size = PAGE_HEADER_BYTES;
     this.shrunk = false;
     this.pinned = [];
+    this.#firstKeys = undefined;
   }
 
   get count(): number {
@@ -66,7 +68,7 @@ export class NodeContent {
   }
 
   addOp(ops: TreeOps, at: number): void {
-    const size = lengthOfKey(ops.keys[at]!) + lengthOfValue(ops.values[at]!);
+    const size = lengthOfKey(ops.keys.at(at)!) + lengthOfValue(ops.values.at(at)!);
     this.source.push(undefined);
     this.index.push(at);
     this.dataSize.push(size);
@@ -83,12 +85,20 @@ export class NodeContent {
     this.size += ELEMENT_BYTES + size;
   }
 
-  /** Adds a page that was just written. A large one is not kept in memory for its key. */
+  /**
+   * Adds a page that was just written. A large one is not kept in memory for its key, nor is one of very many: the last
+   * branch of a tree gets all the leaves that a commit appends.
+   */
   addWritten(page: CachedPage): void {
-    if (page.length <= KEPT_BYTES_MAX) {
+    const isOneOfMany = this.pinned.length >= PINNED_PAGES_MAX;
+    if (page.length <= KEPT_BYTES_MAX && !isOneOfMany) {
       this.pin(page);
       this.addChild(page, 0, page.id);
-    } else this.addChild(firstKeyOnly(page), 0, page.id);
+      return;
+    }
+    if (this.#firstKeys?.hasSpaceFor(page) !== true)
+      this.#firstKeys = new FirstKeys(page, isOneOfMany ? PINNED_PAGES_MAX : 1);
+    this.addChild(this.#firstKeys, this.#firstKeys.add(page), page.id);
   }
 
   /** Takes the last child off and returns its page number. */
@@ -125,20 +135,36 @@ export class NodeContent {
 /** Larger pages leave memory as soon as they are written. */
 export const KEPT_BYTES_MAX = 65536;
 
-/** A leaf in memory of its own with the first key of a page, to take a separator from. */
-function firstKeyOnly(page: NodePage): NodePage {
-  const length = page.keyLength(0);
-  const start = page.keyStart(0);
-  const words = new Uint32Array((PAGE_HEADER_BYTES + ELEMENT_BYTES + length + 3) >>> 2);
-  const bytes = new Uint8Array(words.buffer);
-  bytes.set(page.bytes.subarray(start, start + length), PAGE_HEADER_BYTES + ELEMENT_BYTES);
-  const out = new NodePage(page.id, bytes, words, 0, bytes.length);
-  out.count = 1;
-  out.isLeaf = page.isLeaf;
-  const element = out.element(0) + (page.isLeaf ? 1 : 0);
-  words[element] = ELEMENT_BYTES;
-  words[element + 1] = length;
-  return out;
+/** A node keeps so many of its new children in memory. */
+const PINNED_PAGES_MAX = 256;
+
+/** Copies of the first keys of pages, laid out as a leaf, to take separators from. */
+class FirstKeys extends NodePage {
+  readonly #capacity: number;
+  #end: number;
+
+  /** Has space for so many keys like that of `page`. */
+  constructor(page: NodePage, capacity: number) {
+    const tableEnd = PAGE_HEADER_BYTES + capacity * ELEMENT_BYTES;
+    const words = new Uint32Array((tableEnd + capacity * page.keyLength(0) + 3) >>> 2);
+    super(page.id, new Uint8Array(words.buffer), words, 0, words.byteLength);
+    this.#capacity = capacity;
+    this.#end = tableEnd;
+  }
+
+  hasSpaceFor(page: NodePage): boolean {
+    return this.count < this.#capacity && this.#end + page.keyLength(0) <= this.length;
+  }
+
+  /** Returns the index of the copy. */
+  add(page: NodePage): number {
+    const element = this.element(this.count);
+    this.words[element + 1] = this.#end - (element << 2);
+    this.words[element + 2] = page.keyLength(0);
+    this.bytes.set(page.key(0), this.#end);
+    this.#end += page.keyLength(0);
+    return this.count++;
+  }
 }
 
 /**

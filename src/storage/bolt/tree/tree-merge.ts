@@ -78,14 +78,14 @@ export class TreeMerge {
       if (this.#isPauseDue(op - from)) yield undefined;
       let exists = false;
       if (at < page.count) {
-        const key = bytesOfKey(ops.keys[op]!);
+        const key = bytesOfKey(ops.keys.at(op)!);
         // Appending is the rule: one comparison tells.
         const next = page.compareKey(page.count - 1, key) < 0 ? page.count : Math.max(at, page.lowerBound(key));
         content.addLeafEntries(page, at, next);
         exists = next < page.count && page.compareKey(next, key) === 0;
         at = exists ? next + 1 : next;
       }
-      if (ops.values[op] !== null) {
+      if (ops.values.at(op) !== null) {
         content.addOp(ops, op);
         changed = true;
       } else if (exists) {
@@ -108,7 +108,7 @@ export class TreeMerge {
       const content = new NodeContent(0);
       for (let op = first; op < Math.min(to, first + APPENDED_OPS_MAX); op++) {
         if (this.#isPauseDue(op - first)) yield undefined;
-        if (this.#ops.values[op] !== null) content.addOp(this.#ops, op);
+        if (this.#ops.values.at(op) !== null) content.addOp(this.#ops, op);
       }
       if (content.count === 0) continue;
       changed = true;
@@ -152,7 +152,10 @@ export class TreeMerge {
         const isLastChild = isLast && i === page.count - 1;
         if (!child.isLeaf) content = yield* this.#mergeBranch(child, level - 1, op, end, isLastChild);
         else if (isLastChild && this.#isLeftBehind(child, op, end)) appendedFrom = op;
-        else content = yield* this.#mergeLeaf(child, child, op, end);
+        else {
+          if (isLastChild && end - op > APPENDED_OPS_MAX) appendedFrom = this.#opsUpToLast(child, op, end);
+          content = yield* this.#mergeLeaf(child, child, op, Math.min(end, appendedFrom));
+        }
         if (content !== UNCHANGED) this.#transaction.freePage(child);
         op = end;
       }
@@ -209,11 +212,11 @@ export class TreeMerge {
   #isLeftBehind(leaf: CachedPage, op: number, to: number): boolean {
     const isCostly = leaf.length > KEPT_BYTES_MAX || to - op > APPENDED_OPS_MAX;
     if (!isCostly && leaf.count < KEYS_PER_PAGE_MIN) return false;
-    const key = bytesOfKey(this.#ops.keys[op]!);
+    const key = bytesOfKey(this.#ops.keys.at(op)!);
     const last = leaf.count - 1;
     if (leaf.compareKey(last, key) >= 0) return false;
     const size = leaf.keyStart(last) + leaf.dataSize(last) - leaf.at;
-    const added = ELEMENT_BYTES + key.length + lengthOfValue(this.#ops.values[op]!);
+    const added = ELEMENT_BYTES + key.length + lengthOfValue(this.#ops.values.at(op)!);
     return isCostly || size + added > this.#writer.fullBytes;
   }
 
@@ -222,14 +225,21 @@ export class TreeMerge {
     const { keys, values } = this.#ops;
     if (!leaf.isLeaf || leaf.count !== to - from) return false;
     for (let i = 0; i < leaf.count; i++)
-      if (values[from + i] !== null || leaf.compareKey(i, bytesOfKey(keys[from + i]!)) !== 0) return false;
+      if (values.at(from + i) !== null || leaf.compareKey(i, bytesOfKey(keys.at(from + i)!)) !== 0) return false;
     return true;
+  }
+
+  /** End of the changes whose keys are not after the last key of a leaf. */
+  #opsUpToLast(leaf: CachedPage, from: number, to: number): number {
+    const { keys } = this.#ops;
+    const end = lowerBoundOf(keys, leaf.key(leaf.count - 1), from, to);
+    return end < to && leaf.compareKey(leaf.count - 1, bytesOfKey(keys.at(end)!)) === 0 ? end + 1 : end;
   }
 
   /** End of the changes whose keys are below the separator `index`. */
   #opsBelow(page: CachedPage, index: number, from: number, to: number): number {
     const keys = this.#ops.keys;
-    if (page.compareKey(index, bytesOfKey(keys[from]!)) <= 0) return from;
+    if (page.compareKey(index, bytesOfKey(keys.at(from)!)) <= 0) return from;
     return lowerBoundOf(keys, page.key(index), from, to);
   }
 }

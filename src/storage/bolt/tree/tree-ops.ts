@@ -1,15 +1,17 @@
 /** Changes of one bucket, sorted by key: what a commit merges into the bucket's tree. */
+
 import { compareBytes } from "../../../base/bytes.ts";
+import type { Sequence } from "../../../base/collections/sequence.ts";
 import type { LazyEntry } from "../../../core/mvcc/backend.ts";
 
 export type OpKey = Uint8Array | LazyEntry;
 /** Null deletes. */
 export type OpValue = Uint8Array | LazyEntry | null;
 
-/** A lazy entry is in both arrays, until its value is replaced. */
+/** A lazy entry is in both lists, until its value is replaced. */
 export interface TreeOps {
-  readonly keys: readonly OpKey[];
-  readonly values: readonly OpValue[];
+  readonly keys: Sequence<OpKey>;
+  readonly values: Sequence<OpValue>;
 }
 
 /** Keys shorter than this are copied byte by byte: quicker than a call. */
@@ -71,12 +73,12 @@ export function compareKey(key: OpKey, other: Uint8Array): number {
 }
 
 /** First index in sorted keys with keys[index] >= key, from `low` to `high`. */
-export function lowerBoundOf(keys: readonly OpKey[], key: Uint8Array, low: number, high: number): number {
+export function lowerBoundOf(keys: Sequence<OpKey>, key: Uint8Array, low: number, high: number): number {
   let from = low;
   let to = high;
   while (from < to) {
     const middle = (from + to) >>> 1;
-    if (compareKey(keys[middle]!, key) < 0) from = middle + 1;
+    if (compareKey(keys.at(middle)!, key) < 0) from = middle + 1;
     else to = middle;
   }
   return from;

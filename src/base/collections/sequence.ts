@@ -1,0 +1,25 @@
+/** A read-only list that may make its items on demand, so that millions of them need no object each. An array is one. */
+export interface Sequence<Item> {
+  readonly length: number;
+  /** `index` is from 0 to length - 1. Two calls may return equal items that are not the same object. */
+  at(index: number): Item | undefined;
+}
+
+/** The items from `from` up to `to`. */
+export function itemsOf<Item>(sequence: Sequence<Item>, from: number = 0, to: number = sequence.length): Item[] {
+  const items: Item[] = [];
+  for (let i = from; i < to; i++) items.push(sequence.at(i) as Item);
+  return items;
+}
+
+/** The index of the last of the ascending `starts` that is at most `index`; -1 if none is. */
+export function lastAtOrBelow(starts: readonly number[], index: number): number {
+  let low = 0;
+  let high = starts.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (starts[middle]! <= index) low = middle + 1;
+    else high = middle;
+  }
+  return low - 1;
+}

@@ -1,0 +1,73 @@
+/**
+ * The changes of a staged write, by sub revision. A deletion takes one byte: the slot of its key in a block of the index,
+ * which names that key forever (`key-block.ts`). With an object for each, two million deletions took 230 MB of heap.
+ *
+ *   sub revision   0       1  2  3     4  5
+ *   sources        [put]   [block A]   [block B]
+ *   starts         0       1           4
+ *   slots          -       7  2  9     0  1
+ */
+import { lastAtOrBelow, type Sequence } from "../../base/collections/sequence.ts";
+import type { LazyEntry } from "./backend.ts";
+import { KeyBlock } from "./key-block.ts";
+import { Tombstone } from "./tombstone.ts";
+import type { WatchEvent } from "./watch-event.ts";
+
+export type StagedChange = WatchEvent & LazyEntry;
+
+export class StagedChanges implements Sequence<StagedChange> {
+  readonly #revision: number;
+  readonly #sources: (StagedChange | KeyBlock)[] = [];
+  readonly #starts: number[] = [];
+  #slots: Uint8Array = new Uint8Array(64);
+  #length = 0;
+  #bytes = 0;
+  /** The source that was read last. Most reads are in order. */
+  #cursor = 0;
+
+  constructor(revision: number) {
+    this.#revision = revision;
+  }
+
+  get length(): number {
+    return this.#length;
+  }
+
+  /** What the changes take in the backend. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  addPut(put: StagedChange): void {
+    this.#add(put, 0, put);
+  }
+
+  addDeletion(tombstone: Tombstone): void {
+    this.#add(tombstone.block, tombstone.slot, tombstone);
+  }
+
+  #add(source: StagedChange | KeyBlock, slot: number, entry: LazyEntry): void {
+    if (source !== this.#sources.at(-1)) {
+      this.#sources.push(source);
+      this.#starts.push(this.#length);
+    }
+    if (this.#length === this.#slots.length) {
+      const slots = new Uint8Array(2 * this.#length);
+      slots.set(this.#slots);
+      this.#slots = slots;
+    }
+    this.#slots[this.#length++] = slot;
+    this.#bytes += entry.keyBytes + entry.valueBytes;
+  }
+
+  at(sub: number): StagedChange | undefined {
+    if (sub >= this.#length) return undefined;
+    const starts = this.#starts;
+    if (sub < starts[this.#cursor]! || sub >= (starts[this.#cursor + 1] ?? this.#length))
+      this.#cursor = lastAtOrBelow(starts, sub);
+    const source = this.#sources[this.#cursor]!;
+    return source instanceof KeyBlock
+      ? new Tombstone({ block: source, slot: this.#slots[sub]! }, this.#revision, sub)
+      : source;
+  }
+}

@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { StatusResponse } from "../../proto/generated/rpc.ts";
+import { stateFromStatus } from "../member-state.ts";
+import { parseMetrics } from "../metrics.ts";
+import { failure, type MemberSurvey } from "../survey.ts";
+import { checkMemory } from "./memory.ts";
+
+function resultsOf(page: string | undefined): string[] {
+  const state = stateFromStatus(StatusResponse.create({ leader: 1n }));
+  const [url, refused] = ["http://m:2379", failure("refused", "connection refused")];
+  const metrics = page === undefined ? refused : ({ ok: true, value: parseMetrics(page) } as const);
+  const port = { url, isTls: false, isOpen: true, certificates: refused };
+  const member: MemberSurvey = {
+    ...{ id: "m", name: "m", isLearner: false, peerUrls: [], clientUrls: [url], state, peerPorts: [] },
+    endpoint: { url, state, statusFailure: undefined, readFailure: undefined, list: refused, metrics, port },
+  };
+  const results = checkMemory({ atMs: 0, clusterId: "0", endpoints: [], hasMemberList: true, members: [member] });
+  return [...results].map((result) =>
+    "code" in result ? `${result.severity}: ${result.summary}. ${result.remedy[0]!.text}` : JSON.stringify(result),
+  );
+}
+
+const needing = (mebibytes: number): string[] =>
+  resultsOf(`etcd_ts_memory_limit_bytes ${1000 * 2 ** 20}\netcd_ts_memory_needed_bytes ${mebibytes * 2 ** 20}`);
+
+test("a member that needs more than 90% of its memory is a warning, and more than all of it critical", () => {
+  assert.deepEqual(needing(900), []);
+  assert.match(needing(930).join(), /^warning: member m.* needs 93% of its memory limit. Raise .* to 1550 MiB/);
+  assert.match(needing(1200).join(), /^critical: .* 120% .* to 2000 MiB/);
+});
+
+test("a member without these metrics passes, and one without any is skipped", () => {
+  assert.deepEqual(resultsOf("go_info 1"), []);
+  assert.match(resultsOf(undefined).join(), /skipped.*no metrics from m/);
+});

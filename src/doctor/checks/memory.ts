@@ -1,0 +1,44 @@
+/** Members whose data nears their memory limit. etcd does not report these figures. */
+
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import { metricsOf, nameOf, responding } from "../cluster-facts.ts";
+import type { Results } from "../finding.ts";
+import { metricValue } from "../metrics.ts";
+import type { Survey } from "../survey.ts";
+import { missingMetrics } from "./latency.ts";
+
+/** Of the limit, as in the member's own warning. */
+const LOW_SHARE = 0.9;
+/** The share that the advised limit would leave in use. */
+const ADVISED_SHARE = 0.6;
+const MIB = 2 ** 20;
+
+export function* checkMemory(survey: Survey): Results {
+  yield* missingMetrics(survey);
+  for (const member of responding(survey)) {
+    const metrics = metricsOf(member);
+    if (metrics === undefined) continue;
+    const limit = metricValue(metrics, "etcd_ts_memory_limit_bytes");
+    const needed = metricValue(metrics, "etcd_ts_memory_needed_bytes");
+    if (limit === undefined || needed === undefined || needed <= LOW_SHARE * limit) continue;
+    const data = metricValue(metrics, "etcd_ts_memory_data_bytes") ?? 0;
+    yield {
+      code: "memory-low",
+      severity: needed > limit ? "critical" : "warning",
+      memberId: member.id,
+      summary: `member ${nameOf(member)} needs ${Math.round((100 * needed) / limit)}% of its memory limit`,
+      evidence: [
+        `it needs ${humanBytes(needed)} of ${humanBytes(limit)} to hold its data and to survive a deletion of all keys`,
+        `its key index and leases take ${humanBytes(data)}`,
+      ],
+      remedy: [
+        {
+          text: `Raise its memory limit to ${Math.ceil(needed / ADVISED_SHARE / MIB)} MiB, and restart it. Do so for one member at a time.`,
+        },
+        {
+          text: "To need less, delete keys in small ranges, and compact after each: a deletion takes memory until it is compacted.",
+        },
+      ],
+    };
+  }
+}

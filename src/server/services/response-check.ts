@@ -1,0 +1,98 @@
+/**
+ * Refuses a write before it is proposed if its response would not fit into the member's free memory (ADR 0064). The
+ * member may lag, so a first estimate only raises the suspicion, and a second one after a linearizable read decides.
+ *
+ * DIVERGES: etcd builds every response, also where that gets it killed.
+ */
+
+import { etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
+import type { Refusal } from "../../core/auth/access-checks.ts";
+import { type AuthInfo, NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
+import { refuseTxn } from "../../core/auth/request-permission.ts";
+import { asksForValues, estimateResponse, unproposedRefusal } from "../../core/kv/response-estimate.ts";
+import { checkOps } from "../../core/kv/txn.ts";
+import { flatOps, pathOf } from "../../core/kv/txn-path.ts";
+import { PASSED_PER_ENTRY } from "../../core/mvcc/live-entries.ts";
+import type { Steps } from "../../core/mvcc/staged-write.ts";
+import type { LongJobs } from "../../io/long-jobs.ts";
+import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
+import type { Member } from "../member.ts";
+import type { AskingCall } from "../raft/pending-requests.ts";
+
+/** A KeyValue's tag and length, at most. */
+const FIELD_BYTES_MAX = 6;
+
+export class ResponseCheck {
+  readonly #member: Member;
+  readonly #jobs: LongJobs;
+
+  constructor(member: Member, jobs: LongJobs) {
+    this.#member = member;
+    this.#jobs = jobs;
+  }
+
+  /** Undefined if the write may be proposed at once. Otherwise it may once the promise resolves. */
+  check(txn: TxnRequest, identity: AuthInfo | undefined, call: AskingCall | undefined): Promise<void> | undefined {
+    const { store, memory } = this.#member.state;
+    const branches = [allOps(txn.success), allOps(txn.failure)];
+    const storeBytes = store.usage.liveBytes + FIELD_BYTES_MAX * store.index.liveKeys;
+    const suspects = branches.filter((ops) => ops.filter(asksForValues).length * storeBytes > memory.responseBytesMax);
+    // Applying it will refuse a caller without permission, who is to learn no sizes.
+    if (suspects.length === 0 || this.#refusePermission(txn, identity) !== undefined) return undefined;
+    const steps = this.#anyExceeds(suspects);
+    const first = steps.next();
+    return first.done === true && !first.value ? undefined : this.#decide(first, steps, { txn, identity, call });
+  }
+
+  async #decide(
+    first: IteratorResult<void, boolean>,
+    steps: Steps<boolean>,
+    { txn, identity, call }: { txn: TxnRequest; identity: AuthInfo | undefined; call: AskingCall | undefined },
+  ): Promise<void> {
+    if (!(first.done === true ? first.value : await this.#finish(steps, call))) return;
+    await this.#member.linearizableRead(call);
+    throwRefusal(this.#refusePermission(txn, identity));
+    const { store, memory } = this.#member.state;
+    const ops = flatOps(txn, pathOf(store, txn));
+    checkOps(store, ops);
+    const bytesMax = memory.responseBytesMax;
+    const bytes = await this.#finish(this.#estimate(ops, bytesMax), call);
+    if (bytes > bytesMax) throw unproposedRefusal(bytes, bytesMax);
+  }
+
+  *#anyExceeds(branches: readonly RequestOp[][]): Steps<boolean> {
+    const bytesMax = this.#member.state.memory.responseBytesMax;
+    for (const ops of branches) if ((yield* this.#estimate(ops, bytesMax)) > bytesMax) return true;
+    return false;
+  }
+
+  #estimate(ops: readonly RequestOp[], bytesMax: number): Steps<number> {
+    const { state, config } = this.#member;
+    return estimateResponse(state.store.index, ops, {
+      bytesMax,
+      entriesPerStep: config.keysPerStep * PASSED_PER_ENTRY,
+    });
+  }
+
+  async #finish<Result>(steps: Steps<Result>, call: AskingCall | undefined): Promise<Result> {
+    let step: IteratorResult<void, Result> | undefined;
+    await this.#jobs.repeat(() => {
+      if (call?.cancelled || this.#member.isStopping) return true;
+      step = steps.next();
+      return step.done === true;
+    });
+    if (step?.done !== true) throw etcdError(this.#member.isStopping ? "Stopped" : "Canceled");
+    return step.value;
+  }
+
+  #refusePermission(txn: TxnRequest, identity: AuthInfo | undefined): Refusal {
+    const { auth, lessor } = this.#member.state;
+    if (!auth.enabled) return undefined;
+    return refuseTxn(auth.access, identity ?? NO_AUTH_INFO, (lease) => lessor.lookup(lease)?.keys, txn);
+  }
+}
+
+/** With both branches of each nested transaction. */
+function allOps(ops: readonly RequestOp[]): RequestOp[] {
+  return ops.flatMap((op) => (op.requestTxn ? allOps([...op.requestTxn.success, ...op.requestTxn.failure]) : op));
+}

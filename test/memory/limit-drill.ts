@@ -1,0 +1,349 @@
+/**
+ * One member in a container that its keys fill, and the heaviest requests on them (ADR 0064). Each runs twice on a copy
+ * of the same directory: to its end, and with a kill in its middle. Both must leave a member that starts, with the same
+ * revision and hash. `bench/memory-limit.ts` runs it at full size.
+ */
+import assert from "node:assert/strict";
+import { cpSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { EMPTY_BYTES, utf8 } from "../../src/base/bytes.ts";
+import { metricValue, parseMetrics } from "../../src/doctor/metrics.ts";
+import {
+  DeleteRangeRequest,
+  HashKVRequest,
+  HashKVResponse,
+  LeaseRevokeRequest,
+  LeaseRevokeResponse,
+  MemberAddRequest,
+  MemberAddResponse,
+  PutRequest,
+  RequestOp,
+  WatchCreateRequest,
+  WatchRequest,
+  type WatchResponse,
+} from "../../src/proto/generated/rpc.ts";
+import { ContainerNetwork } from "../real/container-network.ts";
+import { ProcessCluster, type ProcessMember } from "../real/process-cluster.ts";
+
+const WAIT_MS = 600_000;
+const LEASE = 7n;
+const ALL = { key: utf8("\0"), rangeEnd: utf8("\0") };
+const FLAGS = [
+  // Requests may then take 105 s.
+  "--heartbeat-interval=500",
+  "--election-timeout=50000",
+  "--snapshot-count=100",
+  "--snapshot-catchup-entries=10",
+  "--compaction-batch-limit=10000",
+];
+
+export interface DrillOptions {
+  readonly megabytes: number;
+  /** Default: as many as make the process, a full page cache and the data take 60% of the limit. */
+  readonly keys?: number | undefined;
+  /** All keys belong to one lease. */
+  readonly isLeased: boolean;
+  /** Real etcd also opens a copy of what each kill has left. */
+  readonly withEtcd: boolean;
+  /** Command of our members; default: the built program. */
+  readonly ours?: readonly string[] | undefined;
+}
+
+export interface DrillResult {
+  readonly outcome: string;
+  readonly seconds: number;
+  /** The most anonymous memory, during the request and from the kill on. */
+  readonly peakMiB: number;
+  readonly restartPeakMiB: number;
+}
+
+interface Operation {
+  /** Not measured. */
+  before?(drill: LimitDrill): Promise<unknown>;
+  /** Resolves to what has happened. */
+  run(drill: LimitDrill): Promise<string>;
+  /** After a kill that came once the request was in the log; default: nothing. */
+  resume?(drill: LimitDrill): Promise<unknown>;
+}
+
+async function deleteAll({ member, keys }: LimitDrill, prevKv = false): Promise<string> {
+  const { deleted, prevKvs } = await member.admin.deleteRange({ ...ALL, prevKv }, WAIT_MS);
+  assert.deepEqual([deleted, prevKvs.length], [keys, prevKv ? keys : 0]);
+  return "deleted";
+}
+
+/** Resolves once the watch exists, to a promise of its first response. */
+async function watchAll({ member, keys }: LimitDrill, prevKv: boolean): Promise<{ seen: Promise<string> }> {
+  const stream = member.admin.watch();
+  stream.on("error", () => undefined);
+  const next = (): Promise<WatchResponse> => new Promise((resolve) => stream.once("data", resolve));
+  stream.write(WatchRequest.create({ createRequest: WatchCreateRequest.create({ ...ALL, prevKv }) }));
+  await next();
+  const seen = next().then(({ events, canceled, cancelReason }) => {
+    stream.cancel();
+    if (canceled) assert.match(cancelReason, /exceed the member's free memory/);
+    else assert.equal(events.length, keys);
+    return canceled ? "cancelled" : "told";
+  });
+  return { seen };
+}
+
+export const OPERATIONS = {
+  deletion: { run: (drill) => deleteAll(drill) },
+  transaction: {
+    async run({ member, keys }) {
+      const deletion = (key: string, rangeEnd: string): RequestOp =>
+        RequestOp.create({
+          requestDeleteRange: DeleteRangeRequest.create({ key: utf8(key), rangeEnd: utf8(rangeEnd) }),
+        });
+      const success = [deletion("/k/8", "0"), putOf("marker"), deletion("/", "0")];
+      const { responses } = await member.admin.txn({ success }, WAIT_MS);
+      assert.equal(responses[0]!.responseDeleteRange!.deleted + responses[2]!.responseDeleteRange!.deleted, keys);
+      return "deleted";
+    },
+  },
+  prev_kv: {
+    run: (drill) =>
+      deleteAll(drill, true).catch(async (error: Error) => {
+        if (!/nothing was written/.test(error.message)) throw error;
+        assert.equal((await drill.state()).keys, drill.keys);
+        return "refused";
+      }),
+  },
+  watchers: {
+    async run(drill) {
+      const watches = [await watchAll(drill, false), await watchAll(drill, true)];
+      await deleteAll(drill);
+      const [plain, withPrev] = await Promise.all(watches.map(({ seen }) => seen));
+      return `deleted; watch ${plain}, with prev_kv ${withPrev}`;
+    },
+  },
+  revocation: {
+    async run({ member }) {
+      const request = LeaseRevokeRequest.create({ id: LEASE });
+      await member.admin.unary(
+        "/etcdserverpb.Lease/LeaseRevoke",
+        LeaseRevokeRequest,
+        LeaseRevokeResponse,
+        request,
+        WAIT_MS,
+      );
+      return "revoked";
+    },
+  },
+  compaction: {
+    async before(drill) {
+      await deleteAll(drill);
+      // A compaction keeps the tombstones of its own revision.
+      await drill.member.admin.txn({ success: [putOf("marker")] }, WAIT_MS);
+    },
+    async run(drill) {
+      await drill.member.admin.compact({ revision: (await drill.state()).revision, physical: true }, WAIT_MS);
+      return "compacted";
+    },
+    resume: (drill) => drill.until(async () => (await drill.metric("etcd_debugging_mvcc_db_compaction_last")) > 0),
+  },
+} as const satisfies Record<string, Operation>;
+
+function putOf(key: string, lease = 0n): RequestOp {
+  return RequestOp.create({ requestPut: PutRequest.create({ key: utf8(key), value: utf8("12345678"), lease }) });
+}
+
+export class LimitDrill {
+  keys = 0;
+  readonly member: ProcessMember;
+  readonly #options: DrillOptions;
+  readonly #cluster: ProcessCluster;
+  readonly #sampling: NodeJS.Timeout;
+  #peakBytes = 0;
+
+  private constructor(options: DrillOptions, cluster: ProcessCluster, network: ContainerNetwork) {
+    this.member = cluster.members[0]!;
+    this.#options = options;
+    this.#cluster = cluster;
+    this.#sampling = setInterval(() => {
+      this.#peakBytes = Math.max(this.#peakBytes, network.groups.at(-1)!.anonymousBytes());
+    }, 20);
+  }
+
+  /** Fills a member, and keeps a copy of its directory. */
+  static async start(options: DrillOptions): Promise<LimitDrill> {
+    const network = new ContainerNetwork(options.megabytes);
+    const cluster = await ProcessCluster.start(["ours"], {
+      network,
+      flags: FLAGS,
+      ...(options.ours && { ours: options.ours }),
+    });
+    const drill = new LimitDrill(options, cluster, network);
+    try {
+      await drill.#fill();
+      await cluster.stop(drill.member, "SIGTERM");
+      cpSync(drill.member.dataDir, join(cluster.folder, "filled"), { recursive: true });
+    } catch (error) {
+      await drill.close();
+      throw error;
+    }
+    return drill;
+  }
+
+  async #fill(): Promise<void> {
+    const { megabytes, keys, isLeased } = this.#options;
+    const { admin } = this.member;
+    if (isLeased) await admin.leaseGrant({ id: LEASE, ttl: 1_000_000 });
+    const dataBytes = ((0.6 - 1 / 8) * megabytes - 64) * 2 ** 20;
+    const isFull = async (): Promise<boolean> =>
+      keys === undefined ? (await this.metric("etcd_ts_memory_data_bytes")) >= dataBytes : this.keys >= keys;
+    const nextPut = (): RequestOp => {
+      const scattered = (Math.imul(this.keys++, 0x9e3779b1) >>> 0).toString(16).padStart(8, "0");
+      return putOf("/k/".padEnd(48, scattered), isLeased ? LEASE : 0n);
+    };
+    const txn = (): Promise<unknown> => admin.txn({ success: Array.from({ length: 125 }, nextPut) }, WAIT_MS);
+    while (!(await isFull())) await Promise.all(Array.from({ length: 40 }, txn));
+  }
+
+  async metric(name: string, member: ProcessMember = this.member): Promise<number> {
+    return metricValue(parseMetrics(await (await fetch(`${member.url}/metrics`)).text()), name) ?? 0;
+  }
+
+  /** Throws when a member has ended by itself. */
+  async until(condition: () => Promise<boolean>): Promise<void> {
+    for (const endMs = performance.now() + WAIT_MS; !(await condition().catch(() => false)); await pause(50)) {
+      const ended = this.#cluster.members.find((member) => member.unexpectedEnd !== undefined);
+      if (ended !== undefined) throw new Error(`${ended.name} ended with ${ended.unexpectedEnd}`);
+      assert.ok(performance.now() < endMs, "the member is ready in time");
+    }
+  }
+
+  async state({ admin }: ProcessMember = this.member): Promise<{ revision: number; keys: number }> {
+    const { header, count } = await admin.range(
+      { ...ALL, countOnly: true, serializable: admin !== this.member.admin },
+      WAIT_MS,
+    );
+    return { revision: header!.revision, keys: count };
+  }
+
+  async #fingerprint(member: ProcessMember = this.member): Promise<object> {
+    const request = HashKVRequest.create();
+    const { hash, compactRevision } = await member.admin.unary(
+      "/etcdserverpb.Maintenance/HashKV",
+      HashKVRequest,
+      HashKVResponse,
+      request,
+      WAIT_MS,
+    );
+    return { ...(await this.state(member)), hash, compactRevision };
+  }
+
+  async #spawn(): Promise<void> {
+    this.#cluster.spawn(this.member, "existing");
+    await this.until(async () => (await this.state()).revision > 0);
+  }
+
+  async #startFrom(copy: string): Promise<void> {
+    await this.#cluster.stop(this.member, "SIGKILL");
+    rmSync(this.member.dataDir, { recursive: true });
+    cpSync(join(this.#cluster.folder, copy), this.member.dataDir, { recursive: true });
+    await this.#spawn();
+  }
+
+  #takePeakMiB(): number {
+    const peakMiB = Math.round(this.#peakBytes / 2 ** 20);
+    this.#peakBytes = 0;
+    return peakMiB;
+  }
+
+  async run(operation: Operation): Promise<DrillResult> {
+    await this.#startFrom("filled");
+    await operation.before?.(this);
+    const before = await this.state();
+    this.#takePeakMiB();
+    const startMs = performance.now();
+    const outcome = await operation.run(this);
+    // A hash waits for the commit.
+    await this.member.admin.hashKv(1).catch(() => undefined);
+    const tookMs = performance.now() - startMs;
+    const expected = await this.#fingerprint();
+    const peakMiB = this.#takePeakMiB();
+
+    await this.#startFrom("filled");
+    await operation.before?.(this);
+    const cut = operation.run(this).catch(() => undefined);
+    await Promise.race([pause(tookMs / 2), cut]);
+    await this.#cluster.stop(this.member, "SIGKILL");
+    this.#takePeakMiB();
+    const seenByEtcd = this.#options.withEtcd ? await this.#takeOver() : undefined;
+    await this.#spawn();
+    const state = await this.state();
+    if (seenByEtcd !== undefined) assert.deepEqual(seenByEtcd, state);
+    // The kill may have come before the request was in the log.
+    if (operation.resume !== undefined) await operation.resume(this);
+    else if (state.revision === before.revision) await operation.run(this);
+    assert.deepEqual(await this.#fingerprint(), expected);
+    return { outcome, seconds: Math.round(tookMs / 100) / 10, peakMiB, restartPeakMiB: this.#takePeakMiB() };
+  }
+
+  /** What real etcd, without a limit, makes of a copy of the stopped member's directory. */
+  async #takeOver(): Promise<object> {
+    const dataDir = join(this.#cluster.folder, "taken-over");
+    cpSync(this.member.dataDir, dataDir, { recursive: true });
+    const other = ProcessCluster.empty({ dataDirOf: () => dataDir });
+    try {
+      const etcd = await other.plan("real");
+      other.spawn(etcd, "existing");
+      await this.until(async () => (await etcd.admin.range({ key: ALL.key }, WAIT_MS)).count === 0);
+      return await this.state(etcd);
+    } finally {
+      await other.close();
+      rmSync(dataDir, { recursive: true });
+    }
+  }
+
+  /** A learner with all the data falls behind twice, and installs the leader's database: to the end, and with a kill. The last step of a drill. */
+  async installSnapshots(): Promise<DrillResult> {
+    const cluster = this.#cluster;
+    await this.#startFrom("filled");
+    const learner = await cluster.plan("ours");
+    const request = MemberAddRequest.create({ peerURLs: [learner.address.peerUrl], isLearner: true });
+    await this.member.admin.unary("/etcdserverpb.Cluster/MemberAdd", MemberAddRequest, MemberAddResponse, request);
+    const catchUp = async (): Promise<void> => {
+      const { revision } = await this.state();
+      await this.until(async () => (await this.state(learner)).revision === revision);
+      // A learner refuses HashKV.
+      assert.deepEqual(await this.state(learner), await this.state());
+    };
+    const installations = (): number => cluster.log(learner).split('"applying snapshot"').length;
+    const fallBehind = async (): Promise<void> => {
+      await cluster.stop(learner, "SIGTERM");
+      // It keeps entries for a while after it has sent a snapshot.
+      await cluster.stop(this.member, "SIGTERM");
+      await this.#spawn();
+      for (let i = 0; i < 250; i++)
+        await this.member.admin.put({ key: utf8(`marker${i}`), value: EMPTY_BYTES }, WAIT_MS);
+      const before = installations();
+      cluster.spawn(learner, "existing");
+      await this.until(async () => installations() > before);
+    };
+    cluster.spawn(learner, "existing");
+    await catchUp();
+    await fallBehind();
+    this.#takePeakMiB();
+    const startMs = performance.now();
+    await catchUp();
+    const tookMs = performance.now() - startMs;
+    const peakMiB = this.#takePeakMiB();
+    await fallBehind();
+    await pause(tookMs / 2);
+    await cluster.stop(learner, "SIGKILL");
+    this.#takePeakMiB();
+    cluster.spawn(learner, "existing");
+    await catchUp();
+    const outcome = cluster.log(learner).includes("restarts to install") ? "installed by a restart" : "installed";
+    return { outcome, seconds: Math.round(tookMs / 100) / 10, peakMiB, restartPeakMiB: this.#takePeakMiB() };
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#sampling);
+    await this.#cluster.close();
+  }
+}
