@@ -9,9 +9,9 @@
  */
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { LimitDrill, OPERATIONS } from "../test/memory/limit-drill.ts";
+import { LimitDrill, OPERATIONS, type OperationName } from "../test/memory/limit-drill.ts";
 
-const STEPS = [...(Object.keys(OPERATIONS) as (keyof typeof OPERATIONS)[]), "snapshot"] as const;
+const STEPS = [...(Object.keys(OPERATIONS) as OperationName[]), "snapshot"] as const;
 
 const { values: options } = parseArgs({
   options: {

@@ -89,7 +89,9 @@ async function watchAll({ member, keys }: LimitDrill, prevKv: boolean): Promise<
   return { seen };
 }
 
-export const OPERATIONS = {
+export type OperationName = "deletion" | "transaction" | "prev_kv" | "watchers" | "revocation" | "compaction";
+
+export const OPERATIONS: Readonly<Record<OperationName, Operation>> = {
   deletion: { run: (drill) => deleteAll(drill) },
   transaction: {
     async run({ member, keys }) {
@@ -144,7 +146,7 @@ export const OPERATIONS = {
     },
     resume: (drill) => drill.until(async () => (await drill.metric("etcd_debugging_mvcc_db_compaction_last")) > 0),
   },
-} as const satisfies Record<string, Operation>;
+};
 
 function putOf(key: string, lease = 0n): RequestOp {
   return RequestOp.create({ requestPut: PutRequest.create({ key: utf8(key), value: utf8("12345678"), lease }) });

@@ -1,4 +1,5 @@
 /** Deletions that take several turns: reads in between see nothing of them, and what they leave is what one turn leaves. */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 import { compactionStep } from "../../../test/support/compaction-steps.ts";
@@ -8,6 +9,7 @@ import { Prng } from "../../../test/support/prng.ts";
 import { freshSeed } from "../../../test/support/seed.ts";
 import { wholeJob } from "../../../test/support/whole-job.ts";
 import { EMPTY_BYTES, latin1, utf8 } from "../../base/bytes.ts";
+import { itemsOf } from "../../base/collections/sequence.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { Bucket } from "./backend.ts";
 import { CompactionStep } from "./compaction.ts";
@@ -16,6 +18,7 @@ import { liveAmong, liveInRange } from "./live-entries.ts";
 import { FROM_KEY } from "./ordered-keys.ts";
 import { StagedWrite } from "./staged-write.ts";
 import { Store } from "./store.ts";
+import type { WatchEvent } from "./watch-event.ts";
 
 interface Side {
   readonly backend: MemoryBackend;
@@ -49,6 +52,10 @@ function seen({ store }: Side, revision: number): string[] {
     },
   });
   return lines;
+}
+
+function fieldsOf({ key, isDelete, isCreate, modRevision, subRevision, kv }: WatchEvent): WatchEvent {
+  return { key, isDelete, isCreate, modRevision, subRevision, kv };
 }
 
 test("between the steps of a long deletion nothing of it is seen, and it ends as a deletion in one turn does", (t) => {
@@ -100,14 +107,14 @@ test("between the steps of a long deletion nothing of it is seen, and it ends as
     }
     // The lessor forgets the lease first.
     if (isRevocation) for (const { leases } of [twin, side]) leases.keys.delete(7n);
-    const events = write.finish();
+    const events = itemsOf(write.finish()).map(fieldsOf);
     side.backend.endBatch();
 
-    if (isRevocation) assert.deepEqual(events, twin.store.deleteKeys(leased));
+    if (isRevocation) assert.deepEqual(events, twin.store.deleteKeys(leased).map(fieldsOf));
     else {
       twin.store.beginWrite();
       const deleted = twin.store.deleteRange(from, end);
-      assert.deepEqual(events, twin.store.endWrite());
+      assert.deepEqual(events, twin.store.endWrite().map(fieldsOf));
       assert.equal(events.length, deleted);
     }
     twin.backend.endBatch();

@@ -1,9 +1,11 @@
 /** Each error that a client can get is explained. */
+
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { repository } from "../../../../test/support/repository.ts";
 import { ETCD_ERRORS } from "../../../base/errors/etcd-error.ts";
+import { unproposedRefusal } from "../../../core/kv/response-estimate.ts";
 import { errorHint } from "./failure-hint.ts";
 
 const LIMITS = { sendBytesMax: 2 << 20, receiveBytesMax: 1000 };
@@ -54,6 +56,7 @@ test("an exceeded limit names its flag and the side that enforces it", () => {
     ["grpc: received message larger than max (2000 vs. 1000)", /^etcdctl .*--max-recv-bytes/],
     ["grpc: trying to send message larger than max (3000000000 vs. 2147483647)", /^the member .*2 GiB.*applied/],
     ["grpc: trying to send message larger than max (300000000 vs. 200000000)", /^the member .*memory limit/],
+    [unproposedRefusal(300_000_000, 200_000_000).message, /^the member refused the write(?!.*applied)/],
   ];
   for (const [text, hint] of cases) assert.match(errorHint(text, LIMITS) ?? "", hint);
 });

@@ -26,6 +26,8 @@ export function limitHint(reason: string, { sendBytesMax, receiveBytesMax }: Cli
       ? "etcdctl refused the response, which exceeds its --max-recv-bytes. Raise that flag, or ask for fewer keys. If the request was a write, it has been applied."
       : `the server refused a message above ${limit} bytes. A member allows its --max-request-bytes plus 512 KiB: make the request smaller, ${RAISE_ON_MEMBERS} ` +
           "A grpc-proxy in between limits responses with its --max-recv-bytes.";
+  if (reason.includes("nothing was written"))
+    return "the member refused the write, since its response exceeds the free memory. Delete a smaller range, write without --prev-kv, or read the keys in a request of their own.";
   if (prefix !== undefined)
     return (
       `the member did not send the response, which exceeds ${limit === MESSAGE_BYTES_MAX ? "gRPC's 2 GiB" : "what its memory limit allows"}. ` +
