@@ -108,7 +108,7 @@ test("a power loss at any time of a long deletion leaves all of it or none in th
     await cluster.await(deleted, 5000, "the deletion");
     await checkSame(cluster, leader, follower);
   }
-  assert.deepEqual([...found].sort(), [0, KEYS]);
+  assert.deepEqual(found, new Set([0, KEYS]));
 });
 
 test("a member near its limit says so at once, and then every ten minutes", async () => {
