@@ -1,5 +1,5 @@
 /**
- * How much of its memory limit a member needs for its data, and what that leaves for one request (ADR 0064). The figures
+ * How much of its memory limit a member needs for its data, and what that leaves for one request (ADR 0063). The figures
  * are computed from the sizes of the index and the leases, since `malloc` and V8 keep memory that is not in use.
  */
 import { FEW_VALUES } from "../core/kv/response-estimate.ts";

@@ -1,5 +1,5 @@
 /**
- * One member in a container that its keys fill, and the heaviest requests on them (ADR 0064). Each runs twice on a copy
+ * One member in a container that its keys fill, and the heaviest requests on them (ADR 0063). Each runs twice on a copy
  * of the same directory: to its end, and with a kill in its middle. Both must leave a member that starts, with the same
  * revision and hash. `bench/memory-limit.ts` runs it at full size.
  */

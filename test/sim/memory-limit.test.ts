@@ -1,4 +1,4 @@
-/** Members with little free memory: long deletions, responses that do not fit, and snapshots (ADR 0064). */
+/** Members with little free memory: long deletions, responses that do not fit, and snapshots (ADR 0063). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { kvMethods } from "../../src/api/grpc/kv.ts";

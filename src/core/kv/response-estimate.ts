@@ -1,5 +1,5 @@
 /**
- * How much memory the response of a write would take, judged by the index before the write is proposed (ADR 0064).
+ * How much memory the response of a write would take, judged by the index before the write is proposed (ADR 0063).
  *
  * The estimate is never too high for the state that it sees, so a response that fits is not refused. It leaves out what
  * only the execution can tell: keys that an earlier operation changes, and lists that are filtered, read at a past

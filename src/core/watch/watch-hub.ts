@@ -45,7 +45,7 @@ const DETACHED_PER_SLICE = 1000;
 const EMPTY_RANGE = "mvcc: watcher range is empty";
 const DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 
-/** DIVERGES: etcd builds the response, also where that gets it killed (ADR 0064). */
+/** DIVERGES: etcd builds the response, also where that gets it killed (ADR 0063). */
 function oversizedReason(revision: number, bytesMax: number): string {
   return `etcdserver: the events of revision ${revision} exceed the member's free memory (${bytesMax} bytes); read the keys again, and watch from there`;
 }

@@ -13,7 +13,7 @@ import { WalDamagedError, type WalProblem } from "../../storage/wal/wal-problem.
 import type { MemberHost } from "../member-host.ts";
 import { type Job, periodicJob } from "../upkeep/job.ts";
 
-/** 1 GB takes a minute. */
+/** 1 GB takes a minute, and up to seven while the WAL syncs slowly. */
 const BYTES_PER_MS = 16 * 1024;
 /** Pages that a pinned transaction holds are not reused, so a long pin would make the file grow. */
 const PIN_MS_MAX = 5000;
@@ -138,7 +138,8 @@ class Scrubber {
   async #pause(bytes: number): Promise<void> {
     const member = this.#member;
     member.metrics.disk.scrubbedBytes += bytes;
-    await sleep(member.clock, bytes / BYTES_PER_MS);
+    const slowdown = Math.max(1, member.metrics.pace.restRatio(member.clock.now()));
+    await sleep(member.clock, (slowdown * bytes) / BYTES_PER_MS);
     if (member.isStopping) throw new Error("the member stops");
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Refuses a write before it is proposed if its response would not fit into the member's free memory (ADR 0064). The
+ * Refuses a write before it is proposed if its response would not fit into the member's free memory (ADR 0063). The
  * member may lag, so a first estimate only raises the suspicion, and a second one after a linearizable read decides.
  *
  * DIVERGES: etcd builds every response, also where that gets it killed.
