@@ -268,11 +268,7 @@ export class LimitDrill {
     const expected = await this.#fingerprint();
     const peakMiB = this.#takePeakMiB();
 
-    await this.#startFrom("filled");
-    await operation.before?.(this);
-    const cut = operation.run(this).catch(() => undefined);
-    await Promise.race([pause(tookMs / 2), cut]);
-    await this.#cluster.stop(this.member, "SIGKILL");
+    for (let delayMs = tookMs / 2; !(await this.#killDuring(operation, delayMs)); ) delayMs /= 4;
     this.#takePeakMiB();
     const seenByEtcd = this.#options.withEtcd ? await this.#takeOver() : undefined;
     await this.#spawn();
@@ -283,6 +279,16 @@ export class LimitDrill {
     else if (state.revision === before.revision) await operation.run(this);
     assert.deepEqual(await this.#fingerprint(), expected);
     return { outcome, seconds: Math.round(tookMs / 100) / 10, peakMiB, restartPeakMiB: this.#takePeakMiB() };
+  }
+
+  /** False if work that was to be resumed had ended before: the second run may be much quicker than the first. */
+  async #killDuring(operation: Operation, delayMs: number): Promise<boolean> {
+    await this.#startFrom("filled");
+    await operation.before?.(this);
+    const ended = operation.run(this).catch(() => undefined);
+    const hasEnded = await Promise.race([pause(delayMs, false), ended.then(() => true)]);
+    await this.#cluster.stop(this.member, "SIGKILL");
+    return !hasEnded || operation.resume === undefined;
   }
 
   /** What real etcd, without a limit, makes of a copy of the stopped member's directory. */
