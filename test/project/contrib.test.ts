@@ -14,6 +14,7 @@ const read = (name: string): string => readFileSync(join(repository, "contrib", 
 
 /** Shown once there are peers, alarms, a backup, keys or quotas. */
 const LATER: readonly string[] = [
+  "etcd_ts_cpu_wait_ratio",
   "etcd_ts_prefix_quota_bytes",
   "etcd_ts_prefix_quota_exceeded_writes_total",
   "etcd_ts_prefix_quota_used_bytes",

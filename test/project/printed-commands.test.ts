@@ -36,7 +36,7 @@ const READING = new RegExp(
     "etcdctl (endpoint \\w+|auth status|(alarm|member|user|role|lease) list|(user|role) get|lease timetolive)",
     "etcdutl (recover|verify|hashkv|snapshot status|backup (list|verify|prune))",
     "kubectl (get|describe)",
-    "df|iostat|lsof|ping|ss|openssl x509 -noout",
+    "df|iostat|lsof|ping|ss|top -b|openssl x509 -noout",
   ].join("|")})( |$)`,
 );
 /** Other commands do nothing without arguments, so a sentence may name them. */

@@ -173,6 +173,8 @@ test("a leader is elected though each write of the log takes longer than an elec
 test("of two candidates on slow disks, the one that gets the third vote waits for it", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const { cluster, leader } = await clusterOf(3, seed, {}, { busy: false });
+    // Past the entries of the start: a leader with a longer log would refuse both.
+    await cluster.run(1000);
     await settled(cluster);
     const term = leader.running!.member.header.raftTerm;
     for (const node of cluster.nodes) slowDown(cluster, node, ".wal", 300);

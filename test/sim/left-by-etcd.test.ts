@@ -54,6 +54,8 @@ test("a first start is not made again where the database has more than that, tho
   await cluster.run(1000);
   // All of them, so that no leader remembers what it had acknowledged.
   for (const each of cluster.nodes) cluster.crash(each, true);
+  // etcd keeps no mark of its WAL.
+  await cluster.await(node!.disk.remove("data/member/wal-mark"), 1000, "a removal");
   cluster.startAll();
   await cluster.run(5000);
   await checkSame(cluster, others[0]!, node!);

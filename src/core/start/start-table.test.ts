@@ -82,7 +82,7 @@ test("every combination of findings, flags and answers has a row, keeps the rule
       if (action === "found" || action === "restore") holds("no cluster is founded where one has run", log === "none");
       if (action === "found") {
         const { dialed, archived, founders, state } = situation;
-        holds("no rival is founded", dialed !== true && (archived !== true || founders !== "none"));
+        holds("no rival is founded", !dialed && (archived !== true || founders !== "none"));
         if (state === "new") holds("the others are asked", founders === "none" || founders === "running");
       }
       if (action === "force") holds("force leaves no archived write behind", situation.outrun === false);

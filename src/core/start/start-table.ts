@@ -23,8 +23,8 @@ export const FLAGS = {
 } as const;
 
 export const QUESTIONS = {
-  /** Does an old cluster of this member dial it? */
-  dialed: [false, true],
+  /** Does an old cluster of this member dial it, or a restored member that waits? */
+  dialed: [false, true, "restored"],
   /** Has it joined its cluster, or have all initial members agreed on an empty or a restored one? */
   search: ["joined", "empty", "backup"],
   /** Does the archive hold a backup? */
@@ -93,6 +93,7 @@ export const ROWS: readonly Row[] = [
   [{ log: "none", database: "unfinished", repairs: ["on", "spent"] }, "discard", "the first start was interrupted"],
   [{ log: EMPTY, database: ["damaged", "unfinished"] }, "refuse", "the database is damaged, and there is no WAL"],
   [{ log: EMPTY, state: "lone", dialed: true }, "remember", "its cluster is still running"],
+  [{ log: EMPTY, state: "lone", dialed: "restored" }, "refuse", "it is empty, and other members of its cluster were restored"],
   [{ log: EMPTY, state: "existing" }, "join", "the data directory is empty"],
   [{ log: EMPTY, state: "search", search: "joined" }, "join", "the data directory is empty"],
   [{ log: "erased" }, "refuse", "it has run here, and its data is lost"],

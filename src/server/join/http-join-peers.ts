@@ -2,10 +2,12 @@
  * The peer port of a member without data, and the probe of other members' ports. Both use etcd's `GET /members`:
  * a running member returns its member list, an empty one 503 with its EmptyStatus as JSON.
  */
-import { utf8Text } from "../../base/bytes.ts";
+import { idHex, utf8Text } from "../../base/bytes.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
 import { isJsonObject, parseBigJson } from "../../base/text/big-json.ts";
 import type { EmptyStatus, PeerState } from "../../core/membership/bootstrap-step.ts";
 import { parseIdHex, parseMembers } from "../../core/membership/member.ts";
+import type { Owner } from "../../core/start/facts.ts";
 import { proposalFromJson } from "../../core/start/markers.ts";
 import type { Clock } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
@@ -42,7 +44,7 @@ export function httpJoinPeers(config: MemberConfig, outside: Outside, tls: Serve
   const requestsBy = (dialer: PeerDialer): PeerRequests =>
     new PeerRequests({ dialer, clock, logger, timeoutMs: PROBE_TIMEOUT_MS });
   return {
-    probe: (url) => dialing((dialer) => probe(dialer, clock, url)),
+    probe: (url, sender) => dialing((dialer) => probe(dialer, clock, url, sender && senderHeaders(config, sender))),
     isCompatible: (members) => dialing((dialer) => isCompatible(requestsBy(dialer), members, 0n)),
     async listen(member) {
       const peer = new Transport({ clock, logger, http: (exchange) => servePeer(exchange, member) });
@@ -75,8 +77,18 @@ function serveHealth(exchange: HttpExchange): void {
   else httpError(exchange, 503, WAITING);
 }
 
-async function probe(dialer: PeerDialer, clock: Clock, url: string): Promise<PeerState> {
-  const headers = { [TOKEN_CLAIM_HEADER]: "?" };
+function senderHeaders(config: MemberConfig, { clusterId, memberId }: Owner): Record<string, string> {
+  const peerUrls = urlTexts(config.advertisePeerUrls).join(",");
+  return { "X-Etcd-Cluster-ID": idHex(clusterId), "X-Server-From": idHex(memberId), "X-PeerURLs": peerUrls };
+}
+
+async function probe(
+  dialer: PeerDialer,
+  clock: Clock,
+  url: string,
+  sender?: Record<string, string>,
+): Promise<PeerState> {
+  const headers = { [TOKEN_CLAIM_HEADER]: "?", ...sender };
   const dialed = dialer.dial({ method: "GET", url: `${url}/members`, headers, body: undefined });
   const timer = clock.setTimer(PROBE_TIMEOUT_MS, () => dialed.abort("request timed out"));
   try {

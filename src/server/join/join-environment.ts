@@ -3,6 +3,7 @@ import { urlTexts } from "../../base/go/go-url.ts";
 import type { EmptyStatus, PeerState } from "../../core/membership/bootstrap-step.ts";
 import type { Joiner } from "../../core/membership/join-step.ts";
 import type { Member } from "../../core/membership/member.ts";
+import type { Owner } from "../../core/start/facts.ts";
 import type { FetchedCluster } from "../../net/peer/peer-requests.ts";
 import type { DataDir } from "../../storage/data-dir.ts";
 import type { MemberConfig } from "../member-config.ts";
@@ -29,7 +30,8 @@ export interface EmptyMember {
 export interface JoinPeers {
   /** Serves the peer URLs until the returned function is called. */
   listen(member: EmptyMember): Promise<() => Promise<void>>;
-  probe(peerUrl: string): Promise<PeerState>;
+  /** With `sender`, an empty member takes the request for Raft traffic from this member. */
+  probe(peerUrl: string, sender?: Owner): Promise<PeerState>;
   /** Whether this release can run beside these members. */
   isCompatible(members: readonly Member[]): Promise<boolean>;
 }

@@ -5,11 +5,12 @@
  * DIVERGES (ADR 0056): etcd starts a second cluster with the same IDs, and acknowledges writes in it.
  */
 import { idHex } from "../../base/bytes.ts";
+import { isRestoredPeer } from "../../core/membership/restored-step.ts";
 import { sleep } from "../../io/clock.ts";
 import type { FetchedCluster } from "../../net/peer/peer-requests.ts";
 import { makeDurableDirectory } from "../../storage/data-dir.ts";
 import { writeMarker } from "../../storage/marker-file.ts";
-import { whileListening } from "../repair/peer-search.ts";
+import { probeAll, whileListening } from "../repair/peer-search.ts";
 import { ClusterFinder } from "./cluster-finder.ts";
 import { type JoinEnvironment, otherPeerUrls } from "./join-environment.ts";
 import { rejoinRecordOf } from "./set-aside.ts";
@@ -17,8 +18,8 @@ import { rejoinRecordOf } from "./set-aside.ts";
 const LISTEN_MS = 2000;
 const SURVEY_MS = 100;
 
-/** For a lone founder without data: listens for members of its old cluster. */
-export function findOldCluster(environment: JoinEnvironment): Promise<FetchedCluster | undefined> {
+/** For a lone founder without data: listens for members of its old cluster, which may be restored and waiting. */
+export function findOldCluster(environment: JoinEnvironment): Promise<FetchedCluster | "restored" | undefined> {
   const { clock } = environment;
   const finder = new ClusterFinder(environment, undefined);
   return whileListening(environment, async (dialers) => {
@@ -27,6 +28,7 @@ export function findOldCluster(environment: JoinEnvironment): Promise<FetchedClu
       for (const url of dialers) finder.onDialed([url]);
       const found = await finder.find(undefined);
       if (found.kind === "own") return found.cluster;
+      if ([...(await probeAll(environment, dialers)).values()].some(isRestoredPeer)) return "restored";
     }
     return undefined;
   });

@@ -39,7 +39,8 @@ export function nodeRepairEnvironment(
     admin: grpcClusterAdmin(config, clock, outside.secondOpinions),
     peers: {
       ...peers,
-      probe: (url) => (closed.aborted ? Promise.reject(new BootstrapError("the server is closed")) : peers.probe(url)),
+      probe: (url, sender) =>
+        closed.aborted ? Promise.reject(new BootstrapError("the server is closed")) : peers.probe(url, sender),
     },
     archive: config.backupUrl === "" ? undefined : workerArchive(config, outside),
     snapshot: config.initialClusterFromSnapshot === "" ? undefined : workerSnapshot(config, outside),

@@ -108,12 +108,14 @@ export class Inquiry {
     return obstacle !== undefined;
   }
 
-  async #isDialed(): Promise<boolean> {
+  async #isDialed(): Promise<Answers["dialed"]> {
     const { environment, ports } = this.round;
     if (!(await ports.isDialed())) return false;
     ports.release();
-    this.cluster = await findOldCluster(environment);
-    return this.cluster !== undefined;
+    const found = await findOldCluster(environment);
+    if (found === "restored") return found;
+    this.cluster = found;
+    return found !== undefined;
   }
 
   async #search(): Promise<Answers["search"]> {

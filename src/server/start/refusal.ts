@@ -36,9 +36,9 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
   if (found.database === "unsupported") return new BootstrapError(found.databaseProblem);
   if (answers.founders === "known") return new BootstrapError(`${name} has already been bootstrapped`);
   // DIVERGES: etcd founds a second cluster, which takes writes.
-  if (answers.founders === "rival")
+  if (answers.founders === "rival" || answers.dialed === "restored")
     return new BootstrapError(
-      `${dirs.root} has no data, but other members of --initial-cluster were restored, or run another cluster, so it founds none. ` +
+      `${dirs.root} has no data, but other members were restored, or run another cluster, so it founds none. ` +
         "After a restore, run the line that it has printed for this member. To join them without one, add " +
         "--join=CLIENT_URL_OF_ANOTHER_MEMBER. To begin an empty cluster, stop them first",
     );

@@ -31,13 +31,17 @@ export function awaitRestoredPeers(environment: JoinEnvironment, own: RestoredMe
   const { clock, logger } = environment;
   const endMs = clock.now() + (hasDerivedId(own) ? DERIVED_PATIENCE_MS : Number.POSITIVE_INFINITY);
   const others = own.members.filter(({ id, isLearner }) => id !== own.memberId && !isLearner);
-  const hint = "stop each member that has other data or none, and run the line that the restore has printed for it";
+  const hint =
+    "to restore the cluster, stop each member that has other data or none, and run the line that the restore has printed " +
+    "for it. To keep the data of a cluster that runs, replace this member instead (runbook: One member is lost)";
   const logWait = waitLog({ clock, logger: logger.with({ hint }) }, "waiting for the other restored members");
+  // An empty member that lists only itself learns of this one in no other way.
+  const peers = { ...environment.peers, probe: (url: string) => environment.peers.probe(url, own) };
   const wait = async (): Promise<RestoredStep> => {
     for (; clock.now() < endMs; await sleep(clock, RETRY_MS)) {
-      const peers = await probeMembers(environment, others, endMs - clock.now());
-      const step = restoredStep(own, peers);
-      if (step.kind === "start" && [...peers.values()].some(({ kind }) => kind === "empty"))
+      const states = await probeMembers({ ...environment, peers }, others, endMs - clock.now());
+      const step = restoredStep(own, states);
+      if (step.kind === "start" && [...states.values()].some(({ kind }) => kind === "empty"))
         await sleep(clock, LINGER_MS);
       if (step.kind === "wait") logWait(step.reason);
       else if (step.kind !== "adopt" || !hasDerivedId(own)) return step;

@@ -2,7 +2,7 @@
 import { type Survey, surveyDataDir } from "../../backup/survey/survey.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { assess } from "../../core/start/findings.ts";
-import { decide, type Launch, type Situation } from "../../core/start/start-table.ts";
+import { decide, type Launch, type Question, type Situation } from "../../core/start/start-table.ts";
 import { requireUnlocked } from "../../storage/data-dir.ts";
 import { entryCheck } from "../entry-check.ts";
 import type { RepairEnvironment } from "../repair/repair-environment.ts";
@@ -10,7 +10,10 @@ import { change, type Repaired } from "./change.ts";
 import { Inquiry, type Memory, type StartPorts } from "./inquiry.ts";
 import { type LaunchPlan, planLaunch } from "./launch-plan.ts";
 import { refusalOf, repairHint } from "./refusal.ts";
+import { RestoredMeanwhileError, RestoreWatch } from "./restore-watch.ts";
 import { isLoneFounder, startFlags, startSettings } from "./start-flags.ts";
+
+const LONG_WAITS: readonly Question[] = ["search", "place", "copy", "siblings"];
 
 export type Step =
   | { readonly kind: "launch"; readonly plan: LaunchPlan }
@@ -20,7 +23,8 @@ export type Step =
 export async function startStep(given: RepairEnvironment, ports: StartPorts, memory: Memory): Promise<Step> {
   const isThorough = memory.failure !== undefined && memory.isRemoved !== true;
   const survey = await surveyDataDir(given, { isThorough, entryCheck });
-  const environment = withEffectiveConfig(given, survey, memory);
+  const watch = new RestoreWatch(withEffectiveConfig(given, survey, memory));
+  const { environment } = watch;
   const { config, clock, logger } = environment;
   const found = assess(survey, startSettings(config), memory);
   const inquiry = new Inquiry({ environment, ports, survey, found, memory });
@@ -32,13 +36,19 @@ export async function startStep(given: RepairEnvironment, ports: StartPorts, mem
   let refusal: string;
   try {
     let decision = decide(known);
-    for (; decision.action === "wait"; decision = decide({ ...known, ...inquiry.answers }))
-      await inquiry.ask(decision.question);
+    for (; decision.action === "wait"; decision = decide({ ...known, ...inquiry.answers })) {
+      const { question } = decision;
+      await (LONG_WAITS.includes(question) ? watch.during(() => inquiry.ask(question)) : inquiry.ask(question));
+    }
     const { action, reason } = decision;
     if (isLaunch(action)) return { kind: "launch", plan: await planLaunch(action, inquiry) };
     if (action !== "refuse") return { kind: "changed", ...(await change(action, reason, inquiry)) };
     refusal = inquiry.obstacle === undefined ? reason : `${reason}: ${inquiry.obstacle}`;
   } catch (error) {
+    if (error instanceof RestoredMeanwhileError) {
+      logger.warn("the data directory was restored while this member waited; it starts over");
+      return { kind: "changed", memory: {} };
+    }
     if (!isRepair) throw error;
     refusal = reasonOf(error);
   }

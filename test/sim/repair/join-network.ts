@@ -43,8 +43,11 @@ export class JoinNetwork {
           this.#listeners.delete(process);
         };
       },
-      probe: (url) =>
-        this.#request(node, node.name, url, async (target) => this.#stateOf(target)).catch((error: unknown) => ({
+      probe: (url, sender) =>
+        this.#request(node, node.name, url, async (target) => {
+          if (sender !== undefined) this.emptyMember(target)?.onRaftTraffic(node.peerUrls);
+          return this.#stateOf(target);
+        }).catch((error: unknown) => ({
           kind: "silent",
           reason: String(error),
         })),

@@ -69,10 +69,14 @@ export class RepairCluster extends SimulatedCluster {
     }
     this.stayingOut.delete(node);
     node.onEnd = (reason) => this.onExit(node, reason);
-    const ports = { environment, isDialed: async () => this.joins.dialers(node).length > 0 };
+    const ports = { environment, isDialed: async () => this.isDialed(node) };
     node
       .start({ network, config: this.flags.get(node) ?? {}, ports })
       .catch((error: unknown) => this.onExit(node, error));
+  }
+
+  protected isDialed(node: SimulatedNode): boolean {
+    return this.joins.dialers(node).length > 0;
   }
 
   protected networkOf(node: SimulatedNode): MemberNetwork {

@@ -2,9 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { surveyDataDir } from "../../../src/backup/survey/survey.ts";
+import { hostUrl } from "../../../src/base/go/go-url.ts";
 import type { JoinEnvironment } from "../../../src/server/join/join-environment.ts";
 import { adoptClusterId } from "../../../src/server/start/restored-start.ts";
-import { dataDir } from "../../../src/storage/data-dir.ts";
+import { dataDir, makeDurableDirectory } from "../../../src/storage/data-dir.ts";
 import { restore, takeBackup } from "../backup.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";
@@ -25,6 +26,11 @@ class RestoredCluster extends RepairCluster {
   }
 
   protected override onStarted(): void {}
+
+  /** A member that waits probes the others. */
+  protected override isDialed(node: SimulatedNode): boolean {
+    return super.isDialed(node) || this.nodes.some((other) => this.joins.emptyMember(other) !== undefined);
+  }
 
   protected override onExit(node: SimulatedNode, reason: unknown): void {
     this.refusals.set(node, (reason as Error).message);
@@ -128,4 +134,33 @@ test("a restored member waits while a majority runs with the old data", () =>
     await cluster.run(15_000);
     assert.equal(a.running, undefined);
     assert.match(cluster.log.text(400), /n2 runs with other data/);
+  }));
+
+for (const autoBootstrap of [false, true])
+  test(`a forgotten founder that lists only itself founds no cluster, with auto ${autoBootstrap ? "on" : "off"}`, () =>
+    simulate(1, 3, async (cluster) => {
+      const [a, b] = cluster.nodes as [SimulatedNode, SimulatedNode];
+      await cluster.restoreInOneStep(b);
+      cluster.start(b);
+      await cluster.run(1000);
+      const listenPeerUrls = [hostUrl("http", "n1:2380")];
+      cluster.flags.set(a, { autoBootstrap, listenPeerUrls, initialCluster: new Map([[a.name, a.peerUrls]]) });
+      cluster.wipe(a);
+      await cluster.run(30_000);
+      assert.equal(a.running, undefined);
+      if (!autoBootstrap) assert.match(cluster.refusals.get(a) ?? "", /were restored.*so it founds none/);
+    }));
+
+test("a member whose directory is restored while it waits starts over", () =>
+  simulate(1, 3, async (cluster) => {
+    const [a, b] = cluster.nodes as [SimulatedNode, SimulatedNode];
+    await cluster.restoreInOneStep(b);
+    await cluster.restoreInOneStep(a);
+    cluster.start(a);
+    await cluster.run(3000);
+    await cluster.await(makeDurableDirectory(a.disk, "data/set-aside/restore-1"), 1000, "the move");
+    await cluster.run(1000);
+    assert.match(cluster.log.text(20), /restored while this member waited; it starts over/);
+    cluster.start(b);
+    await cluster.require("both serve", () => cluster.serves(a) && cluster.serves(b));
   }));
