@@ -34,6 +34,7 @@ import {
   WatchResponse,
   WatchService,
 } from "../../proto/generated/rpc.ts";
+import { SimpleTokens } from "../../server/auth/simple-tokens.ts";
 import { type Etcd, startEtcd } from "../../server/index.ts";
 import { EtcdClient } from "../etcd-client.ts";
 import { Caller } from "./caller.ts";
@@ -155,26 +156,53 @@ async function clientAfterRestore(t: TestContext): Promise<EtcdClient> {
   return client;
 }
 
-test("calls that time out while a restored member waits for their login get a new token", async (t) => {
+/** The same, at a member that never answers the old token, like etcd. `held` counts the calls that have shown it. */
+async function clientAfterEtcdRestore(t: TestContext): Promise<{ client: EtcdClient; held: () => number }> {
+  const { identify } = SimpleTokens.prototype;
+  const { mock } = t.mock.method(SimpleTokens.prototype, "identify");
   const client = await clientAfterRestore(t);
+  const old = mock.calls[0]!.arguments[0];
+  let held = 0;
+  mock.mockImplementation(function (this: SimpleTokens, ...args: Parameters<typeof identify>) {
+    if (args[0] === old) held++;
+    else identify.apply(this, args);
+  });
+  return { client, held: () => held };
+}
+
+test("calls that time out while a restored member waits for their login get a new token", async (t) => {
+  const { client } = await clientAfterEtcdRestore(t);
   await until(async () => (await client.count("key", { timeoutMs: 200 }).catch(() => undefined)) === 0);
 });
 
 test("a watch does not show its old token to a restored member: etcd would never answer", async (t) => {
-  const client = await clientAfterRestore(t);
+  const { client, held } = await clientAfterEtcdRestore(t);
   // The login may take as long as this machine needs.
   t.mock.method(AbortSignal, "timeout", () => new AbortController().signal);
-  const refusals = t.mock.method(TokenKeeper.prototype, "forget");
   await client.watch("key").established;
-  assert.equal(refusals.mock.callCount(), 0);
+  assert.equal(held(), 0);
 });
 
 test("streams that had to be opened with the old token move to the new one, when the login was slow or has failed", async (t) => {
-  const client = await clientAfterRestore(t);
-  t.mock.method(TokenKeeper.prototype, "refresh", () => Promise.resolve(), { times: 4 });
+  const { client, held } = await clientAfterEtcdRestore(t);
+  const { mock } = t.mock.method(TokenKeeper.prototype, "refresh", () => Promise.resolve(undefined));
   const refusals = t.mock.method(TokenKeeper.prototype, "forget");
-  await Promise.all([client.watch("key").established, once(client.leases.keepAlive(1n, 60), "lost")]);
+  const answered = Promise.all([client.watch("key").established, once(client.leases.keepAlive(1n, 60), "lost")]);
+  await until(() => held() >= 2);
+  mock.restore();
+  await answered;
   assert.equal(refusals.mock.callCount(), 0);
+});
+
+test("streams whose old token a restored member refuses at once get a new one", async (t) => {
+  const client = await clientAfterRestore(t);
+  t.mock.method(TokenKeeper.prototype, "refresh", () => Promise.resolve(undefined));
+  const refusals = t.mock.method(TokenKeeper.prototype, "forget");
+  const watcher = client.watch("key");
+  await Promise.all([watcher.established, once(client.leases.keepAlive(1n, 60), "lost")]);
+  assert.ok(refusals.mock.callCount() > 0);
+  await client.put("key", "new");
+  assert.equal((await watcher.next()).value?.kv.value, "new");
 });
 
 test("a token whose connection stands is not replaced: each call that times out would cost the member a login", async () => {
