@@ -13,6 +13,8 @@ import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
 
 const options = { skip: SKIP_WITHOUT_PROGRAM, timeout: 30_000 };
 
+const onLinux = { ...options, skip: options.skip || (process.platform !== "linux" && "needs /proc") };
+
 const LOSSES = {
   deleted: (_etcd: Etcd, client: EtcdClient, key: string) => client.delete(key),
   revoked: (_etcd: Etcd, client: EtcdClient, key: string) => client.leases.revoke(BigInt(`0x${key.split("/")[1]}`)),
@@ -50,6 +52,28 @@ describe("a lost lock", { concurrency: true }, () => {
 
   test("lock kills a command that ignores SIGTERM", options, async (t) => {
     assert.equal(await afterLoss(t, locked("trap '' TERM"), "deleted"), `1 |${ENDED}: its key was deleted`);
+  });
+
+  test("lock ends a descendant whose parent has exited", onLinux, async (t) => {
+    const script = "(sleep 60 &); (trap '' TERM; sleep 60 &); echo $ETCD_LOCK_KEY; exec sleep 60";
+    const outcome = await afterLoss(t, ["lock", "--", "job", "sh", "-c", script], "deleted");
+    assert.equal(outcome, `1 |${ENDED}: its key was deleted`);
+  });
+
+  test("lock spares the processes of an outer lock, whose variables its command inherits", onLinux, async (t) => {
+    await using etcd = await startEtcd();
+    await using client = new EtcdClient({ endpoints: [etcd.clientUrl] });
+    const env = { ...process.env, ETCD_LOCK_KEY: `outer/${process.pid}`, ETCD_LOCK_REV: "2" };
+    const sibling = spawn("cat", { env });
+    t.after(() => sibling.kill("SIGKILL"));
+    const program = [join(repository, "dist/cli/etcdctl.js"), `--endpoints=${etcd.clientUrl}`];
+    const child = spawn(process.execPath, [...program, "lock", "--", "job", "sh", "-c", "echo; exec sleep 60"], {
+      env,
+    });
+    t.after(() => child.kill("SIGKILL"));
+    await once(child.stdout, "data");
+    const [[code]] = await Promise.all([once(child, "close"), client.delete({ prefix: "job/" })]);
+    assert.deepEqual([code, sibling.signalCode], [1, null]);
   });
 
   test("lock ends its command when no renewal has succeeded for a TTL", options, async (t) => {

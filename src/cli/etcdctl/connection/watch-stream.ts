@@ -22,6 +22,11 @@ import { ClientError, clientError, isTransient } from "./client-error.ts";
 import type { Connection } from "./connection.ts";
 
 export interface WatchListener {
+  /**
+   * The server has created the watch, for the first time or on a new stream. With this callback a watch does not resume
+   * after the last revision it saw: it starts as requested each time, and the listener reads the state that it missed.
+   */
+  onCreated?(): void;
   /** Events, progress, or the end of the watch (`canceled`). */
   onResult(result: WatchResult): void;
   /** The watch is over; `reason` says why, where there is a reason. */
@@ -134,6 +139,7 @@ export class WatchStream {
 
   #create(watch: Watch): void {
     watch.id = undefined;
+    if (watch.listener.onCreated !== undefined) watch.nextRevision = watch.request.startRevision ?? 0;
     this.#creating.push(watch);
     this.#call!.send(WatchRequest.encode({ createRequest: { ...watch.request, startRevision: watch.nextRevision } }));
   }
@@ -148,6 +154,7 @@ export class WatchStream {
         watch.id = reply.watchId;
         this.#byId.set(watch.id, watch);
         if (watch.nextRevision === 0) watch.nextRevision = header.revision + 1;
+        if (!watch.over) watch.listener.onCreated?.();
       }
       return;
     }

@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { goQuote } from "../../../base/go/go-quote.ts";
 import { fileErrorText } from "../../../io/node/file-error.ts";
-import { endProcessTree } from "./process-tree.ts";
+import { endProcessTree, type Marks } from "./process-tree.ts";
 
 /** Of signals that end programs, and stand in Go's messages. */
 const SIGNAL_TEXTS: Readonly<Partial<Record<NodeJS.Signals, string>>> = {
@@ -33,15 +33,15 @@ export interface ProcessEnd {
 export async function runToEnd(
   command: readonly string[],
   env: NodeJS.ProcessEnv,
-  stop?: Promise<unknown>,
+  stop?: { readonly when: Promise<unknown>; readonly marks: Marks },
 ): Promise<ProcessEnd> {
   const [program, ...args] = command;
   try {
     const child = spawn(program!, args, { env, stdio: ["ignore", "inherit", "inherit"] });
     let ending: Promise<void> | undefined;
-    void stop?.then(() => {
+    void stop?.when.then(() => {
       const isRunning = child.exitCode === null && child.signalCode === null;
-      if (isRunning && child.pid !== undefined) ending = endProcessTree(child.pid);
+      if (isRunning && child.pid !== undefined) ending = endProcessTree(child.pid, stop.marks);
     });
     return await new Promise<ProcessEnd>((resolve, reject) => {
       child.once("error", reject);

@@ -9,23 +9,42 @@ import { setTimeout as delay } from "node:timers/promises";
 const GRACE_MS = 2000;
 const POLL_MS = 50;
 
-/** Sends SIGTERM, and SIGKILL to those that are left after two seconds. A daemon that has left the tree is not found. */
-export async function endProcessTree(rootPid: number): Promise<void> {
-  let tree = withDescendants([rootPid]);
+/** Environment variables, at least one, whose values only the program was given. Its descendants inherit them. */
+export type Marks = Readonly<Record<string, string>>;
+
+/**
+ * Sends SIGTERM, and SIGKILL to those that are left after two seconds. A descendant whose parent has exited is found
+ * only on Linux, by its `marks`.
+ */
+export async function endProcessTree(rootPid: number, marks: Marks): Promise<void> {
+  let tree = withDescendants([rootPid], marks);
   for (const pid of tree) send(pid, "SIGTERM");
   for (const endMs = performance.now() + GRACE_MS; tree.length > 0 && performance.now() < endMs; ) {
     await delay(POLL_MS);
-    tree = withDescendants(tree);
+    tree = withDescendants(tree, marks);
   }
-  for (const pid of tree) send(pid, "SIGKILL");
+  // Repeated, because a process may fork between the search and the signal.
+  for (const endMs = performance.now() + GRACE_MS; tree.length > 0 && performance.now() < endMs; ) {
+    const killed = tree.filter((pid) => send(pid, "SIGKILL"));
+    if (killed.length === 0) return;
+    await delay(POLL_MS);
+    tree = withDescendants(killed, marks);
+  }
 }
 
-/** Those of `pids` that still run, and their descendants, parents first. */
-function withDescendants(pids: readonly number[]): number[] {
+/** Those of `pids` that still run, the processes with `marks`, and the descendants of both. */
+function withDescendants(pids: readonly number[], marks: Marks): number[] {
   const parents = runningProcesses();
   const tree = new Set(pids.filter((pid) => (parents.size > 0 ? parents.has(pid) : send(pid, 0))));
+  if (process.platform === "linux") for (const pid of parents.keys()) if (hasMarks(pid, marks)) tree.add(pid);
   for (const known of tree) for (const [pid, parent] of parents) if (parent === known) tree.add(pid);
   return [...tree];
+}
+
+function hasMarks(pid: number, marks: Marks): boolean {
+  const variables = orElse(() => readFileSync(`/proc/${pid}/environ`, "utf8"), "").split("\0");
+  // Through UTF-8, as `spawn` has passed them: a lock's name may hold other bytes.
+  return Object.entries(marks).every(([name, value]) => variables.includes(Buffer.from(`${name}=${value}`).toString()));
 }
 
 /** The parent of each process, zombies excepted. Empty where the system does not tell. */

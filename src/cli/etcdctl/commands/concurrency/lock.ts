@@ -48,8 +48,9 @@ async function waitForLock(mutex: Contender): Promise<void> {
 
 /** The program's exit code becomes ours. DIVERGES: etcdctl lets it run on without the lock, and reports its success. */
 async function runHolding(mutex: Contender, tenure: Tenure, command: readonly string[]): Promise<void> {
-  const env = { ETCD_LOCK_KEY: mutex.key, ETCD_LOCK_REV: String(mutex.header?.revision ?? 0), ...process.env };
-  const running = runToEnd(command, env, tenure.lost);
+  const marks = { ETCD_LOCK_KEY: mutex.key, ETCD_LOCK_REV: String(mutex.header?.revision ?? 0) };
+  // As in etcdctl, the variables of an outer lock win. They mark that lock's processes, which are not ours to end.
+  const running = runToEnd(command, { ...marks, ...process.env }, { when: tenure.lost, marks });
   const loss = await tenure.holdUntil(running);
   const done = await running;
   if (loss !== undefined) throw new CommandExit(ExitCode.Error, `lock lost, so the command was ended: ${loss}`);

@@ -7,10 +7,11 @@ import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { sleep } from "../../../../io/clock.ts";
 import { EventType } from "../../../../proto/generated/kv.ts";
 import { KVService, LeaseService } from "../../../../proto/generated/rpc.ts";
+import type { WatchResult } from "../../../print/results.ts";
 import { ClientError } from "../../connection/client-error.ts";
 import type { Connection } from "../../connection/connection.ts";
 import { WatchStream } from "../../connection/watch-stream.ts";
-import { type Contender, type LeaseSession, watchUntil } from "./concurrency.ts";
+import type { Contender, LeaseSession } from "./concurrency.ts";
 
 const RETRY_MS = 500;
 const EXPLAIN_MS = 1000;
@@ -41,24 +42,32 @@ export class Tenure {
     return loss === "deleted" && (await this.#hasLease()) ? "its key was deleted" : "session expired";
   }
 
-  /** A watch ends when its revision is compacted, so each begins with a read. */
-  async #keyDeleted({ key: text, createRevision }: Contender, ended: Promise<void>): Promise<"deleted"> {
+  /**
+   * A restore can remove the key without an event, and lower the revision, so that a resumed watch would stay silent.
+   * So each watch starts at the present revision, and the key is read once the watch exists.
+   */
+  #keyDeleted({ key: text, createRevision }: Contender, ended: Promise<void>): Promise<"deleted"> {
     const key = rawBytes(text);
+    const { promise, resolve, reject } = settlement<"deleted">();
     const watches = new WatchStream(this.#connection);
     void ended.then(() => watches.close());
-    while (!this.#isOver) {
-      try {
-        const { header, kvs } = await this.#connection.call(KVService.range, { key }, undefined);
-        if (kvs[0]?.createRevision !== createRevision) return "deleted";
-        const request = { key, startRevision: (header?.revision ?? 0) + 1 };
-        await watchUntil(watches, request, ended, ({ events }) => events.some(({ type }) => type === EventType.DELETE));
-        return "deleted";
-      } catch (error) {
-        if (!(error instanceof ClientError)) throw error;
-        if (!this.#isOver) await sleep(this.#connection.clock, RETRY_MS);
-      }
-    }
-    return new Promise<never>(() => undefined);
+    const retry = (action: () => void): void => {
+      if (!this.#isOver) void sleep(this.#connection.clock, RETRY_MS).then(() => this.#isOver || action());
+    };
+    const read = (): void => {
+      this.#connection.call(KVService.range, { key }, undefined).then(
+        ({ kvs }) => {
+          if (kvs[0]?.createRevision !== createRevision) resolve("deleted");
+        },
+        (error: Error) => (error instanceof ClientError ? retry(read) : reject(error)),
+      );
+    };
+    const onResult = ({ events }: WatchResult): void => {
+      if (events.some(({ type }) => type === EventType.DELETE)) resolve("deleted");
+    };
+    const watch = (): void => void watches.watch({ key }, { onCreated: read, onResult, onEnd: () => retry(watch) });
+    watch();
+    return promise;
   }
 
   #hasLease(): Promise<boolean> {
