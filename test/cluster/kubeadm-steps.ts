@@ -82,8 +82,11 @@ export function lastRevision(list: string): number {
 
 /** Waits until the node's archive restores the current state, without a choice of history. */
 export async function untilArchived(node: KubeNode): Promise<void> {
-  const restore = `etcdutl backup restore file:///var/backups/etcd --to-revision ${await revisionOf(node)}`;
-  await node.until(`${restore} --output /tmp/trial.db && rm /tmp/trial.db`, 120_000);
+  // The first base of a member that has just rejoined may be later than the present revision.
+  const first = await revisionOf(node);
+  const restore = "etcdutl backup restore file:///var/backups/etcd --output /tmp/trial.db && rm /tmp/trial.db";
+  const last = "etcdutl backup list file:///var/backups/etcd | grep -oP 'revision \\K\\d+' | sort -n | tail -1";
+  await node.until(`[ "$(${last})" -ge ${first} ] && ${restore}`, 120_000);
 }
 
 /** Deletes the data under a running member, and kills it. The kubelet restarts it. */
