@@ -97,8 +97,15 @@ test("backup restore --member rewinds three members, and says what it leaves beh
   assert.match(output, /Revisions 4 to 4, which the archive has/);
   assert.match(output, /old data is now in \S+set-aside\/restore-1\. It has writes after revision 3/);
   assert.deepEqual(await served(output), ["saved", "holder"]);
-  assert.match(await refusal(...printed(output)[0]!), /has already run after this same restore/);
+  assert.match(await refusal(...printed(output)[0]!), /has already run after this same restore\n.*start it as it is/);
   assert.match(await run("hashkv", join(dirOf(1), "set-aside/restore-1/member/snap/db")), /^\d+, 4,/);
+  // Later attempts move the evidence into set-aside, beside a copy that cannot be read.
+  mkdirSync(join(dirOf(1), "set-aside/7/member/snap"), { recursive: true });
+  writeFileSync(join(dirOf(1), "set-aside/7/member/snap/db"), "no database");
+  const again = ["snapshot", "restore", SNAPSHOT, "--member=m1", `--data-dir=${dirOf(1)}`];
+  for (const _attempt of [2, 3])
+    assert.match(await run(...again), /Clients have seen revision 1\d{9}, which is higher/);
+  assert.match(await refusal(...printed(output)[0]!), /has already run after this same restore\n.*is for one use/);
 });
 
 test("snapshot restore --member --drop-leases leaves out the leased keys", async () => {
@@ -153,13 +160,66 @@ test("an old --wal-dir is set aside, also by the attempt after an interrupted on
   renameSync(join(path, "member/wal"), join(wal, "set-aside/restore-1"));
   writeFileSync(join(path, "restore.unfinished"), "restore-1");
   const flags = ["--member=m0", `--data-dir=${path}`, `--wal-dir=${wal}`];
-  assert.match(await refusal("recover", path, ...flags), /give "\S+restore-1" as the source instead, and "\S+"/);
+  assert.match(await refusal("recover", path, ...flags), /has moved a part of the data/);
+  assert.deepEqual(readdirSync(path).sort(), ["member", "restore.unfinished"]);
+  assert.match(
+    await refusal("recover", path, ...flags, "--yes"),
+    /give "\S+restore-1" as the source instead, and "\S+"/,
+  );
   await run("snapshot", "restore", SNAPSHOT, ...flags);
   assert.deepEqual(await ownerIn(join(path, "set-aside/restore-1"), join(wal, "set-aside/restore-1")), oldOwner);
   const newOwner = await ownerIn(path, wal);
   assert.ok(newOwner !== undefined && !existsSync(join(path, "restore.unfinished")));
   await run("recover", path, ...flags, "--yes");
   assert.deepEqual(await ownerIn(join(path, "set-aside/restore-2"), join(wal, "set-aside/restore-2")), newOwner);
+});
+
+test("no member starts on an interrupted restore, and a plan moves nothing", async () => {
+  const path = oldData("killed");
+  const flags = ["--member=m0", `--data-dir=${path}`];
+  writeFileSync(join(path, "restore.unfinished"), "restore-1");
+  await assert.rejects(startEtcd({ dataDir: path }), /a restore has failed here/);
+  assert.match(await run("recover", path, ...flags), /Nothing was written/);
+  assert.deepEqual(readdirSync(path).sort(), ["member", "restore.unfinished"]);
+  assert.match(await run("recover", path, ...flags, "--yes"), /old data is now in \S+restore-1\./);
+  // Killed at its very end.
+  writeFileSync(join(path, "restore.unfinished"), "restore-1");
+  assert.match(await refusal("recover", path, ...flags), /give "\S+restore-1" as the source instead/);
+  assert.match(await run("snapshot", "restore", SNAPSHOT, ...flags), /restore-1\. It has writes after revision 3/);
+});
+
+test("a member that has run since outranks the mark of a restore", async () => {
+  const path = oldData("stale");
+  const flags = ["--member=m0", `--data-dir=${path}`];
+  oldData("stale/set-aside/restore-1");
+  writeFileSync(join(path, "restore.unfinished"), "restore-1");
+  assert.match(await run("recover", path, ...flags), /Nothing was written/);
+  assert.match(await run("snapshot", "restore", SNAPSHOT, ...flags), /old data is now in \S+restore-2\./);
+  assert.match(await refusal("recover", path, at("stopped/m1"), ...flags), /different clusters\n.*set-aside/);
+});
+
+test("a source that lacks members of today is refused, with a command for each choice", async () => {
+  const [peerUrl] = /(?<="m0" \()[^)]+/.exec(
+    await refusal("snapshot", "restore", SNAPSHOT, "--member=m9", `--data-dir=${at("lone")}`),
+  )!;
+  const lone = [`--data-dir=${at("lone")}`, `--initial-cluster=m0=${peerUrl}`];
+  await run("snapshot", "restore", SNAPSHOT, "--member=m0", ...lone);
+  const source = ["snapshot", "restore", at("lone/member/snap/db"), "--skip-hash-check", "--member=m0"];
+  const restore = [...source, `--data-dir=${oldData("grown")}`];
+  const refused = await refusal(...restore, "--initial-cluster-token=t");
+  assert.match(refused, /lists members that the source lacks: "m1", "m2"/);
+  assert.doesNotMatch(refused, /token/);
+  assert.deepEqual(readdirSync(at("grown")), ["member"]);
+  const [today, onlySource] = printed(refused);
+  assert.equal(printed(await run(...today!)).length, 2);
+  assert.match(await refusal(...restore), /the source lacks: "m1", "m2"/);
+  assert.match(await run(...onlySource!), /has the members m0=[^,]+\. /);
+});
+
+test("a printed line that keeps the first member's --wal-dir is refused for that", async () => {
+  const dirs = [`--data-dir=${at("shared/m0")}`, `--wal-dir=${at("shared/wal")}`];
+  const [line] = printed(await run("snapshot", "restore", SNAPSHOT, "--member=m0", ...dirs));
+  assert.match(await refusal(...line!), /shared\/wal" holds the WAL of member "m0"/);
 });
 
 test("doctor prints the fix for a member that was restored with the default peer URL", async (t) => {

@@ -75,7 +75,9 @@ function requireOneCluster(directories: readonly MemberFiles[]): void {
   for (const [at, a] of directories.entries()) {
     const b = directories.slice(at + 1).find((other) => !isSameCluster(a, other));
     if (b !== undefined)
-      throw new ToolError(`${goQuote(a.dataDir)} and ${goQuote(b.dataDir)} belong to different clusters`);
+      throw new ToolError(`${goQuote(a.dataDir)} and ${goQuote(b.dataDir)} belong to different clusters`).withHint(
+        "if one of them was restored or recovered with --member, its earlier data is in its set-aside/restore-N.",
+      );
   }
 }
 

@@ -17,16 +17,18 @@ import { Bucket } from "../../core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
 import { StoredRevisions } from "../../core/mvcc/stored-revisions.ts";
 import { lastUnshippedWrite } from "../../core/repair/unshipped-writes.ts";
+import { RESTORE_TERM } from "../../core/start/findings.ts";
 import { MARKERS, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { allTried, withClosing } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
 import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
+import { BoltUnsupportedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
-import { databasePath, makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
+import { databasePath, dataDir as layoutOf, makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
 import { LogRuns } from "../salvage/log-runs.ts";
 import { surveyDatabase } from "../survey/database-survey.ts";
-import { ownerOf } from "../survey/log-survey.ts";
+import { ownerOf, surveyLog } from "../survey/log-survey.ts";
 import { storageFailure, type ToolEnvironment } from "../tool-environment.ts";
 
 export interface MemberDirs {
@@ -41,14 +43,19 @@ export interface OldData {
   readonly members: readonly Member[];
   /** Of the database, which may lag the WAL. Undefined if it cannot be read. */
   readonly revision: number | undefined;
-  readonly term: number;
+  /** It has seen an election, which the files of a restore have not. */
+  readonly hasRun: boolean;
   /** The last entry after the restored one that may be a write, if the two logs are the same. */
   readonly laterWriteIndex: number | undefined;
 }
 
+export type Evidence = Omit<OldData, "laterWriteIndex">;
+
 /** These would steer the restored member's start as if it were the old one. */
 const MOVED = [MARKERS.rejoin.path, MARKERS.bootstrap.path, "member"];
 const FOLDER = /^restore-([1-9]\d{0,8})$/;
+/** Also those of a member that has rejoined. */
+const ANY_FOLDER = /^(restore-)?[1-9]\d{0,8}$/;
 
 export function logDir({ dataDir, walDir }: MemberDirs): string {
   return walDir === "" ? joinPath(dataDir, "member", "wal") : walDir;
@@ -100,13 +107,53 @@ export async function readOldData(
     owner: log?.metadata && ownerOf(log.metadata),
     members: database?.members ?? [],
     revision: database?.state === "intact" ? await orUnreadable(revisionOf(environment, path)) : undefined,
-    term: Math.max(database?.term ?? 0, entries.at(-1)?.term ?? 0),
+    hasRun: Math.max(database?.term ?? 0, entries.at(-1)?.term ?? 0) > RESTORE_TERM,
     laterWriteIndex: lastUnshippedWrite({ appliedIndex: database?.index ?? 0, entries }, restoredIndex),
   };
 }
 
+/**
+ * The copies in `set-aside`, those of the latest restores first. The revision takes a walk through all keys, so only
+ * the latest copy of each cluster that has run comes with it.
+ */
+export async function readCopies(environment: ToolEnvironment, dirs: MemberDirs): Promise<Evidence[]> {
+  const { fileSystem } = environment;
+  const names = (await orUnreadable(namesIn(fileSystem, joinPath(dirs.dataDir, SET_ASIDE_FOLDER)))) ?? [];
+  const folders = names.filter((name) => ANY_FOLDER.test(name));
+  const copies: Evidence[] = [];
+  for (const folder of folders.sort((a, b) => b.length - a.length || (a < b ? 1 : -1))) {
+    const place = await orUnreadable(asideDirs(fileSystem, dirs, folder));
+    if (place === undefined) continue;
+    const copy = await readOutline(environment, place);
+    const id = copy.owner?.clusterId;
+    const isCovered = id !== undefined && copies.some((each) => each.revision && each.owner?.clusterId === id);
+    const isWalked = copy.isIntact && copy.hasRun && !isCovered;
+    const revision = isWalked ? await orUnreadable(revisionOf(environment, databasePath(place.dataDir))) : undefined;
+    copies.push({ ...copy, revision });
+  }
+  return copies;
+}
+
+/** Reads no keys, and does not search a damaged WAL. */
+async function readOutline(
+  environment: ToolEnvironment,
+  place: MemberDirs,
+): Promise<Omit<Evidence, "revision"> & { readonly isIntact: boolean }> {
+  const dirs = layoutOf(place.dataDir, place.walDir);
+  const database = await orUnreadable(surveyDatabase(environment, dirs.db, { isThorough: false }));
+  const log = await orUnreadable(surveyLog({ ...environment, dirs }, { isThorough: false, expected: undefined }));
+  return {
+    owner: log?.owner,
+    members: database?.members ?? [],
+    hasRun: Math.max(database?.term ?? 0, log?.read?.contents.hardState?.term ?? 0) > RESTORE_TERM,
+    isIntact: database?.state === "intact",
+  };
+}
+
 function orUnreadable<T>(reading: Promise<T>): Promise<T | undefined> {
-  return reading.catch((error: unknown) => (storageFailure(error) === undefined ? Promise.reject(error) : undefined));
+  return reading.catch((error: unknown) =>
+    storageFailure(error) !== undefined || error instanceof BoltUnsupportedError ? undefined : Promise.reject(error),
+  );
 }
 
 async function revisionOf({ fileSystem, clock }: ToolEnvironment, path: string): Promise<number> {
@@ -129,21 +176,42 @@ async function markedFolder(fileSystem: FileSystem, dataDir: string): Promise<st
   return FOLDER.test(name) ? name : undefined;
 }
 
-/** Completes the move of an interrupted restore, and resolves to the old data's place. Undefined if there was none. */
-export async function finishMove(fileSystem: FileSystem, dirs: MemberDirs): Promise<MemberDirs | undefined> {
+export interface InterruptedMove {
+  readonly folder: string;
+  readonly aside: MemberDirs;
+  /** How much of the old data is there. `part`: only segments of a --wal-dir. */
+  readonly moved: "none" | "part" | "all";
+}
+
+/** Changes nothing. Undefined if there is none, or if etcd, which ignores the mark, has run here after the move. */
+export async function interruptedMove(
+  environment: ToolEnvironment,
+  dirs: MemberDirs,
+): Promise<InterruptedMove | undefined> {
+  const { fileSystem } = environment;
   const folder = await markedFolder(fileSystem, dirs.dataDir);
   if (folder === undefined) return undefined;
-  const isMoved = (await fileSystem.stat(joinPath(dirs.dataDir, SET_ASIDE_FOLDER, folder, "member"))) !== undefined;
-  return isMoved ? await asideDirs(fileSystem, dirs, folder) : await move(fileSystem, dirs, folder);
+  const aside = await asideDirs(fileSystem, dirs, folder);
+  if ((await fileSystem.stat(joinPath(aside.dataDir, "member"))) !== undefined)
+    return (await readOutline(environment, dirs)).hasRun ? undefined : { folder, aside, moved: "all" };
+  return { folder, aside, moved: (await segmentsIn(fileSystem, logDir(aside))).length > 0 ? "part" : "none" };
+}
+
+/** Completes the move of an interrupted restore, and resolves to the old data's place. Undefined if there was none. */
+export async function finishMove(environment: ToolEnvironment, dirs: MemberDirs): Promise<MemberDirs | undefined> {
+  const found = await interruptedMove(environment, dirs);
+  if (found === undefined) return undefined;
+  return found.moved === "all" ? found.aside : await move(environment.fileSystem, dirs, found.folder);
 }
 
 /** Resolves to the old data's place, or undefined if there is none. `mark` is the locked `restore.unfinished`. */
 export async function setOldDataAside(
-  fileSystem: FileSystem,
+  environment: ToolEnvironment,
   dirs: MemberDirs,
   mark: File,
 ): Promise<MemberDirs | undefined> {
-  const earlier = await finishMove(fileSystem, dirs);
+  const { fileSystem } = environment;
+  const earlier = await finishMove(environment, dirs);
   const found = (await namesIn(fileSystem, dirs.dataDir)).filter((name) => MOVED.includes(name));
   if (found.length + (await segmentsIn(fileSystem, logDir(dirs))).length === 0) return earlier;
   const taken = await Promise.all(

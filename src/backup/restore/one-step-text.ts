@@ -4,6 +4,7 @@ import type { PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { wrappedText } from "../../base/text/wrapped-text.ts";
 import type { OneStepOptions, Restored } from "./one-step.ts";
+import { initialClusterOf } from "./restored-cluster.ts";
 
 export interface SourceText {
   /** Such as "revision 7 of backup.db". */
@@ -49,15 +50,15 @@ export function oneStepLines(restored: Restored, options: OneStepOptions, source
   ];
 }
 
-function revisionSentences({ newRevision, old }: Restored, { revisionBump }: OneStepOptions): string[] {
+function revisionSentences({ newRevision, seenRevision }: Restored, { revisionBump }: OneStepOptions): string[] {
   if (revisionBump === 0)
     return ["The revision was not raised: clients that watch, such as Kubernetes, need --bump-revision or a restart."];
   const raised = `The revision is now ${newRevision}, and marked compacted.`;
-  if (old?.revision === undefined || old.revision <= newRevision) return [raised];
-  const enough = (Math.ceil((old.revision - newRevision + revisionBump) / BUMP_STEP) + 1) * BUMP_STEP;
+  if (seenRevision <= newRevision) return [raised];
+  const enough = (Math.ceil((seenRevision - newRevision + revisionBump) / BUMP_STEP) + 1) * BUMP_STEP;
   return [
     raised,
-    `Clients have seen revision ${old.revision}, which is higher. Restart those that watch, such as Kubernetes, or ` +
+    `Clients have seen revision ${seenRevision}, which is higher. Restart those that watch, such as Kubernetes, or ` +
       `restore all members again with --bump-revision=${enough}.`,
   ];
 }
@@ -99,7 +100,7 @@ export function otherCommands(
   { command }: SourceText,
 ): PrintedCommand[] {
   const { dataDir, walDir, seats, token, revisionBump, dropsLeases } = options;
-  const cluster = seats?.flatMap(({ name, peerURLs }) => peerURLs.map((url) => `${name}=${url}`)).join(",");
+  const cluster = seats && initialClusterOf(seats);
   const others = members.map(({ name }) => name).filter((name) => name !== local.name);
   return others
     .sort()

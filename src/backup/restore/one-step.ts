@@ -10,9 +10,10 @@ import { resolve, sep } from "node:path";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { parentOf } from "../../base/text/parent-path.ts";
+import type { PrintedCommand } from "../../base/text/printed-command.ts";
 import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
 import type { Member } from "../../core/membership/member.ts";
-import { loadMembers } from "../../core/membership/membership-store.ts";
+import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
 import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { withClosing } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
@@ -25,7 +26,18 @@ import { type LeaseCount, ReplayedDatabase } from "../replay/replayed-database.t
 import { stateDigest } from "../replay/state-digest.ts";
 import { firstMissing, handOverMember, rewriteDatabase, writeLog } from "../snapshot/snapshot-restore.ts";
 import type { ToolEnvironment } from "../tool-environment.ts";
-import { logDir, type MemberDirs, type OldData, readOldData, setOldDataAside, withOldDataLocked } from "./old-data.ts";
+import { requireNoMemberLeftOut } from "./left-out-members.ts";
+import {
+  type Evidence,
+  interruptedMove,
+  logDir,
+  type MemberDirs,
+  type OldData,
+  readCopies,
+  readOldData,
+  setOldDataAside,
+  withOldDataLocked,
+} from "./old-data.ts";
 import { type RestoredCluster, requireSeat, restoredCluster, type Seat, seatsOf } from "./restored-cluster.ts";
 
 export interface OneStepOptions extends MemberDirs {
@@ -37,6 +49,8 @@ export interface OneStepOptions extends MemberDirs {
   readonly dropsLeases: boolean;
   /** Another state is refused. */
   readonly expectedState: string | undefined;
+  /** The command line, as a new attempt with this --initial-cluster. */
+  readonly commandWith: (initialCluster: string) => PrintedCommand;
 }
 
 export interface OneStepSource {
@@ -53,6 +67,8 @@ export interface Restored extends RestoredCluster {
   /** The source's. */
   readonly revision: number;
   readonly newRevision: number;
+  /** The highest in the old data and its earlier copies. */
+  readonly seenRevision: number;
   readonly leases: LeaseCount;
   readonly neverStarted: readonly Member[];
   readonly old: (OldData & { readonly isSourceCluster: boolean }) | undefined;
@@ -60,9 +76,6 @@ export interface Restored extends RestoredCluster {
 }
 
 type Prepared = Omit<Restored, "aside">;
-
-/** The term of a restored log, which no leader has. */
-const RESTORED_TERM = 1;
 
 /** Rejects with ToolError or FileError. */
 export async function restoreInOneStep(
@@ -143,8 +156,23 @@ async function prepare(
       throw new ToolError(`this restore gives the state ${cluster.state}, not ${goQuote(expectedState)}`).withHint(
         "use the same source and flags as on the first machine: a copy of its file, and the line that it printed.",
       );
-    const old = await readOldData(environment, options, database.index);
-    if (old !== undefined) requireReplaceable(old, cluster, options);
+    const interrupted = await interruptedMove(environment, options);
+    const old = await readOldData(
+      environment,
+      interrupted?.moved === "all" ? interrupted.aside : options,
+      database.index,
+    );
+    if (old !== undefined) requireOwnData(old, cluster, options);
+    const known = [...(old === undefined ? [] : [old]), ...(await readCopies(environment, options))];
+    requireFirstUse(known, cluster, options, interrupted === undefined ? old : undefined);
+    const latest = known.find((each) => each.members.length > 0);
+    if (options.seats === undefined && latest !== undefined)
+      requireNoMemberLeftOut(
+        latest,
+        { members, removedIds: loadRemovedIds(backend), clusterId: source.clusterId },
+        options,
+      );
+    const seenRevision = Math.max(0, ...known.map((each) => each.revision ?? 0));
     const isSourceCluster =
       old?.owner !== undefined && source.clusterId !== undefined
         ? old.owner.clusterId.toString(16) === source.clusterId
@@ -155,22 +183,42 @@ async function prepare(
     const newRevision = database.revision + revisionBump;
     if (revisionBump > 0) database.bumpRevision(revisionBump);
     const neverStarted = options.seats === undefined ? members.filter((member) => member.name === "") : [];
-    return { ...cluster, revision, newRevision, leases, neverStarted, old: old && { ...old, isSourceCluster } };
+    return {
+      ...cluster,
+      revision,
+      newRevision,
+      seenRevision,
+      leases,
+      neverStarted,
+      old: old && { ...old, isSourceCluster },
+    };
   });
 }
 
-function requireReplaceable(old: OldData, { clusterId, members }: RestoredCluster, options: OneStepOptions): void {
-  const directory = goQuote(options.dataDir);
-  const holder = old.members.find(({ id }) => id === old.owner?.memberId)?.name;
-  if (holder !== options.name && members.some(({ name }) => name === holder))
-    throw new ToolError(`${directory} holds the data of member ${goQuote(holder!)}`).withHint(
-      `give the --data-dir and --wal-dir of ${goQuote(options.name)}. If these are right, move that data elsewhere.`,
-    );
-  // The member would forget its votes and entries, and its cluster would not notice.
-  if (old.owner?.clusterId === clusterId && old.term > RESTORED_TERM)
-    throw new ToolError(`the member in ${directory} has already run after this same restore`).withHint(
-      "start it as it is. To restore again, leave out --initial-cluster-token, and restore all members.",
-    );
+function requireOwnData(old: OldData, { members }: RestoredCluster, { name, dataDir, walDir }: OneStepOptions): void {
+  // A --wal-dir may hold what this same restore wrote for another member.
+  const holder = [...old.members, ...members].find(({ id }) => id === old.owner?.memberId)?.name;
+  if (holder === undefined || holder === name || !members.some((each) => each.name === holder)) return;
+  const place = walDir === "" ? `${goQuote(dataDir)} holds the data` : `${goQuote(walDir)} holds the WAL`;
+  throw new ToolError(`${place} of member ${goQuote(holder)}`).withHint(
+    `give the --data-dir and --wal-dir of ${goQuote(name)}. If these are right, move that data elsewhere.`,
+  );
+}
+
+/** The member would forget its votes and entries, and its cluster would not notice. A start would use `inPlace`. */
+function requireFirstUse(
+  known: readonly Evidence[],
+  { clusterId }: RestoredCluster,
+  { dataDir }: OneStepOptions,
+  inPlace: OldData | undefined,
+): void {
+  const used = known.find(({ owner, hasRun }) => hasRun && owner?.clusterId === clusterId);
+  if (used === undefined) return;
+  const advice =
+    used === inPlace && used.revision !== undefined ? "start it as it is" : "a printed line is for one use";
+  throw new ToolError(`the member in ${goQuote(dataDir)} has already run after this same restore`).withHint(
+    `${advice}. To restore again, leave out --initial-cluster-token, and restore all members.`,
+  );
 }
 
 async function install(
@@ -186,7 +234,7 @@ async function install(
   await withOldDataLocked(fileSystem, dirs, async () => undefined);
   return await withLock(fileSystem, joinPath(dataDir, RESTORE_MARK), async (mark) => {
     await fileSystem.syncDirectory(dataDir);
-    const aside = await setOldDataAside(fileSystem, dirs, mark);
+    const aside = await setOldDataAside(environment, dirs, mark);
     const snapDir = parentOf(databasePath(dataDir));
     await makeDurableDirectory(fileSystem, snapDir);
     await fileSystem.rename(path, databasePath(dataDir));

@@ -27,6 +27,11 @@ export function parseSeats(initialCluster: string): Seat[] {
   return [...parsed.members].map(([name, peerURLs]) => ({ name, peerURLs, isLearner: false }));
 }
 
+/** The value of --initial-cluster, which cannot name a learner. */
+export function initialClusterOf(seats: readonly Seat[]): string {
+  return seats.flatMap(({ name, peerURLs }) => peerURLs.map((url) => `${name}=${url}`)).join(",");
+}
+
 /** A member that never started has no name to restore it by, and would count against the quorum. */
 export function seatsOf(members: readonly Member[]): Seat[] {
   return members.filter(isStarted).map(({ name, peerURLs, isLearner }) => ({ name, peerURLs, isLearner }));

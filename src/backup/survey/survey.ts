@@ -40,9 +40,10 @@ export async function surveyDataDir(location: Location, options: SurveyOptions):
   const markers: Partial<Record<keyof MarkerValues, unknown>> = {};
   for (const name of Object.keys(MARKERS) as (keyof MarkerValues)[])
     markers[name] = await confirmed(() => readMarker(location, name));
-  const isRestoring = (await fileSystem.stat(`${dirs.root}/${RESTORE_MARK}`)) !== undefined;
+  const mark = await fileSystem.stat(`${dirs.root}/${RESTORE_MARK}`);
+  const restore = { isRestoring: mark !== undefined, isReplacing: mark !== undefined && mark.size > 0 };
   const hiddenLog = await surveyHiddenLog(location);
-  return { dirs, log, readLog, database, markers: markers as Markers, snapNames, isRestoring, hiddenLog };
+  return { dirs, log, readLog, database, markers: markers as Markers, snapNames, ...restore, hiddenLog };
 }
 
 async function surveyHiddenLog(location: Location): Promise<Facts["hiddenLog"]> {

@@ -37,6 +37,9 @@ interface Request {
   readonly environment: ToolEnvironment;
   readonly archive: Archive;
   readonly url: string;
+  readonly invocation: Invocation;
+  /** Flag values for a repeated command. */
+  readonly fixed: Readonly<Record<string, string>>;
   readonly flags: FlagSet;
   readonly target: RestoreTarget;
   readonly onProgress: (text: string) => void;
@@ -71,7 +74,9 @@ export async function restore(
   const fixed = target.timeMs === undefined ? {} : { "to-time": momentText(target.timeMs) };
   const { nextSteps, oneStep, ...outcome } = await withHistoryCommands(invocation, { url, fixed }, () =>
     withArchive(url, flags, (archive) =>
-      withProgress(environment.clock, (onProgress) => write({ environment, archive, url, flags, target, onProgress })),
+      withProgress(environment.clock, (onProgress) =>
+        write({ environment, archive, url, invocation, fixed, flags, target, onProgress }),
+      ),
     ),
   );
   for (const warning of outcome.warnings) stderr(`Warning: ${terminalText(warning)}\n`);
@@ -121,9 +126,10 @@ async function toFile(
   };
 }
 
-async function toMember({ environment, archive, url, flags, target, onProgress }: Request): Promise<Outcome> {
+async function toMember(request: Request): Promise<Outcome> {
+  const { environment, archive, url, flags, target, onProgress } = request;
   const plan = await listAndPlan(archive, target, onProgress);
-  const options = oneStepOptions(flags, defaultRevisionBump(plan));
+  const options = oneStepOptions(request.invocation, defaultRevisionBump(plan), request.fixed);
   let built: Reached | undefined;
   const restored = await restoreInOneStep(environment, options, {
     async fill(path) {

@@ -4,13 +4,20 @@ import type { OneStepOptions } from "../../backup/restore/one-step.ts";
 import { newToken, parseSeats } from "../../backup/restore/restored-cluster.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import { changing } from "../../base/text/printed-command.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
-import type { FlagSet } from "../cobra/flag-set.ts";
+import { repeatedCommand } from "../backup/history-commands.ts";
+import type { Invocation } from "../cobra/command.ts";
 
 const REVISION_BUMP_MAX = 2 ** 50;
 
-/** Throws ToolError. */
-export function oneStepOptions(flags: FlagSet, defaultRevisionBump: number): OneStepOptions {
+/** `fixed`: flag values for a repeated command, such as the moment that `10m ago` meant. Throws ToolError. */
+export function oneStepOptions(
+  invocation: Invocation,
+  defaultRevisionBump: number,
+  fixed: Readonly<Record<string, string>> = {},
+): OneStepOptions {
+  const { flags } = invocation;
   const name = flags.text("member");
   if (flags.bigint("bump-revision") > REVISION_BUMP_MAX)
     throw new ToolError(`--bump-revision must be at most ${REVISION_BUMP_MAX}`, ExitCode.BadArgs);
@@ -25,5 +32,10 @@ export function oneStepOptions(flags: FlagSet, defaultRevisionBump: number): One
     revisionBump: flags.changed("bump-revision") ? flags.number("bump-revision") : defaultRevisionBump,
     dropsLeases: flags.bool("drop-leases"),
     expectedState: given("expect-state"),
+    commandWith(initialCluster) {
+      const words = repeatedCommand(invocation, { ...fixed, "initial-cluster": initialCluster });
+      const repeated = words.filter((word) => !/^--(expect-state|initial-cluster-token)=/.test(word));
+      return changing`${repeated}`;
+    },
   };
 }

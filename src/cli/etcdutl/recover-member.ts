@@ -8,7 +8,7 @@ import { writeMemberDatabase } from "../../backup/recover/member-state.ts";
 import { recoveryOrigin } from "../../backup/recover/new-member.ts";
 import type { RecoveryPlan } from "../../backup/recover/recovery-plan.ts";
 import { appendChecksum } from "../../backup/replay/snapshot-checksum.ts";
-import { finishMove, withOldDataLocked } from "../../backup/restore/old-data.ts";
+import { finishMove, interruptedMove, withOldDataLocked } from "../../backup/restore/old-data.ts";
 import { type OneStepOptions, restoreInOneStep } from "../../backup/restore/one-step.ts";
 import { oneStepLines } from "../../backup/restore/one-step-text.ts";
 import { copySnapshot, openSnapshot } from "../../backup/snapshot/snapshot-copy.ts";
@@ -21,14 +21,26 @@ import { withClosing } from "../../io/closing.ts";
 import { joinPath } from "../../io/join-path.ts";
 import { entryCheck } from "../../server/entry-check.ts";
 
-/** Throws ToolError if the member's directory is a source, and an interrupted restore has moved its data. */
+/**
+ * Throws ToolError if the member's directory is a source, and an interrupted restore has moved its data. It completes
+ * half a move only if it `mayChange` files.
+ */
 export async function requireSourceInPlace(
-  { fileSystem }: ToolEnvironment,
+  environment: ToolEnvironment,
   options: OneStepOptions,
   sources: readonly string[],
+  mayChange: boolean,
 ): Promise<void> {
   if (!sources.some((path) => resolve(path) === resolve(options.dataDir))) return;
-  const aside = await withOldDataLocked(fileSystem, options, () => finishMove(fileSystem, options));
+  const aside = await withOldDataLocked(environment.fileSystem, options, async () => {
+    const found = await interruptedMove(environment, options);
+    if (found === undefined || found.moved === "none") return undefined;
+    if (found.moved === "all") return found.aside;
+    if (mayChange) return await finishMove(environment, options);
+    throw new ToolError(`an interrupted restore has moved a part of the data of ${goQuote(options.dataDir)}`).withHint(
+      "add --yes. The command then only completes that move, and names the source to give instead.",
+    );
+  });
   if (aside === undefined) return;
   const log = aside.walDir === "" ? "" : `, and ${goQuote(aside.walDir)} as its --source-wal-dir`;
   throw new ToolError(`an interrupted restore has moved the data of ${goQuote(options.dataDir)}`).withHint(

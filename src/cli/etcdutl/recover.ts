@@ -41,10 +41,10 @@ export async function runRecover(surroundings: CommandSurroundings, invocation: 
     );
   if (walDirs.length > 0 && walDirs.length !== args.length)
     throw badArgs("--source-wal-dir needs one entry for each data directory");
-  const member = isOneStep(flags) ? oneStepOptions(flags, flags.number("bump-revision")) : newMember(flags);
+  const member = isOneStep(flags) ? oneStepOptions(invocation, flags.number("bump-revision")) : newMember(flags);
   if (member.revisionBump < 1 || member.revisionBump > REVISION_BUMP_MAX)
     throw badArgs(`--bump-revision must be between 1 and ${REVISION_BUMP_MAX}`);
-  if ("token" in member) await requireSourceInPlace(environment, member, args);
+  if ("token" in member) await requireSourceInPlace(environment, member, args, flags.bool("yes"));
   else await checkNewMember(environment, member, [...args, ...walDirs.filter((path) => path !== "")]);
   wantsSalvage(flags);
   for (const path of args) {

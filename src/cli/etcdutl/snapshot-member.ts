@@ -17,11 +17,12 @@ import { wantsSalvage } from "./salvage-flags.ts";
 
 export async function restoreSnapshotMember(
   { environment, stdout, stderr }: CommandSurroundings,
-  { args, flags }: Invocation,
+  invocation: Invocation,
   isStream: boolean,
 ): Promise<void> {
+  const { args, flags } = invocation;
   const path = args[0]!;
-  const options = oneStepOptions(flags, SNAPSHOT_REVISION_BUMP);
+  const options = oneStepOptions(invocation, SNAPSHOT_REVISION_BUMP);
   const skipHashCheck = flags.bool("skip-hash-check");
   await requireFile(environment.fileSystem, path);
   environment.makeRoomForKeys?.(path);

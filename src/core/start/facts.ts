@@ -77,6 +77,8 @@ export interface Facts {
   readonly snapNames: readonly string[] | undefined;
   /** `restore.unfinished` exists. */
   readonly isRestoring: boolean;
+  /** It names a folder: a restore has begun to move the old data there. */
+  readonly isReplacing: boolean;
   /** A log in `member/wal` that `--wal-dir` hides, with the index of its newest snapshot record. */
   readonly hiddenLog: { readonly path: string; readonly snapshotIndex: number | undefined } | undefined;
 }

@@ -40,6 +40,7 @@ function factsOf({ ids = [OWN, OTHER], log, database, mark = markOf({ heldIndex:
     markers: { ...markers, walMark: mark } as Facts["markers"],
     snapNames: [],
     isRestoring: false,
+    isReplacing: false,
     hiddenLog: undefined,
   };
 }
@@ -107,7 +108,8 @@ test("without a log and data, any mark shows that the member has run", () => {
   assert.deepEqual([withoutFolders(0), withoutFolders(5)], ["none", "erased"]);
 });
 
-test("the mark of a restore counts only where there is no log", () => {
+test("the mark of a restore counts only where there is no log, unless it names a folder", () => {
   const pending = (changes: Changes) => assess({ ...factsOf(changes), isRestoring: true }, DEFAULT_SETTINGS).pending;
   assert.deepEqual([pending({}), pending({ log: { state: "absent" } })], ["none", "restore"]);
+  assert.equal(assess({ ...factsOf({}), isRestoring: true, isReplacing: true }, DEFAULT_SETTINGS).pending, "restore");
 });

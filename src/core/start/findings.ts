@@ -111,7 +111,8 @@ export function repairsLeft(record: Facts["markers"]["repairs"], nowMs: number):
   return isFaulty(record) || repeatRefusal(record.value?.repairs ?? [], nowMs) !== undefined ? "spent" : "on";
 }
 
-function pendingOf({ markers, isRestoring, log }: Facts): Findings["pending"] {
+function pendingOf({ markers, isRestoring, isReplacing, log }: Facts): Findings["pending"] {
+  if (isReplacing) return "restore";
   if (markers.rejoin.value?.isMoving === true) return "move";
   if (!isRestoring) return "none";
   const accepted = markers.bootstrap.value;

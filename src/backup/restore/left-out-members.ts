@@ -1,0 +1,51 @@
+/** Refuses a one-step restore that would silently leave members of today to run on as a second cluster. Pure. */
+import { ToolError } from "../../base/errors/tool-error.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import type { PrintedCommand } from "../../base/text/printed-command.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import { isStarted, type Member } from "../../core/membership/member.ts";
+import type { Evidence } from "./old-data.ts";
+import { initialClusterOf, type Seat, seatsOf } from "./restored-cluster.ts";
+
+interface SourceMembers {
+  readonly members: readonly Member[];
+  readonly removedIds: ReadonlySet<bigint>;
+  /** Hexadecimal. */
+  readonly clusterId: string | undefined;
+}
+
+interface Request {
+  readonly name: string;
+  readonly commandWith: (initialCluster: string) => PrintedCommand;
+}
+
+/** Throws ToolError. Members count by name, because a replacement and a restore change their IDs. */
+export function requireNoMemberLeftOut(old: Evidence, source: SourceMembers, { name, commandWith }: Request): void {
+  const isOldCluster = source.clusterId !== undefined && old.owner?.clusterId.toString(16) === source.clusterId;
+  if (!isOldCluster && !old.members.some((a) => source.members.some((b) => isSame(a, b)))) return;
+  const seats = seatsOf(source.members);
+  // The old data may be the older of the two.
+  const today = old.members.filter((member) => isStarted(member) && !source.removedIds.has(member.id));
+  const lacking = today.filter((member) => !seats.some((seat) => seat.name === member.name));
+  if (lacking.length === 0) return;
+  const names = lacking
+    .map((member) => goQuote(member.name))
+    .sort()
+    .join(", ");
+  const own = today.some((member) => member.name === name) ? [] : seats.filter((seat) => seat.name === name);
+  const line = (list: readonly Seat[]): string =>
+    `  ${shellCommand(commandWith(initialClusterOf(list.toSorted((a, b) => (a.name < b.name ? -1 : 1)))))}`;
+  throw new ToolError(
+    [
+      `this machine's old data lists members that the source lacks: ${names}. They could go on as a second cluster.`,
+      "To restore all of today's members, as voters, begin again with:",
+      line([...today, ...own]),
+      `To restore only the source's members, stop ${names}, empty their data directories, and begin again with:`,
+      line(seats),
+    ].join("\n"),
+  );
+}
+
+function isSame(a: Member, b: Member): boolean {
+  return a.id === b.id || (a.name === b.name && a.peerURLs.some((url) => b.peerURLs.includes(url)));
+}
