@@ -59,7 +59,7 @@ export function tlsErrorText(error: NodeJS.ErrnoException & { readonly reason?: 
   // A name had several addresses. The error of all has no message; Go gives that of the first.
   if (error instanceof AggregateError) return tlsErrorText(error.errors[0]);
   const { code = "", message, reason } = error;
-  const alert = /^ERR_SSL_\w+?_ALERT_(\w+)$/.exec(code)?.[1];
+  const alert = /^ERR_SSL_[\w/]+?_ALERT_(\w+)$/.exec(code)?.[1];
   if (alert !== undefined) return `remote error: tls: ${ALERTS[alert] ?? alert.toLowerCase().replaceAll("_", " ")}`;
   const disbelief = DISBELIEFS[code];
   if (disbelief !== undefined) return `tls: failed to verify certificate: x509: ${disbelief} (${code})`;
