@@ -18,7 +18,7 @@ import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
 import { StoredRevisions } from "../../core/mvcc/stored-revisions.ts";
 import { lastUnshippedWrite } from "../../core/repair/unshipped-writes.ts";
 import { RESTORE_TERM } from "../../core/start/findings.ts";
-import { MARKERS, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
+import { MARKERS, RESTORE_FOLDER, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { allTried, withClosing } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
@@ -53,7 +53,6 @@ export type Evidence = Omit<OldData, "laterWriteIndex">;
 
 /** These would steer the restored member's start as if it were the old one. */
 const MOVED = [MARKERS.rejoin.path, MARKERS.bootstrap.path, "member"];
-const FOLDER = /^restore-([1-9]\d{0,8})$/;
 /** Also those of a member that has rejoined. */
 const ANY_FOLDER = /^(restore-)?[1-9]\d{0,8}$/;
 
@@ -173,7 +172,7 @@ async function markedFolder(fileSystem: FileSystem, dataDir: string): Promise<st
   const file = await fileSystem.open(path, "read");
   const bytes = new Uint8Array(32);
   const name = new TextDecoder().decode(bytes.subarray(0, await withClosing(file, () => file.read(bytes, 0))));
-  return FOLDER.test(name) ? name : undefined;
+  return RESTORE_FOLDER.test(name) ? name : undefined;
 }
 
 export interface InterruptedMove {
@@ -217,7 +216,7 @@ export async function setOldDataAside(
   const taken = await Promise.all(
     [dirs.dataDir, logDir(dirs)].map((root) => namesIn(fileSystem, joinPath(root, SET_ASIDE_FOLDER))),
   );
-  const folder = `restore-${1 + Math.max(0, ...taken.flat().map((name) => Number(FOLDER.exec(name)?.[1] ?? 0)))}`;
+  const folder = `restore-${1 + Math.max(0, ...taken.flat().map((name) => Number(RESTORE_FOLDER.exec(name)?.[1] ?? 0)))}`;
   // After an interrupted restore, these files are its own, and the mark goes on naming the old data.
   if (earlier === undefined) {
     await mark.writev([utf8(folder)], 0);

@@ -9,6 +9,8 @@ import { parseIdHex } from "../membership/member.ts";
 import type { Repair, RepairMethod } from "../repair/repair-plan.ts";
 
 export const SET_ASIDE_FOLDER = "set-aside";
+/** The numbered folders in it that a one-step restore moves old data to. */
+export const RESTORE_FOLDER: RegExp = /^restore-([1-9]\d{0,8})$/;
 
 /** A lost write at the end of the WAL looks like its end. The mark shows that there was more. */
 export interface WalMark {

@@ -2,7 +2,7 @@
  * A member that waits for its peers holds no lock, so a one-step restore can replace its files meanwhile. What it has
  * surveyed is then void: it must neither change its cluster nor start on that, and surveys again.
  */
-import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
+import { RESTORE_FOLDER, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { RepairEnvironment } from "../repair/repair-environment.ts";
 
@@ -47,7 +47,7 @@ export class RestoreWatch {
     const folder = `${dirs.root}/${SET_ASIDE_FOLDER}`;
     const names = (await fileSystem.stat(folder))?.isDirectory ? await fileSystem.list(folder) : [];
     return names
-      .filter((name) => name.startsWith("restore-"))
+      .filter((name) => RESTORE_FOLDER.test(name))
       .sort()
       .join();
   }
