@@ -47,7 +47,7 @@ export function databaseRefusal(log: OwnLog, database: DatabaseContents, source:
   const applied = entries.filter((entry) => entry.index <= index);
   const roles = rolesAfter(rolesOf(start.confState), applied);
   if (roles.size > 0 && !members.some(({ id }) => roles.has(id))) return "it is of another cluster";
-  // The replay of an archive skips changes of the members.
+  // The replay of an archive follows the members only as far as a restore needs them.
   const fits = (member: Member): boolean => isStarted(member) && roles.get(member.id) === member.isLearner;
   const isCurrent = roles.size === members.length && members.every(fits);
   return source === "backup" && !isCurrent ? "the members have changed since its base" : undefined;
