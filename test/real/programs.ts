@@ -68,6 +68,7 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
     },
   },
   "etcd-3.6": { from: "go", module: "tools/etcd-3.6", programs: { "etcd-3.6": "go.etcd.io/etcd/server/v3" } },
+  "etcd-3.5": { from: "go", module: "tools/etcd-3.5", programs: { "etcd-3.5": "go.etcd.io/etcd/server/v3" } },
   kubeload: { from: "go", module: "tools/etcd", programs: { kubeload: "./bench/kubeload" } },
   "kubernetes-1.37": {
     from: "go",

@@ -15,6 +15,7 @@ exposePrograms();
 export type ReferenceProgram =
   | "etcd"
   | "etcd-3.6"
+  | "etcd-3.5"
   | "etcdctl"
   | "etcdutl"
   | "benchmark"
